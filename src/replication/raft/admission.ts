@@ -5,6 +5,7 @@ import { hardState, output, send, write, type Raft } from './context.js';
 import type { Identity, Introduced, RaftRecord } from './entry.js';
 import type { Introduction, IntroductionReply } from './messages.js';
 import { becomeFollower, memberIds, resetElectionTimer, voterIds } from './roles.js';
+import { configurationIndex } from './state.js';
 
 /**
  * How many of the others must have noted a member's identity before it takes part: so many that any two such groups
@@ -50,8 +51,16 @@ export function handleIntroductionReply(raft: Raft, from: NodeId, reply: Introdu
   if (Object.keys(state.introductions).length >= needed) admit(raft, reply.identity);
 }
 
+/**
+ * Whether this server leads the cluster that it founded alone, and never added anybody. No other leader can know of it then, unless it
+ * has lost the journal with which it added members. Its entries look like those of that journal, so the logs would differ unnoticed.
+ */
+export function hasAlwaysLedAlone(raft: Raft): boolean {
+  return raft.state.role === 'leader' && configurationIndex(raft.state) === 1 && memberIds(raft).length === 1;
+}
+
 /** Somebody knew this member with another journal: it takes part in nothing. */
-function deny(raft: Raft, by: NodeId): void {
+export function deny(raft: Raft, by: NodeId): void {
   const { state } = raft;
   if (state.admitted) becomeFollower(raft, state.currentTerm, null);
   state.admitted = false;

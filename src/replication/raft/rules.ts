@@ -1,7 +1,14 @@
 import type { NodeId } from '../../base/core/node-id.js';
 import { honourOldLease } from '../consensus/lease.js';
 import { RECENT_BYTES } from '../consensus/retention.js';
-import { handleIntroduction, handleIntroductionReply, introduce, introduceTo } from './admission.js';
+import {
+  deny,
+  handleIntroduction,
+  handleIntroductionReply,
+  hasAlwaysLedAlone,
+  introduce,
+  introduceTo,
+} from './admission.js';
 import { applied, applying, compacted, snapshotTaken, storeSnapshot } from './applying.js';
 import { releaseSettled, tellDrained } from './backlog.js';
 import type { RaftCommand } from './commands.js';
@@ -63,6 +70,7 @@ export function receive(raft: Raft, from: NodeId, message: RaftMessage): void {
   if (!state.admitted) return;
   if (type === 'removed') return handleRemoved(raft, from, message);
   if (type === 'preVote' || type === 'requestVote') tellRemoved(raft, from);
+  if ((type === 'appendEntries' || type === 'installSnapshot') && hasAlwaysLedAlone(raft)) return deny(raft, from);
   const { term } = message;
   if (type === 'preVote') return handlePreVote(raft, from, message);
   if (term < state.currentTerm && type !== 'preVoteReply') return refuseStale(raft, from, message);

@@ -100,6 +100,22 @@ describe.each(protocols)('%s: the only voter', (_, open) => {
     expect(node.status()).toMatchObject({ role: 'follower', leader: null });
   });
 
+  it('fails with journal-lost when it founds its cluster again, which has grown since', async () => {
+    const cluster = await start({ ids: ['a'] });
+    for (const id of ['b', 'c']) {
+      await cluster.start(id, { members: {} });
+      await cluster.settled(cluster.get('a').node.changeMembers({ type: 'add', member: { id, address: null } }));
+    }
+    await cluster.run(50);
+    await cluster.stop('a');
+    cluster.wipe('a');
+    const leader = await cluster.leader();
+    const { node } = await cluster.start('a', { onError: () => {} });
+    await cluster.run(500);
+    expect(node.status().failed?.cause).toMatchObject({ code: 'journal-lost' });
+    expect(await cluster.settled(leader.node.propose(line('one')))).toBe('1: one');
+  });
+
   it.each([
     [false, 'leader'],
     [true, 'follower'],

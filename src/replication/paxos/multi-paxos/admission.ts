@@ -3,6 +3,7 @@ import { knownJournal, noteAnswer } from '../../consensus/admission.js';
 import { output, send, write, type Node } from './context.js';
 import type { MultiPaxosRecord } from './entry.js';
 import type { Introduction, IntroductionReply } from './messages.js';
+import { isChangingMembers } from './proposer.js';
 import { becomeFollower, otherMembers, otherVoters, resetElectionTimer } from './roles.js';
 import { currentMembership } from './state.js';
 
@@ -37,8 +38,18 @@ export function handleIntroductionReply(node: Node, from: NodeId, reply: Introdu
   if (isKnown === true && others.every((id) => state.introductions[id] === true)) admit(node);
 }
 
+/**
+ * Whether this node leads the cluster that it founded alone, and never added anybody. No other leader can know of it then, unless it has
+ * lost the journal with which it added members. What it has chosen since differs from what the others have.
+ */
+export function hasAlwaysLedAlone(node: Node): boolean {
+  const { state } = node;
+  if (state.role !== 'leader' || currentMembership(state).index > 0 || otherMembers(node).length > 0) return false;
+  return !isChangingMembers(node);
+}
+
 /** Somebody knew this member with another journal: it takes part in nothing. */
-function deny(node: Node, by: NodeId): void {
+export function deny(node: Node, by: NodeId): void {
   const { state } = node;
   becomeFollower(node, null);
   state.admitted = false;

@@ -2,7 +2,7 @@ import type { NodeId } from '../../../base/core/node-id.js';
 import { honourOldLease } from '../../consensus/lease.js';
 import { compareBallots } from '../ballot.js';
 import { CANDIDATE, handleAccept, handlePrepare, logReadForCandidate, sendAccepted } from './acceptor.js';
-import { handleIntroduction, handleIntroductionReply, introduce } from './admission.js';
+import { deny, handleIntroduction, handleIntroductionReply, hasAlwaysLedAlone, introduce } from './admission.js';
 import type { MultiPaxosCommand } from './commands.js';
 import { saveBallots, type Node } from './context.js';
 import { askForPromises, campaign, handlePromised, handleRefused, leadIfAlone } from './election.js';
@@ -44,6 +44,7 @@ function takePart(
       return isProposer(from, message) ? handlePrepare(node, from, message) : undefined;
     case 'accept':
       if (!isProposer(from, message)) return;
+      if (hasAlwaysLedAlone(node)) return deny(node, from);
       handleAccept(node, from, message);
       return message.round > 0 ? reads.askAgain(node, from) : undefined;
     case 'promised':
