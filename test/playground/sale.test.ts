@@ -7,7 +7,7 @@ async function pauseOwner(fenced: boolean, pausedMs = 6000): Promise<Sale> {
   const run = async (ms: number): Promise<void> => {
     for (let passed = 0; passed < ms; passed += 16) await sale.run(16);
   };
-  await run(4000);
+  await run(2500);
   const owner = sale.spans.findLast(({ type }) => type === 'lock')!.seller;
   sale.togglePause(owner);
   await run(pausedMs);
