@@ -31,7 +31,13 @@ export async function runMember(call: StartCommand, print: (text: string) => voi
   try {
     const gateway = call.etcdPort === null ? null : await serveGateway(member, call.etcdPort);
     tell({ id, state: 'started' }, `${id} listens on ${listen ?? choice.members[id]}; waiting for the others`);
-    member.node.on('leader', (leader) => tell({ id, leader }, leader === null ? 'no member leads' : `${leader} leads`));
+    let told: string | null = null;
+    const tellLeader = (leader: string | null): void => {
+      if (leader !== told) tell({ id, leader }, leader === null ? 'no member leads' : `${leader} leads`);
+      told = leader;
+    };
+    tellLeader(member.status().leader); // a lone member may lead before the gateway listens
+    member.node.on('leader', tellLeader);
     if (!stopped.aborted) await once(stopped, 'abort');
     gateway?.closeAllConnections();
     gateway?.close();
