@@ -59,10 +59,13 @@ export class MergeState<Shape extends MergeShape> {
     const { id, clock, random = systemRandom } = checkOptions('options', options, 'an object with an id');
     checkOptionKeys('MergeState', options, 'id clock random maxValueBytes');
     this.actor = newActor(id, checkFunction('random', random));
+    const currentClock = registerClock(checkClock(clock));
     this.replica = {
       store: this.store,
       actor: this.actor,
-      clock: new HybridClock({ clock: checkClock(clock) }),
+      get clock() {
+        return currentClock();
+      },
       maxValueBytes: checkNumber('maxValueBytes', options.maxValueBytes ?? 1024 * 1024, { min: 1 }),
       past: { inherits: () => false, isKnown: () => true, allHave: () => false },
     };
@@ -96,6 +99,19 @@ export class MergeState<Shape extends MergeShape> {
   encode(): Uint8Array {
     return encodeDelta(this.store.deltaOf(this.store.context));
   }
+}
+
+/** How far the time of a write may be ahead of this machine's clock, in milliseconds. */
+const MAX_OFFSET_MS = 500;
+
+/**
+ * A hybrid clock never goes back, so after one reading far ahead this replica would win against all others until that time comes. Registers
+ * need the time only to choose between concurrent writes: they start a new clock when the machine's clock was set back.
+ */
+function registerClock(clock: Clock): () => HybridClock {
+  const start = (): HybridClock => new HybridClock({ clock, maxOffsetMs: MAX_OFFSET_MS });
+  let hybrid = start();
+  return () => (hybrid.aheadMs > MAX_OFFSET_MS ? (hybrid = start()) : hybrid);
 }
 
 const KIND = 'a kind of value, such as counter()';

@@ -12,6 +12,7 @@ import {
   type MergeShape,
 } from '../../../src/entries/merge.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
+import { wrongWall, YEAR_MS } from '../../wrong-wall.js';
 import { sorted } from './naive.js';
 
 const random = seededRandom(1);
@@ -169,6 +170,32 @@ describe('a merged register', () => {
     b!.data.title.set('now');
     b!.merge(a!.encode());
     expect(b!.data.title.get()).toBe('now');
+  });
+
+  it('lets the later write win again once a clock that was a year ahead is set right', () => {
+    const [shape, wrong] = [{ title: register<string>(), other: register<string>() }, wrongWall(clock)];
+    const [a, b] = [new MergeState(shape, { id: 'a', random, clock: wrong }), replicas(shape, ['b'])[0]!];
+    wrong.aheadMs = YEAR_MS;
+    a.data.other.set('next year');
+    wrong.aheadMs = 0;
+    a.data.title.set('earlier');
+    clock.advance(1500);
+    b.data.title.set('later');
+    exchange([a, b]);
+    expect([a.data.title.get(), b.data.title.get()]).toEqual(['later', 'later']);
+  });
+
+  it('shows the last write of a replica whose clock was set back, also while a delta between is missing', () => {
+    const [shape, wrong] = [{ title: register<string>() }, wrongWall(clock)];
+    const [a, b] = [new MergeState(shape, { id: 'a', random, clock: wrong }), replicas(shape, ['b'])[0]!];
+    const [first, , third] = [YEAR_MS, 0, 0].map((aheadMs, i) => {
+      wrong.aheadMs = aheadMs;
+      a.data.title.set(`write ${i + 1}`);
+      return a.takeDelta()!;
+    });
+    b.merge(first!);
+    b.merge(third!);
+    expect(b.data.title.get()).toBe('write 3');
   });
 
   it('returns copies of what it was given', () => {

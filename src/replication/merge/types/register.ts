@@ -48,16 +48,24 @@ interface Written {
   readonly value: unknown;
 }
 
-/** By time, then by actor: no two entries of one actor have one time. */
+/** By time, then by actor. Of one actor only the last write counts, since its clock may have been set back. */
 function newest(entries: readonly Entry[]): Written | undefined {
   let last: Written | undefined;
-  for (const entry of entries) {
+  for (const entry of lastOfEachActor(entries)) {
     const written = parse(entry);
     if (written === undefined) continue;
     const order = last === undefined ? 1 : compareHybridTimestamps(written.stamp, last.stamp);
     if (order > 0 || (order === 0 && written.actor > last!.actor)) last = written;
   }
   return last;
+}
+
+/** An actor has several entries while the delta that replaced one of them is missing. */
+function lastOfEachActor(entries: readonly Entry[]): Iterable<Entry> {
+  if (entries.length < 2) return entries;
+  const last = new Map<string, Entry>();
+  for (const entry of entries) if (entry.count > (last.get(entry.actor)?.count ?? -1)) last.set(entry.actor, entry);
+  return last.values();
 }
 
 function parse(entry: Entry): Written | undefined {
