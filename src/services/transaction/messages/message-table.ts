@@ -1,3 +1,4 @@
+import { wallForDueTimes } from '../../../base/clock/due-time.js';
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import { warnOfJsonLoss } from '../../../base/core/json-loss.js';
 import { writeAlone } from '../../../io/sql/autocommit.js';
@@ -79,6 +80,8 @@ export class MessageTable {
   readonly order: MessageOrder;
   /** Called when a transaction of this process has committed messages. */
   readonly listeners = new Set<() => void>();
+  /** The time that `due` is set by and compared with, in milliseconds since 1970. */
+  readonly now: () => number;
   readonly #insert: string;
   readonly #traces: boolean;
   readonly #table: SqlTable;
@@ -87,6 +90,7 @@ export class MessageTable {
     const { dialect } = database;
     this.database = database;
     this.order = order;
+    this.now = wallForDueTimes(database.clock);
     this.#traces = traces;
     const index = (column: string): string => `${name.slice(name.indexOf('.') + 1)}_${column}`;
     const indexes = [['due', ' WHERE due > 0']];
@@ -134,7 +138,7 @@ export class MessageTable {
   async insert(query: DriverQuery, message: NewMessage): Promise<boolean> {
     const { id, key, text, due = 0, traceparent = null } = message;
     const names = [checkName('id', id), checkName('key', key), rangeOf(this.groupOf(message))];
-    const now = Math.floor(this.database.clock.wall());
+    const now = Math.floor(this.now());
     try {
       const trace = this.#traces ? [traceparent] : [];
       const rows = await this.run(query, this.#insert, ...names, text, now, Math.ceil(due), ...trace);
@@ -159,7 +163,7 @@ export class MessageTable {
   /** The next messages of some ranges, without those of the groups that are `busy`: up to `limit` of each kind that is wanted. */
   async take(ranges: readonly number[], busy: readonly string[], limit: number, wanted: Kinds): Promise<Taken> {
     if (ranges.length === 0) return { fresh: [], retries: [] };
-    const now = Math.floor(this.database.clock.wall());
+    const now = Math.floor(this.now());
     const group = this.order === 'keys' ? 'message_key' : 'message_id';
     const isFree = busy.length === 0 ? '' : ` AND ${group} NOT IN (${busy.map((_, i) => `$${i + 1}`).join(', ')})`;
     const mine = `key_range IN (${ranges.join(', ')})`;
@@ -232,16 +236,12 @@ export class MessageTable {
 
   /** Lets a message wait without an attempt. */
   async setAside({ place }: StoredMessage, pauseMs: number): Promise<void> {
-    await this.#write(
-      `UPDATE ${this.name} SET due = $2 WHERE id = $1`,
-      place,
-      Math.ceil(this.database.clock.wall() + pauseMs),
-    );
+    await this.#write(`UPDATE ${this.name} SET due = $2 WHERE id = $1`, place, Math.ceil(this.now() + pauseMs));
   }
 
   /** Writes why a message failed, and after how long it is due again: `null` for never. @returns what it is now */
   async postpone(message: StoredMessage, pauseMs: number | null, error: unknown): Promise<FailingMessage> {
-    const due = pauseMs === null ? NEVER : Math.ceil(this.database.clock.wall() + pauseMs);
+    const due = pauseMs === null ? NEVER : Math.ceil(this.now() + pauseMs);
     const reason = storableReason(fullReasonOf(error));
     const failed = { ...message, attempts: message.attempts + 1, due, reason };
     const text = `UPDATE ${this.name} SET attempts = $2, due = $3, reason = $4 WHERE id = $1`;

@@ -105,7 +105,7 @@ export class Notifications {
     const { to, about, body, id = randomId() } = checkOptions('notice', notice, 'an object with to, about and body');
     if (typeof to !== 'string' || to === '') throw new InvalidOptionError('to', to, 'a text, such as a URL');
     toText(body);
-    const due = this.#table.database.clock.wall();
+    const due = this.#table.now();
     await this.#table.insert(query, { id, key: about, text: toText({ to, body }), due });
     return id;
   }

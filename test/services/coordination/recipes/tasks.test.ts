@@ -11,6 +11,7 @@ import {
 } from '../../../../src/entries/coordination.js';
 import { reasonOf, seededRandom } from '../../../../src/entries/core.js';
 import { budget } from '../../../budget.js';
+import { wrongWall, YEAR_MS } from '../../../wrong-wall.js';
 import { Owners } from '../owners.js';
 import { SimulatedProcess } from '../simulated-process.js';
 
@@ -85,6 +86,44 @@ describe('tasks', () => {
       ['early', 30_000],
       ['late', 60_000],
     ]);
+  });
+
+  it('are run though the clock was a year ahead when they were added', async () => {
+    const owners = new Owners();
+    const clock = wrongWall(owners.clock);
+    const tasks = open(owners.open({ clock }));
+    await tasks.add('before', 1);
+    clock.aheadMs = YEAR_MS;
+    await tasks.add('during', 1);
+    clock.aheadMs = 0;
+    work(owners.open(), () => {});
+    await owners.run(100);
+    expect(await tasks.get('during')).toMatchObject({ state: 'done' });
+  });
+
+  it('are run though the clock was set back before they were added', async () => {
+    const owners = new Owners();
+    const clock = wrongWall(owners.clock);
+    clock.aheadMs = YEAR_MS;
+    const tasks = open(owners.open({ clock }));
+    await tasks.add('before', 1);
+    clock.aheadMs = 0;
+    await tasks.add('after', 1);
+    work(owners.open(), () => {});
+    await owners.run(100);
+    expect(await tasks.get('after')).toMatchObject({ state: 'done' });
+  });
+
+  it('are run when the clock of the worker is set forward to their time, and stays there', async () => {
+    const owners = new Owners();
+    const clock = wrongWall(owners.clock);
+    const tasks = open(owners.open());
+    await tasks.add('a', 1, { runAt: YEAR_MS });
+    work(owners.open({ clock }), () => {});
+    await owners.run(100);
+    clock.aheadMs = YEAR_MS;
+    await owners.run(30_000);
+    expect(await tasks.get('a')).toMatchObject({ state: 'done' });
   });
 
   it('are shared by workers, each of which runs as many as it may', async () => {

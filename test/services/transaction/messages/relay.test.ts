@@ -4,7 +4,8 @@ import { VirtualClock } from '../../../../src/entries/testing.js';
 import { Notifications, Outbox, sqliteDatabase } from '../../../../src/entries/transaction.js';
 import { leaseTable, RangeLeases } from '../../../../src/services/transaction/messages/range-leases.js';
 import { catchWarnings } from '../../../warnings.js';
-import { cut, intercept } from '../intercept.js';
+import { wrongWall, YEAR_MS } from '../../../wrong-wall.js';
+import { cut, intercept, withClock } from '../intercept.js';
 import { Moment } from '../moment.js';
 
 let clock: VirtualClock;
@@ -97,6 +98,36 @@ it('a message that fails waits half to all of a time that doubles, up to ten min
     expect(pauseMs).toSatisfy((ms: number) => ms >= seconds * 500 && ms <= seconds * 1000);
     clock.advance(pauseMs);
   }
+});
+
+it('a message that fails while the clock is a year ahead is sent again after its pause', async () => {
+  const wrong = wrongWall(clock);
+  await add('a', 'b');
+  let attempts = 0;
+  const failOnce = (message: { readonly body: unknown }): void => {
+    if (attempts++ > 0) return send(message);
+    wrong.aheadMs = YEAR_MS;
+    throw new Error('down');
+  };
+  await using relay = new Outbox(withClock(outbox.database, wrong)).relay(failOnce, { onError() {} });
+  await relay.idle();
+  wrong.aheadMs = 0;
+  await pass(3000);
+  expect(sent).toEqual(['a', 'b']);
+});
+
+it('a notice that is added while the clock is a year ahead is sent', async () => {
+  const wrong = wrongWall(clock);
+  const notifications = new Notifications(withClock(outbox.database, wrong));
+  await notifications.createTable();
+  for (const aheadMs of [0, YEAR_MS]) {
+    wrong.aheadMs = aheadMs;
+    await outbox.database.transaction((query) => notifications.add(query, { to: 'shop', about: 'a', body: aheadMs }));
+  }
+  wrong.aheadMs = 0;
+  await using relay = notifications.relay(send);
+  await relay.idle();
+  expect(sent).toHaveLength(2);
 });
 
 it('refuses wrong messages and pauses, and warns of unknown options', async () => {

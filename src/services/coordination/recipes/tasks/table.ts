@@ -1,3 +1,4 @@
+import { wallForDueTimes } from '../../../../base/clock/due-time.js';
 import { isQuorateError } from '../../../../base/core/errors.js';
 import type { Report } from '../../../../base/core/report.js';
 import { unlessAway } from '../../background.js';
@@ -39,17 +40,19 @@ export class TaskTable {
   readonly store: CoordinationStore;
   readonly #report: Report;
   readonly #prefix: string;
+  readonly #wall: () => number;
 
   /** @throws InvalidOptionError */
   constructor(store: CoordinationStore, name: string, report: Report) {
     this.store = store;
     this.#report = report;
+    this.#wall = wallForDueTimes(store.clock);
     this.#prefix = `tasks/${checkName(name)}/`;
   }
 
   /** What all processes compare times of tasks with, in whole milliseconds. */
   now(): number {
-    return Math.max(Math.floor(this.store.clock.wall()), 0);
+    return Math.max(Math.floor(this.#wall()), 0);
   }
 
   /**
