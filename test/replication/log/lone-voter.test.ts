@@ -11,7 +11,6 @@ import { line, Notebook, startLogCluster, type LogCluster, type MemberOptions } 
 
 type Options = LogNodeOptions<string> & { readonly electionTimeoutMs?: number; readonly leaseReads?: boolean };
 type Node = RaftNode<string> | MultiPaxosNode<string>;
-type Events = { once(event: 'leader' | 'role', listener: (value: unknown) => void): unknown };
 
 const protocols: [string, (options: Options) => Promise<Node>][] = [
   ['Raft', (options) => RaftNode.open(options)],
@@ -28,8 +27,8 @@ const parts = () => ({
   clock: new VirtualClock(),
 });
 
-const next = (node: Events, event: 'leader' | 'role'): Promise<unknown> =>
-  new Promise((resolve) => node.once(event, resolve));
+const next = (node: object, event: 'leader' | 'role'): Promise<unknown> =>
+  new Promise((resolve) => (node as RaftNode).once(event, (...told) => resolve(told[0])));
 
 describe.each(protocols)('%s: the only voter', (_, open) => {
   const start = (options: MemberOptions<Options> & { readonly ids?: string[] }): Promise<LogCluster<Node, Options>> =>
@@ -135,7 +134,10 @@ describe.each(protocols)('%s: the only voter', (_, open) => {
 });
 
 describe('a lone member on a clock that nobody moves', () => {
-  const state = defineState({ seats: map<boolean>() }, { hold: ({ seats }, id: string) => void seats.set(id, true) });
+  const state = defineState(
+    { seats: map<string, boolean>() },
+    { hold: ({ seats }, id: string) => void seats.set(id, true) },
+  );
 
   it('of a state on Raft tells a listener, and applies a command', async () => {
     await using replica = await openReplica({ ...parts(), members, state });
