@@ -13,11 +13,11 @@ const SAME = 'the row of openReplica tries the same code';
 const same = { ask: SAME, ready: SAME };
 const onRequest = (): never => JSON.parse('a mistake') as never;
 
-/** A replica that elects nobody meanwhile, and a client of it. */
+/** A replica whose cluster has no majority, and a client of it. */
 async function pair({ keep, clock }: Scene, more: object) {
   const network = new MemoryNetwork();
   const replica = keep(
-    await openReplica({ ...partsOf('a', ['a'], network), state, clock, electionTimeoutMs: 60_000, ...more }),
+    await openReplica({ ...partsOf('a', ['a', 'b'], network), state, clock, electionTimeoutMs: 60_000, ...more }),
   );
   const client = keep(openClient({ transport: network.transport('client'), members: ['a'], state, clock }));
   await replica.node.read().catch(() => {}); // its first announcement is refused as well

@@ -11,7 +11,7 @@ export const CALLS = { replicate: 'calls' } as const;
 
 /** Members of a state on one virtual clock, and their clients. */
 export class StateCluster<State extends AnyState> extends VirtualTime {
-  readonly network = new MemoryNetwork({ clock: this.clock });
+  network = new MemoryNetwork({ clock: this.clock });
   readonly replicas = new Map<NodeId, Replica<State>>();
   readonly #journals = new Map<NodeId, MemoryJournal>();
   readonly #random = seededRandom(1);

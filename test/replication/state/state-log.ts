@@ -1,6 +1,9 @@
+import type { Journal } from '../../../src/entries/core.js';
 import type { CommittedCommand } from '../../../src/entries/host.js';
 import { plainCommand, resultOf, type SessionAnswer } from '../../../src/entries/host/sessions.js';
 import type { AnyState } from '../../../src/entries/state.js';
+import { checkpointChunks } from '../../../src/io/driver/checkpoint.js';
+import { openSnapshot } from '../../../src/replication/log/snapshot-header.js';
 import { toError, valueOf, type CallResult } from '../../../src/replication/state/call-result.js';
 import { encodeCall } from '../../../src/replication/state/command.js';
 import { CollectionMachine, type StateMachineOptions } from '../../../src/replication/state/machine.js';
@@ -66,6 +69,11 @@ export class StateLog {
     log.index = this.index;
     return log;
   }
+}
+
+/** A log with the last snapshot in the journal of a member. */
+export async function restoredFrom(journal: Journal, state: AnyState): Promise<StateLog> {
+  return new StateLog(state).restored((await openSnapshot(checkpointChunks(journal, 'raft'))).rest);
 }
 
 /** The same bytes in pieces of other sizes. */

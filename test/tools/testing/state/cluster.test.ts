@@ -138,8 +138,9 @@ describe('the faults of a test cluster', () => {
   });
 
   it('gives a member a wrong wall clock', async () => {
-    await using cluster = await openTestCluster(booking);
-    cluster.setClockOffset(await cluster.leader(), DAY_MS);
+    await using cluster = await openTestCluster(booking, { members: 1 });
+    cluster.setClockOffset('a', DAY_MS);
+    await cluster.advance(10_000); // until it is believed
     expect((await cluster.state.stamp()).time).toBe(cluster.clock.wall() + DAY_MS);
   });
 

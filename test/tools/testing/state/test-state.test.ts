@@ -65,12 +65,12 @@ describe('openTestState', () => {
     expect(await (await seats.restart()).state.total()).toBe(1);
   });
 
-  it('warns of a command that is not deterministic', async () => {
-    const state = defineState({ n: counter() }, { now: () => Date.now() });
+  it('warns of a mistake in a command', async () => {
+    const state = defineState({ n: counter() }, { slip: (_, text?: string) => text!.length });
     const onWarning = vi.fn();
     await using member = await openTestState(state, { onWarning });
-    await member.state.now();
-    expect(onWarning).toHaveBeenCalledWith(expect.objectContaining({ code: 'not-deterministic' }));
+    await expect(member.state.slip()).rejects.toThrow();
+    expect(onWarning).toHaveBeenCalledWith(expect.objectContaining({ code: 'function-failed' }));
   });
 
   it('works with fake timers', async () => {

@@ -1,0 +1,201 @@
+import { describe, expect, it, vi } from 'vitest';
+import { defineState, map, orderedMap, queue, type Expiry, type ScheduleOptions } from '../../../src/entries/state.js';
+import { openTestCluster, openTestState } from '../../../src/entries/state/testing.js';
+import { ids } from './cluster.js';
+
+const collections = {
+  values: map<string, number>(),
+  index: orderedMap<[number, string], true>(),
+  ran: queue<string>(),
+};
+const state = defineState(
+  collections,
+  {
+    set({ values }, key: string, expiry?: Expiry, thenThrow = false) {
+      values.set(key, 1, expiry);
+      if (thenThrow) throw new Error('taken back');
+    },
+    remove: ({ values }, key: string) => values.delete(key),
+    has: ({ values }, key: string) => values.has(key),
+    setBoth({ values, index }, key: string, expiresAt: number) {
+      values.set(key, 1, { expiresAt });
+      index.set([1, key], true, { expiresAt });
+      index.set([2, key], true, { expiresAt });
+    },
+    count: ({ values }) => values.size,
+    later: ({ context }, name: string, args: unknown[], options: ScheduleOptions) =>
+      context.schedule(name, args, options),
+    cancel: ({ context }, id: string) => context.cancel(id),
+    note: ({ ran }, text: string) => ran.push(text),
+    fail({ ran }) {
+      ran.push('failed');
+      throw Object.assign(new Error('no'), { code: 'refused' });
+    },
+    again: ({ context }): string => context.schedule('again', [], { delayMs: 0 }),
+  },
+  {
+    keys: ({ values }) => [...values.keys()],
+    expiresAt: ({ values }, key: string) => values.expiresAt(key),
+    sizes: ({ values, index }) => [values.size, index.size],
+    ran: ({ ran }) => [...ran],
+  },
+);
+
+describe('an entry with a time', () => {
+  it('is there until that, and is deleted then without any call', async () => {
+    await using one = await openTestState(state);
+    await one.state.set('k', { ttlMs: 60_000 });
+    expect(one.local.expiresAt('k')).toBe(Math.floor(one.clock.wall()) + 60_000);
+    await one.advance(59_998);
+    expect(one.local.keys()).toEqual(['k']);
+    await one.advance(3);
+    expect([one.local.keys(), one.local.expiresAt('k')]).toEqual([[], undefined]);
+  });
+
+  it.each<[string, Expiry | undefined]>([
+    ['without one', undefined],
+    ['with a later one', { ttlMs: 5000 }],
+    ['with an empty one', {}],
+  ])('stays when it is set again %s', async (_, expiry) => {
+    await using one = await openTestState(state);
+    await one.state.set('k', { ttlMs: 1000 });
+    await one.state.set('k', expiry);
+    await one.advance(2000);
+    expect(one.local.keys()).toEqual(['k']);
+  });
+
+  it('loses that when it is deleted', async () => {
+    await using one = await openTestState(state);
+    await one.state.set('k', { ttlMs: 1000 });
+    await one.state.remove('k');
+    expect(one.local.expiresAt('k')).toBeUndefined();
+  });
+
+  it('keeps that when a command that set it again is taken back', async () => {
+    await using one = await openTestState(state);
+    await one.state.set('k', { ttlMs: 1000 });
+    await expect(one.state.set('k', { ttlMs: 9000 }, true)).rejects.toThrow('taken back');
+    await one.advance(1001);
+    expect(one.local.keys()).toEqual([]);
+  });
+
+  it('is deleted at once when that is over', async () => {
+    await using one = await openTestState(state);
+    await one.state.set('k');
+    expect(await Promise.all([one.state.set('k', { expiresAt: 5 }), one.state.has('k')])).toEqual([undefined, false]);
+  });
+
+  it('expires after a restart from a snapshot, and under another leader', async () => {
+    await using cluster = await openTestCluster(state);
+    await cluster.state.set('k', { ttlMs: 60_000 });
+    await cluster.catchUp();
+    for (const id of ids) await cluster.member(id).snapshot();
+    for (const id of ids) await cluster.crash(id).then(() => cluster.restart(id));
+    expect(await cluster.state.keys()).toEqual(['k']);
+    await cluster.advance(60_000);
+    for (const id of ids) expect(cluster.member(id).local.keys()).toEqual([]);
+  });
+
+  it('is seen by no command after that, however many expire at once; those of one command go together, a few at a time', async () => {
+    await using cluster = await openTestCluster(state);
+    const expiresAt = Math.floor(cluster.clock.wall()) + 20_000;
+    await Promise.all(Array.from({ length: 1000 }, (_, at) => cluster.state.setBoth(`${at}`, expiresAt)));
+    for (const id of ids) await cluster.crash(id);
+    await cluster.advance(30_000);
+    const seen: number[][] = [];
+    const { replica } = await cluster.restart('a');
+    replica.onApplied(() => seen.push(replica.local.sizes()));
+    const [count] = await Promise.all([cluster.state.count(), cluster.restart('b')]);
+    expect(count).toBe(0);
+    expect(seen.filter(([values, index]) => index !== 2 * values!)).toEqual([]);
+    expect(new Set(seen.map(([values]) => values)).size).toBeGreaterThan(5);
+  });
+
+  it.each<[string, unknown]>([
+    ['ttlMs', { ttlMs: 0 }],
+    ['ttlMs', { ttlMs: '5' }],
+    ['ttlMs', { ttlMs: 5, expiresAt: 5 }],
+    ['expiresAt', { expiresAt: 'tomorrow' }],
+    ['expiry', 1000],
+  ])('is refused with the name of %s for %j', async (option, expiry) => {
+    await using one = await openTestState(state);
+    await expect(one.state.set('k', expiry as Expiry)).rejects.toMatchObject({
+      code: 'invalid-option',
+      message: expect.stringContaining(option),
+    });
+  });
+});
+
+describe('a scheduled command', () => {
+  it('runs at its time, in the order of the times', async () => {
+    await using one = await openTestState(state);
+    await one.state.later('note', ['month'], { delayMs: 30 * 86_400_000 });
+    await one.state.later('note', ['second'], { at: one.clock.wall() + 2000 });
+    await one.state.later('note', ['first'], { delayMs: 1000 });
+    await one.advance(1500);
+    expect(one.local.ran()).toEqual(['first']);
+    await one.advance(30 * 86_400_000);
+    expect(one.local.ran()).toEqual(['first', 'second', 'month']);
+  });
+
+  it('runs once, though its leader is cut off while it does', async () => {
+    await using cluster = await openTestCluster(state);
+    await cluster.state.later('note', ['once'], { delayMs: 100 });
+    await cluster.advance(50);
+    cluster.isolate(await cluster.leader());
+    await cluster.advance(10_000);
+    cluster.heal();
+    await cluster.catchUp();
+    for (const id of ids) expect(cluster.member(id).local.ran()).toEqual(['once']);
+  });
+
+  it('is cancelled by its id, and replaced by another one with that', async () => {
+    await using one = await openTestState(state);
+    const id = await one.state.later('note', ['cancelled'], { delayMs: 1000 });
+    for (const text of ['replaced', 'kept']) await one.state.later('note', [text], { delayMs: 1000, id: 'mine' });
+    expect([await one.state.cancel(id), await one.state.cancel(id)]).toEqual([true, false]);
+    await one.advance(2000);
+    expect([one.local.ran(), await one.state.cancel('mine')]).toEqual([['kept'], false]);
+  });
+
+  it('that throws changes nothing, is reported once, and does not run again', async () => {
+    const onError = vi.fn();
+    await using cluster = await openTestCluster(state, { onError });
+    await cluster.state.later('fail', [], { delayMs: 1000, id: 'mine' });
+    await cluster.advance(60_000);
+    expect(await cluster.state.ran()).toEqual([]);
+    expect(onError.mock.calls).toMatchObject([
+      [{ code: 'refused', message: expect.stringContaining('fail (id mine) threw') }],
+    ]);
+  });
+
+  it('waits for a release that has it, and is reported meanwhile', async () => {
+    const onError = vi.fn();
+    await using one = await openTestState(state, { onError });
+    await one.state.later('note', ['late'], { delayMs: 10_000 });
+    const without = await one.restart(defineState(collections, {}));
+    await without.advance(15_000);
+    expect(onError).toHaveBeenCalledWith(expect.objectContaining({ code: 'unknown-function' }));
+    const again = await without.restart(state);
+    await again.advance(15_000);
+    expect(again.local.ran()).toEqual(['late']);
+  });
+
+  it('that schedules itself at once leaves room for others', async () => {
+    await using one = await openTestState(state);
+    await one.state.again();
+    await one.advance(5);
+    expect(await one.state.count()).toBe(0);
+  });
+
+  it.each<[string, string, unknown, unknown]>([
+    ['command', 'ran', [], { delayMs: 1 }],
+    ['args', 'note', 'text', { delayMs: 1 }],
+    ['delayMs', 'note', [], {}],
+    ['delayMs', 'note', [], { delayMs: -1 }],
+    ['id', 'note', [], { delayMs: 1, id: 7 }],
+  ])('is refused for a wrong %s', async (option, name, args, options) => {
+    await using one = await openTestState(state);
+    await expect(one.state.later(name, args as [], options as object)).rejects.toThrow(new RegExp(`^${option} is`));
+  });
+});

@@ -1,0 +1,149 @@
+import { describe, expect, it, vi } from 'vitest';
+import { defineState, map, type AnyState } from '../../../src/entries/state.js';
+import { CALLS, ids, StateCluster } from './cluster.js';
+import { restoredFrom } from './state-log.js';
+
+const collections = { seats: map<string, string>() };
+const queries = { all: ({ seats }: { seats: { keys(): Iterable<string> } }) => [...seats.keys()] };
+const booking = defineState(
+  collections,
+  {
+    book({ seats, context }, seat: string) {
+      seats.set(seat, 'ann');
+      return context.index;
+    },
+    hold: ({ seats }, seat: string) => seats.set(seat, 'ann', { ttlMs: 60_000 }),
+  },
+  queries,
+);
+const edited = defineState(collections, { ...booking.commands, book: () => 0 }, queries);
+
+type Cluster = StateCluster<typeof booking>;
+
+/** Members whose log holds calls, with which a seat was booked. */
+async function withCalls(): Promise<Cluster> {
+  const cluster = await StateCluster.start(booking, CALLS);
+  await cluster.settled(cluster.client(booking).state.book('1A'));
+  await cluster.clock.run(3000);
+  return cluster;
+}
+
+async function restart(cluster: Cluster, members: readonly string[], state: AnyState, options = {}): Promise<void> {
+  for (const id of members) {
+    await cluster.crash(id);
+    await cluster.open(id, state as typeof booking, options);
+    await cluster.clock.run(5000);
+  }
+}
+
+const statuses = (cluster: Cluster) => ids.map((id) => cluster.replicas.get(id)!.status());
+const replicates = (cluster: Cluster) => [...new Set(statuses(cluster).map(({ state }) => state.replicates))].join();
+const seats = (cluster: Cluster) => ids.map((id) => cluster.replicas.get(id)!.local.all().join());
+
+describe('a log of calls', () => {
+  it('changes over when the last member can, and not before', async () => {
+    const cluster = await withCalls();
+    await restart(cluster, ['a', 'b'], booking);
+    expect(replicates(cluster)).toBe('calls');
+    await restart(cluster, ['c'], booking);
+    expect(replicates(cluster)).toBe('updates');
+    expect(statuses(cluster).flatMap(({ problems }) => problems)).toEqual([]);
+  });
+
+  it('is not run again by a release that comes after the changeover', async () => {
+    const cluster = await withCalls();
+    await restart(cluster, ids, booking);
+    await restart(cluster, ids, edited);
+    expect(seats(cluster)).toEqual(['1A', '1A', '1A']);
+  });
+
+  it('names the member that came to other data before the changeover, also after its restart', async () => {
+    const [cluster, onError] = [await withCalls(), vi.fn()];
+    await restart(cluster, ['a', 'b'], booking, { onError });
+    await restart(cluster, ['c', 'c'], edited, { onError() {} });
+    const differing = statuses(cluster).map(({ problems }) =>
+      problems.map(({ member, reason }) => `${reason} ${member}`).join(),
+    );
+    expect(differing).toEqual(['state-differs c', 'state-differs c', 'state-differs a,state-differs b']);
+    expect(onError).toHaveBeenCalledTimes(2);
+  });
+
+  it('ends a member whose state has a later version, which would run the calls wrongly', async () => {
+    const [cluster, onError] = [await withCalls(), vi.fn()];
+    await restart(cluster, ['a'], defineState(collections, booking.commands, queries, { version: 2 }), { onError });
+    expect(cluster.replicas.get('a')!.status().failed?.message).toContain('first run version 1');
+  });
+
+  it('refuses entries that expire, and says what to do', async () => {
+    const cluster = await withCalls();
+    const refusal = await cluster.rejection(cluster.client(booking).state.hold('1B'));
+    expect(refusal).toMatchObject({ code: 'not-supported', message: expect.stringContaining('upgrade quorate') });
+  });
+
+  it('raises no alarm about a member that was restored from a snapshot', async () => {
+    const state = defineState(
+      collections,
+      { ...booking.commands, free: ({ seats }, seat: string) => seats.delete(seat) },
+      queries,
+    );
+    const options = { ...CALLS, onWarning: vi.fn() };
+    const cluster = await StateCluster.start(state, options);
+    const calls = cluster.client(state).state;
+    await cluster.settled(Promise.all([calls.book('1A'), calls.book('1B'), calls.free('1A')]));
+    await cluster.clock.run(1000);
+    await cluster.settled(cluster.replicas.get('c')!.node.snapshot());
+    await restart(cluster as never, ['c'], state, options);
+    await cluster.settled(calls.book('1C'));
+    await cluster.clock.run(5000);
+    expect(options.onWarning).not.toHaveBeenCalled();
+  });
+});
+
+it('a new log holds calls while a member is connected whose version knows no updates', async () => {
+  const cluster = new StateCluster<typeof booking>();
+  for (const id of ['a', 'b']) await cluster.open(id, booking, { electionTimeoutMs: 500 });
+  const transport = cluster.network.transport('c', { features: ['first-command'] });
+  const log = await cluster.open('c', booking, { ...CALLS, electionTimeoutMs: 5000 }, transport);
+  const seen = new Set<string>();
+  log.onApplied(() => seen.add(log.status().state.replicates));
+  await cluster.settled(cluster.client(booking).state.book('1A'));
+  await cluster.clock.run(3000);
+  expect([...seen]).toEqual(['calls']);
+});
+
+describe("one member with replicate: 'calls'", () => {
+  it('takes the log back, with its data and growing numbers, and each member writes a snapshot of calls', async () => {
+    const cluster = await StateCluster.start(booking);
+    const { state } = cluster.client(booking);
+    const before = await cluster.settled(Promise.all(Array.from({ length: 50 }, () => state.book('1A'))));
+    await restart(cluster, ['a'], booking, CALLS);
+    expect(replicates(cluster)).toBe('calls');
+    expect(await cluster.settled(state.book('1B'))).toBeGreaterThan(Math.max(...before));
+    for (const { journal } of cluster.replicas.values()) {
+      const restored = await restoredFrom(journal, booking);
+      expect([restored.machine.contents.chain, restored.query('all')]).toEqual([null, ['1A']]);
+    }
+  });
+
+  it('waits until nothing is left to expire, and says so', async () => {
+    const cluster = await StateCluster.start(booking);
+    await cluster.settled(cluster.client(booking).state.hold('1A'));
+    await restart(cluster, ['a'], booking, { ...CALLS, onError() {} });
+    expect(replicates(cluster)).toBe('updates');
+    expect(statuses(cluster)[0]!.problems).toMatchObject([
+      { message: expect.stringContaining('cannot go back to calls') },
+    ]);
+    await cluster.clock.run(60_000);
+    expect(replicates(cluster)).toBe('calls');
+  });
+});
+
+it.each([
+  ['replicate', booking, { replicate: 'effects' }],
+  ['version', defineState({}, {}, {}, { version: 2 }), CALLS],
+])('a member refuses a wrong %s', async (option, state, options) => {
+  await expect(new StateCluster<AnyState>().open('a', state, options)).rejects.toMatchObject({
+    code: 'invalid-option',
+    option,
+  });
+});

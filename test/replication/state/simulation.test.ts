@@ -1,0 +1,130 @@
+import { describe, expect, it } from 'vitest';
+import { MultiPaxosNode } from '../../../src/entries/paxos.js';
+import { counter, defineState, map, orderedMap, queue } from '../../../src/entries/state.js';
+import { openTestCluster, type TestCluster } from '../../../src/entries/state/testing.js';
+import { budget } from '../../budget.js';
+
+/** What a call has drawn, the release that ran it, and how many came before. */
+type Draw = readonly [uuid: string, release: number, place: number];
+
+/**
+ * Each release has other commands, and these use the randomness of the platform. Those of version 2 keep their draws reversed, so a
+ * function that meets data of the other version gives wrong answers.
+ */
+function release(number: number, version: number) {
+  const collections = {
+    draws: map<string, Draw>(),
+    recent: orderedMap<[number, string], number>(),
+    due: queue<string>(),
+    count: counter(),
+  };
+  const turned = (draw: Draw): Draw => (version === 1 ? draw : (draw.toReversed() as never));
+  const turnAll = ({
+    draws,
+  }: {
+    draws: { entries(): Iterable<[string, Draw]>; set(id: string, draw: Draw): void };
+  }) => {
+    for (const [id, draw] of draws.entries()) draws.set(id, turned(draw));
+  };
+  return defineState(
+    collections,
+    {
+      draw({ draws, recent, count, context }, id: string) {
+        if (draws.has(id)) throw new Error(`${id} ran twice`);
+        const draw: Draw = [crypto.randomUUID(), number, count.add()];
+        draws.set(id, turned(draw));
+        for (let i = 0; i <= number; i++) recent.set([i, id], Math.random(), { ttlMs: 500 * (1 + number) });
+        context.schedule('remind', [id], { delayMs: 300 * number });
+        if (draw[2] % 7 === number && id.endsWith('0'))
+          throw Object.assign(new Error('by the rule of this release'), { code: 'refused' });
+        return draw;
+      },
+      remind: ({ due }, id: string) => due.push(id),
+    },
+    {
+      count: ({ count }) => count.value,
+      all: ({ draws, recent, due }) => ({
+        draws: Array.from(draws, ([id, draw]) => [id, turned(draw)] as const),
+        recent: [...recent],
+        due: [...due],
+      }),
+    },
+    version === 1 ? {} : { version, migrate: turnAll, revert: turnAll },
+  );
+}
+
+type State = ReturnType<typeof release>;
+
+/** What the callers were told. */
+interface History {
+  readonly drawn: Map<string, Draw>;
+  readonly failed: string[];
+  /** Answers that were older than what had been acknowledged, or than the one before. */
+  readonly stale: string[];
+}
+
+async function work(cluster: TestCluster<State>, name: string, { drawn, failed, stale }: History): Promise<void> {
+  const { state } = cluster.client();
+  for (let round = 0; round < 25; round++) {
+    const draw = (id: string) =>
+      state.draw(id).then(
+        (made) => drawn.set(id, made),
+        ({ outcome, message }: { outcome: string; message: string }) => {
+          if (message.includes('twice')) stale.push(message);
+          if (outcome === 'failed') failed.push(id);
+        },
+      );
+    await Promise.all([draw(`${name}-${round}-0`), cluster.advance(7).then(() => draw(`${name}-${round}-1`))]);
+    const least = drawn.size;
+    if ((await state.count().catch(() => least)) < least) stale.push(`a query of ${name}`);
+    await cluster.advance(400);
+  }
+}
+
+async function simulate(seed: number, options: object, versions: number): Promise<void> {
+  const releases = [0, 1, 2, 3].map((number) => release(number, 1 + (number % versions)));
+  const history: History = { drawn: new Map(), failed: [], stale: [] };
+  const tuning = { snapshotEveryEntries: 20, trailingEntries: 3, maxTrailingEntries: 10, callTimeoutMs: 120_000 };
+  await using cluster = await openTestCluster(releases[0]!, {
+    ...options,
+    ...tuning,
+    seed,
+    members: seed % 3 === 0 ? 5 : 3,
+    onError() {},
+  });
+  const watch = cluster.client().watch('count');
+  const counts = [(await watch.next()).value!];
+  const watching = (async () => {
+    for await (const count of watch) counts.push(count);
+  })();
+  const definitionFor = (_: string, random: () => number): State => releases[Math.floor(random() * releases.length)]!;
+  await cluster.withFaults(() => Promise.all(['x', 'y', 'z'].map((name) => work(cluster, name, history))), {
+    definitionFor,
+  });
+  const { dataVersion } = cluster.member('a').replica.status().state;
+  await cluster.crash('a').then(() => cluster.restart('a', releases[dataVersion - 1])); // one that can serve, whatever was rolled back
+  for (const id of cluster.ids) await cluster.crash(id).then(() => cluster.restart(id, releases[versions - 1]));
+  await cluster.advance(10_000);
+  await watch.return().then(() => watching);
+
+  const all = cluster.member('a').local.all();
+  const draws = new Map(all.draws);
+  for (const id of cluster.ids) expect(cluster.member(id).local.all()).toEqual(all);
+  expect(history.drawn.size).toBeGreaterThan(50);
+  for (const [id, draw] of history.drawn) expect(draws.get(id)).toEqual(draw);
+  expect([history.failed.filter((id) => draws.has(id)), history.stale, all.recent]).toEqual([[], [], []]);
+  expect(all.draws.map(([, draw]) => draw[2])).toEqual(all.draws.map((_, at) => at + 1));
+  expect(all.due.toSorted()).toEqual([...draws.keys()].sort());
+  expect([counts.at(-1), counts]).toEqual([draws.size, [...new Set(counts)].sort((a, b) => a - b)]);
+}
+
+const logs = { Raft: {}, 'Multi-Paxos': { openNode: (parts: never) => MultiPaxosNode.open(parts) as never } };
+const seeds = Array.from({ length: Number(process.env['SEEDS'] ?? budget(2, 12)) }, (_, at) => at + 1);
+
+describe.each(Object.entries(logs))(
+  'under faults on %s, all that was acknowledged holds and all members end equal',
+  (_, options) => {
+    it.each(seeds)('when they run different commands (seed %i)', (seed) => simulate(seed, options, 1));
+    it.each(seeds)('when they also migrate and revert (seed %i)', (seed) => simulate(seed, options, 2));
+  },
+);

@@ -1,0 +1,389 @@
+import { describe, expect, it, vi } from 'vitest';
+import { messagePackCodec } from '../../../src/entries/codec.js';
+import { plainCommand } from '../../../src/entries/host/sessions.js';
+import { MultiPaxosNode } from '../../../src/entries/paxos.js';
+import {
+  counter,
+  defineState,
+  map,
+  openReplica,
+  orderedMap,
+  queue,
+  type AnyState,
+} from '../../../src/entries/state.js';
+import { openTestCluster, openTestState } from '../../../src/entries/state/testing.js';
+import { MemoryJournal } from '../../../src/entries/storage/memory.js';
+import { VirtualClock } from '../../../src/entries/testing.js';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
+import { stamped } from '../../../src/replication/state/calls/stamp.js';
+import { encodeCall } from '../../../src/replication/state/command.js';
+import { Primary } from '../../../src/replication/state/updates/primary.js';
+import { BEGINNING, encodePart } from '../../../src/replication/state/updates/update.js';
+import { ids, StateCluster } from './cluster.js';
+import { restoredFrom } from './state-log.js';
+
+const collections = {
+  values: map<string, unknown>(),
+  ordered: orderedMap<number, string>(),
+  line: queue<number>(),
+  sum: counter(),
+};
+const store = defineState(
+  collections,
+  {
+    put: ({ values }, key: string, value: unknown) => values.set(key, value),
+    add: ({ sum }) => sum.add(),
+    uuid({ values }, key: string) {
+      values.set(key, crypto.randomUUID());
+      return values.get(key);
+    },
+    shuffle({ values, ordered, line, sum }, key: string) {
+      values.delete(key);
+      values.set(key, sum.add());
+      ordered.delete(sum.value - 2);
+      ordered.set(sum.value, key);
+      line.push(sum.value);
+      if (line.size > 2) line.shift();
+    },
+    fill({ ordered }, count: number, bytes: number) {
+      for (let at = 0; at < count; at++) ordered.set(at, 'x'.repeat(bytes));
+    },
+  },
+  {
+    get: ({ values }, key: string) => values.get(key),
+    sum: ({ sum }) => sum.value,
+    filled: ({ ordered }) => ordered.size,
+    all: ({ values, ordered, line, sum }) => [[...values], [...ordered], [...line], sum.value],
+  },
+);
+
+const logs = { Raft: {}, 'Multi-Paxos': { openNode: (parts: never) => MultiPaxosNode.open(parts) as never } };
+
+describe.each(Object.entries(logs))('on %s', (_, options) => {
+  it('a release that edits a command leaves what was acknowledged', async () => {
+    const strict = defineState(collections, { put: () => void JSON.parse('refused') }, store.queries);
+    await using cluster = await openTestCluster(store, { ...options, onWarning() {} });
+    await cluster.state.put('1A', 'ann');
+    for (const id of ids) await cluster.crash(id).then(() => cluster.restart(id, strict));
+    await expect(cluster.state.put('1B', 'ann')).rejects.toThrow('refused');
+    for (const id of ids) expect(cluster.member(id).local.all()[0]).toEqual([['1A', 'ann']]);
+  });
+
+  it('all members have what a command drew by chance, also after a restart', async () => {
+    await using cluster = await openTestCluster(store, options);
+    const drawn = await cluster.state.uuid('k');
+    await cluster.crash('a');
+    await cluster.restart('a');
+    await cluster.catchUp();
+    expect(ids.map((id) => cluster.member(id).local.get('k'))).toEqual([drawn, drawn, drawn]);
+  });
+
+  it('a command whose changes exceed a message and the queue of proposals is applied whole', async () => {
+    await using cluster = await openTestCluster(store, options);
+    const sizes = new Set<number>();
+    for (const id of ids) cluster.member(id).replica.onApplied(() => sizes.add(cluster.member(id).local.filled()));
+    await cluster.state.fill(20, 1_000_000);
+    await cluster.catchUp();
+    expect(ids.map((id) => cluster.member(id).local.filled())).toEqual([20, 20, 20]);
+    expect([...sizes]).toEqual([0, 20]);
+  });
+});
+
+it('a command runs once, on one member, and not again at a restart', async () => {
+  const run = vi.fn(() => 1);
+  await using cluster = await openTestCluster(defineState({}, { run }));
+  await cluster.state.run();
+  for (const id of ids) await cluster.crash(id).then(() => cluster.restart(id));
+  expect(run).toHaveBeenCalledTimes(1);
+});
+
+it('a lone member answers while its clock stands still', async () => {
+  const parts = {
+    transport: new MemoryNetwork().transport('a'),
+    journal: new MemoryJournal(),
+    clock: new VirtualClock(),
+  };
+  await using replica = await openReplica({ ...parts, members: { a: null }, state: store });
+  expect(await replica.state.add()).toBe(1);
+});
+
+describe('what a leader has run and the others have not got', () => {
+  /** A leader that is cut off after a few commands, and has run two more. */
+  async function ahead() {
+    const cluster = await openTestCluster(store);
+    for (const key of ['x', 'y', 'z']) await cluster.state.shuffle(key);
+    const id = await cluster.leader();
+    const leader = cluster.member(id);
+    await leader.state.add();
+    const committed = leader.local.all();
+    cluster.isolate(id);
+    const open = [leader.replica.state.shuffle('x')];
+    await cluster.advance(10);
+    open.push(leader.replica.state.shuffle('y'));
+    for (const call of open) call.catch(() => {});
+    await cluster.advance(10);
+    return { cluster, leader, committed, open };
+  }
+
+  it('is hidden from queries', async () => {
+    const { leader, committed } = await ahead();
+    expect(leader.local.all()).toEqual(committed);
+  });
+
+  it('is left out of a snapshot', async () => {
+    const { cluster, leader, committed } = await ahead();
+    await leader.snapshot();
+    await cluster.crash(leader.id);
+    expect((await cluster.restart(leader.id)).local.all()).toEqual(committed);
+  });
+
+  it.each([true, false])(
+    'is seen by the next commands, and committed as it was (a query in between: %s)',
+    async (asks) => {
+      const { cluster, leader, open } = await ahead();
+      if (asks) leader.local.all();
+      const next = leader.replica.state.add();
+      await cluster.advance(10);
+      if (asks) leader.local.all();
+      cluster.heal();
+      expect(await cluster.run(Promise.all([...open, next]))).toEqual([undefined, undefined, 7]);
+      await cluster.catchUp();
+      for (const id of ids) expect(cluster.member(id).local.all()).toEqual(leader.local.all());
+    },
+  );
+
+  it('is taken back when another member leads, and runs once more there', async () => {
+    const { cluster, leader, open } = await ahead();
+    await cluster.advance(5000);
+    await cluster.state.shuffle('z');
+    cluster.heal();
+    await cluster.run(Promise.all(open));
+    await cluster.catchUp();
+    expect(leader.local.sum()).toBe(7);
+    for (const id of ids) expect(cluster.member(id).local.all()).toEqual(leader.local.all());
+  });
+});
+
+describe('an entry changes nothing', () => {
+  /** The entries with which a lone member has added 1, and that member. */
+  async function added() {
+    const one = await openTestState(store);
+    await one.state.add();
+    const { node } = one.replica;
+    const propose = vi.spyOn(node, 'propose');
+    await one.state.add();
+    const [entry] = propose.mock.lastCall!;
+    const [epoch, sequence] = [entry[1]!, entry[2]!];
+    const again = (change: object) =>
+      encodePart({ epoch, sequence: sequence + 1, isLast: true, bytes: entry.subarray(3), ...change });
+    await one.state.add();
+    const next = (change: object) => again({ sequence: sequence + 2, ...change });
+    return { one, entry, epoch, sequence, next, propose: (bytes: Uint8Array) => one.run(node.propose(bytes)) };
+  }
+
+  it('when it is in the log a second time', async () => {
+    const { one, entry, propose } = await added();
+    await propose(entry);
+    expect(one.local.sum()).toBe(3);
+  });
+
+  it('when the one before it is missing', async () => {
+    const { one, next, sequence, propose } = await added();
+    await propose(next({ sequence: sequence + 3 }));
+    expect(one.local.sum()).toBe(3);
+  });
+
+  it('when another primary has begun since', async () => {
+    const { one, next, propose } = await added();
+    await propose(BEGINNING);
+    await propose(next({ sequence: 1 }));
+    expect(await one.state.add()).toBe(4);
+  });
+
+  it('when it is cut off anywhere', async () => {
+    const { one, entry, next, propose } = await added();
+    for (let length = 0; length < 12; length++) await propose(next({ bytes: entry.subarray(3, 3 + length) }));
+    await propose(next({ bytes: entry.subarray(3, -1) }));
+    expect(await one.state.add()).toBe(4);
+  });
+
+  it('when it is a call, which a leader has proposed before it knew better', async () => {
+    const { one, propose } = await added();
+    const answer = await propose(stamped(plainCommand(encodeCall({ name: 'add', args: [] })), 1));
+    expect([answer, one.local.sum()]).toEqual([{ type: 'refused', code: 'overloaded' }, 3]);
+  });
+});
+
+it.each(['$propose', '$run', '$slow'])('a client cannot ask for %s, as members do', async (name) => {
+  const cluster = await StateCluster.start(store);
+  const client = cluster.client(store);
+  await cluster.settled(client.state.add());
+  const body = { $propose: BEGINNING, $run: [], $slow: 1000 }[name];
+  expect(await cluster.rejection(client.ask({ [name]: body }))).toMatchObject({ code: 'not-served' });
+});
+
+it.each([
+  ['takes small messages', { maxMessageBytes: 20_000 }, { maxAppendBytes: 10_000, snapshotChunkBytes: 10_000 }],
+  ['holds few proposals', {}, { maxUncommittedBytes: 300_000 }],
+])('large changes get through a log that %s', async (_, ofTransport, ofNode) => {
+  const cluster = new StateCluster<typeof store>();
+  cluster.network = new MemoryNetwork({ clock: cluster.clock, codec: messagePackCodec() });
+  for (const id of ids) await cluster.open(id, store, ofNode, cluster.network.transport(id, ofTransport));
+  await cluster.settled(cluster.client(store).state.fill(100, 10_000));
+  await cluster.until(() => ids.every((id) => cluster.replicas.get(id)!.local.filled() === 100));
+});
+
+it('a snapshot between the parts of an update holds those that came before', async () => {
+  await using one = await openTestState(store);
+  await one.state.add();
+  const { node } = one.replica;
+  const parts: Uint8Array[] = [];
+  const propose = node.propose.bind(node);
+  vi.spyOn(node, 'propose').mockImplementation((entry) =>
+    parts.push(entry) === 1 ? propose(entry) : new Promise(() => {}),
+  );
+  one.replica.state.fill(3, 1_000_000).catch(() => {});
+  await one.advance(10);
+  await one.snapshot();
+  const entries = parts.slice(1);
+  const { machine } = await restoredFrom(one.replica.journal, store);
+  machine.apply(entries.map((data, at) => ({ index: 1000 + at, data })));
+  expect(machine.query({ name: 'filled', args: [] })).toEqual({ value: 3 });
+});
+
+describe('a command changes nothing, and is refused', () => {
+  it('when its changes take more than 256 MiB', async () => {
+    const value = 'x'.repeat(2 ** 20);
+    const flood = defineState(
+      collections,
+      { flood: ({ ordered }) => [...Array(257).keys()].forEach((at) => ordered.set(at, value)) },
+      store.queries,
+    );
+    await using one = await openTestState(flood);
+    await expect(one.state.flood()).rejects.toMatchObject({ code: 'too-large', outcome: 'failed' });
+    expect(one.local.filled()).toBe(0);
+  });
+
+  it('when it stores a value that no message can hold, and those beside it are applied', async () => {
+    const wide = defineState(
+      collections,
+      { ...store.commands, wide: ({ values, sum }) => values.set('k', Array(2 ** 20).fill(sum.add())) },
+      store.queries,
+    );
+    await using cluster = await openTestCluster(wide);
+    const ends = await Promise.allSettled([cluster.state.add(), cluster.state.wide(), cluster.state.add()]);
+    expect(ends).toMatchObject([{ value: 1 }, { reason: { code: 'not-encodable' } }, { value: 2 }]);
+    await cluster.catchUp();
+    for (const id of ids) expect(cluster.member(id).local.all()).toEqual([[], [], [], 2]);
+  });
+});
+
+it.each<[string, unknown, (value: never) => Uint8Array]>([
+  ['as the value', Uint8Array.of(1), (value) => value],
+  ['inside of a value', { list: [Uint8Array.of(1)] }, ({ list }) => list[0]],
+])('bytes %s cannot be changed in place, which only one member would see', async (_, value, bytesOf) => {
+  const spoil = ({
+    values,
+    line,
+  }: {
+    values: Map<string, never>;
+    line: { push(value: unknown): void; peek(): never };
+  }) => {
+    line.push(value);
+    for (const found of [values.get('k')!, ...values.values(), line.peek()]) bytesOf(found).fill(9);
+  };
+  await using one = await openTestState(
+    defineState(collections, { put: store.commands.put, spoil: spoil as never as () => void }, store.queries),
+  );
+  await one.state.put('k', value);
+  await one.state.spoil();
+  expect(one.local.all()).toEqual([[['k', value]], [], [value], 0]);
+});
+
+describe('a collection that a release adds', () => {
+  const next = defineState(
+    { ...collections, notes: queue<string>() },
+    { note: ({ notes }, text: string) => notes.push(text) },
+    { notes: ({ notes }) => [...notes] },
+  );
+
+  it('is kept by members that lack it, also in their snapshots, and they warn of it', async () => {
+    const log = vi.fn();
+    await using first = await openTestState(next, { log });
+    await first.state.note('kept');
+    const older = await first.restart(store);
+    await older.snapshot();
+    expect(log).toHaveBeenCalledWith('warn', expect.stringContaining('queue notes'), { code: 'unknown-collection' });
+    expect(await (await older.restart(next)).state.notes()).toEqual(['kept']);
+  });
+
+  it('under the name of one of another kind is refused, since its data would seem lost', async () => {
+    const cluster = new StateCluster<AnyState>();
+    const alone = { members: { a: null }, log() {} };
+    await cluster.settled((await cluster.open('a', next, alone)).state['note']!('kept'));
+    await cluster.crash('a');
+    const member = await cluster.open(
+      'a',
+      defineState({ notes: map() }, { touch() {} }, { size: ({ notes }) => notes.size }),
+      alone,
+    );
+    for (const call of [() => member.state['touch']!(), () => member.state['size']!(), () => member.ready()]) {
+      expect(await cluster.rejection(call())).toMatchObject({
+        code: 'unknown-collection',
+        message: expect.stringContaining('notes'),
+      });
+    }
+  });
+});
+
+describe('a command that takes longer than an election timeout', () => {
+  /** Members in which it takes so long: each is cut off for that time, as if its process were busy. */
+  async function slowBy(ms: number, onError: (error: unknown) => void) {
+    const cluster = new StateCluster<typeof store>();
+    for (const id of ids) {
+      let lateMs = 0;
+      const { clock: time, network } = cluster;
+      const clock = { now: () => time.now() + lateMs, wall: () => time.wall() + lateMs, after: time.after.bind(time) };
+      const others = ids.filter((other) => other !== id);
+      const add: typeof store.commands.add = ({ sum }) => {
+        lateMs += ms;
+        if (cluster.leader?.transport.id !== id) return sum.add();
+        for (const other of others) network.disconnect(id, other);
+        time.after(3000, () => others.forEach((other) => network.connect(id, other)));
+        return sum.add();
+      };
+      await cluster.open(id, defineState(collections, { ...store.commands, add }, store.queries), { clock, onError });
+    }
+    return cluster;
+  }
+
+  it('is run by a follower in the end, so that the leader stays', async () => {
+    const cluster = await slowBy(200, () => {});
+    expect(await cluster.settled(cluster.client(store).state.add())).toBe(1);
+  });
+
+  it('is reported when it takes longer than members wait for each other', async () => {
+    const onError = vi.fn();
+    const cluster = await slowBy(5000, onError);
+    await cluster.settled(
+      cluster
+        .client(store)
+        .state.add()
+        .catch(() => {}),
+    );
+    expect(onError).toHaveBeenCalledWith(expect.objectContaining({ code: 'too-slow' }));
+  });
+});
+
+it('a leader refuses commands when 64 MiB of them wait', async () => {
+  await using one = await openTestState(store);
+  await one.state.add();
+  const value = 'x'.repeat(4 * 2 ** 20);
+  const refusals: unknown[] = [];
+  const submit = vi.spyOn(Primary.prototype, 'submit');
+  await Promise.all(Array.from({ length: 18 }, () => one.state.put('k', value)));
+  for (const { value: answer } of submit.mock.results)
+    await (answer as Promise<unknown>).catch((error: unknown) => refusals.push(error));
+  submit.mockRestore();
+  expect(refusals).toContainEqual(expect.objectContaining({ code: 'overloaded' }));
+});

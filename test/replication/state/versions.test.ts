@@ -1,0 +1,232 @@
+import { describe, expect, it, vi } from 'vitest';
+import { MultiPaxosNode } from '../../../src/entries/paxos.js';
+import {
+  counter,
+  defineState,
+  map,
+  orderedMap,
+  type AnyState,
+  type VersionOptions,
+} from '../../../src/entries/state.js';
+import { openTestCluster, openTestState, type TestCluster } from '../../../src/entries/state/testing.js';
+import { ids, StateCluster } from './cluster.js';
+
+const first = defineState(
+  { seats: map<string, string>(), migrations: counter() },
+  { book: ({ seats }, seat: string, user: string, ttlMs?: number) => seats.set(seat, user, { ttlMs }) },
+  { ownerOf: ({ seats }, seat: string) => seats.get(seat), migrations: ({ migrations }) => migrations.value },
+);
+
+const collections = { seats: orderedMap<string, { user: string }>(), migrations: counter() };
+const migrations: VersionOptions<typeof collections> = {
+  migrate(state, _, collection) {
+    const old = collection('seats', map<string, string>());
+    for (const [seat, user] of old) {
+      state.seats.set(seat, { user }, { expiresAt: old.expiresAt(seat) });
+      old.delete(seat);
+    }
+    state.migrations.add();
+  },
+  revert({ seats }, _, collection) {
+    for (const [seat, { user }] of seats) {
+      collection('seats', map<string, string>()).set(seat, user);
+      seats.delete(seat);
+    }
+  },
+};
+
+const secondWith = (options: VersionOptions<typeof collections>) =>
+  defineState(
+    collections,
+    { book: ({ seats }, seat: string, user: string) => seats.set(seat, { user }) },
+    { ownerOf: ({ seats }, seat: string) => seats.get(seat)?.user, migrations: ({ migrations }) => migrations.value },
+    { version: 2, ...options },
+  );
+const second = secondWith(migrations);
+const broken = secondWith({
+  migrate(...given) {
+    migrations.migrate!(...given);
+    throw new Error('a slip');
+  },
+});
+
+type Cluster = TestCluster<typeof first>;
+
+async function deploy(cluster: Cluster, id: string, definition: AnyState): Promise<void> {
+  await cluster.crash(id);
+  await cluster.restart(id, definition);
+  await cluster.advance(1000);
+}
+
+const dataVersions = (cluster: Cluster) =>
+  ids.map((id) => cluster.member(id).replica.status().state.dataVersion).join();
+
+/** Each member and a client book a seat and read it. */
+async function expectService(cluster: Cluster): Promise<void> {
+  for (const { state } of [cluster, ...ids.map((id) => cluster.member(id))]) {
+    const user = crypto.randomUUID();
+    await state.book('2A', user);
+    expect([await state.ownerOf('2A'), await state.ownerOf('1A')]).toEqual([user, 'ann']);
+  }
+}
+
+async function booked(options = {}): Promise<Cluster> {
+  const cluster = await openTestCluster(first, options);
+  await cluster.state.book('1A', 'ann');
+  return cluster;
+}
+
+const logs = { Raft: {}, 'Multi-Paxos': { openNode: (parts: never) => MultiPaxosNode.open(parts) as never } };
+
+describe.each(Object.entries(logs))('a release with a new version, on %s', (_, options) => {
+  it.each([1, 2, 3, 4])(
+    'migrates once when most members have it, is rolled back, and serves all the time (seed %i)',
+    async (seed) => {
+      const onError = vi.fn();
+      await using cluster = await booked({ ...options, seed, onError });
+      const seen: string[] = [];
+      for (const definition of [second, first]) {
+        for (const id of ids) {
+          await deploy(cluster, id, definition);
+          await expectService(cluster);
+          seen.push(dataVersions(cluster));
+        }
+      }
+      expect(seen).toEqual(['1,1,1', '2,2,2', '2,2,2', '2,2,2', '1,1,1', '1,1,1']);
+      expect([await cluster.state.migrations(), onError.mock.calls]).toEqual([1, []]);
+    },
+  );
+});
+
+describe('a leader whose program has another version than the data', () => {
+  const timed = defineState(first.collections, first.commands, first.queries, { version: 2 });
+
+  async function ledByNewer() {
+    const cluster = await StateCluster.start(first);
+    await cluster.settled(cluster.client(first).state.book('1A', 'ann', 20_000));
+    await cluster.crash('a');
+    const leader = await cluster.open('a', timed);
+    await cluster.settled(leader.ready());
+    if (cluster.leader !== leader) await cluster.settled(cluster.leader!.node.transferLeadership('a'));
+    await cluster.clock.run(1000);
+    return { cluster, leader };
+  }
+
+  it('has another member let entries expire', async () => {
+    const { cluster, leader } = await ledByNewer();
+    await cluster.clock.run(20_000);
+    expect([cluster.replicas.get('b')!.local.ownerOf('1A'), cluster.leader]).toEqual([undefined, leader]);
+  });
+
+  it.each(['b', 'c'])('goes on when %s fails', async (id) => {
+    const { cluster, leader } = await ledByNewer();
+    await cluster.crash(id);
+    await cluster.settled(leader.state.book('1B', 'bob'));
+    expect(await cluster.settled(leader.state.ownerOf('1B'))).toBe('bob');
+  });
+
+  it('refuses local queries, which would misread the data', async () => {
+    const { leader } = await ledByNewer();
+    expect(() => leader.local.ownerOf('1A')).toThrow(expect.objectContaining({ code: 'version-differs' }));
+  });
+});
+
+describe('a migration that throws', () => {
+  it('changes nothing, is reported, and the old members go on', async () => {
+    const onError = vi.fn();
+    await using cluster = await booked({ onError });
+    for (const id of ['a', 'b']) await deploy(cluster, id, broken).catch(() => {});
+    await expectService(cluster);
+    expect([dataVersions(cluster), await cluster.state.migrations()]).toEqual(['1,1,1', 0]);
+    const failure = {
+      code: 'migration-failed',
+      message: expect.stringContaining('migrate from version 1 to 2 failed: a slip'),
+    };
+    expect(onError).toHaveBeenCalledWith(expect.objectContaining(failure));
+  });
+
+  it('rejects ready and calls where no member can serve, until a corrected release comes', async () => {
+    const cluster = new StateCluster<AnyState>();
+    const open = async (state: AnyState) => {
+      if (cluster.replicas.has('a')) await cluster.crash('a');
+      return cluster.open('a', state, { members: { a: null }, onError() {} });
+    };
+    await cluster.settled((await open(first)).state['book']!('1A', 'ann'));
+    const member = await open(broken);
+    for (const call of [
+      () => member.ready(),
+      () => member.state['book']!('1B', 'bob'),
+      () => member.state['ownerOf']!('1A'),
+    ]) {
+      expect(await cluster.rejection(call())).toMatchObject({ code: 'migration-failed', outcome: 'failed' });
+    }
+    expect(member.status().problems).toMatchObject([{ reason: 'version-differs' }]);
+    const corrected = await open(second);
+    await cluster.settled(corrected.ready());
+    expect(corrected.local['ownerOf']!('1A')).toBe('ann');
+  });
+
+  it.each<[string, VersionOptions<typeof collections>, string]>([
+    ['leaves data in a collection whose kind changes', {}, 'it left data in the map seats'],
+    ['is async', { migrate: (async () => {}) as never }, 'migrate is async'],
+  ])('is one that %s', async (_, options, message) => {
+    const onError = vi.fn();
+    await using one = await openTestState(first, { onError });
+    await one.state.book('1A', 'ann');
+    await one.restart(secondWith(options)).catch(() => {});
+    expect(onError).toHaveBeenCalledWith(expect.objectContaining({ message: expect.stringContaining(message) }));
+  });
+});
+
+it('a member with an older version is not ready when no member can revert, says why, and changes nothing', async () => {
+  const [cluster, onError] = [await StateCluster.start<AnyState>(secondWith({})), vi.fn()];
+  await cluster.settled(cluster.client(second).state['book']!('1A', 'ann'));
+  const refusal = {
+    code: 'version-differs',
+    message: expect.stringContaining('the data has version 2, and the program of'),
+  };
+  for (const id of ids) {
+    await cluster.crash(id);
+    expect(await cluster.rejection((await cluster.open(id, first, { onError })).ready())).toMatchObject(refusal);
+  }
+  await cluster.clock.run(2000);
+  expect(onError.mock.calls).toMatchObject(ids.map(() => [refusal]));
+  expect(await cluster.rejection(cluster.client(first).state['book']!('1A', 'bob'))).toMatchObject(refusal);
+  await cluster.crash('a');
+  await cluster.settled((await cluster.open('a', second)).ready());
+  expect(await cluster.settled(cluster.client(first).state['ownerOf']!('1A'))).toBe('ann');
+});
+
+it('a new cluster begins with its version, and runs no migration', async () => {
+  await using one = await openTestState(second);
+  expect([await one.state.migrations(), one.replica.status().state.dataVersion]).toEqual([0, 2]);
+});
+
+it('a migration is told the version of the data, when releases were skipped', async () => {
+  const migrate = vi.fn();
+  await using one = await openTestState(defineState({}, {}, {}, { version: 2 }));
+  await one.restart(defineState({}, {}, {}, { version: 5, migrate }));
+  expect(migrate.mock.calls).toEqual([[expect.anything(), 2, expect.any(Function)]]);
+});
+
+it('a migration that sets an entry again keeps its time', async () => {
+  await using one = await openTestState(first);
+  await one.state.book('1A', 'ann', 60_000);
+  const next = await one.restart(
+    defineState(first.collections, first.commands, first.queries, {
+      version: 2,
+      migrate: ({ seats }) => seats.set('1A', 'ANN'),
+    }),
+  );
+  expect(await next.state.ownerOf('1A')).toBe('ANN');
+  await next.advance(60_000);
+  expect(await next.state.ownerOf('1A')).toBeUndefined();
+});
+
+it.each<[string, object]>([
+  ['version', { version: 0 }],
+  ['version', { migrate() {} }],
+  ['revert', { version: 2, revert: 1 }],
+])('defineState names %s for %j', (option, options) => {
+  expect(() => defineState({}, {}, {}, options)).toThrow(expect.objectContaining({ code: 'invalid-option', option }));
+});

@@ -1,0 +1,314 @@
+import { describe, expect, it, vi } from 'vitest';
+import { counter, defineState, map, orderedMap, queue, type QueryWatch } from '../../../src/entries/state.js';
+import { openTestCluster, openTestState, type TestTime } from '../../../src/entries/state/testing.js';
+import { intercept } from '../../io/requests/intercept.js';
+import { ids, StateCluster } from './cluster.js';
+
+const ran = vi.fn();
+const noted = <Value>(value: Value): Value => (ran(), value);
+
+const collections = {
+  values: map<string, number>(),
+  byUser: orderedMap<[string, number], true>(),
+  line: queue<number>(),
+  sum: counter(),
+};
+const state = defineState(
+  collections,
+  {
+    put: ({ values }, key: string, value: number, ttlMs?: number) => values.set(key, value, { ttlMs }),
+    remove: ({ values }, key: string) => values.delete(key),
+    book: ({ byUser }, user: string, seat: number) => byUser.set([user, seat], true),
+    push: ({ line }) => line.push(1),
+    add: ({ sum }) => sum.add(),
+  },
+  {
+    get: ({ values }, key: string) => noted(values.get(key)),
+    has: ({ values }, key: string) => values.has(key),
+    expires: ({ values }, key: string) => values.expiresAt(key) !== undefined,
+    size: ({ values }) => values.size,
+    keys: ({ values }) => [...values.keys()],
+    users: ({ byUser }) => [...byUser.keys()].length,
+    seatsOf: ({ byUser }, user: string) => noted([...byUser.keys({ prefix: [user] })]),
+    first: ({ line }) => line.peek(),
+    waiting: ({ line }) => line.size,
+    line: ({ line }) => [...line],
+    sum: ({ sum }) => sum.value,
+    pointed: ({ values }) => values.get(`${values.get('pointer')}`),
+    many: ({ values }) => Array.from({ length: 300 }, (_, at) => values.get(`${at}`) ?? 0).at(-1),
+    isAfter: ({ context }, time: number) => context.time > time,
+    positive({ sum }) {
+      if (sum.value > 0) throw Object.assign(new Error('too much'), { code: 'refused' });
+      return 0;
+    },
+  },
+);
+
+/** Reads a watch all the time. Returns what it gave, and what it threw in the end. */
+async function follow(time: TestTime, watch: QueryWatch<unknown>): Promise<unknown[]> {
+  const seen: unknown[] = [];
+  const read = async () => {
+    for await (const answer of watch) seen.push(answer);
+  };
+  read().catch((error: unknown) => seen.push(error));
+  await time.advance(10);
+  return seen;
+}
+
+describe('a watch gives the answer, and the next one after a change', () => {
+  it.each<[string, unknown[], string, unknown[], unknown[]]>([
+    ['get', ['k'], 'put', ['k', 1], [undefined, 1]],
+    ['get', ['old'], 'remove', ['old'], [0, undefined]],
+    ['has', ['k'], 'put', ['k', 1], [false, true]],
+    ['expires', ['old'], 'put', ['old', 0, 5000], [false, true]],
+    ['size', [], 'put', ['k', 1], [1, 2]],
+    ['keys', [], 'put', ['k', 1], [['old'], ['old', 'k']]],
+    ['users', [], 'book', ['ann', 1], [0, 1]],
+    ['seatsOf', ['ann'], 'book', ['ann', 1], [[], [['ann', 1]]]],
+    ['first', [], 'push', [], [undefined, 1]],
+    ['waiting', [], 'push', [], [0, 1]],
+    ['line', [], 'push', [], [[], [1]]],
+    ['sum', [], 'add', [], [0, 1]],
+    ['many', [], 'put', ['299', 7], [0, 7]],
+  ])('of what %s%j reads, by %s%j', async (query, args, command, given, expected) => {
+    await using cluster = await openTestCluster(state);
+    await cluster.state.put('old', 0);
+    const watchers = [cluster, ...ids.map((id) => cluster.member(id))];
+    const seen = await Promise.all(watchers.map(({ watch }) => follow(cluster, watch(query as 'sum', args as []))));
+    await cluster.state[command as 'add'](...(given as []));
+    await cluster.advance(10);
+    expect(seen).toEqual(watchers.map(() => expected));
+  });
+
+  it('in a log of calls', async () => {
+    await using one = await openTestState(state, { replicate: 'calls' });
+    const seen = await follow(one, one.watch('get', ['k']));
+    await one.state.put('k', 1).then(() => one.advance(10));
+    expect(seen).toEqual([undefined, 1]);
+  });
+
+  it('of what the query reads only since an earlier change, which left its answer as it was', async () => {
+    await using one = await openTestState(state);
+    const seen = await follow(one, one.watch('pointed'));
+    await one.state.put('pointer', 7).then(() => one.advance(10));
+    await one.state.put('7', 1).then(() => one.advance(10));
+    expect(seen).toEqual([undefined, 1]);
+  });
+
+  it('of the time, if the query reads that', async () => {
+    await using one = await openTestState(state);
+    const seen = await follow(one, one.watch('isAfter', [one.clock.wall() + 2500]));
+    await one.advance(3600);
+    expect(seen).toEqual([false, true]);
+  });
+
+  it('by an entry that expires', async () => {
+    await using one = await openTestState(state);
+    await one.state.put('k', 1, 100_000);
+    const seen = await follow(one, one.watch('get', ['k']));
+    await one.advance(100_010);
+    expect(seen).toEqual([1, undefined]);
+  });
+
+  it('by a snapshot that its member gets', async () => {
+    await using cluster = await openTestCluster(state, {
+      trailingEntries: 0,
+      maxTrailingEntries: 0,
+      electionTimeoutMs: 5000,
+    });
+    const leader = await cluster.leader();
+    const late = cluster.member(ids.find((id) => id !== leader)!);
+    const seen = await follow(cluster, late.watch('sum'));
+    cluster.isolate(late.id);
+    await cluster.member(leader).state.add();
+    await cluster.member(leader).snapshot();
+    cluster.heal();
+    await cluster.advance(1200);
+    expect(seen).toEqual([0, 1]);
+  });
+});
+
+describe('a query of a watch does not run again', () => {
+  it('for writes that do not concern it', async () => {
+    await using one = await openTestState(state);
+    await Promise.all(
+      Array.from({ length: 100 }, (_, at) => [
+        follow(one, one.watch('get', [`${at}`])),
+        follow(one, one.watch('seatsOf', [`${at}`])),
+      ]).flat(),
+    );
+    ran.mockClear();
+    await Promise.all([one.state.put('other', 1), one.state.book('10x', 1), one.state.add()]).then(() =>
+      one.advance(10),
+    );
+    expect(ran).not.toHaveBeenCalled();
+  });
+
+  it('for each of many watches with the same call', async () => {
+    await using one = await openTestState(state);
+    const seen = await Promise.all(Array.from({ length: 100 }, () => follow(one, one.watch('get', ['k']))));
+    ran.mockClear();
+    await one.state.put('k', 1).then(() => one.advance(10));
+    expect([ran.mock.calls.length, seen[99]]).toEqual([2, [undefined, 1]]);
+  });
+});
+
+it('a watch says nothing of a write that leaves its answer', async () => {
+  await using one = await openTestState(state);
+  const seen = await follow(one, one.watch('has', ['k']));
+  for (const value of [1, 2, 3]) await one.state.put('k', value).then(() => one.advance(40_000));
+  expect(seen).toEqual([false, true]);
+});
+
+it('a slow reader gets the newest answer, and nothing waits for it meanwhile', async () => {
+  await using one = await openTestState(state);
+  await using watch = one.watch('sum');
+  await watch.next();
+  for (let i = 0; i < 5; i++) await one.state.add();
+  expect(one.replica.status().state.watches).toBe(0);
+  expect(await watch.next()).toEqual({ done: false, value: 5 });
+});
+
+it('a watch never shows what a leader has run and could not commit', async () => {
+  await using cluster = await openTestCluster(state);
+  const leader = cluster.member(await cluster.leader());
+  await leader.state.add();
+  const seen = await follow(cluster, leader.watch('sum'));
+  cluster.isolate(leader.id);
+  leader.replica.state.add().catch(() => {});
+  await cluster.advance(500);
+  expect(seen).toEqual([1]);
+});
+
+describe('the watch of a client goes on with another member', () => {
+  it.each(ids)('when %s crashes', async (id) => {
+    await using cluster = await openTestCluster(state);
+    const seen = await follow(cluster, cluster.client().watch('sum'));
+    await cluster.crash(id);
+    await cluster.state.add().then(() => cluster.advance(5000));
+    expect(seen).toEqual([0, 1]);
+  });
+
+  it('when its member is cut off from the others', async () => {
+    await using cluster = await openTestCluster(state);
+    const seen = await follow(cluster, cluster.client().watch('sum'));
+    cluster.partition(['a'], ['b', 'c']);
+    await cluster
+      .member('b')
+      .state.add()
+      .then(() => cluster.advance(6000));
+    expect(seen).toEqual([0, 1]);
+  });
+
+  it('when its member falls silent, and no connection closes', async () => {
+    const cluster = await StateCluster.start(state);
+    const watch = cluster.client(state).watch('sum');
+    await cluster.settled(watch.next());
+    const next = vi.fn();
+    void watch.next().then(next);
+    await cluster.clock.run(100);
+    intercept(cluster.replicas.get('a')!.transport, 'raft/calls', () => null);
+    await cluster.settled(
+      cluster.replicas
+        .get('b')!
+        .state.add()
+        .catch(() => {}),
+    );
+    await cluster.clock.run(4000);
+    expect(next).toHaveBeenCalledWith({ done: false, value: 1 });
+  });
+
+  it('after all were down for long, which is reported', async () => {
+    const onError = vi.fn();
+    await using cluster = await openTestCluster(state, { onError });
+    const seen = await follow(cluster, cluster.watch('sum'));
+    for (const id of ids) await cluster.crash(id);
+    await cluster.advance(40_000);
+    expect(onError).toHaveBeenCalledTimes(1);
+    for (const id of ids) await cluster.restart(id);
+    await cluster.state.add().then(() => cluster.advance(3000));
+    expect(seen).toEqual([0, 1]);
+  });
+
+  it('through a migration, and never reads data of one version by the query of another', async () => {
+    const queries = { sum: ({ sum }: { sum: { value: number } }) => sum.value / 100 };
+    const cents = defineState(collections, { add: ({ sum }) => sum.add(100) }, queries, {
+      version: 2,
+      migrate: ({ sum }) => sum.add(99 * sum.value),
+    });
+    await using cluster = await openTestCluster(state);
+    await cluster.state.add();
+    const seen = await Promise.all([cluster, cluster.member('c')].map(({ watch }) => follow(cluster, watch('sum'))));
+    for (const id of ['a', 'b']) {
+      await cluster.crash(id).then(() => cluster.restart(id, cents));
+      await cluster.advance(3000);
+      await cluster.state.add().then(() => cluster.advance(3000));
+    }
+    expect(seen).toEqual([[1, 2, 3], [1, 2, 3]]); // prettier-ignore
+  });
+});
+
+describe('a watch ends', () => {
+  it('with what its query throws', async () => {
+    await using one = await openTestState(state);
+    const seen = await follow(one, one.watch('positive'));
+    await one.state.add().then(() => one.advance(10));
+    expect(seen).toMatchObject([0, { code: 'refused' }]);
+  });
+
+  it('with the reason of its signal, and leaves nothing on the member', async () => {
+    await using cluster = await openTestCluster(state);
+    const controller = new AbortController();
+    const seen = await follow(cluster, cluster.watch('sum', [], { signal: controller.signal }));
+    const waiting = () => ids.reduce((sum, id) => sum + cluster.member(id).replica.status().state.watches, 0);
+    expect(waiting()).toBe(1);
+    controller.abort('enough');
+    await cluster.advance(10);
+    expect([seen, waiting()]).toEqual([[0, 'enough'], 0]);
+  });
+
+  it.each(['return', 'close'])('quietly by %s, also while its reader waits', async (how) => {
+    await using cluster = await openTestCluster(state);
+    const client = cluster.client();
+    const watch = client.watch('sum');
+    await watch.next();
+    const [next] = await Promise.all([
+      watch.next(),
+      cluster.advance(10).then(() => (how === 'close' ? client.close() : watch.return())),
+    ]);
+    expect(next).toEqual({ done: true, value: undefined });
+  });
+
+  it('with a timeout when no member gives a first answer', async () => {
+    const cluster = new StateCluster<typeof state>();
+    expect(await cluster.rejection(cluster.client(state).watch('sum').next())).toMatchObject({ code: 'timeout' });
+  });
+});
+
+describe('a watch is refused', () => {
+  const limit = { code: 'too-many-watches', message: expect.stringContaining('limit of 2 watches') };
+
+  it('beyond maxWatches of its client, until another one ends', async () => {
+    const client = new StateCluster<typeof state>().client(state, { maxWatches: 2 });
+    const [first] = [client.watch('sum'), client.watch('sum')];
+    expect(() => client.watch('sum')).toThrow(expect.objectContaining(limit));
+    await first.return();
+    client.watch('sum');
+  });
+
+  it('beyond maxWatches of its member, and the others go on', async () => {
+    await using cluster = await openTestCluster(state, { members: 1, maxWatches: 2 });
+    const seen = [];
+    for (let i = 0; i < 3; i++) seen.push(await follow(cluster, cluster.client().watch('sum')));
+    await cluster.state.add().then(() => cluster.advance(10));
+    expect(seen).toMatchObject([[0, 1], [0, 1], [limit]]);
+  });
+
+  it.each<[string, unknown, unknown]>([
+    ['query is "add"', 'add', []],
+    ['args is', 'get', 'k'],
+    ['4096 are allowed', 'get', ['k'.repeat(4096)]],
+  ])('with %s', (message, query, args) => {
+    expect(() => new StateCluster<typeof state>().client(state).watch(query as 'sum', args as [])).toThrow(message);
+  });
+});
