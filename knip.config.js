@@ -8,6 +8,7 @@ export default {
         'scripts/matrix/programs/*',
         'scripts/{build-when-needed,count-tests,site-plugin}.js',
         'examples/*/main.ts',
+        'examples/seats/{serve,page/page}.ts',
         'test/**/*.test.ts',
         'test/orms/install.ts',
         'test/house/tables/*.ts',

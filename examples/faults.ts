@@ -75,7 +75,7 @@ function upTo(max: number): (text: string) => number {
 }
 
 /** Prints lines for people, or JSON. */
-export function sayTo({ json }: FaultOptions): Say {
+export function sayTo({ json }: Pick<FaultOptions, 'json'>): Say {
   return (event, text) => {
     if (json) process.stdout.write(`${JSON.stringify(event)}\n`);
     else if (text !== '') process.stdout.write(`${text}\n`);

@@ -1,0 +1,24 @@
+/** Runs `member.ts` in a process of a `Cluster`: it ends with its parent, and answers the parent's questions. */
+import { serveParent, tellParent } from '../child-service.js';
+import type { Answers, Start } from './protocol.js';
+
+serveParent<Start>(async ({ environment }) => {
+  Object.assign(process.env, environment);
+  const { member } = await import('./member.js');
+
+  const status = (): Answers['status'] => {
+    const { role, state } = member.status();
+    return { isLeader: role === 'leader', dataVersion: state.dataVersion };
+  };
+  const contents = async (): Promise<Answers['contents']> => {
+    await member.applied(() => {}); // catches up with the leader
+    const taken = member.local.taken();
+    const byUser = Object.values(taken).map(({ user }) => [user, member.local.seatsOf(user)] as const);
+    return { taken, byUser: Object.fromEntries(byUser) };
+  };
+  process.on('message', (question: keyof Answers) => {
+    if (question === 'status') tellParent(status());
+    else void contents().then(tellParent);
+  });
+  return () => member.stop();
+});
