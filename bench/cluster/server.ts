@@ -20,6 +20,8 @@ export interface ServerOptions extends Pick<
   RaftNodeOptions,
   'snapshotEveryEntries' | 'trailingEntries' | 'maxTrailingEntries'
 > {
+  /** For `typed`: what its log holds. @defaultValue `'updates'` */
+  readonly replicate?: 'updates' | 'calls';
   /**
    * Which protocol replicates. `session` is Raft below a state machine with sessions, `typed` Raft below a replicated state,
    * `store` the store of `quorate/coordination`.

@@ -11,7 +11,7 @@ serveParent<Start>(async ({ environment }) => {
     return { isLeader: role === 'leader', dataVersion: state.dataVersion };
   };
   const contents = async (): Promise<Answers['contents']> => {
-    await member.applied(() => {}); // catches up with the leader
+    await member.node.read(); // catches up with the leader
     const taken = member.local.taken();
     const byUser = Object.values(taken).map(({ user }) => [user, member.local.seatsOf(user)] as const);
     return { taken, byUser: Object.fromEntries(byUser) };

@@ -58,7 +58,7 @@ class Entry<K, V> {
   }
 }
 
-export class InsertionOrderedMap<K extends StateKey, V> extends MapCollection<K, V> implements ReplicatedMap<K, V> {
+class InsertionOrderedMap<K extends StateKey, V> extends MapCollection<K, V> implements ReplicatedMap<K, V> {
   /** By their numbers. */
   readonly #entries = new SortedPages<number, Entry<K, V>>();
   readonly #index = new KeyIndex<Key, Entry<K, V>>();

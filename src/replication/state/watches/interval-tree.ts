@@ -1,7 +1,7 @@
 import { isBefore, type StateKey } from '../collections/keys.js';
 
 /** The keys from one on, and before another one, with what belongs to them. */
-export class Span<Item> {
+export interface Span<Item> {
   readonly from: StateKey;
   readonly to: StateKey;
   readonly item: Item;
@@ -9,15 +9,8 @@ export class Span<Item> {
   readonly number: number;
   /** The highest `to` from here down. */
   reach: StateKey;
-  left: Span<Item> | null = null;
-  right: Span<Item> | null = null;
-
-  constructor(from: StateKey, to: StateKey, item: Item, number: number) {
-    this.from = from;
-    this.reach = this.to = to;
-    this.item = item;
-    this.number = number;
-  }
+  left: Span<Item> | null;
+  right: Span<Item> | null;
 }
 
 type Tree<Item> = Span<Item> | null;
@@ -29,7 +22,7 @@ export class IntervalTree<Item> {
 
   /** Returns what {@link delete} takes. */
   add(from: StateKey, to: StateKey, item: Item): Span<Item> {
-    const span = new Span(from, to, item, ++this.#count);
+    const span = { from, to, item, number: ++this.#count, reach: to, left: null, right: null };
     const [lower, higher] = split(this.#root, span);
     this.#root = join(join(lower, span), higher);
     return span;
