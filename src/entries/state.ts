@@ -24,11 +24,13 @@ export type {
   Functions,
   LocalQueries,
   NotAsync,
+  PlainArguments,
   QueryState,
   StateDefinition,
   VersionOptions,
 } from '../replication/state/define.js';
 export type { Key } from '../base/core/key.js';
+export type { Plain, PlainResults } from '../replication/state/plain.js';
 export { openReplica, openReplicaOn } from '../replication/state/replica.js';
 export type {
   LogReplicaOptions,

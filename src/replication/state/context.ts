@@ -1,5 +1,6 @@
 import { nextRandom, seedRandom, type RandomState } from '../../base/core/random.js';
 import type { Agenda } from './agenda.js';
+import type { Plain } from './plain.js';
 
 /** What a query may ask for besides the collections. */
 export interface QueryContext {
@@ -38,7 +39,7 @@ export interface CommandContext {
    * @returns its id
    * @throws InvalidOptionError
    */
-  schedule(command: string, args: readonly unknown[], options: ScheduleOptions): string;
+  schedule<const Args extends readonly unknown[]>(command: string, args: Plain<Args>, options: ScheduleOptions): string;
   /** Cancels a scheduled command. Returns whether it was still waiting. */
   cancel(id: string): boolean;
 }

@@ -2,6 +2,7 @@ import { InvalidOptionError } from '../../base/core/errors.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import type { CollectionKind } from './collections/collection.js';
 import type { CommandContext, QueryContext } from './context.js';
+import type { Plain, PlainResults } from './plain.js';
 
 /** The collections of a state, by name. */
 export type Collections = Readonly<Record<string, CollectionKind>>;
@@ -70,8 +71,11 @@ export type AnyState = StateDefinition<any, any, any>;
 // eslint-disable-next-line @typescript-eslint/no-explicit-any -- arguments without types are any: plain JavaScript has none
 type Given<Args extends readonly unknown[]> = { [At in keyof Args]: [Args[At]] extends [never] ? any : Args[At] };
 
+/** The arguments of a function, as a call takes them: they cross the network, so each is {@link Plain}. */
+export type PlainArguments<Args extends readonly unknown[]> = { [At in keyof Args]: Plain<Args[At]> };
+
 type Call<Function> = Function extends (state: never, ...args: infer Args) => infer Result
-  ? (...args: Given<Args>) => Promise<Result>
+  ? (...args: PlainArguments<Given<Args>>) => Promise<Result>
   : never;
 
 /** The functions of a state as its callers see them: without the first argument, and with a promise of the result. */
@@ -105,14 +109,14 @@ export type LocalQueries<State extends AnyState> = {
  * @typeParam Queries - the functions that read them
  * @throws InvalidOptionError for names and functions that cannot be used
  */
-export function defineState<C extends Collections, Commands extends Functions<CommandState<C>>>(
-  collections: C,
-  commands: Commands,
-): StateDefinition<C, Commands, object>;
 export function defineState<
   C extends Collections,
-  Commands extends Functions<CommandState<C>>,
-  Queries extends Functions<QueryState<C>>,
+  Commands extends Functions<CommandState<C>> & PlainResults<Commands>,
+>(collections: C, commands: Commands): StateDefinition<C, Commands, object>;
+export function defineState<
+  C extends Collections,
+  Commands extends Functions<CommandState<C>> & PlainResults<Commands>,
+  Queries extends Functions<QueryState<C>> & PlainResults<Queries>,
 >(
   collections: C,
   commands: Commands,

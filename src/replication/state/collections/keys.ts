@@ -9,14 +9,24 @@ import { checkOptions } from '../../../base/core/options.js';
 export type StateKey = Key | readonly Key[];
 
 /** The beginning of a key: of a text, or the first parts of a tuple. */
-export type KeyPrefix<K> = K extends readonly Key[] ? Readonly<Partial<K>> : K extends string ? string : never;
+export type KeyPrefix<K> = K extends readonly [infer First, ...infer Rest]
+  ? readonly [] | readonly [First, ...Extract<KeyPrefix<Rest>, readonly unknown[]>]
+  : K extends readonly Key[]
+    ? Readonly<K>
+    : K extends string
+      ? string
+      : never;
 
-/** Which entries a loop visits. */
-export interface Range<K> {
+/**
+ * Which entries a loop visits.
+ *
+ * @typeParam Bound - what `from` and `to` are; an ordered map also takes a {@link KeyPrefix}
+ */
+export interface Range<K, Bound = K> {
   /** The first key. @defaultValue the lowest */
-  readonly from?: K | KeyPrefix<K>;
+  readonly from?: Bound;
   /** The key before which it ends. @defaultValue none: it goes on to the highest */
-  readonly to?: K | KeyPrefix<K>;
+  readonly to?: Bound;
   /** Only the keys that begin with this text, or with these parts of a tuple. @defaultValue all keys */
   readonly prefix?: KeyPrefix<K>;
   /** Whether the highest key comes first. @defaultValue `false` */

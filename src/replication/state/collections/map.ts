@@ -1,4 +1,5 @@
 import type { Key } from '../../../base/core/key.js';
+import type { Plain } from '../plain.js';
 import type { CollectionKind, Expiry } from './collection.js';
 import { keptValue } from './kept-value.js';
 import { KeyIndex } from './key-index.js';
@@ -24,14 +25,18 @@ export interface MapReader<K extends StateKey = Key, V = unknown> extends Iterab
   entries(): Iterable<[K, Readonly<V>]>;
 }
 
-/** A map as a command sees it: like a `Map`, with plain data as values. Loops may change it. */
-export interface ReplicatedMap<K extends StateKey = Key, V = unknown> extends MapReader<K, V> {
+/**
+ * A map as a command sees it: like a `Map`, with plain data as values. Loops may change it.
+ *
+ * @typeParam Input - what `set` takes; leave it out
+ */
+export interface ReplicatedMap<K extends StateKey = Key, V = unknown, Input = Plain<V>> extends MapReader<K, V> {
   /**
    * Stores a copy of the value. Without `expiry` the entry stays, also if it was to expire; only a migration keeps its time.
    *
    * @throws QuorateError with code `invalid-key`, `not-encodable` or `invalid-option`
    */
-  set(key: K, value: V, expiry?: Expiry): void;
+  set(key: K, value: Input, expiry?: Expiry): void;
   /** Whether there was an entry. */
   delete(key: K): boolean;
 }

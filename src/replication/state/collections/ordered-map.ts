@@ -1,6 +1,7 @@
 import type { Key } from '../../../base/core/key.js';
+import type { Plain } from '../plain.js';
 import type { CollectionKind } from './collection.js';
-import { checkStateKey, type Range, type StateKey } from './keys.js';
+import { checkStateKey, type KeyPrefix, type Range, type StateKey } from './keys.js';
 import { MapCollection } from './map-collection.js';
 import type { MapReader, ReplicatedMap } from './map.js';
 import { SortedPages } from './sorted-pages.js';
@@ -8,18 +9,23 @@ import { SortedPages } from './sorted-pages.js';
 /** What queries see of an {@link OrderedMap}. Loops visit what is there when they begin, in the order of the keys. */
 export interface OrderedMapReader<K extends StateKey = Key, V = unknown> extends MapReader<K, V> {
   /** The keys of a range. */
-  keys(range?: Range<K>): Iterable<K>;
+  keys(range?: Range<K, K | KeyPrefix<K>>): Iterable<K>;
   /** The values of a range. */
-  values(range?: Range<K>): Iterable<Readonly<V>>;
+  values(range?: Range<K, K | KeyPrefix<K>>): Iterable<Readonly<V>>;
   /** The entries of a range. */
-  entries(range?: Range<K>): Iterable<[K, Readonly<V>]>;
+  entries(range?: Range<K, K | KeyPrefix<K>>): Iterable<[K, Readonly<V>]>;
 }
 
-/** A map in the order of its keys, as a command sees it. */
-export interface OrderedMap<K extends StateKey = Key, V = unknown> extends OrderedMapReader<K, V>, ReplicatedMap<K, V> {
-  keys(range?: Range<K>): Iterable<K>;
-  values(range?: Range<K>): Iterable<Readonly<V>>;
-  entries(range?: Range<K>): Iterable<[K, Readonly<V>]>;
+/**
+ * A map in the order of its keys, as a command sees it.
+ *
+ * @typeParam Input - what `set` takes; leave it out
+ */
+export interface OrderedMap<K extends StateKey = Key, V = unknown, Input = Plain<V>>
+  extends OrderedMapReader<K, V>, ReplicatedMap<K, V, Input> {
+  keys(range?: Range<K, K | KeyPrefix<K>>): Iterable<K>;
+  values(range?: Range<K, K | KeyPrefix<K>>): Iterable<Readonly<V>>;
+  entries(range?: Range<K, K | KeyPrefix<K>>): Iterable<[K, Readonly<V>]>;
 }
 
 /**

@@ -1,4 +1,5 @@
 import type { ChangeLog } from '../change-log.js';
+import type { Plain } from '../plain.js';
 import type { Collection, CollectionKind } from './collection.js';
 import { keptValue } from './kept-value.js';
 import { entriesOf, SortedPages } from './sorted-pages.js';
@@ -11,10 +12,14 @@ export interface QueueReader<V = unknown> extends Iterable<Readonly<V>> {
   peek(): Readonly<V> | undefined;
 }
 
-/** A queue as a command sees it: first in, first out. */
-export interface ReplicatedQueue<V = unknown> extends QueueReader<V> {
+/**
+ * A queue as a command sees it: first in, first out.
+ *
+ * @typeParam Input - what `push` takes; leave it out
+ */
+export interface ReplicatedQueue<V = unknown, Input = Plain<V>> extends QueueReader<V> {
   /** Puts a copy of a value last. @throws QuorateError with code `not-encodable` */
-  push(value: V): void;
+  push(value: Input): void;
   /** Takes the first value; `undefined` when there is none. */
   shift(): Readonly<V> | undefined;
 }

@@ -8,7 +8,7 @@ import type { RequestOptions } from '../../../io/requests/request.js';
 import { isWorthRepeating } from '../../sessions/attempts.js';
 import { valueOf } from '../call-result.js';
 import { encodeCall } from '../command.js';
-import type { AnyState, LocalQueries } from '../define.js';
+import type { AnyState, LocalQueries, PlainArguments } from '../define.js';
 import { every } from '../every.js';
 import {
   checkWatchedCall,
@@ -51,7 +51,7 @@ export type WatchQuery<State extends AnyState> = <Name extends keyof LocalQuerie
 export type ArgumentsOf<
   State extends AnyState,
   Name extends keyof LocalQueries<State>,
-> = LocalQueries<State>[Name] extends (...args: infer Args) => unknown ? Readonly<Args> : never;
+> = LocalQueries<State>[Name] extends (...args: infer Args) => unknown ? Readonly<PlainArguments<Args>> : never;
 
 /** What {@link Watches} need. */
 export interface WatchesOptions {

@@ -1,0 +1,83 @@
+/**
+ * `V`, if it is plain data: null, booleans, numbers, strings, `Uint8Array`s, arrays and plain objects. Otherwise nothing can be given
+ * for the parts that are not, such as a `Date`, a `Map`, a `bigint` or a method.
+ *
+ * It looks ten levels deep. It accepts `any`, `unknown`, type parameters and classes without methods: only the run checks these.
+ */
+export type Plain<V> = Probe extends Unless<Flaws<V>> ? V : PlainParts<V>;
+
+/** Fits all functions, by name, whose results are {@link Plain}. */
+export type PlainResults<F> = {
+  readonly [Name in keyof F]: Probe extends Unless<Flaws<ResultOf<F[Name]>>>
+    ? unknown
+    : (...args: never) => PlainParts<ResultOf<F[Name]>>;
+};
+
+type ResultOf<F> = F extends (...args: never) => infer Result ? Result : never;
+
+/*
+ * `Probe extends Unless<Flaw>` says `Flaw extends never`: a type with only optional fields refuses an object that has none of them.
+ * The difference is in generic code. While `Flaw` depends on a type parameter, the compiler takes this form to be true, and does not
+ * ask that a value fits the other branch too.
+ */
+type Probe = { readonly probe: true };
+type Unless<Flaw> = { readonly [Name in Flaw & string]?: unknown };
+
+/** With the wrappers, because `Readonly` makes an object type of a branded primitive. */
+// eslint-disable-next-line @typescript-eslint/no-wrapper-object-types -- see above
+type Leaf = undefined | void | null | Boolean | Number | String | Uint8Array;
+
+/** What is refused as a whole. Other objects are refused for their methods. */
+// eslint-disable-next-line @typescript-eslint/no-unsafe-function-type -- classes and functions of all kinds
+type Special =
+  | bigint
+  | symbol
+  | Function
+  | Date
+  | RegExp
+  | ArrayBufferLike
+  | ArrayBufferView
+  | Iterable<unknown>
+  | AsyncIterable<unknown>;
+
+/** Whether there is nothing to look into. The depth ends recursive types. `Object` fits all values, and a `unique symbol` is a brand. */
+type IsOpaque<V, Depth extends unknown[]> = unknown extends V
+  ? true
+  : Depth['length'] extends 10
+    ? true
+    : V extends Leaf
+      ? true
+      : V extends symbol
+        ? symbol extends V
+          ? false
+          : true
+        : string extends keyof V
+          ? false
+          : 'isPrototypeOf' extends keyof V
+            ? true
+            : false;
+
+/** `never` for plain data. Fields named by symbols are not stored, so they do not count. */
+type Flaws<V, Depth extends unknown[] = []> = V extends unknown
+  ? IsOpaque<V, Depth> extends true
+    ? never
+    : V extends readonly unknown[]
+      ? { [At in keyof V]: Flaws<V[At], [...Depth, 0]> }[number]
+      : V extends Special
+        ? 'flaw'
+        : { [Name in keyof V]-?: Flaws<V[Name], [...Depth, 0]> }[Exclude<keyof V, symbol>]
+  : never;
+
+/** The values of `V` that are plain data: of `string | Date` the strings, of an `Iterable` the arrays. The rest words the error. */
+type PlainParts<V, Depth extends unknown[] = []> = V extends unknown
+  ? [Flaws<V, Depth>] extends [never]
+    ? V
+    : V extends readonly unknown[]
+      ? { [At in keyof V]: PlainParts<V[At], [...Depth, 0]> }
+      : V extends Special
+        ? { 'must be plain data': never } | Extract<Uint8Array | string, V> | ArrayFor<V, Depth>
+        : { [Name in keyof V]: Name extends symbol ? V[Name] : PlainParts<V[Name], [...Depth, 0]> }
+  : never;
+
+type ArrayFor<V, Depth extends unknown[]> =
+  V extends Iterable<infer Item> ? (Item[] extends V ? readonly PlainParts<Item, [...Depth, 0]>[] : never) : never;

@@ -1,0 +1,375 @@
+import { describe, expectTypeOf, it } from 'vitest';
+import {
+  defineState,
+  map,
+  orderedMap,
+  queue,
+  type AnyState,
+  type Collections,
+  type CommandContext,
+  type CommandState,
+  type Functions,
+  type OrderedMap,
+  type Plain,
+  type QueryWatch,
+  type Range,
+  type Replica,
+  type ReplicatedMap,
+  type ReplicatedQueue,
+  type StateClient,
+} from '../../../src/entries/state.js';
+
+/** The compiler checks the body, which never runs. */
+function compiles(name: string, body: (...given: never[]) => unknown): void {
+  it(name, () => {
+    expectTypeOf(body).toBeFunction();
+  });
+}
+
+declare function clientOf<State extends AnyState>(state: State): StateClient<State>;
+declare function memberOf<State extends AnyState>(state: State): Replica<State>;
+declare function some<V>(): V;
+declare const brand: unique symbol;
+
+// eslint-disable-next-line @typescript-eslint/no-explicit-any -- programs use it
+type Any = any;
+type Json = null | boolean | number | string | Json[] | { [key: string]: Json };
+type Chain<V> = readonly [V, Chain<V> | null];
+type Id = string & { readonly [brand]: 'id' };
+type Takes<V> = [V] extends [Plain<V>] ? true : false;
+
+interface Seat {
+  readonly owner: string;
+  note?: string;
+  tags?: readonly string[];
+}
+
+interface Tree<V> {
+  value: V;
+  children: Tree<V>[];
+  parent?: Tree<V>;
+}
+
+interface Money {
+  cents: number;
+  toString(): string;
+}
+
+describe('plain data', () => {
+  compiles('keeps its type', () => {
+    expectTypeOf<Plain<Seat>>().toEqualTypeOf<Seat>();
+    expectTypeOf<Plain<Seat | Id | null | undefined>>().toEqualTypeOf<Seat | Id | null | undefined>();
+    expectTypeOf<Plain<Any>>().toBeAny();
+    expectTypeOf<Plain<unknown>>().toBeUnknown();
+    expectTypeOf<Takes<Json | Tree<Json> | Chain<number>>>().toEqualTypeOf<true>();
+    expectTypeOf<Takes<Buffer | Uint8Array | Readonly<Uint8Array> | Readonly<Buffer>>>().toEqualTypeOf<true>();
+    expectTypeOf<
+      Takes<{ a: Any; b: unknown; c: object; d?: never; e: Record<string, unknown> }>
+    >().toEqualTypeOf<true>();
+    expectTypeOf<Takes<Seat & { [brand]: () => void; readonly kind: typeof brand }>>().toEqualTypeOf<true>();
+    // eslint-disable-next-line @typescript-eslint/no-wrapper-object-types -- programs use it
+    expectTypeOf<Takes<Object>>().toEqualTypeOf<true>();
+  });
+
+  compiles('is what collections give back', () => {
+    type Cents = number & { readonly unit: 'cents' };
+    type Path = string[] & { readonly [brand]: 'path' };
+    expectTypeOf<Takes<Readonly<Id>>>().toEqualTypeOf<true>();
+    expectTypeOf<Takes<Readonly<Cents>>>().toEqualTypeOf<true>();
+    expectTypeOf<Takes<Readonly<Path> | Path | Readonly<Json> | Readonly<Any>>>().toEqualTypeOf<true>();
+    defineState(
+      { ids: map<string, Id>(), documents: map<string, Json>() },
+      { copy: ({ documents }, to: string, value: Json) => documents.set(to, value) },
+      { all: ({ ids, documents }) => ({ ids: [...ids], documents: [...documents] }) },
+    );
+  });
+
+  compiles('is not what the run refuses', () => {
+    expectTypeOf<
+      | Takes<Date>
+      | Takes<Readonly<Date>>
+      | Takes<Map<string, number>>
+      | Takes<ReadonlySet<string>>
+      | Takes<Money>
+      | Takes<() => void>
+      | Takes<bigint>
+      | Takes<symbol>
+      | Takes<Iterable<string>>
+      | Takes<Iterator<string>>
+      | Takes<Generator<string>>
+      | Takes<Promise<string>>
+      | Takes<Float64Array>
+      | Takes<Uint8ClampedArray>
+      | Takes<ArrayBuffer>
+      | Takes<{ a: { b?: readonly [string, Date][] } }>
+      | Takes<{ a: Any; b: unknown; c: Date }>
+      | Takes<Record<string, bigint>>
+      | Takes<Tree<Date>>
+      | Takes<Chain<Date>>
+    >().toEqualTypeOf<false>();
+  });
+
+  compiles('is all that collections take', () => {
+    const collections = {
+      dates: map<string, Date>(),
+      rows: orderedMap<string, { id: string; at?: Date }>(),
+      jobs: queue<string | bigint>(),
+      seats: map<string, Seat>(),
+    };
+    defineState(collections, {
+      fill({ dates, rows, jobs, seats }) {
+        // @ts-expect-error -- a Date
+        dates.set('a', new Date());
+        // @ts-expect-error -- a Date inside
+        rows.set('a', { id: 'a', at: new Date() });
+        // @ts-expect-error -- a bigint
+        jobs.push(1n);
+        // @ts-expect-error -- a field that a seat lacks
+        seats.set('a', { owner: 'ann', nots: '' });
+        rows.set('a', { id: 'a' });
+        jobs.push('a');
+        seats.set('b', seats.get('a')!);
+      },
+    });
+  });
+
+  compiles('is all that calls and watches take', async () => {
+    const state = defineState(
+      {},
+      {
+        at: (_, at: Date) => at.getTime(),
+        count: (_, names: Iterable<string>, ...more: { at: Date }[]) => [...names, ...more].length,
+        book: (_, id: Id, seat?: Seat) => ({ id, seat }),
+        untyped: (_, value) => void value,
+      },
+      { since: (_, since: { at: Date }) => since.at.getTime() },
+    );
+    const client = clientOf(state);
+    // @ts-expect-error -- a Date
+    await client.state.at(new Date());
+    // @ts-expect-error -- a Set
+    await client.state.count(new Set(['a']));
+    // @ts-expect-error -- a Date inside
+    await client.state.count([], { at: new Date() });
+    // @ts-expect-error -- a Date inside
+    await client.with({ reads: 'local' }).since({ at: new Date() });
+    // @ts-expect-error -- a Date inside
+    client.watch('since', [{ at: new Date() }]);
+    await client.state.count(['a']);
+    memberOf(state).local.since({ at: new Date() }); // nothing is encoded
+    expectTypeOf(client.state.book).toEqualTypeOf<
+      (id: Id, seat?: Seat) => Promise<{ id: Id; seat: Seat | undefined }>
+    >();
+    expectTypeOf(client.state.untyped).parameter(0).toBeAny();
+  });
+
+  compiles('is all that can be scheduled', (context: CommandContext) => {
+    const soon = { delayMs: 1 };
+    context.schedule('a', [], soon);
+    context.schedule('a', ['a', 1, undefined, some<Seat>(), some<Json>()], soon);
+    context.schedule('a', some<readonly unknown[]>(), soon);
+    context.schedule('a', some<Any>(), soon);
+    // @ts-expect-error -- a Date
+    context.schedule('a', ['a', new Date()], soon);
+    // @ts-expect-error -- a Date beside what is not known
+    context.schedule('a', [some<unknown>(), new Date()], soon);
+    // @ts-expect-error -- a Set inside
+    context.schedule('a', [{ names: new Set() }], soon);
+    // @ts-expect-error -- not an array
+    context.schedule('a', 'b', soon);
+  });
+
+  compiles('is all that functions return', () => {
+    const collections = { seats: map<string, Seat>() };
+    defineState(collections, {
+      fine: ({ seats }, id: string) => seats.get(id),
+      // @ts-expect-error -- a Date
+      now: ({ context }) => new Date(context.time),
+    });
+    defineState(collections, {
+      // @ts-expect-error -- a bigint
+      big: () => 1n,
+    });
+    defineState(
+      collections,
+      { free: ({ seats }, id: string) => void seats.delete(id) },
+      {
+        fine: ({ seats }) => [...seats],
+        // @ts-expect-error -- an iterator
+        ids: ({ seats }) => seats.keys(),
+        // @ts-expect-error -- a Map inside
+        all: ({ seats }) => ({ all: new Map(seats) }),
+      },
+    );
+  });
+});
+
+describe('generic code', () => {
+  function makeStore<V>() {
+    return defineState(
+      { values: map<string, V>(), rows: orderedMap<string, { value: V | null; all: V[] }>(), jobs: queue<V>() },
+      {
+        put: ({ values }, key: string, value: V) => values.set(key, value),
+        wrap({ values, rows, jobs, context }, key: string, row: { value: V | null; all: V[] }, value?: V) {
+          rows.set(key, row);
+          rows.set(key, { value: null, all: [] });
+          values.set(key, values.get(key)!);
+          jobs.push(jobs.shift()!);
+          context.schedule('put', [key, value], { delayMs: 1 });
+          return { row, value };
+        },
+      },
+      { get: ({ values }, key: string) => values.get(key), count: (_, values: readonly V[]) => values.length },
+    );
+  }
+
+  compiles('stores, passes and returns its type parameters', async <V, Row extends Seat>(value: V, row: Row) => {
+    const member = memberOf(makeStore<V>());
+    await member.state.put('a', value);
+    await member.state.wrap('a', { value: null, all: [value] }, value);
+    await member.state.put('b', (await member.state.get('a'))!);
+    await memberOf(makeStore<Row | null>()).state.put('a', null);
+    await memberOf(makeStore<Row>()).state.put('a', { ...row, note: '' });
+    member.watch('count', [[value]]);
+    const store: { put(key: string, value: V): Promise<void> } = member.state;
+    return store;
+  });
+
+  compiles('is checked once its types are known', async () => {
+    expectTypeOf(clientOf(makeStore<Seat>()).state.put).toEqualTypeOf<(key: string, value: Seat) => Promise<void>>();
+    // @ts-expect-error -- a Date
+    await clientOf(makeStore<Date>()).state.put('a', new Date());
+  });
+
+  compiles('passes functions on', <C extends Collections, F extends Functions<CommandState<C>>>(c: C, commands: F) => {
+    defineState(c, some<Functions<CommandState<C>>>());
+    defineState(c, { ...commands, ping: () => 1 });
+    return defineState(c, commands);
+  });
+
+  compiles('takes ranges', <K extends string>(rows: OrderedMap<K>, range: Range<K>, key: K) => {
+    rows.keys(range);
+    rows.keys({ from: key, to: range.to ?? key });
+    return range.from satisfies K | undefined;
+  });
+
+  compiles('takes collections', (seats: OrderedMap<string, Seat>, jobs: ReplicatedQueue<Seat>) => {
+    function put<V>(values: ReplicatedMap<string, V>, value: V): V {
+      values.set('a', value);
+      return value;
+    }
+    expectTypeOf(put(seats, some<Seat>())).toEqualTypeOf<Seat>();
+    expectTypeOf(seats).toExtend<ReplicatedMap>();
+    expectTypeOf(seats).toExtend<{ set(key: string, value: Seat): void }>();
+    expectTypeOf(jobs).toExtend<ReplicatedQueue>();
+  });
+});
+
+describe('keys and expiry', () => {
+  compiles('take tuples and their first parts', (rows: OrderedMap<[string, number], Seat>, seat: Seat) => {
+    rows.set(['ann', 1], seat);
+    expectTypeOf(rows.keys({ prefix: ['ann'] })).toEqualTypeOf<Iterable<[string, number]>>();
+    rows.values({ from: ['ann'], to: ['bob', 2], prefix: [], reverse: true });
+    rows.get(['ann', 1] as const);
+    // @ts-expect-error -- a part is missing
+    rows.get(['ann']);
+    // @ts-expect-error -- the parts are swapped
+    rows.set([1, 'ann'], seat);
+    // @ts-expect-error -- the first part is a text
+    rows.keys({ prefix: [1] });
+    // @ts-expect-error -- not a tuple
+    rows.keys({ prefix: 'ann' });
+    // @ts-expect-error -- a part too many
+    rows.keys({ from: ['ann', 1, 2] });
+    // @ts-expect-error -- a gap
+    rows.keys({ to: [undefined, 1] });
+  });
+
+  compiles('take readonly tuples, arrays and texts', () => {
+    const rows = some<OrderedMap<readonly [string, number], Seat>>();
+    rows.keys({ prefix: ['ann'] as const, from: some<[string, number]>() });
+    rows.has(some<[string, number]>());
+    some<OrderedMap<string[]>>().keys({ prefix: ['a', 'b'] });
+    some<OrderedMap<[string, ...number[]]>>().keys({ prefix: ['a', 1, 2], from: [] });
+    some<OrderedMap<Id>>().keys({ prefix: 'a' });
+    expectTypeOf(some<Range<Id>>().from).toEqualTypeOf<Id | undefined>();
+    // @ts-expect-error -- a part is undefined
+    some<OrderedMap<string[]>>().keys({ prefix: [undefined] });
+    // @ts-expect-error -- numbers have no prefix
+    some<OrderedMap<number>>().keys({ prefix: 1 });
+    // @ts-expect-error -- a boolean is not a part
+    orderedMap<[string, boolean]>();
+  });
+
+  compiles('take a time to live', (seats: ReplicatedMap<string, Seat>, seat: Seat, ttlMs?: number) => {
+    seats.set('a', seat, { ttlMs });
+    seats.set('a', seat, { expiresAt: seats.expiresAt('a') });
+    // @ts-expect-error -- not an option
+    seats.set('a', seat, { ttl: 1 });
+    // @ts-expect-error -- not options
+    seats.set('a', seat, 1000);
+  });
+});
+
+describe('versions', () => {
+  compiles('give migrations the collections', () => {
+    const state = defineState(
+      { seats: map<string, Seat>() },
+      { free: ({ seats }, id: string) => seats.delete(id) },
+      {},
+      {
+        version: 2,
+        migrate({ seats, context }, from, collection) {
+          expectTypeOf([from, context.time]).toEqualTypeOf<number[]>();
+          const old = collection('seats', map<string, string>());
+          expectTypeOf(old).toEqualTypeOf<ReplicatedMap<string, string>>();
+          for (const [id, owner] of old) seats.set(id, { owner });
+          // @ts-expect-error -- the old shape
+          seats.set('a', 'ann');
+        },
+        revert({ seats }, _, collection) {
+          for (const [id, { owner }] of seats) collection('seats', map<string, string>()).set(id, owner);
+        },
+      },
+    );
+    expectTypeOf(clientOf(state).state.free).toEqualTypeOf<(id: string) => Promise<boolean>>();
+    // @ts-expect-error -- a migration must not wait
+    defineState({}, {}, {}, { version: 2, migrate: async () => {} });
+    // @ts-expect-error -- not an option
+    defineState({}, {}, {}, { version: 2, migration() {} });
+  });
+});
+
+describe('watches', () => {
+  compiles('infer name, arguments and answer', async (signal: AbortSignal) => {
+    const state = defineState(
+      { seats: map<string, Seat>() },
+      { free: ({ seats }, id: string) => seats.delete(id) },
+      {
+        seat: ({ seats }, id: string) => seats.get(id),
+        size: ({ seats }) => seats.size,
+        ids: ({ seats }, limit?: number) => [...seats.keys()].slice(0, limit),
+        untyped: ({ seats }, id) => seats.has(id),
+      },
+    );
+    const client = clientOf(state);
+    for await (const seat of client.watch('seat', ['a'], { signal })) {
+      expectTypeOf(seat).toEqualTypeOf<Readonly<Seat> | undefined>();
+    }
+    await using sizes = memberOf(state).watch('size');
+    expectTypeOf(sizes).toEqualTypeOf<QueryWatch<number>>();
+    expectTypeOf(client.watch('ids')).toEqualTypeOf<QueryWatch<string[]>>();
+    client.watch('ids', [1] as const);
+    client.watch('size', [], { signal });
+    client.watch('size', undefined, { signal });
+    client.watch('untyped', ['a']);
+    // @ts-expect-error -- a command
+    client.watch('free', ['a']);
+    // @ts-expect-error -- the arguments are missing
+    client.watch('seat');
+    // @ts-expect-error -- not a text
+    client.watch('seat', [1]);
+    // @ts-expect-error -- options in place of the arguments
+    client.watch('size', { signal });
+  });
+});
