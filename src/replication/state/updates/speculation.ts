@@ -24,6 +24,10 @@ export class Speculation {
     this.#changes = changes;
   }
 
+  get isEmpty(): boolean {
+    return this.#pending.length === 0;
+  }
+
   /** From here on the collections hold all changes. */
   show(): void {
     if (this.#isShown) return;

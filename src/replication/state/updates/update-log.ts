@@ -56,7 +56,7 @@ export class UpdateLog {
     const update = own?.update ?? unlessDamaged(() => decodeUpdate(bytes, store));
     if (update === null) return false;
     if (own === null) {
-      speculation.drop(replacedError());
+      if (!speculation.isEmpty) speculation.drop(replacedError());
       visit(update.changes, redo);
     }
     this.#applyCommands(contents, update);
