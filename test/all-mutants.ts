@@ -34,6 +34,7 @@ import { resilienceMutants } from './traffic/resilience/mutants.js';
 import { rpcMutants } from './traffic/rpc/mutants.js';
 import { sessionTokenMutants } from './replication/session-token/mutants.js';
 import { stateMutants } from './replication/state/mutants.js';
+import { updateMutants } from './replication/state/update-mutants.js';
 import { sqlMutants } from './io/sql/mutants.js';
 import { storageMutants } from './io/storage/mutants.js';
 import { tooLargeMutants } from './replication/raft/too-large-mutants.js';
@@ -59,6 +60,7 @@ export const allMutants: Readonly<Record<string, readonly Mutant[]>> = {
   host: hostMutants,
   sessions: clientSessionMutants,
   state: stateMutants,
+  'state-updates': updateMutants,
   merge: mergeMutants,
   'session-token': sessionTokenMutants,
   coordination: coordinationMutants,

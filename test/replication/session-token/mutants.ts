@@ -61,8 +61,8 @@ export const sessionTokenMutants: readonly Mutant[] = [
   {
     name: 'the token of a write through a follower lacks the write',
     suite: 'test/replication/session-token/replica.test.ts',
-    file: 'replication/state/replica.ts',
-    find: 'if (this.#route.sentToOthers > sentBefore) await this.#catchUp();',
+    file: 'replication/state/log-replica.ts',
+    find: 'if (sent() > sentBefore) await this.#catchUp();',
     replace: '',
   },
   {
