@@ -43,14 +43,14 @@ export interface VersionOptions<C extends Collections = Collections> {
    *
    * @defaultValue none: the data stays as it is
    */
-  migrate?(state: CommandState<C>, from: number, collection: CollectionOf): NotAsync | void;
+  migrate?(this: void, state: CommandState<C>, from: number, collection: CollectionOf): NotAsync | void;
   /**
    * Brings the data back to the older version `to`, when most members have gone back to that. A member of this version runs it, so roll
    * back one member at a time.
    *
    * @defaultValue none: members of older versions cannot use the data
    */
-  revert?(state: CommandState<C>, to: number, collection: CollectionOf): NotAsync | void;
+  revert?(this: void, state: CommandState<C>, to: number, collection: CollectionOf): NotAsync | void;
 }
 
 /** What `defineState` returns: what members replicate, and what clients call. */

@@ -4,35 +4,36 @@
  *
  * It looks ten levels deep. It accepts `any`, `unknown`, type parameters and classes without methods: only the run checks these.
  */
-export type Plain<V> = Probe extends Unless<Flaws<V>> ? V : PlainParts<V>;
+export type Plain<V> = { probe: true } extends PlainTest<V> ? V : PlainParts<V>;
 
 /** Fits all functions, by name, whose results are {@link Plain}. */
-export type PlainResults<F> = {
-  readonly [Name in keyof F]: Probe extends Unless<Flaws<ResultOf<F[Name]>>>
-    ? unknown
-    : (...args: never) => PlainParts<ResultOf<F[Name]>>;
-};
+export type PlainResults<F> = { readonly [Name in keyof F]: PlainFunction<F[Name]> };
+
+/** Fits a function whose result is {@link Plain}. @internal */
+export type PlainFunction<F> =
+  { probe: true } extends PlainTest<ResultOf<F>> ? unknown : (...args: never) => PlainParts<ResultOf<F>>;
 
 type ResultOf<F> = F extends (...args: never) => infer Result ? Result : never;
 
-/*
- * `Probe extends Unless<Flaw>` says `Flaw extends never`: a type with only optional fields refuses an object that has none of them.
- * The difference is in generic code. While `Flaw` depends on a type parameter, the compiler takes this form to be true, and does not
- * ask that a value fits the other branch too.
+/**
+ * Another object extends this only if `V` has no flaws: a type with only optional fields refuses an object that has none of them.
+ * `Flaws<V> extends never` would break generic code. While `V` is a type parameter, the compiler takes this form to be true, and does
+ * not ask that a value fits the other branch too.
+ *
+ * @internal
  */
-type Probe = { readonly probe: true };
-type Unless<Flaw> = { readonly [Name in Flaw & string]?: unknown };
+export type PlainTest<V> = { readonly [Name in Flaws<V> & string]?: unknown };
 
 /** With the wrappers, because `Readonly` makes an object type of a branded primitive. */
 // eslint-disable-next-line @typescript-eslint/no-wrapper-object-types -- see above
 type Leaf = undefined | void | null | Boolean | Number | String | Uint8Array;
 
 /** What is refused as a whole. Other objects are refused for their methods. */
-// eslint-disable-next-line @typescript-eslint/no-unsafe-function-type -- classes and functions of all kinds
 type Special =
   | bigint
   | symbol
-  | Function
+  | CallableFunction
+  | NewableFunction
   | Date
   | RegExp
   | ArrayBufferLike
@@ -68,8 +69,8 @@ type Flaws<V, Depth extends unknown[] = []> = V extends unknown
         : { [Name in keyof V]-?: Flaws<V[Name], [...Depth, 0]> }[Exclude<keyof V, symbol>]
   : never;
 
-/** The values of `V` that are plain data: of `string | Date` the strings, of an `Iterable` the arrays. The rest words the error. */
-type PlainParts<V, Depth extends unknown[] = []> = V extends unknown
+/** The values of `V` that are plain data: of `string | Date` the strings, of an `Iterable` the arrays. The rest words the error. @internal */
+export type PlainParts<V, Depth extends unknown[] = []> = V extends unknown
   ? [Flaws<V, Depth>] extends [never]
     ? V
     : V extends readonly unknown[]

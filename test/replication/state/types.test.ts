@@ -85,28 +85,30 @@ describe('plain data', () => {
   });
 
   compiles('is not what the run refuses', () => {
-    expectTypeOf<
-      | Takes<Date>
-      | Takes<Readonly<Date>>
-      | Takes<Map<string, number>>
-      | Takes<ReadonlySet<string>>
-      | Takes<Money>
-      | Takes<() => void>
-      | Takes<bigint>
-      | Takes<symbol>
-      | Takes<Iterable<string>>
-      | Takes<Iterator<string>>
-      | Takes<Generator<string>>
-      | Takes<Promise<string>>
-      | Takes<Float64Array>
-      | Takes<Uint8ClampedArray>
-      | Takes<ArrayBuffer>
-      | Takes<{ a: { b?: readonly [string, Date][] } }>
-      | Takes<{ a: Any; b: unknown; c: Date }>
-      | Takes<Record<string, bigint>>
-      | Takes<Tree<Date>>
-      | Takes<Chain<Date>>
-    >().toEqualTypeOf<false>();
+    type Refused = [
+      Takes<Date>,
+      Takes<Readonly<Date>>,
+      Takes<Map<string, number>>,
+      Takes<ReadonlySet<string>>,
+      Takes<Money>,
+      Takes<() => void>,
+      Takes<bigint>,
+      Takes<symbol>,
+      Takes<Iterable<string>>,
+      Takes<Iterator<string>>,
+      Takes<Generator<string>>,
+      Takes<Promise<string>>,
+      Takes<Float64Array>,
+      Takes<Uint8ClampedArray>,
+      Takes<ArrayBuffer>,
+      Takes<{ a: { b?: readonly [string, Date][] } }>,
+      Takes<{ a: Any; b: unknown; c: Date }>,
+      Takes<Record<string, bigint>>,
+      Takes<Tree<Date>>,
+      Takes<Chain<Date>>,
+      Takes<typeof Map>,
+    ];
+    expectTypeOf<Refused[number]>().toEqualTypeOf<false>();
   });
 
   compiles('is all that collections take', () => {

@@ -11,9 +11,11 @@ export interface Expiry {
 
 /** When the entries of one map expire. */
 export interface Expiries {
+  /** When the entry expires; `undefined` when it does not. */
   get(key: StateKey): number | undefined;
   /** The entry is being stored. Returns `false` if its time is over already. @throws InvalidOptionError */
   set(key: StateKey, expiry: Expiry | undefined): boolean;
+  /** The entry is being deleted. */
   delete(key: StateKey): void;
 }
 

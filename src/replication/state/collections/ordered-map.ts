@@ -68,7 +68,7 @@ export class KeyOrderedMap<K extends StateKey, V> extends MapCollection<K, V> im
   }
 
   entries(range?: Range<K>): Iterable<[K, V]> {
-    this.changes.reads?.range(this, (range ?? {}) as Range<StateKey>);
+    this.changes.reads?.range(this, range ?? {});
     return this.lent(this.#entries.entries(range));
   }
 

@@ -27,6 +27,7 @@ export interface WatchOptions {
 
 /** The answers of a query, for `for await`. Leaving the loop ends it, and so do `return()` and `await using`. */
 export interface QueryWatch<Answer> extends AsyncIterableIterator<Answer, undefined>, AsyncDisposable {
+  /** Ends the watch. Ending it twice is harmless. */
   return(): Promise<IteratorResult<Answer, undefined>>;
 }
 
