@@ -1,4 +1,4 @@
-import { defineState, map, orderedMap } from 'quorate/state';
+import { defineState, expiresAt, map, orderedMap } from 'quorate/state';
 import { refusal, type Seat } from './booking.js';
 
 const MAX_SEATS = 2;
@@ -43,14 +43,14 @@ export const booking2 = defineState(
       const seats = collection('seats', map<string, Seat>());
       for (const [seat, { user, isSold }] of seats) {
         if (isSold) sales.set(seat, user);
-        else holds.set(seat, user, { expiresAt: seats.expiresAt(seat) });
+        else holds.set(seat, user, { expiresAt: expiresAt(seats, seat) });
         seats.delete(seat);
       }
     },
     revert({ holds, sales }, _to, collection) {
       const seats = collection('seats', map<string, Seat>());
       for (const [seat, user] of holds) {
-        seats.set(seat, { user, isSold: false }, { expiresAt: holds.expiresAt(seat) });
+        seats.set(seat, { user, isSold: false }, { expiresAt: expiresAt(holds, seat) });
         holds.delete(seat);
       }
       for (const [seat, user] of sales) {

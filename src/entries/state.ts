@@ -7,13 +7,20 @@
 export type { CallResult, Refusal } from '../replication/state/call-result.js';
 export type { CallSettings, TracedCall } from '../replication/state/caller.js';
 export { openClient, type ClientOptions, type ClientSettings, type StateClient } from '../replication/state/client.js';
-export type { CollectionKind, Expiries, Expiry } from '../replication/state/collections/collection.js';
+export type { CollectionKind } from '../replication/state/collections/collection.js';
 export { counter, type CounterReader, type ReplicatedCounter } from '../replication/state/collections/counter.js';
-export { map, type MapReader, type ReplicatedMap } from '../replication/state/collections/map.js';
+export type { Expiry } from '../replication/state/collections/expiry.js';
+export { expiresAt, map, type MapReader, type ReplicatedMap } from '../replication/state/collections/map.js';
 export { orderedMap, type OrderedMap, type OrderedMapReader } from '../replication/state/collections/ordered-map.js';
 export { queue, type QueueReader, type ReplicatedQueue } from '../replication/state/collections/queue.js';
 export type { KeyPrefix, Range, StateKey } from '../replication/state/collections/keys.js';
-export type { CommandContext, QueryContext, ScheduleOptions } from '../replication/state/context.js';
+export {
+  schedule,
+  type ReplicatedSchedule,
+  type ScheduleOptions,
+  type ScheduleReader,
+} from '../replication/state/collections/schedule.js';
+export type { CommandContext, QueryContext } from '../replication/state/context.js';
 export { defineState } from '../replication/state/define.js';
 export type {
   AnyState,
@@ -30,7 +37,7 @@ export type {
   VersionOptions,
 } from '../replication/state/define.js';
 export type { Key } from '../base/core/key.js';
-export type { Plain, PlainFunction, PlainParts, PlainResults, PlainTest } from '../replication/state/plain.js';
+export type { Plain, PlainResults } from '../replication/state/plain.js';
 export { openReplica, openReplicaOn } from '../replication/state/replica.js';
 export type {
   LogReplicaOptions,

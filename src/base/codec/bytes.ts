@@ -29,7 +29,7 @@ export class ByteWriter {
     this.#used = 0;
   }
 
-  /** Takes back what was written since {@link length} was this. */
+  /** Takes back what was written since `length` was this. */
   truncate(length: number): void {
     this.#used = Math.min(length, this.#used);
   }

@@ -1,11 +1,12 @@
-import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
-import type { Collection, Expiries, Expiry } from './collections/collection.js';
+import { QuorateError } from '../../base/core/errors.js';
+import type { Collection } from './collections/collection.js';
+import { timeOfExpiry, type Expiries, type Expiry } from './collections/expiry.js';
 import type { StateKey } from './collections/keys.js';
 import type { MapCollection } from './collections/map-collection.js';
 import type { KeyOrderedMap } from './collections/ordered-map.js';
+import { SCHEDULE } from './collections/schedule.js';
 import type { StateCall } from './command.js';
-import type { CommandContext, ScheduleOptions } from './context.js';
+import type { CommandContext } from './context.js';
 
 /** When an entry expires, which command said so, and how many that command had named before. */
 type Slot = readonly [time: number, command: number, count: number];
@@ -13,23 +14,20 @@ type Slot = readonly [time: number, command: number, count: number];
 /** An entry of a map. */
 type Place = readonly [name: string, kind: string, key: StateKey];
 
-/** A call that waits for its time. */
-export interface ScheduledCall extends StateCall {
+/** A call whose time has come. */
+export interface DueCall extends StateCall {
   readonly id: string;
+  /** Puts it back into its schedule, for so many milliseconds. */
+  readonly postpone: (ms: number) => void;
 }
 
 /** What an {@link Agenda} needs of its state. */
 export interface AgendaOptions {
-  /** A collection of the library, which is made if it is not there. */
+  /** A collection of a kind of the library, which is made if it is not there. */
   readonly collection: (name: string, kind: string) => Collection;
-  readonly context: Pick<CommandContext, 'time' | 'index' | 'id'>;
+  readonly context: CommandContext;
   readonly hasCommand: (name: string) => boolean;
 }
-
-/** Scheduled calls are the entries of this map, by id. When one expires, its command runs. */
-const SCHEDULED = '$scheduled';
-
-const LATEST_MS = Number.MAX_SAFE_INTEGER;
 
 /**
  * What happens at a later time: entries expire, and scheduled commands run. All of it stands in collections of the state, so it is taken
@@ -56,16 +54,17 @@ export class Agenda {
   }
 
   /** Removes the entry that is {@link next}. Returns it if it is a scheduled call. */
-  takeNext(): ScheduledCall | null {
+  takeNext(): DueCall | null {
     const [name, kind, key] = this.#places.get(this.next!)!;
     const map = this.#map<StateCall>(name, kind);
-    const call = name === SCHEDULED ? { ...map.get(key)!, id: key as string } : null;
+    const call = kind === SCHEDULE ? map.get(key)! : null;
     map.delete(key);
-    return call;
+    return call && { ...call, id: key as string, postpone: (ttlMs) => map.set(key, call, { ttlMs }) };
   }
 
   /** The expiries of a map. */
   expiriesOf(name: string, kind: string): Expiries {
+    const { context, hasCommand } = this.#options;
     let made: MapCollection<StateKey, Slot> | undefined;
     const slots = (): MapCollection<StateKey, Slot> => (made ??= this.#map(`$expiry ${kind} ${name}`, 'map'));
     const forget = (key: StateKey): void => {
@@ -76,43 +75,18 @@ export class Agenda {
     };
     const set = (key: StateKey, expiry: Expiry | undefined): boolean => {
       if (expiry === undefined && this.keepsExpiries) return true;
-      const time = expiry === undefined ? Infinity : this.#timeOf(expiry);
+      const time = expiry === undefined ? Infinity : timeOfExpiry(expiry, context.time);
+      if (time < Infinity && !this.isAvailable) throw noAgenda();
       forget(key);
       if (time === Infinity) return true;
-      if (time <= this.#options.context.time) return false;
-      const slot: Slot = [time, this.#options.context.index, this.#nextCount()];
+      if (time <= context.time) return false;
+      const slot: Slot = [time, context.index, this.#nextCount()];
       slots().redo(key, slot);
       this.#places.redo(slot, [name, kind, key]);
       return true;
     };
-    return { get: (key) => slots().get(key)?.[0], set, delete: forget };
-  }
-
-  /** See `CommandContext.schedule`. */
-  schedule(name: string, args: readonly unknown[], options: ScheduleOptions): string {
-    const { context, hasCommand } = this.#options;
-    checkOptionKeys('schedule', checkOptions('options', options, 'such as { delayMs: 60_000 }'), 'delayMs at id');
-    const { delayMs, at, id = `${context.id}-${this.#nextCount()}` } = options;
-    if (!hasCommand(name)) throw new InvalidOptionError('command', name, 'the name of a command of this state');
-    if (!Array.isArray(args)) throw new InvalidOptionError('args', args, 'an array of the arguments');
-    if (typeof id !== 'string') throw new InvalidOptionError('id', id, 'a string');
-    if ((delayMs === undefined) === (at === undefined)) {
-      throw new InvalidOptionError('delayMs', delayMs, 'given, or else at, and not both');
-    }
-    const time = at === undefined ? context.time + checkTime('delayMs', delayMs, 0) : checkTime('at', at, -LATEST_MS);
-    this.put({ id, name, args: args.slice(0, args.findLastIndex((arg) => arg !== undefined) + 1) }, time);
-    return id;
-  }
-
-  /** Lets a call wait for a time; for the next millisecond at least, so that one which schedules itself leaves room for others. */
-  put({ id, name, args }: ScheduledCall, time: number): void {
-    const expiresAt = Math.min(Math.max(time, this.#options.context.time + 1), LATEST_MS);
-    this.#map(SCHEDULED, 'map').set(id, { name, args }, { expiresAt });
-  }
-
-  /** See `CommandContext.cancel`. */
-  cancel(id: string): boolean {
-    return this.#map(SCHEDULED, 'map').delete(id);
+    const commands = { has: hasCommand, time: () => context.time, newId: () => `${context.id}-${this.#nextCount()}` };
+    return { get: (key) => slots().get(key)?.[0], set, delete: forget, commands };
   }
 
   #map<V>(name: string, kind: string): MapCollection<StateKey, V> {
@@ -125,27 +99,9 @@ export class Agenda {
     this.#command = index;
     return this.#count++;
   }
-
-  /** `Infinity` for never. @throws InvalidOptionError */
-  #timeOf(expiry: Expiry): number {
-    const { ttlMs, expiresAt } = checkOptions('expiry', expiry, 'an object such as { ttlMs: 60_000 }');
-    if (ttlMs === undefined && expiresAt === undefined) checkOptionKeys('set', expiry, 'ttlMs expiresAt');
-    if (ttlMs !== undefined && expiresAt !== undefined) {
-      throw new InvalidOptionError('ttlMs', ttlMs, 'left out when expiresAt is given');
-    }
-    if ((ttlMs ?? expiresAt ?? Infinity) === Infinity) return Infinity;
-    if (!this.isAvailable) {
-      const remedy = "upgrade quorate on all members, and remove the option replicate: 'calls'";
-      throw new QuorateError(
-        'not-supported',
-        `nothing can expire or be scheduled while the log holds calls; ${remedy}`,
-      );
-    }
-    if (ttlMs === undefined) return checkTime('expiresAt', expiresAt, -LATEST_MS);
-    return Math.min(this.#options.context.time + checkTime('ttlMs', ttlMs, 1), LATEST_MS);
-  }
 }
 
-function checkTime(name: string, ms: unknown, min: number): number {
-  return Math.ceil(checkNumber(name, ms, { min, integer: false }));
+function noAgenda(): QuorateError {
+  const remedy = "upgrade quorate on all members, and remove the option replicate: 'calls'";
+  return new QuorateError('not-supported', `nothing can expire or be scheduled while the log holds calls; ${remedy}`);
 }

@@ -19,15 +19,24 @@ export type Answer = SessionAnswer<CallResult>;
 
 /** What a caller is told of an error that a function threw. */
 export function refusalOf(thrown: unknown): Refusal {
-  const { code, message = String(thrown), details } = Object(thrown) as Partial<Record<keyof Refusal, unknown>>;
+  const { code, message = textOf(thrown), details } = Object(thrown) as Partial<Record<keyof Refusal, unknown>>;
   const refusal = {
     code: typeof code === 'string' && code !== '' ? code : 'rejected',
-    message: `${String(message)}${isFrozenError(thrown) ? '; values of a state are frozen: set a changed copy' : ''}`,
+    message: `${textOf(message)}${isFrozenError(thrown) ? '; values of a state are frozen: set a changed copy' : ''}`,
   };
   try {
     return details === undefined ? refusal : { ...refusal, details: seal(details) };
   } catch {
     return refusal; // no plain data
+  }
+}
+
+/** A function may throw one of its arguments, and that may have a field `toString`. */
+function textOf(value: unknown): string {
+  try {
+    return String(value);
+  } catch {
+    return 'an object without a text';
   }
 }
 

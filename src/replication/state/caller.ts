@@ -2,7 +2,16 @@ import type { Clock } from '../../base/core/clock.js';
 import { ClosedError, InvalidOptionError, isQuorateError, QuorateError, TimeoutError } from '../../base/core/errors.js';
 import { checkOptions } from '../../base/core/options.js';
 import type { ReportOptions } from '../../base/core/report.js';
-import { backOffMs, checkSignal, Deadlines, pauseInBackground, unlessAborted } from '../../base/waiting/index.js';
+import {
+  backOffMs,
+  checkSignal,
+  Deadlines,
+  deferred,
+  pauseInBackground,
+  unlessAborted,
+  waitAtMost,
+  type Deferred,
+} from '../../base/waiting/index.js';
 import { checkCallOptions, type CallOptions } from '../../io/requests/call-options.js';
 import { openCall, type OpenCall } from '../../io/requests/open-calls.js';
 import { trace, tracingChannel, type TracedWork } from '../../io/requests/traced.js';
@@ -78,6 +87,9 @@ export class Caller {
   #opening: Opening | null = null;
   /** That session once it is open; `null` before, and after this was closed. */
   #current: Session<CallResult> | null = null;
+  /** How many commands are under way. */
+  #commands = 0;
+  #idle: Deferred | undefined;
 
   constructor(options: CallerOptions) {
     this.#options = options;
@@ -120,10 +132,29 @@ export class Caller {
       const payload = encodeCall(call);
       const options = signal && { signal };
       const result = this.#current?.propose(payload, options) ?? this.#proposeFirst(payload, options);
-      return result.then(valueOf, (error: unknown) => this.#failed(call.name, error, payload, options));
+      this.#commands++;
+      return result.then(this.#answered, (error: unknown) => {
+        this.#ended();
+        return this.#failed(call.name, error, payload, options);
+      });
     } catch (error) {
       return Promise.reject(error);
     }
+  }
+
+  readonly #answered = (result: CallResult): unknown => {
+    this.#ended();
+    return valueOf(result);
+  };
+
+  #ended(): void {
+    if (--this.#commands === 0) this.#idle?.resolve();
+  }
+
+  /** Waits until no command is under way, or for so many milliseconds. */
+  async drain(timeoutMs: number): Promise<void> {
+    if (this.#commands === 0) return;
+    await waitAtMost({ clock: this.#options.clock, timeoutMs }, (this.#idle ??= deferred()).promise);
   }
 
   /** Opens the session, and proposes. */

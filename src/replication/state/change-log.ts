@@ -42,10 +42,15 @@ export class ChangeLog {
     return this.#isOpen;
   }
 
-  /** Runs a command: meanwhile collections may be changed. */
-  during<Result>(command: () => Result): Result {
+  /** A command begins: from here on collections may be changed. */
+  begin(): void {
     this.#isOpen = true;
     this.#begun = this.#noted;
+  }
+
+  /** Runs a command. */
+  during<Result>(command: () => Result): Result {
+    this.begin();
     try {
       return command();
     } finally {
@@ -64,15 +69,25 @@ export class ChangeLog {
     visit(this.#notes, visitor, this.#begun, this.#noted);
   }
 
+  /** What is by now under the keys that were changed, with the place of each collection in this list. */
+  effects(collections: readonly Collection[]): unknown[] {
+    return Array.from({ length: this.#noted / NOTE }, (_, at) => {
+      const [collection, place, , key] = this.#notes.slice(NOTE * at, NOTE * (at + 1)) as [Collection, ...unknown[]];
+      const named = collection.redo === undefined ? place : key; // a snapshot does not keep the places of maps and queues
+      return [collections.indexOf(collection), named ?? null, collection.current(named) ?? null];
+    });
+  }
+
   /** Returns the changes of all commands since the last call, and forgets them. */
   take(): Notes {
     const notes = this.#notes.slice(0, this.#noted);
-    this.forget();
+    this.keep();
     return notes;
   }
 
   /** The changes so far stay for good. */
-  forget(): void {
+  keep(): void {
+    this.#isOpen = false;
     if (this.#notes.length > KEPT_VALUES) this.#notes = [];
     this.#noted = this.#begun = 0;
   }

@@ -39,6 +39,11 @@ export class Contents {
     this.store.agenda.isAvailable = chain !== null;
   }
 
+  /** Hides what a primary has run ahead, unless one of its commands is running: that may ask its own member. */
+  showCommitted(): void {
+    if (!this.store.changes.isOpen) this.speculation.hide();
+  }
+
   /** What is committed as of this call. */
   snapshot(): Iterable<Uint8Array> {
     const { time, number, chain } = this;

@@ -35,6 +35,9 @@ export interface ReplicaParts<Node> extends Pick<Replica, 'transport' | 'journal
 /** How often `ready` looks whether the member was closed, in milliseconds. */
 const READY_LOOK_MS = 100;
 
+/** How long `stop` waits for the member's own commands: long enough for an election. */
+const DRAIN_MS = 3000;
+
 /** A {@link Replica} on any log. */
 export class LogReplica<State extends AnyState, Node extends ReplicaNode> implements Replica<State, Node> {
   readonly state: Calls<State>;
@@ -217,6 +220,7 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
   async stop(): Promise<void> {
     this.#upkeep.stop();
     this.#watches.close();
+    await this.#caller.drain(DRAIN_MS);
     await this.#caller.close();
     await whileHeld(this.#settings.clock, this.#upkeep.changedOver);
     await this.node.stop?.();

@@ -211,8 +211,8 @@ export class CollectionMachine implements StateMachine<Answer> {
   /** Runs a query on what is committed. @param reads - is told what it reads */
   query(call: StateCall, reads: QueryReads | null = null): CallResult {
     if (!Object.hasOwn(this.#definition.queries as object, call.name)) throw unknownFunction(call.name);
-    const { store, speculation } = this.contents;
-    if (!store.changes.isOpen) speculation.hide(); // a command may ask its own member
+    const { store } = this.contents;
+    this.contents.showCommitted();
     const outer = store.changes.reads;
     store.changes.reads = reads ?? outer;
     const result = store.query(call, new QueryTime(this, reads));

@@ -126,7 +126,7 @@ export interface Replica<
    * there: addresses that members tell are those of the first transport. You close this transport yourself, after the member.
    */
   serve(transport: Transport): void;
-  /** Closes it in good order: a leader hands over first. */
+  /** Closes it in good order: its watches end, its own commands get up to 3 s, and a leader hands over. */
   stop(): Promise<void>;
   /** Closes it at once. Closing twice is harmless. */
   close(): Promise<void>;

@@ -6,6 +6,9 @@ import { wellFormed } from '../../base/core/key.js';
 /** As deep as the codec goes. */
 const MAX_DEPTH = 64;
 
+/** The codec keeps half of a character in texts up to this length. */
+const LONGEST_EXACT_KEY = 50;
+
 /** Sealed objects with bytes somewhere inside; `null` until there is one, so that most programs never look here. */
 let holdersOfBytes: WeakSet<object> | null = null;
 let sealedBytes = 0;
@@ -59,7 +62,8 @@ function sealObject(value: object, path: string, depthLeft: number): object {
     const part = (value as Record<string, unknown>)[name];
     const partPath = path === '' ? name : `${path}.${name}`;
     if (name === '__proto__') throw new NotEncodableError(partPath, 'is a key that is not allowed');
-    if (part !== undefined) sealed[name] = sealPart(part, partPath, depthLeft); // as everywhere, these are left out
+    const key = name.length > LONGEST_EXACT_KEY ? wellFormed(name) : name;
+    if (part !== undefined) sealed[key] = sealPart(part, partPath, depthLeft); // as everywhere, these are left out
   }
   return sealed;
 }

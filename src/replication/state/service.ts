@@ -24,6 +24,9 @@ export interface QueryRequest {
 /** Asks a member for its wall clock. */
 export const TIME_OF_DAY = '$time';
 
+/** Asks a member what commands did there, in a log of calls. */
+export const EFFECTS = '$effects';
+
 /** What a {@link StateService} stands on. */
 export interface ServiceOptions {
   readonly log: ReplicatedLog<Answer>;
@@ -68,7 +71,8 @@ export class StateService {
     if (isBytes(body)) return commands.propose(body); // without the signal, which takes a tenth of the time of a leader
     if (body === 'members') return this.#members(isInside);
     if (body === TIME_OF_DAY) return machine.time.own();
-    if (body === 'effects') return machine.effects.all;
+    if (body === EFFECTS) return machine.effects.all;
+    if (body === 'effects') return []; // those of version 0.1 have other checksums
     const question = parseQuestion(body);
     if (question !== null) return this.ask(question, context.signal, isInside && peers.all.includes(context.from));
     const request = isInside ? parseMemberRequest(body) : null;

@@ -1,12 +1,13 @@
 import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
 import { Agenda } from './agenda.js';
-import { isRefused, refusalOf, requireSync, type CallResult } from './call-result.js';
+import { isRefused, refusalOf, requireSync, type CallResult, type Refusal } from './call-result.js';
 import { ChangeLog } from './change-log.js';
 import type { Collection, CollectionKind } from './collections/collection.js';
 import { counter } from './collections/counter.js';
 import { map } from './collections/map.js';
 import { orderedMap } from './collections/ordered-map.js';
 import { queue } from './collections/queue.js';
+import { schedule } from './collections/schedule.js';
 import type { StateCall } from './command.js';
 import { StateContext, type QueryContext } from './context.js';
 import { isName, type AnyState, type CollectionOf, type Collections } from './define.js';
@@ -19,12 +20,12 @@ export type Warn = (warning: QuorateError) => void;
 type Functions = Readonly<Record<string, (state: object, ...args: readonly unknown[]) => unknown>>;
 
 /** The kinds of the library. A member can hold such a collection though its program does not know it. */
-const KINDS: readonly (() => CollectionKind)[] = [map, orderedMap, queue, counter];
+const KINDS: readonly (() => CollectionKind)[] = [map, orderedMap, queue, counter, schedule];
 
 /** The collections of a state, and the functions that run on them. */
 export class Store {
   readonly changes = new ChangeLog();
-  readonly context = new StateContext(() => this.agenda);
+  readonly context = new StateContext();
   readonly agenda: Agenda;
   /** Whether the changes of all its collections can be replicated. */
   readonly canRedo: boolean;
@@ -96,6 +97,11 @@ export class Store {
     return this.#foreign.filter(({ collection }) => !isEmpty(collection));
   }
 
+  /** Whether another release has a collection of another kind under a name of this program. */
+  get mayClash(): boolean {
+    return this.#foreign.some(({ name }) => Object.hasOwn(this.#declared, name));
+  }
+
   /** Why the functions must not run: they would find a collection empty, because its data is in one of another kind. */
   get clash(): QuorateError | null {
     const named = this.#foreign.find(
@@ -162,16 +168,21 @@ export class Store {
       requireSync(name, value);
       return value === undefined ? undefined : { value: seal(value) };
     } catch (error) {
-      if (error instanceof TypeError || error instanceof ReferenceError) this.#tellMistake(name, error);
-      return { error: refusalOf(error) };
+      const refusal = refusalOf(error);
+      if (error instanceof TypeError || error instanceof ReferenceError) {
+        this.#tellMistake(name, `threw ${error.stack ?? error.message}`, error);
+      } else if (refusal.details === undefined && (Object(error) as Partial<Refusal>).details !== undefined) {
+        this.#tellMistake(name, 'threw an error whose details are not plain data, so its caller gets none', error);
+      }
+      return { error: refusal };
     }
   }
 
   /** Callers get the message only, and whoever mends it needs the line. */
-  #tellMistake(name: string, cause: Error): void {
+  #tellMistake(name: string, what: string, cause: unknown): void {
     if (this.#warn === null || this.#mistakes.has(name)) return;
     this.#mistakes.add(name);
-    this.#warn(new QuorateError('function-failed', `${name} threw ${cause.stack ?? cause.message}`, { cause }));
+    this.#warn(new QuorateError('function-failed', `${name} ${what}`, { cause }));
   }
 }
 

@@ -11,7 +11,7 @@ import { Housekeeping } from './housekeeping.js';
 import type { ReplicaParts } from './log-replica.js';
 import { Peers } from './peers.js';
 import type { ReplicaNode } from './replica.js';
-import { TIME_OF_DAY } from './service.js';
+import { EFFECTS, TIME_OF_DAY } from './service.js';
 import type { Warn } from './store.js';
 import { finishChangeover } from './updates/changeover.js';
 import { Dispatcher } from './updates/dispatcher.js';
@@ -56,7 +56,7 @@ export class Upkeep {
     const asking = (body: string) => (member: NodeId) => peers.ask(member, body);
     this.#clocks = new ClockCheck({ id, clock, time: machine.time, others, timeOf: asking(TIME_OF_DAY) });
     this.#comparison =
-      warn && new Comparison({ effects: machine.effects, clock, warn, others, effectsOf: asking('effects') });
+      warn && new Comparison({ effects: machine.effects, clock, warn, others, effectsOf: asking(EFFECTS) });
     const shared = { log, machine, versions, peers, clock, report };
     this.dispatcher = new Dispatcher({
       ...shared,
@@ -85,7 +85,8 @@ export class Upkeep {
   applied(): void {
     const { programs, chain } = this.#parts.machine.contents;
     const [seen, now] = [this.#seen, [programs, programs.announcements, chain, chain?.version]];
-    if (now.every((value, at) => value === seen[at])) return this.dispatcher.applied();
+    this.dispatcher.applied();
+    if (now.every((value, at) => value === seen[at])) return;
     this.#seen = now;
     queueMicrotask(() => this.#programsChanged());
   }

@@ -1,4 +1,5 @@
 import { QuorateError } from '../../base/core/errors.js';
+import { wellFormed } from '../../base/core/key.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import type { MemberProblem } from '../log/problems.js';
 import type { AnyState } from './define.js';
@@ -71,7 +72,7 @@ export class Versions {
 
   /** The migration of this member has thrown. It tries again when it is restarted. */
   failed(message: string): void {
-    this.#failure = message.slice(0, MOST_FAILURE_CHARACTERS);
+    this.#failure = wellFormed(message.slice(0, MOST_FAILURE_CHARACTERS)); // as the log has it
   }
 
   /** The version to which a member is to bring data of a version now; `null` for none. */
@@ -94,9 +95,16 @@ export class Versions {
     return this.#options.peers.all.filter((member) => this.migrationOf(member) !== null);
   }
 
-  /** Why this member must not run functions on data of a version; `null` when it may. */
-  refusal(data = this.data): QuorateError | null {
-    if (data === 0 || data === this.own) return this.#options.machine.contents.store.clash;
+  /**
+   * Why this member must not run functions; `null` when it may.
+   *
+   * @param ahead - the data with the updates of a primary. Default: what is committed
+   */
+  refusal(ahead?: { readonly version: number }): QuorateError | null {
+    const { contents } = this.#options.machine;
+    const data = ahead?.version ?? this.data;
+    if (ahead === undefined && contents.store.mayClash) contents.showCommitted();
+    if (data === 0 || data === this.own) return contents.store.clash;
     const { message, remedy } = this.#difference(data);
     return new QuorateError(this.differenceCode, `${message}; ${remedy}`);
   }
@@ -121,9 +129,9 @@ export class Versions {
   }
 
   /** As {@link refusal}, for a caller that sends its call again if another member can take it. */
-  refusalOfCall(data = this.data): QuorateError | null {
-    const refusal = this.refusal(data);
-    if (refusal === null || data === this.own) return refusal;
+  refusalOfCall(ahead?: { readonly version: number }): QuorateError | null {
+    const refusal = this.refusal(ahead);
+    if (refusal === null || (ahead?.version ?? this.data) === this.own) return refusal;
     const mayPass = this.#isChanging || this.serving.some((member) => member !== this.#options.id);
     return mayPass ? new QuorateError('transferring', refusal.message, { cause: refusal }) : refusal;
   }

@@ -49,7 +49,7 @@ async function ask(scene: Scene, ofMember: object, ofClient: object): Promise<vo
 
 export default {
   'quorate/state': {
-    plain: `counter defineState map orderedMap queue`,
+    plain: `counter defineState expiresAt map orderedMap queue schedule`,
     rows: {
       openClient: {
         make: (more) => openClient({ transport: new MemoryNetwork().transport('c'), members: ['a'], state, ...more }),

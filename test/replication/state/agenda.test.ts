@@ -1,5 +1,14 @@
 import { describe, expect, it, vi } from 'vitest';
-import { defineState, map, orderedMap, queue, type Expiry, type ScheduleOptions } from '../../../src/entries/state.js';
+import {
+  defineState,
+  expiresAt,
+  map,
+  orderedMap,
+  queue,
+  schedule,
+  type Expiry,
+  type ScheduleOptions,
+} from '../../../src/entries/state.js';
 import { openTestCluster, openTestState } from '../../../src/entries/state/testing.js';
 import { ids } from './cluster.js';
 
@@ -7,6 +16,7 @@ const collections = {
   values: map<string, number>(),
   index: orderedMap<[number, string], true>(),
   ran: queue<string>(),
+  timers: schedule(),
 };
 const state = defineState(
   collections,
@@ -23,20 +33,21 @@ const state = defineState(
       index.set([2, key], true, { expiresAt });
     },
     count: ({ values }) => values.size,
-    later: ({ context }, name: string, args: unknown[], options: ScheduleOptions) =>
-      context.schedule(name, args, options),
-    cancel: ({ context }, id: string) => context.cancel(id),
+    later: ({ timers }, name: string, args: unknown[], options: ScheduleOptions) => timers.add(name, args, options),
+    cancel: ({ timers }, id: string) => timers.delete(id),
     note: ({ ran }, text: string) => ran.push(text),
     fail({ ran }) {
       ran.push('failed');
       throw Object.assign(new Error('no'), { code: 'refused' });
     },
-    again: ({ context }): string => context.schedule('again', [], { delayMs: 0 }),
+    sort: ({ ran }, texts: string[]) => ran.push(texts.sort().join()),
+    again: ({ timers }): string => timers.add('again', [], { delayMs: 0 }),
   },
   {
     keys: ({ values }) => [...values.keys()],
-    expiresAt: ({ values }, key: string) => values.expiresAt(key),
+    expiresAt: ({ values }, key: string) => expiresAt(values, key),
     sizes: ({ values, index }) => [values.size, index.size],
+    waiting: ({ timers }, id: string) => [timers.size, timers.timeOf(id) ?? null],
     ran: ({ ran }) => [...ran],
   },
 );
@@ -117,6 +128,7 @@ describe('an entry with a time', () => {
     ['ttlMs', { ttlMs: 5, expiresAt: 5 }],
     ['expiresAt', { expiresAt: 'tomorrow' }],
     ['expiry', 1000],
+    ['a key of expiry', { ttl: 1000 }],
   ])('is refused with the name of %s for %j', async (option, expiry) => {
     await using one = await openTestState(state);
     await expect(one.state.set('k', expiry as Expiry)).rejects.toMatchObject({
@@ -149,11 +161,19 @@ describe('a scheduled command', () => {
     for (const id of ids) expect(cluster.member(id).local.ran()).toEqual(['once']);
   });
 
+  it('may change its arguments, as when it is called', async () => {
+    await using one = await openTestState(state);
+    await one.state.later('sort', [['b', 'a']], { delayMs: 1 });
+    await one.advance(2);
+    expect(one.local.ran()).toEqual(['a,b']);
+  });
+
   it('is cancelled by its id, and replaced by another one with that', async () => {
     await using one = await openTestState(state);
     const id = await one.state.later('note', ['cancelled'], { delayMs: 1000 });
     for (const text of ['replaced', 'kept']) await one.state.later('note', [text], { delayMs: 1000, id: 'mine' });
     expect([await one.state.cancel(id), await one.state.cancel(id)]).toEqual([true, false]);
+    expect(one.local.waiting('mine')).toEqual([1, one.clock.wall() + 1000]);
     await one.advance(2000);
     expect([one.local.ran(), await one.state.cancel('mine')]).toEqual([['kept'], false]);
   });
@@ -174,8 +194,8 @@ describe('a scheduled command', () => {
     await using one = await openTestState(state, { onError });
     await one.state.later('note', ['late'], { delayMs: 10_000 });
     const without = await one.restart(defineState(collections, {}));
-    await without.advance(15_000);
-    expect(onError).toHaveBeenCalledWith(expect.objectContaining({ code: 'unknown-function' }));
+    await without.advance(35_000);
+    expect(onError.mock.calls).toMatchObject([[{ code: 'unknown-function' }]]);
     const again = await without.restart(state);
     await again.advance(15_000);
     expect(again.local.ran()).toEqual(['late']);

@@ -36,6 +36,7 @@ describe('a command that throws', () => {
     ['a text', 'no', 'no'],
     ['an error with details that are no plain data', Object.assign(new Error('no'), { details: new Map() }), 'no'],
     ['nothing', undefined, 'undefined'],
+    ['an object that has no text', { toString: 1 }, 'an object without a text'],
   ])('rejects with code rejected after %s', (_, thrown, message) => {
     const log = stateWith(() => {
       throw thrown;
@@ -184,6 +185,13 @@ describe('in development, with onWarning', () => {
       values.set('first', first);
     });
     expect(warnings).toHaveLength(1);
+  });
+
+  it('details of an error that cannot be sent are told of', () => {
+    const warnings = warningsOf(() => {
+      throw Object.assign(new Error('no'), { details: new Date(0) });
+    });
+    expect(warnings).toMatchObject([{ code: 'function-failed', message: expect.stringContaining('not plain data') }]);
   });
 
   it('a mistake in a command is told of once, with its line', () => {

@@ -1,5 +1,8 @@
+import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { messagePackCodec } from '../../../src/entries/codec.js';
+import { ByteReader, ByteWriter } from '../../../src/base/codec/bytes.js';
+import { readValue, writeValue } from '../../../src/replication/state/values.js';
 import { seal } from '../../../src/replication/state/seal.js';
 
 class Money {
@@ -58,4 +61,20 @@ describe('seal', () => {
     value.self = value;
     expect(() => seal(value)).toThrow(expect.objectContaining({ code: 'not-encodable' }));
   });
+});
+
+it('a sealed value reaches other members as it is, with any texts and keys', () => {
+  const unit = fc.constantFrom('a', '1', '\0', '\u00e9', '\ufeff', '\ud83d', '\ude00');
+  const text = fc.oneof(fc.string({ unit }), fc.string({ unit, minLength: 48, maxLength: 53 }));
+  const numbers = fc.double({ noNaN: true, noDefaultInfinity: true });
+  const values = fc.anything({
+    key: text,
+    values: [text, numbers, fc.maxSafeInteger(), fc.boolean(), fc.constant(null)],
+  });
+  const property = fc.property(values, (value) => {
+    const writer = new ByteWriter();
+    writeValue(writer, seal(value));
+    expect(JSON.stringify(seal(readValue(new ByteReader(writer.written()))))).toBe(JSON.stringify(seal(value)));
+  });
+  fc.assert(property, { seed: 45, numRuns: 2000 });
 });

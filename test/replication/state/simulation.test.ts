@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { MultiPaxosNode } from '../../../src/entries/paxos.js';
-import { counter, defineState, map, orderedMap, queue } from '../../../src/entries/state.js';
+import { counter, defineState, map, orderedMap, queue, schedule } from '../../../src/entries/state.js';
 import { openTestCluster, type TestCluster } from '../../../src/entries/state/testing.js';
 import { budget } from '../../budget.js';
 
@@ -17,6 +17,7 @@ function release(number: number, version: number) {
     recent: orderedMap<[number, string], number>(),
     due: queue<string>(),
     count: counter(),
+    timers: schedule(),
   };
   const turned = (draw: Draw): Draw => (version === 1 ? draw : (draw.toReversed() as never));
   const turnAll = ({
@@ -29,12 +30,12 @@ function release(number: number, version: number) {
   return defineState(
     collections,
     {
-      draw({ draws, recent, count, context }, id: string) {
+      draw({ draws, recent, count, timers }, id: string) {
         if (draws.has(id)) throw new Error(`${id} ran twice`);
         const draw: Draw = [crypto.randomUUID(), number, count.add()];
         draws.set(id, turned(draw));
         for (let i = 0; i <= number; i++) recent.set([i, id], Math.random(), { ttlMs: 500 * (1 + number) });
-        context.schedule('remind', [id], { delayMs: 300 * number });
+        timers.add('remind', [id], { delayMs: 300 * number });
         if (draw[2] % 7 === number && id.endsWith('0'))
           throw Object.assign(new Error('by the rule of this release'), { code: 'refused' });
         return draw;

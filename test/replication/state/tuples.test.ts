@@ -95,6 +95,10 @@ describe('keys that are tuples', () => {
     expect(() => new StateLog(state).call('add', [wrong])).toThrow(/^part 1 of the key is/);
   });
 
+  it('are refused in the place of a range, which would give all entries', () => {
+    expect(() => new StateLog(state).query('keys', ['ann'])).toThrow('an object such as { prefix }');
+  });
+
   it('are not taken for a text that looks like them', () => {
     const log = new StateLog(state);
     log.call('add', [['a'], '["a"]', 'a', [1], ['1']]);

@@ -1,12 +1,13 @@
 import { describe, expectTypeOf, it } from 'vitest';
 import {
   defineState,
+  expiresAt,
   map,
   orderedMap,
   queue,
+  schedule,
   type AnyState,
   type Collections,
-  type CommandContext,
   type CommandState,
   type Functions,
   type OrderedMap,
@@ -16,6 +17,7 @@ import {
   type Replica,
   type ReplicatedMap,
   type ReplicatedQueue,
+  type ReplicatedSchedule,
   type StateClient,
 } from '../../../src/entries/state.js';
 
@@ -165,20 +167,20 @@ describe('plain data', () => {
     expectTypeOf(client.state.untyped).parameter(0).toBeAny();
   });
 
-  compiles('is all that can be scheduled', (context: CommandContext) => {
+  compiles('is all that can be scheduled', (timers: ReplicatedSchedule) => {
     const soon = { delayMs: 1 };
-    context.schedule('a', [], soon);
-    context.schedule('a', ['a', 1, undefined, some<Seat>(), some<Json>()], soon);
-    context.schedule('a', some<readonly unknown[]>(), soon);
-    context.schedule('a', some<Any>(), soon);
+    timers.add('a', [], soon);
+    timers.add('a', ['a', 1, undefined, some<Seat>(), some<Json>()], soon);
+    timers.add('a', some<readonly unknown[]>(), soon);
+    timers.add('a', some<Any>(), soon);
     // @ts-expect-error -- a Date
-    context.schedule('a', ['a', new Date()], soon);
+    timers.add('a', ['a', new Date()], soon);
     // @ts-expect-error -- a Date beside what is not known
-    context.schedule('a', [some<unknown>(), new Date()], soon);
+    timers.add('a', [some<unknown>(), new Date()], soon);
     // @ts-expect-error -- a Set inside
-    context.schedule('a', [{ names: new Set() }], soon);
+    timers.add('a', [{ names: new Set() }], soon);
     // @ts-expect-error -- not an array
-    context.schedule('a', 'b', soon);
+    timers.add('a', 'b', soon);
   });
 
   compiles('is all that functions return', () => {
@@ -209,15 +211,20 @@ describe('plain data', () => {
 describe('generic code', () => {
   function makeStore<V>() {
     return defineState(
-      { values: map<string, V>(), rows: orderedMap<string, { value: V | null; all: V[] }>(), jobs: queue<V>() },
+      {
+        values: map<string, V>(),
+        rows: orderedMap<string, { value: V | null; all: V[] }>(),
+        jobs: queue<V>(),
+        timers: schedule(),
+      },
       {
         put: ({ values }, key: string, value: V) => values.set(key, value),
-        wrap({ values, rows, jobs, context }, key: string, row: { value: V | null; all: V[] }, value?: V) {
+        wrap({ values, rows, jobs, timers }, key: string, row: { value: V | null; all: V[] }, value?: V) {
           rows.set(key, row);
           rows.set(key, { value: null, all: [] });
           values.set(key, values.get(key)!);
           jobs.push(jobs.shift()!);
-          context.schedule('put', [key, value], { delayMs: 1 });
+          timers.add('put', [key, value], { delayMs: 1 });
           return { row, value };
         },
       },
@@ -305,7 +312,7 @@ describe('keys and expiry', () => {
 
   compiles('take a time to live', (seats: ReplicatedMap<string, Seat>, seat: Seat, ttlMs?: number) => {
     seats.set('a', seat, { ttlMs });
-    seats.set('a', seat, { expiresAt: seats.expiresAt('a') });
+    seats.set('a', seat, { expiresAt: expiresAt(seats, 'a') });
     // @ts-expect-error -- not an option
     seats.set('a', seat, { ttl: 1 });
     // @ts-expect-error -- not options

@@ -43,15 +43,15 @@ export const updateMutants: readonly Mutant[] = [
     name: 'shows queries what is not committed',
     suite: updates,
     file: 'replication/state/machine.ts',
-    find: 'if (!store.changes.isOpen) speculation.hide();',
+    find: 'this.contents.showCommitted();',
     replace: '',
   },
   {
     name: 'puts into a snapshot what is not committed',
     suite: updates,
     file: 'replication/state/contents.ts',
-    find: 'this.speculation.hide();',
-    replace: '',
+    find: 'this.speculation.hide();\n    const head',
+    replace: 'const head',
   },
   {
     name: 'loses a hidden update when it is committed',
@@ -246,7 +246,7 @@ export const updateMutants: readonly Mutant[] = [
     name: 'drops a scheduled command that the program lacks',
     suite: agenda,
     file: 'replication/state/updates/epoch.ts',
-    find: 'store.agenda.put(call, this.#time + UNKNOWN_WAITS_MS)',
+    find: 'call.postpone(UNKNOWN_WAITS_MS)',
     replace: '0',
   },
   {

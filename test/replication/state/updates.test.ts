@@ -387,3 +387,11 @@ it('a leader refuses commands when 64 MiB of them wait', async () => {
   submit.mockRestore();
   expect(refusals).toContainEqual(expect.objectContaining({ code: 'overloaded' }));
 });
+
+it.each(ids)('stop lets the commands of %s end that are under way', async (id) => {
+  await using cluster = await openTestCluster(store);
+  cluster.disturb({ maxDelayMs: 20 });
+  const calls = Array.from({ length: 5 }, () => cluster.member(id).replica.state.add());
+  await cluster.stop(id);
+  expect((await Promise.all(calls)).sort()).toEqual([1, 2, 3, 4, 5]);
+});

@@ -1,15 +1,22 @@
 import { describe, expect, it, vi } from 'vitest';
 import { MultiPaxosNode } from '../../../src/entries/paxos.js';
+import type { RaftNode } from '../../../src/entries/raft.js';
 import {
   counter,
   defineState,
+  expiresAt,
   map,
   orderedMap,
+  schedule,
   type AnyState,
   type VersionOptions,
 } from '../../../src/entries/state.js';
 import { openTestCluster, openTestState, type TestCluster } from '../../../src/entries/state/testing.js';
+import { Outbox } from '../../../src/replication/state/updates/outbox.js';
 import { ids, StateCluster } from './cluster.js';
+
+// eslint-disable-next-line @typescript-eslint/unbound-method -- a test calls it on its object
+const { send } = Outbox.prototype;
 
 const first = defineState(
   { seats: map<string, string>(), migrations: counter() },
@@ -22,7 +29,7 @@ const migrations: VersionOptions<typeof collections> = {
   migrate(state, _, collection) {
     const old = collection('seats', map<string, string>());
     for (const [seat, user] of old) {
-      state.seats.set(seat, { user }, { expiresAt: old.expiresAt(seat) });
+      state.seats.set(seat, { user }, { expiresAt: expiresAt(old, seat) });
       old.delete(seat);
     }
     state.migrations.add();
@@ -46,7 +53,7 @@ const second = secondWith(migrations);
 const broken = secondWith({
   migrate(...given) {
     migrations.migrate!(...given);
-    throw new Error('a slip');
+    throw new Error(`a slip:${'\u{1f600}'.repeat(300)}`); // it is cut within a character
   },
 });
 
@@ -129,6 +136,43 @@ describe('a leader whose program has another version than the data', () => {
     const { leader } = await ledByNewer();
     expect(() => leader.local.ownerOf('1A')).toThrow(expect.objectContaining({ code: 'version-differs' }));
   });
+});
+
+it.each([1, 2, 3])('a release goes through while a scheduled command is due all the time (seed %i)', async (seed) => {
+  const ticking = (options: object) =>
+    defineState(
+      { timers: schedule() },
+      { tick: ({ timers }) => timers.add('tick', [], { delayMs: 200 }) },
+      {},
+      options,
+    );
+  await using cluster = await openTestCluster(ticking({}), { seed });
+  await cluster.state.tick();
+  for (const id of ids) {
+    await cluster.stop(id).then(() => cluster.restart(id, ticking({ version: 2 })));
+    const { node } = cluster.member(await cluster.leader()).replica as unknown as { node: RaftNode };
+    if (node.status().id !== id) await cluster.run(node.transferLeadership(id));
+    await cluster.advance(1000);
+  }
+  expect(cluster.member('a').replica.status().lastIndex).toBeLessThan(200);
+});
+
+it('queries do not meet a revert that is not committed', async () => {
+  const cluster = await StateCluster.start<AnyState>(second);
+  await cluster.settled(cluster.client(second).state['book']!('1A', 'ann'));
+  const last = cluster.replicas.get('c')!;
+  const seen = new Set<unknown>();
+  const revert = vi.spyOn(Outbox.prototype, 'send').mockImplementation(function (this: Outbox) {
+    if (last.status().state.dataVersion === 2) seen.add(last.local['ownerOf']!('1A'));
+    send.call(this);
+  });
+  for (const id of ['a', 'b']) {
+    await cluster.crash(id);
+    await cluster.open(id, first);
+    await cluster.clock.run(5000);
+  }
+  revert.mockRestore();
+  expect([last.status().state.dataVersion, ...seen]).toEqual([1, 'ann']);
 });
 
 describe('a migration that throws', () => {

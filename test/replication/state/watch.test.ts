@@ -1,5 +1,13 @@
 import { describe, expect, it, vi } from 'vitest';
-import { counter, defineState, map, orderedMap, queue, type QueryWatch } from '../../../src/entries/state.js';
+import {
+  counter,
+  defineState,
+  expiresAt,
+  map,
+  orderedMap,
+  queue,
+  type QueryWatch,
+} from '../../../src/entries/state.js';
 import { openTestCluster, openTestState, type TestTime } from '../../../src/entries/state/testing.js';
 import { intercept } from '../../io/requests/intercept.js';
 import { ids, StateCluster } from './cluster.js';
@@ -25,7 +33,7 @@ const state = defineState(
   {
     get: ({ values }, key: string) => noted(values.get(key)),
     has: ({ values }, key: string) => values.has(key),
-    expires: ({ values }, key: string) => values.expiresAt(key) !== undefined,
+    expires: ({ values }, key: string) => expiresAt(values, key) !== undefined,
     size: ({ values }) => values.size,
     keys: ({ values }) => [...values.keys()],
     users: ({ byUser }) => [...byUser.keys()].length,
@@ -36,6 +44,7 @@ const state = defineState(
     sum: ({ sum }) => sum.value,
     pointed: ({ values }) => values.get(`${values.get('pointer')}`),
     many: ({ values }) => Array.from({ length: 300 }, (_, at) => values.get(`${at}`) ?? 0).at(-1),
+    last: ({ values }, keys: string[]) => values.get(keys.pop()!),
     isAfter: ({ context }, time: number) => context.time > time,
     positive({ sum }) {
       if (sum.value > 0) throw Object.assign(new Error('too much'), { code: 'refused' });
@@ -69,6 +78,7 @@ describe('a watch gives the answer, and the next one after a change', () => {
     ['waiting', [], 'push', [], [0, 1]],
     ['line', [], 'push', [], [[], [1]]],
     ['sum', [], 'add', [], [0, 1]],
+    ['last', [['k']], 'put', ['k', 1], [undefined, 1]],
     ['many', [], 'put', ['299', 7], [0, 7]],
   ])('of what %s%j reads, by %s%j', async (query, args, command, given, expected) => {
     await using cluster = await openTestCluster(state);
@@ -228,6 +238,17 @@ describe('the watch of a client goes on with another member', () => {
     for (const id of ids) await cluster.restart(id);
     await cluster.state.add().then(() => cluster.advance(3000));
     expect(seen).toEqual([0, 1]);
+  });
+
+  it('through restarts that are far apart, and reports no outage', async () => {
+    const onError = vi.fn();
+    await using cluster = await openTestCluster(state, { onError });
+    await follow(cluster, cluster.watch('sum'));
+    for (const id of [...ids, ...ids]) {
+      await cluster.stop(id).then(() => cluster.restart(id));
+      await cluster.advance(15_000);
+    }
+    expect(onError).not.toHaveBeenCalled();
   });
 
   it('through a migration, and never reads data of one version by the query of another', async () => {

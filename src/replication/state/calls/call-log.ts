@@ -106,7 +106,7 @@ export class CallLog {
       this.#checks === undefined ? store.run(call, index, time) : this.#checks.run(store, call, index, time);
     const observer = this.#parts.observer();
     if (observer.isWatching) store.changes.visitLast(observer.changed);
-    store.changes.forget();
+    store.changes.keep();
     return result;
   }
 }

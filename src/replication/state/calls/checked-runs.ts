@@ -55,11 +55,8 @@ export class CheckedRuns {
 
 /** What the last command returned and changed, in terms that a snapshot keeps. */
 function effectOf(store: Store, result: CallResult): Uint8Array {
-  const changes: unknown[] = [];
-  store.changes.visitLast((collection, key, value) => {
-    changes.push(store.nameOf(collection).name, key ?? null, value ?? null);
-  });
-  return codec.encode([result ?? null, changes]);
+  const collections = store.collections.filter(({ name }) => !name.startsWith('$')).map(({ collection }) => collection);
+  return codec.encode([result ?? null, store.changes.effects(collections)]);
 }
 
 function sameBytes(a: Uint8Array, b: Uint8Array): boolean {

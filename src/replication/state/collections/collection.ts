@@ -1,23 +1,5 @@
 import type { ChangeLog } from '../change-log.js';
-import type { StateKey } from './keys.js';
-
-/** When an entry is deleted. Give one of the two. */
-export interface Expiry {
-  /** After so many milliseconds, at least 1. `Infinity` is never. */
-  readonly ttlMs?: number | undefined;
-  /** When `context.time` reaches this. If it has already, the entry is deleted at once. */
-  readonly expiresAt?: number | undefined;
-}
-
-/** When the entries of one map expire. */
-export interface Expiries {
-  /** When the entry expires; `undefined` when it does not. */
-  get(key: StateKey): number | undefined;
-  /** The entry is being stored. Returns `false` if its time is over already. @throws InvalidOptionError */
-  set(key: StateKey, expiry: Expiry | undefined): boolean;
-  /** The entry is being deleted. */
-  delete(key: StateKey): void;
-}
+import type { Expiries } from './expiry.js';
 
 /** What a state does with each of its collections, besides what functions of the user do. */
 export interface Collection {
@@ -28,8 +10,8 @@ export interface Collection {
    * a collection that lacks this keeps calls in its log.
    */
   redo?(key: unknown, value: unknown): void;
-  /** @deprecated is not called */
-  current?(key: unknown): unknown;
+  /** What is under a key that was noted as changed; `undefined` for nothing. */
+  current(key: unknown): unknown;
   /** All that is in it as of this call, in records of a few values each. */
   records(): Iterable<readonly unknown[]>;
   /** Adds a record of {@link Collection.records} to a new collection. */

@@ -51,6 +51,10 @@ class CounterCollection implements Collection, ReplicatedCounter {
     this.#value = before;
   }
 
+  current(): number {
+    return this.#value;
+  }
+
   redo(_: unknown, sum: number): void {
     this.#changes.note(this, null, this.#value, undefined, sum);
     this.#value = sum;

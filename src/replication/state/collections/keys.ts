@@ -1,6 +1,6 @@
 import { describeValue, InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import { checkKey, type Key } from '../../../base/core/key.js';
-import { checkOptions } from '../../../base/core/options.js';
+import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 
 /**
  * What the maps of a state find their entries by: a number, a text, or a tuple of these, such as `['ann', 7]`. Numbers come first, then
@@ -86,6 +86,9 @@ export function identityOf(key: StateKey): Key {
 
 /** The keys of a range. @throws InvalidOptionError */
 export function intervalOf(range: Range<StateKey>): Interval {
+  if (Array.isArray(range))
+    throw new InvalidOptionError('range', range, 'an object such as { prefix } or { from, to }');
+  checkOptionKeys('the range of an orderedMap', range, 'from to prefix reverse');
   const { from, to, prefix } = checkOptions('range', range, 'an object such as { from, to }') as Partial<Interval> & {
     readonly prefix?: StateKey;
   };

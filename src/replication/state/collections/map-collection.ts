@@ -1,16 +1,17 @@
 import type { ChangeLog } from '../change-log.js';
-import type { Collection, Expiries, Expiry } from './collection.js';
+import type { Collection } from './collection.js';
+import type { Expiries, Expiry } from './expiry.js';
 import { keptValue } from './kept-value.js';
 import { checkStateKey, type Range, type StateKey } from './keys.js';
 
 /** What maps of all orders have in common. */
 export abstract class MapCollection<K extends StateKey, V> implements Collection {
   protected readonly changes: ChangeLog;
-  readonly #expiries: Expiries | undefined;
+  protected readonly expiries: Expiries | undefined;
 
   constructor(changes: ChangeLog, expiries?: Expiries) {
     this.changes = changes;
-    this.#expiries = expiries;
+    this.expiries = expiries;
   }
 
   protected abstract readonly count: number;
@@ -40,21 +41,25 @@ export abstract class MapCollection<K extends StateKey, V> implements Collection
   }
 
   expiresAt(key: K): number | undefined {
-    return this.#expiries?.get(key);
+    return this.expiries?.get(key);
   }
 
   set(key: K, value: V, expiry?: Expiry): void {
     this.changes.requireOpen();
     const checked = checkStateKey(key);
     const kept = keptValue(value);
-    if (this.#expiries?.set(checked, expiry) === false) this.delete(checked);
+    if (this.expiries?.set(checked, expiry) === false) this.delete(checked);
     else this.put(checked, kept);
   }
 
   delete(key: K): boolean {
     this.changes.requireOpen();
-    this.#expiries?.delete(key);
+    this.expiries?.delete(key);
     return this.remove(key);
+  }
+
+  current(key: K): V | undefined {
+    return this.find(key);
   }
 
   redo(key: K, value: V | undefined): void {

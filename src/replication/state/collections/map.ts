@@ -1,6 +1,8 @@
 import type { Key } from '../../../base/core/key.js';
 import type { Plain } from '../plain.js';
-import type { CollectionKind, Expiry } from './collection.js';
+import { InvalidOptionError } from '../../../base/core/errors.js';
+import type { CollectionKind } from './collection.js';
+import type { Expiry } from './expiry.js';
 import { keptValue } from './kept-value.js';
 import { KeyIndex } from './key-index.js';
 import { checkStateKey, identityOf, type StateKey } from './keys.js';
@@ -15,8 +17,6 @@ export interface MapReader<K extends StateKey = Key, V = unknown> extends Iterab
   get(key: K): Readonly<V> | undefined;
   /** Whether there is an entry with this key. */
   has(key: K): boolean;
-  /** When an entry expires, on the scale of `context.time`; `undefined` when it does not, or is not there. */
-  expiresAt(key: K): number | undefined;
   /** All keys. */
   keys(): Iterable<K>;
   /** All values. */
@@ -46,6 +46,15 @@ export function map<K extends StateKey = string, V = unknown>(): CollectionKind<
   return { kind: 'map', create: (changes, expiries) => new InsertionOrderedMap<K, V>(changes, expiries) };
 }
 
+/**
+ * When an entry of a map or an ordered map expires, on the scale of `context.time`; `undefined` when it does not, or is not there. For
+ * commands and queries.
+ */
+export function expiresAt<K extends StateKey>(collection: MapReader<K>, key: NoInfer<K>): number | undefined {
+  if (collection instanceof MapCollection) return collection.expiresAt(key);
+  throw new InvalidOptionError('collection', collection, 'a map of the state');
+}
+
 /** One entry. It changes in place while no snapshot has it. */
 class Entry<K, V> {
   /** Where it stands: keys are counted as they are added. */
@@ -63,7 +72,7 @@ class Entry<K, V> {
   }
 }
 
-class InsertionOrderedMap<K extends StateKey, V> extends MapCollection<K, V> implements ReplicatedMap<K, V> {
+export class InsertionOrderedMap<K extends StateKey, V> extends MapCollection<K, V> implements ReplicatedMap<K, V> {
   /** By their numbers. */
   readonly #entries = new SortedPages<number, Entry<K, V>>();
   readonly #index = new KeyIndex<Key, Entry<K, V>>();
@@ -75,7 +84,7 @@ class InsertionOrderedMap<K extends StateKey, V> extends MapCollection<K, V> imp
   }
 
   protected find(key: K): V | undefined {
-    return this.#index.get(identityOf(key))?.value;
+    return this.#index.get(identityOf(key ?? checkStateKey(key)))?.value;
   }
 
   protected put(key: K, value: V): void {
@@ -111,7 +120,7 @@ class InsertionOrderedMap<K extends StateKey, V> extends MapCollection<K, V> imp
   }
 
   protected remove(key: K): boolean {
-    const identity = identityOf(key);
+    const identity = identityOf(key ?? checkStateKey(key));
     const entry = this.#index.get(identity);
     if (entry === undefined) return false;
     this.#index.delete(identity);

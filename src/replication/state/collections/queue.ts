@@ -82,6 +82,11 @@ class QueueCollection<V> implements Collection, ReplicatedQueue<V> {
     else this.#values.set(number, before);
   }
 
+  /** Its length and its last value. */
+  current(): unknown {
+    return [this.size, this.#values.get(this.#values.lastKey ?? 0) ?? null];
+  }
+
   redo(_: unknown, value: V | undefined): void {
     if (value === undefined) this.#removeFirst();
     else this.#append(value);

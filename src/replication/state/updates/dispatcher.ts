@@ -78,6 +78,7 @@ export class Dispatcher {
         if ((machine.contents.chain?.epoch ?? 0) < index) await log.read();
         await confirmTime();
       },
+      displaced: () => (this.#deputyUntil = -Infinity), // until the leader asks again
       tooSlow: (ms) => this.#tooSlow(ms),
     });
     this.#stopLooking = every(clock, LOOK_EVERY_MS, async () => this.look());
@@ -115,6 +116,7 @@ export class Dispatcher {
 
   /** To be called each time that something was applied. */
   applied(): void {
+    this.#primary.applied();
     this.#wakeForAgenda();
   }
 
@@ -208,11 +210,11 @@ export class Dispatcher {
   }
 
   #wakeForAgenda(): void {
-    const { machine, clock } = this.#options;
+    const { machine, versions, clock } = this.#options;
     const at = machine.contents.store.agenda.next?.[0];
     if (at === undefined || !this.#isPrimary) return;
     const ms = at - machine.time.read();
-    if (ms <= 0) return this.#primary.wake();
+    if (ms <= 0) return versions.refusal() === null ? this.#primary.wake() : undefined;
     if (at === this.#timer?.at) return;
     this.#timer?.cancel();
     const cancel = after(clock, ms, () => {

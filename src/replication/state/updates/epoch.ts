@@ -1,6 +1,6 @@
 import { QuorateError } from '../../../base/core/errors.js';
 import type { CommittedCommand } from '../../log/state-machine.js';
-import type { ScheduledCall } from '../agenda.js';
+import type { DueCall } from '../agenda.js';
 import { isRefused, refusalOf, type Answer, type CallResult, type Refusal } from '../call-result.js';
 import { readCall } from '../command.js';
 import type { Contents } from '../contents.js';
@@ -35,6 +35,8 @@ export class Epoch {
   #time: number;
   readonly #sessions: (commands: readonly CommittedCommand[]) => readonly Answer[];
   readonly #writer = new UpdateWriter();
+  /** Scheduled commands that this program lacks, and that were reported. */
+  readonly #unknown = new Set<string>();
   #commands: Uint8Array[] = [];
   #results: CallResult[] = [];
   #answers: readonly Answer[] = [];
@@ -84,18 +86,23 @@ export class Epoch {
     }
   }
 
-  #runScheduled(call: ScheduledCall): void {
+  #runScheduled(call: DueCall): void {
     const { store } = this.contents;
     const what = `the scheduled command ${call.name} (id ${call.id})`;
     if (store.hasCommand(call.name)) {
-      const refusal = this.#keep(store.run(call, ++this.#number, this.#time));
+      // Its arguments are not frozen, as those of any call.
+      const refusal = this.#keep(
+        store.run(structuredClone({ name: call.name, args: call.args }), ++this.#number, this.#time),
+      );
       if (refusal !== null)
         this.#failures.push(new QuorateError(refusal.code, `${what} threw, and changed nothing: ${refusal.message}`));
       return;
     }
     store.context.begin(++this.#number, this.#time);
-    store.changes.during(() => store.agenda.put(call, this.#time + UNKNOWN_WAITS_MS));
+    store.changes.during(() => call.postpone(UNKNOWN_WAITS_MS));
     this.#keep(undefined);
+    if (this.#unknown.has(call.name)) return;
+    this.#unknown.add(call.name);
     const remedy = 'it waits until a program has it, or a command cancels it';
     this.#failures.push(new QuorateError('unknown-function', `this member lacks ${what}; ${remedy}`));
   }

@@ -3,12 +3,14 @@ import { lostError, replacedError } from '../../log/log-errors.js';
 import type { Answer } from '../call-result.js';
 import { encodePart } from './update.js';
 
+const WINDOW_BYTES = 4 * 1024 ** 2;
+
 /** What fits into the log. Both shrink when it refuses something, since not all logs can say it beforehand. */
 export class Sizes {
   /** Of one entry. */
   partBytes = 1024 ** 2;
   /** Of all entries that are not committed. */
-  windowBytes = 4 * 1024 ** 2;
+  windowBytes = WINDOW_BYTES;
 }
 
 /** A log that takes less is of no use. */
@@ -45,6 +47,7 @@ export class Outbox {
   /** Takes an update, for {@link send}. Returns the sequence number of its last part. */
   add(update: Uint8Array): number {
     const { epoch, sizes } = this.#options;
+    sizes.windowBytes = Math.min(sizes.windowBytes + LEAST_BYTES, WINDOW_BYTES); // an overload may have passed
     for (let at = 0; at < update.length; at += sizes.partBytes) {
       const bytes = update.subarray(at, at + sizes.partBytes);
       this.#waiting.push(

@@ -23,6 +23,8 @@ export interface PrimaryOptions {
   readonly prepare: (index: number) => Promise<void>;
   /** An update was lost whose commands took so long, in milliseconds, that this may be why. */
   readonly tooSlow: (ms: number) => void;
+  /** Another member has begun as the primary. */
+  readonly displaced: () => void;
   /** The migration of this member has failed. */
   readonly migrationFailed: (message: string) => void;
   readonly report: Report;
@@ -93,6 +95,15 @@ export class Primary {
     queueMicrotask(this.#step);
   }
 
+  /** To be called each time that something was applied. */
+  applied(): void {
+    const { contents } = this.#options.machine;
+    const epoch = this.#current?.epoch;
+    if (epoch === undefined || (epoch.contents === contents && epoch.index === contents.chain?.epoch)) return;
+    this.resign(replacedError());
+    this.#options.displaced();
+  }
+
   /** Rejects the commands that wait, and makes no more updates in this epoch. Those under way may still be committed. */
   resign(reason: unknown): void {
     this.#current = null;
@@ -110,8 +121,7 @@ export class Primary {
     const { machine, clock } = this.#options;
     const { contents } = machine;
     if (contents.chain === null) return this.#rejectWaiting(replacedError());
-    if (this.#current?.epoch.contents !== contents || this.#current.epoch.index !== contents.chain.epoch)
-      this.#current = this.#round = null;
+    this.applied(); // a snapshot replaces the contents before anybody is told
     if (this.#current === null) return void this.#begin();
     const { epoch, outbox } = this.#current;
     if (!outbox.hasRoom) return;
@@ -128,12 +138,12 @@ export class Primary {
   async #begin(): Promise<void> {
     if (this.#isBeginning) return;
     this.#isBeginning = true;
-    const { machine, propose, prepare } = this.#options;
+    const { machine, propose, prepare, displaced } = this.#options;
     try {
       const answer = await propose(BEGINNING);
       const index = answer.type === 'result' ? (Object(answer.result) as { readonly value?: unknown }).value : null;
       if (typeof index === 'number') await prepare(index);
-      if (machine.contents.chain?.epoch !== index) throw replacedError();
+      if (machine.contents.chain?.epoch !== index) throw (displaced(), replacedError());
       this.#current = { epoch: new Epoch(machine), outbox: this.#outboxOf(index as number) };
       this.wake();
     } catch (error) {
@@ -168,7 +178,7 @@ export class Primary {
     const { version } = epoch;
     if (versions.areCallsWanted && canHoldCalls(epoch.contents, version)) return epoch.take(true);
     this.#migrate(epoch);
-    const refusal = versions.refusalOfCall(epoch.version);
+    const refusal = versions.refusalOfCall(epoch);
     const hadDue = refusal === null && epoch.hasDue;
     if (hadDue) epoch.runDue();
     if (hadDue && epoch.hasDue) return epoch.take();

@@ -4,7 +4,7 @@ import { crc32 } from '../../../base/core/crc32.js';
 import { hashKey32 } from '../../../base/hashing/key.js';
 import { Deadlines, onAbort, soon } from '../../../base/waiting/index.js';
 import type { ChangeVisitor } from '../change-log.js';
-import { decodeCall, type StateCall } from '../command.js';
+import { decodeCall } from '../command.js';
 import type { CollectionMachine, Observer } from '../machine.js';
 import { writeValue } from '../values.js';
 import { checkWatchedCall, tooManyWatches, WAIT_MS, type WatchAnswer, type WatchRequest } from './protocol.js';
@@ -23,7 +23,8 @@ export interface WatchHubOptions {
 /** The watches that wait with the same call, and have the same answer. */
 interface Group {
   readonly id: string;
-  readonly call: StateCall;
+  /** Decoded for each run, since a query may change its arguments. */
+  readonly call: Uint8Array;
   readonly digest: string;
   readonly waiting: Set<Waiting>;
   /** Forgets what its query has read. */
@@ -87,7 +88,7 @@ export class WatchHub implements Observer {
     const id = `${digest} ${String.fromCharCode(...checkWatchedCall(bytes))}`;
     const known = this.#groups.get(id);
     if (known !== undefined && !known.hasReadTime) return this.#wait(known, signal);
-    const call = decodeCall(bytes.slice());
+    const call = bytes.slice();
     const reads = new ReadSet();
     const answer = this.#run(call, reads);
     if (answer.digest !== digest || digest === null) return answer;
@@ -98,8 +99,8 @@ export class WatchHub implements Observer {
     return this.#wait(group, signal);
   }
 
-  #run(call: StateCall, reads: ReadSet): WatchAnswer {
-    const result = this.#options.machine.query(call, reads);
+  #run(call: Uint8Array, reads: ReadSet): WatchAnswer {
+    const result = this.#options.machine.query(decodeCall(call.slice()), reads);
     writer.begin();
     writeValue(writer, result);
     const bytes = writer.written();

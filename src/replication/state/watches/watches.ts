@@ -84,7 +84,8 @@ export class Watches {
   #place: { readonly member: string; readonly left: AbortController } | null = null;
   #stopProbing: Cancel = () => {};
   #isProbing = false;
-  #reportedAt = -Infinity;
+  /** When a member last showed that it works, or an outage was reported. */
+  #quietSince = -Infinity;
   #isClosed = false;
 
   constructor(options: WatchesOptions) {
@@ -122,8 +123,8 @@ export class Watches {
     return retryTemporary({ ...BACK_OFF, clock, random, signal }, ask, (error) => {
       if (!isQuorateError(error) || !isWorthRepeating(error)) return false;
       const now = clock.now();
-      if (now - Math.max((failingSince ??= now), this.#reportedAt) < callTimeoutMs) return true;
-      this.#reportedAt = now;
+      if (now - Math.max((failingSince ??= now), this.#quietSince) < callTimeoutMs) return true;
+      this.#quietSince = now;
       this.#report(error);
       return true;
     });
@@ -154,6 +155,7 @@ export class Watches {
         () => false,
       ));
     this.#isProbing = false;
+    if (isWell) this.#quietSince = this.#options.clock.now();
     if (!isWell && place === this.#place) this.#leave();
   }
 

@@ -95,6 +95,11 @@ class RecentChanges implements History, Collection {
     else this.#revisions.set(revision, before);
   }
 
+  current(revision: number): unknown {
+    const changes = this.get(revision);
+    return changes && stored(changes);
+  }
+
   /** In the order of the revisions, whatever was taken back. */
   records(): Iterable<readonly unknown[]> {
     return recordsOf(this.#revisions.values());

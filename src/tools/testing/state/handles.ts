@@ -15,7 +15,7 @@ export interface TestCaller<State extends AnyState = AnyState> {
   readonly state: Calls<State>;
   /** The same calls with a signal, or with local reads. */
   with(settings: CallSettings): Calls<State>;
-  /** Follows a query. Waiting for its next answer moves the clock, as `run` does. */
+  /** Follows a query. Waiting for an answer moves the clock just far enough to deliver it: for an expiry, call `advance`. */
   readonly watch: WatchQuery<State>;
 }
 
@@ -58,7 +58,7 @@ function driven<State extends AnyState>(
   return functionsOf(names, async (name, args) => driver.call(call(name, args) as Promise<unknown>));
 }
 
-/** Wraps `watch` so that waiting for an answer moves the clock. */
+/** Wraps `watch` so that its answers arrive. A reader that waits in the background must not move the clock without end. */
 function drivenWatch<State extends AnyState>(
   { driver }: World,
   watcher: () => { readonly watch: unknown },
@@ -66,7 +66,8 @@ function drivenWatch<State extends AnyState>(
   const open = (...given: unknown[]): QueryWatch<unknown> => {
     const watch = (watcher().watch as (...given: unknown[]) => QueryWatch<unknown>)(...given);
     const next = watch.next.bind(watch);
-    watch.next = () => driver.run(next());
+    const later = (): ReturnType<typeof next> => driver.follow(next());
+    watch.next = () => ((watch.next = later), driver.call(next()));
     return watch;
   };
   return open as WatchQuery<State>;

@@ -15,6 +15,9 @@ export interface RunOptions {
 
 const RUN_TIMEOUT_MS = 31 * 86_400_000;
 
+/** How long a change takes to reach a watch on another member, at most. */
+const DELIVERY_MS = 10;
+
 /** Something that the clock moves for. */
 interface Wait {
   /** A `call` has a time limit of its own. */
@@ -29,6 +32,9 @@ interface Wait {
 export class TimeDriver {
   readonly #timeline: Timeline;
   readonly #waits = new Set<Wait>();
+  /** How many readers wait for an answer of a watch. */
+  #readers = 0;
+  #delivery: Wait | null = null;
   #isDriving = false;
   #isClosed = false;
 
@@ -60,6 +66,24 @@ export class TimeDriver {
     return this.#wait<void>('advance', ms, null, (resolve) => resolve());
   }
 
+  /** Waits for what calls and `advance` bring about. The clock moves only for a moment: now, and after each of those. */
+  follow<Value>(promise: Promise<Value>): Promise<Value> {
+    this.#readers++;
+    this.#deliver();
+    return promise.finally(() => this.#readers--);
+  }
+
+  #deliver(): void {
+    if (this.#readers === 0 || this.#isClosed) return;
+    this.#delivery = {
+      kind: 'advance',
+      until: this.#timeline.clock.now() + DELIVERY_MS,
+      expire: () => (this.#delivery = null),
+      reject() {},
+    };
+    if (!this.#isDriving) void this.#drive();
+  }
+
   /** Rejects what still waits. */
   close(): void {
     this.#isClosed = true;
@@ -80,7 +104,10 @@ export class TimeDriver {
     if (kind !== 'advance') this.#timeline.noteActivity();
     if (this.#isClosed) this.close();
     else if (!this.#isDriving) void this.#drive();
-    return promise.finally(() => this.#waits.delete(wait));
+    return promise.finally(() => {
+      this.#waits.delete(wait);
+      this.#deliver();
+    });
   }
 
   async #drive(): Promise<void> {
@@ -92,7 +119,7 @@ export class TimeDriver {
         port1.onmessage = resolve;
         port2.postMessage(null);
       });
-      if (this.#waits.size === 0) break;
+      if (this.#waits.size === 0 && (this.#readers === 0 || this.#delivery === null)) break;
       try {
         this.#step();
       } catch (error) {
@@ -104,7 +131,7 @@ export class TimeDriver {
   }
 
   #step(): void {
-    const waits = [...this.#waits];
+    const waits = this.#waits.size > 0 ? [...this.#waits] : [this.#delivery!];
     const { clock } = this.#timeline;
     const isAdvancing = waits.some(({ kind }) => kind === 'advance');
     const counting = isAdvancing ? waits.filter(({ kind }) => kind !== 'run') : waits;
@@ -115,6 +142,7 @@ export class TimeDriver {
   }
 
   #rejectAll(error: unknown): void {
+    this.#delivery = null;
     for (const { reject } of this.#waits) reject(error);
   }
 }

@@ -1,3 +1,4 @@
+import { readFile } from 'node:fs/promises';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { pause } from '../../../../src/base/waiting/index.js';
 import { RaftNode } from '../../../../src/entries/raft.js';
@@ -71,6 +72,16 @@ describe('openTestState', () => {
     await using member = await openTestState(state, { onWarning });
     await expect(member.state.slip()).rejects.toThrow();
     expect(onWarning).toHaveBeenCalledWith(expect.objectContaining({ code: 'function-failed' }));
+  });
+
+  it('does not run its clock away for a watch, while the test waits for a file', async () => {
+    await using member = await openTestState(defineState({ n: counter() }, {}, { n: ({ n }) => n.value }));
+    const watch = member.watch('n');
+    await watch.next();
+    void watch.next();
+    const before = member.clock.now();
+    for (let i = 0; i < 20; i++) await readFile(new URL(import.meta.url));
+    expect(member.clock.now() - before).toBeLessThanOrEqual(10);
   });
 
   it('works with fake timers', async () => {

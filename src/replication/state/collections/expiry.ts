@@ -1,0 +1,50 @@
+import { InvalidOptionError } from '../../../base/core/errors.js';
+import { isPlain } from '../../../base/core/is-plain.js';
+import { checkNumber, checkOptions } from '../../../base/core/options.js';
+import type { StateKey } from './keys.js';
+
+/** When an entry is deleted. Give one of the two. */
+export interface Expiry {
+  /** After so many milliseconds, at least 1. `Infinity` is never. */
+  readonly ttlMs?: number | undefined;
+  /** When `context.time` reaches this. If it has already, the entry is deleted at once. */
+  readonly expiresAt?: number | undefined;
+}
+
+/** When the entries of one map expire. */
+export interface Expiries {
+  get(key: StateKey): number | undefined;
+  /** The entry is being stored. Returns `false` if its time is over already. @throws InvalidOptionError */
+  set(key: StateKey, expiry: Expiry | undefined): boolean;
+  delete(key: StateKey): void;
+  /** What a schedule needs to know of the commands, and of the one that runs. */
+  readonly commands: { has(name: string): boolean; time(): number; newId(): string };
+}
+
+const LATEST_MS = Number.MAX_SAFE_INTEGER;
+
+/** The time at which an entry expires; `Infinity` for never. @throws InvalidOptionError */
+export function timeOfExpiry(expiry: Expiry, now: number): number {
+  const allowed = 'an object such as { ttlMs: 60_000 } or { expiresAt: date.getTime() }';
+  if (!isPlain(checkOptions('expiry', expiry, allowed))) throw new InvalidOptionError('expiry', expiry, allowed);
+  const { ttlMs, expiresAt, ...others } = expiry;
+  // After a mere warning, the entry would stay for ever.
+  for (const key of Object.keys(others)) throw new InvalidOptionError('a key of expiry', key, 'ttlMs or expiresAt');
+  if (ttlMs !== undefined && expiresAt !== undefined) {
+    throw new InvalidOptionError('ttlMs', ttlMs, 'left out when expiresAt is given');
+  }
+  if ((ttlMs ?? expiresAt ?? Infinity) === Infinity) return Infinity;
+  if (ttlMs === undefined) return checkTimeOfDay('expiresAt', expiresAt);
+  return Math.min(now + checkDuration('ttlMs', ttlMs, 1), LATEST_MS);
+}
+
+/** Whole milliseconds. @throws InvalidOptionError */
+export function checkDuration(name: string, ms: unknown, min: number): number {
+  return Math.ceil(checkNumber(name, ms, { min, integer: false }));
+}
+
+/** Whole milliseconds. @throws InvalidOptionError */
+export function checkTimeOfDay(name: string, ms: unknown): number {
+  if (typeof ms === 'number' && Math.abs(ms) <= LATEST_MS) return Math.ceil(ms);
+  throw new InvalidOptionError(name, ms, 'milliseconds since the Unix epoch, such as date.getTime()');
+}

@@ -1,0 +1,72 @@
+import { InvalidOptionError } from '../../../base/core/errors.js';
+import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import type { StateCall } from '../command.js';
+import type { Plain } from '../plain.js';
+import type { CollectionKind } from './collection.js';
+import { checkDuration, checkTimeOfDay } from './expiry.js';
+import { InsertionOrderedMap } from './map.js';
+
+/** When a scheduled command runs. Give `delayMs` or `at`. */
+export interface ScheduleOptions {
+  /** After so many milliseconds. */
+  readonly delayMs?: number;
+  /** When `context.time` reaches this. */
+  readonly at?: number;
+  /** What the call is found by. It replaces a call with the same id that still waits. @defaultValue a new id */
+  readonly id?: string;
+}
+
+/** What queries see of a {@link ReplicatedSchedule}. */
+export interface ScheduleReader {
+  /** How many calls wait. */
+  readonly size: number;
+  /** When a call runs, on the scale of `context.time`; `undefined` when none with this id waits. */
+  timeOf(id: string): number | undefined;
+}
+
+/** A schedule as a command sees it. */
+export interface ReplicatedSchedule extends ScheduleReader {
+  /**
+   * Has a command of this state run once at a later time, whichever member leads by then. If it throws then, nothing of it happens,
+   * and `onError` of the member that ran it gets the error.
+   *
+   * @param args - plain data
+   * @returns the id of the call
+   * @throws InvalidOptionError
+   */
+  add<const Args extends readonly unknown[]>(command: string, args: Plain<Args>, options: ScheduleOptions): string;
+  /** Cancels a call. Returns whether it was still waiting. */
+  delete(id: string): boolean;
+}
+
+export const SCHEDULE = 'schedule';
+
+/** A collection of calls of the state's own commands, each of which waits for its time. */
+export function schedule(): CollectionKind<ReplicatedSchedule, ScheduleReader> {
+  return { kind: SCHEDULE, create: (changes, expiries) => new ScheduleCollection(changes, expiries) };
+}
+
+/** Calls by id. When one expires, the agenda has it run. */
+class ScheduleCollection extends InsertionOrderedMap<string, StateCall> implements ReplicatedSchedule {
+  timeOf(id: string): number | undefined {
+    return this.expiresAt(id);
+  }
+
+  add(name: string, args: unknown, options: ScheduleOptions): string {
+    this.changes.requireOpen();
+    const { commands } = this.expiries!;
+    checkOptionKeys('add', checkOptions('options', options, 'such as { delayMs: 60_000 }'), 'delayMs at id');
+    const { delayMs, at, id = commands.newId() } = options;
+    if (!commands.has(name)) throw new InvalidOptionError('command', name, 'the name of a command of this state');
+    if (!Array.isArray(args)) throw new InvalidOptionError('args', args, 'an array of the arguments');
+    if (typeof id !== 'string') throw new InvalidOptionError('id', id, 'a string');
+    if ((delayMs === undefined) === (at === undefined)) {
+      throw new InvalidOptionError('delayMs', delayMs, 'given, or else at, and not both');
+    }
+    const waitMs = at === undefined ? checkDuration('delayMs', delayMs, 0) : checkTimeOfDay('at', at) - commands.time();
+    const given = args.slice(0, args.findLastIndex((arg) => arg !== undefined) + 1);
+    // For the next millisecond at least, so that a command which schedules itself leaves room for others.
+    this.set(id, { name, args: given }, { ttlMs: Math.max(waitMs, 1) });
+    return id;
+  }
+}
