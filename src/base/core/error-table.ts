@@ -216,7 +216,7 @@ export const ERRORS = /* @__PURE__ */ tableOf(() => ({
   'session-in-use': WRONG_CALL, // The id of the session was used before. Give each session its own.
   'too-many-sessions': OTHER, // All sessions are in use. Close some, or raise `maxSessions`.
   'too-many-watches': REFUSED, // There are `maxWatches` watches already. End some, or raise the limit.
-  'too-slow': BROKEN, // A command or migration ran for too long to be committed. Split it, or raise the timeouts.
+  'too-slow': BROKEN, // A command ran for too long to be committed. Split it, or raise the timeouts.
   'unknown-collection': BROKEN, // The stored state has a collection that this program lacks. Declare it.
   'version-differs': REFUSED, // The data has another version than this program. Run the version that the message names.
   'unknown-command': { ...REFUSED, inspection: 404 }, // There is no such command here. Check the name, or upgrade.

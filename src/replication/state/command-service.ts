@@ -12,7 +12,9 @@ import type { CollectionMachine } from './machine.js';
 import type { Peers } from './peers.js';
 import { UPDATES } from './programs.js';
 import type { Dispatcher } from './updates/dispatcher.js';
+import type { LogKind } from './updates/log-kind.js';
 import type { Versions } from './versions.js';
+import { READ } from './watches/protocol.js';
 
 /** What a {@link CommandService} stands on. */
 export interface CommandServiceOptions {
@@ -20,6 +22,7 @@ export interface CommandServiceOptions {
   readonly machine: CollectionMachine;
   readonly dispatcher: Dispatcher;
   readonly versions: Versions;
+  readonly kind: LogKind;
   readonly peers: Peers;
 }
 
@@ -36,7 +39,7 @@ const ALONE: CallOptions = {};
 export class CommandService {
   readonly #options: CommandServiceOptions;
   readonly #batcher: Batcher<Answer>;
-  #changingOver: Promise<unknown> | null = null;
+  #changingOver: Promise<void> | null = null;
 
   constructor(options: CommandServiceOptions) {
     const { log } = (this.#options = options);
@@ -49,23 +52,27 @@ export class CommandService {
   /** Proposes a command, or a batch of them, which is answered with a list. */
   propose(command: Uint8Array, options?: CallOptions): Promise<Answer> {
     if (isBatch(command) && command.length > MOST_BATCH_BYTES) return Promise.reject(noBatches());
-    if (!this.isChangeoverDue) return this.#propose(command, options);
+    const { kind } = this.#options;
+    // Commands wait only in a new log. An old one may have to wait for a member, and housekeeping sees to that.
+    if (!kind.isChangeoverDue || kind.announced.length > 0) return this.#propose(command, options);
     return this.changeOver().then(
       () => this.#propose(command, options),
       (error: unknown) => Promise.reject(notRun(error)),
     );
   }
 
-  /** Whether the log holds calls, though no member needs that. A member that has announced nothing is new, as the log may be. */
-  get isChangeoverDue(): boolean {
-    const { machine, versions, peers } = this.#options;
-    return machine.contents.chain === null && !versions.areCallsWanted && !peers.lack('state-updates');
+  /** Has the log hold updates. It refuses that if a member has announced meanwhile that it needs calls. */
+  changeOver(): Promise<void> {
+    return (this.#changingOver ??= this.#changeOver().finally(() => (this.#changingOver = null)));
   }
 
-  /** Has the log hold updates. It refuses that if a member has announced meanwhile that it needs calls. */
-  changeOver(): Promise<unknown> {
-    const call = stamped(plainCommand(encodeCall({ name: UPDATES, args: [] })), 0);
-    return (this.#changingOver ??= this.#options.log.propose(call).finally(() => (this.#changingOver = null)));
+  async #changeOver(): Promise<void> {
+    const { log, kind, peers } = this.#options;
+    await log.read(); // a member that has just started knows little of its log
+    // One that is away could return with another release, and run the last calls by that.
+    const answers = await Promise.allSettled(kind.announced.map((member) => peers.ask(member, READ)));
+    if (answers.some(({ status }) => status === 'rejected')) return;
+    if (kind.isChangeoverDue) await log.propose(stamped(plainCommand(encodeCall({ name: UPDATES, args: [] })), 0));
   }
 
   #propose(command: Uint8Array, options: CallOptions | undefined): Promise<Answer> {

@@ -1,5 +1,5 @@
 import { InvalidOptionError } from '../../base/core/errors.js';
-import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import { checkFunction, checkNumber, checkOptions } from '../../base/core/options.js';
 import type { CollectionKind } from './collections/collection.js';
 import type { CommandContext, QueryContext } from './context.js';
 import type { Plain, PlainResults } from './plain.js';
@@ -144,7 +144,10 @@ export function defineState(
 }
 
 function checkVersion(options: VersionOptions): VersionOptions {
-  const given = checkOptionKeys('defineState', checkOptions('options', options), 'version migrate revert');
+  const given = checkOptions('options', options);
+  // After a mere warning of a misspelt migration, the data would get the new version as it is.
+  const unknown = Object.keys(given).find((key) => !['version', 'migrate', 'revert'].includes(key));
+  if (unknown !== undefined) throw new InvalidOptionError('a key of options', unknown, 'version, migrate or revert');
   const version = checkNumber('version', given.version ?? 1, { min: 1 });
   const migrations = (['migrate', 'revert'] as const).filter((name) => given[name] !== undefined);
   if (version === 1 && migrations.length > 0) {

@@ -8,6 +8,7 @@ import { encodeCall, type StateCall } from './command.js';
 import type { CommandService } from './command-service.js';
 import type { CollectionMachine } from './machine.js';
 import { announcement, BATCHES } from './programs.js';
+import type { LogKind } from './updates/log-kind.js';
 import type { Versions } from './versions.js';
 
 /** What {@link Housekeeping} needs. */
@@ -15,6 +16,7 @@ export interface HousekeepingOptions {
   readonly log: ReplicatedLog;
   readonly machine: CollectionMachine;
   readonly versions: Versions;
+  readonly kind: LogKind;
   readonly commands: CommandService;
   readonly clock: Clock;
   /** Takes a command to the leader once. */
@@ -68,18 +70,18 @@ export class Housekeeping {
 
   /** The next thing to do; `null` for nothing. */
   #due(): (() => Promise<unknown>) | null {
-    const { log, machine, versions, commands, propose } = this.#options;
+    const { log, machine, versions, kind, commands, propose } = this.#options;
     const { id, leader, addresses, failed } = log.status();
     const { programs, chain } = machine.contents;
     const say = (call: StateCall) => () => propose(plainCommand(encodeCall(call)));
     if (failed !== null || !Object.hasOwn(addresses, id)) return null; // who was removed says nothing
     if (!versions.isAnnounced) return say(announcement(id, versions.commands, versions.facts));
-    if (leader === id && commands.isChangeoverDue) return () => commands.changeOver();
     if (chain === null && programs.areReadyForBatches(Object.keys(addresses))) return say({ name: BATCHES, args: [] });
     if (leader !== id) return null;
     if (!this.#isLimited()) return () => propose(sessionLimits(LIMITS));
     const gone = programs.members.find((member) => !Object.hasOwn(addresses, member));
-    return gone === undefined ? null : say(announcement(gone, null));
+    if (gone !== undefined) return say(announcement(gone, null));
+    return kind.isChangeoverDue ? () => commands.changeOver() : null;
   }
 
   close(): void {

@@ -30,6 +30,7 @@ export interface ReplicaParts<Node> extends Pick<Replica, 'transport' | 'journal
   readonly closeOthers: () => Promise<void>;
   /** Whether it asks for a log of calls. */
   readonly wantsCalls: boolean;
+  readonly revertTo: number | undefined;
 }
 
 /** How often `ready` looks whether the member was closed, in milliseconds. */
@@ -176,11 +177,10 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
   status(): ReturnType<Replica<State, Node>['status']> {
     const status = this.node.status() as ReturnType<Node['status']>;
     const { machine } = this.#parts;
-    const { problems, versions } = this.#upkeep;
+    const { problems, versions, replicates } = this.#upkeep;
     if (problems.length > 0 && 'problems' in status) {
       Object.defineProperty(status, 'problems', { value: [...(status.problems as unknown[]), ...problems] });
     }
-    const replicates = machine.contents.chain === null ? 'calls' : 'updates';
     const state: StateStatus = {
       replicates,
       programVersion: versions.own,
@@ -203,7 +203,7 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
         const leftMs = begunAt + timeoutMs - clock.now();
         if (leftMs <= 0) throw new NotReadyError(`${this.transport.id} is not ready`, [versions.difference]);
         await whileHeld(clock, pause.wait(Math.min(leftMs, READY_LOOK_MS), signal));
-        await this.node.ready({ signal, timeoutMs: leftMs });
+        await this.node.ready(options); // it throws when the member is closed, or the signal aborts
       }
     } finally {
       stop();
@@ -222,7 +222,7 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
     this.#watches.close();
     await this.#caller.drain(DRAIN_MS);
     await this.#caller.close();
-    await whileHeld(this.#settings.clock, this.#upkeep.changedOver);
+    await whileHeld(this.#settings.clock, this.#upkeep.prepareRestart());
     await this.node.stop?.();
     await this.close();
   }

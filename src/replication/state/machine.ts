@@ -126,6 +126,11 @@ export class CollectionMachine implements StateMachine<Answer> {
     return this.#calls.effects;
   }
 
+  /** Whether a call of the log has run since this member started. */
+  get hasRunCalls(): boolean {
+    return this.#calls.hasRun;
+  }
+
   sessions(): SessionMachineStatus {
     return this.#sessions.status();
   }

@@ -21,6 +21,8 @@ export const UPDATES = '$updates';
 export interface ProgramFacts {
   /** The version of its state. */
   readonly version: number;
+  /** The version that it wants the data to have: its own, unless it has the option `revertTo`. */
+  readonly wanted: number;
   /** Whether it can bring the data back to an older version. */
   readonly reverts: boolean;
   /** Why its migration has failed; `null` when it has not. */
@@ -116,6 +118,11 @@ export class Programs {
     return known?.size === commands.length && commands.every((name) => known.has(name));
   }
 
+  /** Whether a member has announced its commands, and this is none of them. */
+  lacks(member: NodeId, name: string): boolean {
+    return this.#commands.get(member)?.has(name) === false;
+  }
+
   /** What a member has announced besides its commands; `undefined` when it has not. */
   factsOf(member: NodeId): ProgramFacts | undefined {
     return this.#facts.get(member);
@@ -133,7 +140,7 @@ export class Programs {
 }
 
 function isFacts(value: unknown): value is ProgramFacts {
-  const { version, reverts, failure, origin } = Object(value) as Partial<Record<keyof ProgramFacts, unknown>>;
+  const { version, wanted, reverts, failure, origin } = Object(value) as Partial<Record<keyof ProgramFacts, unknown>>;
   const areTexts = [failure, origin].every((text) => text === null || typeof text === 'string');
-  return Number.isSafeInteger(version) && typeof reverts === 'boolean' && areTexts;
+  return [version, wanted].every(Number.isSafeInteger) && typeof reverts === 'boolean' && areTexts;
 }

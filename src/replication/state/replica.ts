@@ -1,7 +1,7 @@
 import type { Clock } from '../../base/core/clock.js';
 import { InvalidOptionError } from '../../base/core/errors.js';
 import type { Journal } from '../../base/core/journal.js';
-import { checkOptionKeys, pickOptions } from '../../base/core/options.js';
+import { checkNumber, checkOptionKeys, pickOptions } from '../../base/core/options.js';
 import type { ReportOptions } from '../../base/core/report.js';
 import type { Transport } from '../../base/core/transport.js';
 import type { ReadyOptions } from '../log/ready.js';
@@ -36,12 +36,19 @@ export interface ReplicaOptions<State extends AnyState = AnyState>
   readonly onWarning?: Warn;
   /**
    * What the log holds. `updates`: what commands did, as soon as all members can read that. `calls`: the calls, which each member runs, so
-   * commands must be deterministic and never change. One member with `calls` takes the whole log back to them: for going back to version
-   * 0.1 of quorate.
+   * commands must be deterministic and never change. One member with `calls` postpones the changeover, and all together
+   * take the log back: for going back to version 0.1 of quorate.
    *
    * @defaultValue `'updates'`
    */
   readonly replicate?: 'updates' | 'calls';
+  /**
+   * An older version of the state. When most voters have this option, `revert` brings the data back to it, and you then start that
+   * version. Needed where no member of the newer version is left once most have gone back: with one or two members.
+   *
+   * @defaultValue none: this member wants the version of its program
+   */
+  readonly revertTo?: number;
   /**
    * Answers requests that members and clients make by `ask`: for what a member does besides its state.
    *
@@ -63,7 +70,7 @@ export interface ReplicaNode extends ReplicatedLog<SessionAnswer<CallResult>> {
 
 /** Where the state of a member stands. */
 export interface StateStatus {
-  /** What the log holds: see `ReplicaOptions.replicate`. */
+  /** What the log holds: see `ReplicaOptions.replicate`. It changes when this member's snapshot of the changeover is durable. */
   readonly replicates: 'updates' | 'calls';
   /** The version of this member's program. */
   readonly programVersion: number;
@@ -144,7 +151,7 @@ export async function openReplica<State extends AnyState>(options: ReplicaOption
 }
 
 /** The options of replicas and members that the store of `quorate/coordination` sets itself. */
-export const STATE_KEYS = 'state onRequest onWarning replicate maxApplyDelayMs';
+export const STATE_KEYS = 'state onRequest onWarning replicate revertTo maxApplyDelayMs';
 /** The other keys of {@link LogReplicaOptions}. */
 export const LOG_REPLICA_KEYS = `${CLIENT_KEYS} transport journal` as const;
 const NODE_KEYS = `${RAFT_TUNING_KEYS} incarnation` as const;
@@ -153,7 +160,10 @@ export const REPLICA_KEYS = `${LOG_REPLICA_KEYS} ${NODE_KEYS}` as const;
 
 /** Options of {@link openReplicaOn}. */
 export type LogReplicaOptions<State extends AnyState = AnyState> = ClientSettings<State> &
-  Pick<ReplicaOptions<State>, 'transport' | 'journal' | 'onWarning' | 'onRequest' | 'replicate' | 'maxApplyDelayMs'>;
+  Pick<
+    ReplicaOptions<State>,
+    'transport' | 'journal' | 'onWarning' | 'onRequest' | 'replicate' | 'revertTo' | 'maxApplyDelayMs'
+  >;
 
 /** What the node of a replica is opened with, besides options of its own. */
 export interface NodeParts extends Pick<ReplicaOptions, 'transport' | 'journal'>, ReportOptions {
@@ -191,11 +201,12 @@ export async function openLogReplica<State extends AnyState, Node extends Replic
   };
   const machine = new CollectionMachine(settings.state, { clock, onApplied, onWarning });
   const wantsCalls = checkReplicate(options, machine.contents.store.canRedo);
+  const revertTo = checkRevertTo(options);
   // Before the node is open clients are told to ask another member.
   const requests = openStateRequests(transport, group, { clock, ...reporting });
   try {
     const node = await openNode({ transport, journal, clock, group, stateMachine: machine, ...reporting });
-    const parts = { node, machine, listeners, requests, transport, journal, closeOthers, wantsCalls };
+    const parts = { node, machine, listeners, requests, transport, journal, closeOthers, wantsCalls, revertTo };
     return new LogReplica<State, Node>(settings, parts, options);
   } catch (error) {
     await requests.close();
@@ -210,4 +221,12 @@ function checkReplicate({ replicate = 'updates', state }: LogReplicaOptions, can
   if (replicate === 'updates' && canRedo) return false;
   if ((state.version ?? 1) === 1) return true;
   throw new InvalidOptionError('version', state.version, "1 with replicate: 'calls', and with collections of your own");
+}
+
+/** @throws InvalidOptionError */
+function checkRevertTo({ revertTo, state }: LogReplicaOptions): number | undefined {
+  if (revertTo === undefined) return undefined;
+  if (state.revert === undefined)
+    throw new InvalidOptionError('revertTo', revertTo, 'left out, since the state has no function revert');
+  return checkNumber('revertTo', revertTo, { min: 1, max: state.version! - 1 });
 }

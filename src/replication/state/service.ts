@@ -11,7 +11,7 @@ import type { CommandService } from './command-service.js';
 import type { CollectionMachine } from './machine.js';
 import type { Peers } from './peers.js';
 import type { Dispatcher, MemberRequest } from './updates/dispatcher.js';
-import type { Versions } from './versions.js';
+import { isClash, type Versions } from './versions.js';
 import type { WatchHub } from './watches/hub.js';
 import { READ, WATCH_TIMEOUT_MS, type WatchRequest } from './watches/protocol.js';
 
@@ -100,10 +100,11 @@ export class StateService {
     const isLocal = question !== READ && 'query' in question && question.local;
     if (!isLocal) await log.read(signal && { signal });
     if (question === READ) return null;
-    if (versions.refusal() === null) {
+    const refusal = versions.refusal();
+    if (refusal === null) {
       return 'query' in question ? machine.query(decodeCall(question.query)) : hub.answer(question, signal);
     }
-    const able = isForwarded || versions.data === versions.own ? [] : peers.reachable(versions.serving);
+    const able = isForwarded || isClash(refusal) ? [] : peers.reachable(versions.serving);
     if (able.length === 0) throw versions.refusalOfCall()!;
     const options = { signal, ...('$watch' in question && { timeoutMs: WATCH_TIMEOUT_MS }) };
     return peers.ask(able[this.#forwarded++ % able.length]!, question, options);

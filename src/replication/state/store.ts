@@ -127,9 +127,10 @@ export class Store {
 
   /** Runs `migrate` or `revert`, as a command. @param other - the version that the data comes from, or goes back to */
   migrate(name: 'migrate' | 'revert', other: number, index: number, time: number): CallResult {
-    const collectionOf = ((given: string, { kind }: CollectionKind) => {
+    const collectionOf = ((given: string, kind: CollectionKind) => {
+      if (typeof kind !== 'object') throw new InvalidOptionError('kind', kind, 'a collection, such as map()');
       if (!isName(given)) throw new InvalidOptionError('name', given, 'the name of a collection');
-      return this.collection(given, kind);
+      return this.collection(given, kind.kind);
     }) as CollectionOf;
     const migration = (state: object): void => {
       requireSync(name, this.#definition[name]?.(state as never, other, collectionOf));

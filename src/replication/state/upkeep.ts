@@ -13,8 +13,9 @@ import { Peers } from './peers.js';
 import type { ReplicaNode } from './replica.js';
 import { EFFECTS, TIME_OF_DAY } from './service.js';
 import type { Warn } from './store.js';
-import { finishChangeover } from './updates/changeover.js';
+import { finishChangeover, type Changeover } from './updates/changeover.js';
 import { Dispatcher } from './updates/dispatcher.js';
+import { LogKind } from './updates/log-kind.js';
 import { Versions } from './versions.js';
 
 /** What {@link Upkeep} needs besides the parts of its replica. */
@@ -32,8 +33,9 @@ export class Upkeep {
   readonly versions: Versions;
   readonly dispatcher: Dispatcher;
   readonly commands: CommandService;
-  /** Resolves when a restart will not meet entries from before the last changeover. */
-  changedOver: Promise<void> = Promise.resolve();
+  readonly #kind: LogKind;
+  /** Resolves when a restart will not meet entries from before the last changeover; `null` when it will not. */
+  #changingOver: Promise<void> | null = null;
   readonly #settings: CheckedSettings;
   readonly #parts: ReplicaParts<ReplicaNode>;
   readonly #report: Report;
@@ -47,17 +49,18 @@ export class Upkeep {
 
   constructor(settings: CheckedSettings, parts: ReplicaParts<ReplicaNode>, { warn, propose, done }: UpkeepOptions) {
     const { clock, state: definition } = (this.#settings = settings);
-    const { node: log, machine, transport, requests, wantsCalls } = (this.#parts = parts);
+    const { node: log, machine, transport, requests, wantsCalls, revertTo } = (this.#parts = parts);
     const { id } = transport;
     const report = (this.#report = reporter({ clock, ...settings.reporting }, 'the upkeep of a replica failed'));
     const peers = (this.peers = new Peers(log, transport, requests));
-    const versions = (this.versions = new Versions({ id, definition, machine, wantsCalls, peers }));
+    const kind = (this.#kind = new LogKind(machine, peers, wantsCalls));
+    const versions = (this.versions = new Versions({ id, definition, machine, kind, revertTo, peers }));
     const others = (): NodeId[] => peers.others;
     const asking = (body: string) => (member: NodeId) => peers.ask(member, body);
     this.#clocks = new ClockCheck({ id, clock, time: machine.time, others, timeOf: asking(TIME_OF_DAY) });
     this.#comparison =
       warn && new Comparison({ effects: machine.effects, clock, warn, others, effectsOf: asking(EFFECTS) });
-    const shared = { log, machine, versions, peers, clock, report };
+    const shared = { log, machine, versions, kind, peers, clock, report };
     this.dispatcher = new Dispatcher({
       ...shared,
       confirmTime: () => this.#clocks.confirm(),
@@ -69,7 +72,19 @@ export class Upkeep {
 
   /** What members find when they compare their clocks, versions and states. */
   get problems(): MemberProblem[] {
-    return [...this.#clocks.problems, ...this.versions.problems, ...(this.#comparison?.problems ?? [])];
+    return [
+      ...this.#clocks.problems,
+      ...this.versions.problems,
+      ...this.#kind.problems,
+      ...(this.#comparison?.problems ?? []),
+    ];
+  }
+
+  /** What the log holds, as far as a restart would meet it. */
+  get replicates(): 'updates' | 'calls' {
+    const { contents, changeover } = this.#parts.machine;
+    const isChanging = this.#changingOver !== null || changeover?.needsSnapshot === true;
+    return (contents.chain === null) === isChanging ? 'updates' : 'calls';
   }
 
   /** To be called when the member opens, and when the leader or the members change. */
@@ -92,17 +107,20 @@ export class Upkeep {
   }
 
   #programsChanged(): void {
-    const { machine, node } = this.#parts;
+    const { machine } = this.#parts;
     const { changeover } = machine;
     machine.changeover = null;
-    if (changeover !== null) {
-      this.changedOver = finishChangeover(changeover, node, this.#settings.clock).then(
-        () => void this.#housekeeping.run(), // it announces the checksum
-        (error: unknown) => void (isRoutine(error) || this.#report(error)),
-      );
-    }
+    if (changeover !== null) void this.#finish(changeover);
     this.clusterChanged();
     if (this.versions.isAnnounced) this.#tellProblems();
+  }
+
+  async #finish(changeover: Changeover): Promise<void> {
+    const finished = finishChangeover(changeover, this.#parts.node, this.#settings.clock).catch(this.#failed);
+    if (changeover.needsSnapshot) this.#changingOver = finished;
+    await finished;
+    if (this.#changingOver === finished) this.#changingOver = null;
+    this.#programsChanged(); // there is a checksum to announce, and to compare
   }
 
   #migrationFailed(message: string): void {
@@ -113,7 +131,7 @@ export class Upkeep {
   #tellProblems(): void {
     const { versions } = this;
     const isNew = (what: string): boolean => !this.#told.has(what) && this.#told.add(what).has(what);
-    for (const { reason, message, remedy } of versions.problems) {
+    for (const { reason, message, remedy } of [...versions.problems, ...this.#kind.problems]) {
       const code = reason === 'state-differs' ? 'not-deterministic' : versions.differenceCode;
       if (isNew(message)) this.#report(new QuorateError(code, `${message}; ${remedy}`));
     }
@@ -124,6 +142,16 @@ export class Upkeep {
       if (isNew(found)) warn(this.#settings.reporting, 'unknown-collection', `${found}; ${remedy}`);
     }
   }
+
+  /** Sees to it that the next start runs as few calls again as it can: it may have another release. */
+  async prepareRestart(): Promise<void> {
+    const { machine, node } = this.#parts;
+    await this.#changingOver;
+    if (machine.contents.chain === null && machine.contents.store.canRedo && machine.hasRunCalls)
+      await node.snapshot().catch(this.#failed);
+  }
+
+  readonly #failed = (error: unknown): void => void (isRoutine(error) || this.#report(error));
 
   /** The member tells the log nothing more, and still serves others. */
   stop(): void {

@@ -6,15 +6,16 @@ import type { AnyState } from './define.js';
 import type { CollectionMachine } from './machine.js';
 import type { Peers } from './peers.js';
 import { BATCHES, UPDATES, type ProgramFacts } from './programs.js';
-import { canHoldCalls, originsDiffer } from './updates/changeover.js';
+import { otherData, type LogKind } from './updates/log-kind.js';
 
 /** What {@link Versions} needs. */
 export interface VersionsOptions {
   readonly id: NodeId;
   readonly definition: AnyState;
   readonly machine: CollectionMachine;
-  /** Whether this member asks for a log of calls. */
-  readonly wantsCalls: boolean;
+  readonly kind: LogKind;
+  /** See `ReplicaOptions.revertTo`. */
+  readonly revertTo: number | undefined;
   readonly peers: Pick<Peers, 'voters' | 'all'>;
 }
 
@@ -43,15 +44,15 @@ export class Versions {
 
   /** The commands that this member announces, with the kinds of entries that it takes. */
   get commands(): string[] {
-    const { definition, wantsCalls } = this.#options;
-    return [...Object.keys(definition.commands as object), BATCHES, ...(wantsCalls ? [] : [UPDATES])];
+    const { definition, kind } = this.#options;
+    return [...Object.keys(definition.commands as object), BATCHES, ...(kind.wantsCalls ? [] : [UPDATES])];
   }
 
   /** What else it announces. */
   get facts(): ProgramFacts {
-    const { definition, machine } = this.#options;
+    const { definition, machine, revertTo: wanted = this.own } = this.#options;
     const origin = machine.contents.chain?.origin ?? null;
-    return { version: this.own, reverts: definition.revert !== undefined, failure: this.#failure, origin };
+    return { version: this.own, wanted, reverts: definition.revert !== undefined, failure: this.#failure, origin };
   }
 
   /** Whether the log has what this member announces. */
@@ -65,11 +66,6 @@ export class Versions {
     );
   }
 
-  /** Whether a member asks for a log of calls, or cannot read another. */
-  get areCallsWanted(): boolean {
-    return this.#options.wantsCalls || this.#options.machine.programs.refusalOf(UPDATES) !== null;
-  }
-
   /** The migration of this member has thrown. It tries again when it is restarted. */
   failed(message: string): void {
     this.#failure = wellFormed(message.slice(0, MOST_FAILURE_CHARACTERS)); // as the log has it
@@ -78,16 +74,19 @@ export class Versions {
   /** The version to which a member is to bring data of a version now; `null` for none. */
   migrationOf(member: NodeId, data = this.data): number | null {
     const { version, reverts, failure } = this.#factsOf(member, data);
-    if (failure !== null || data === 0) return null;
-    const agreed = this.#agreed(data);
+    const agreed = failure !== null || data === 0 ? data : this.#agreed(data);
+    if (agreed === data || this.#options.kind.isOutvoted(member)) return null;
     if (agreed > data) return version === agreed ? agreed : null;
-    return agreed < data && version === data && reverts ? agreed : null;
+    return version === data && reverts ? agreed : null;
   }
 
   /** The members that can run the functions, as far as they have said. */
   get serving(): NodeId[] {
     const { data } = this;
-    return this.#options.peers.all.filter((member) => data === 0 || this.#factsOf(member, data).version === data);
+    const { peers, kind } = this.#options;
+    return peers.all.filter(
+      (member) => (data === 0 || this.#factsOf(member, data).version === data) && !kind.isOutvoted(member),
+    );
   }
 
   /** The members that can bring the data to the version that most have, if it has another. */
@@ -101,12 +100,14 @@ export class Versions {
    * @param ahead - the data with the updates of a primary. Default: what is committed
    */
   refusal(ahead?: { readonly version: number }): QuorateError | null {
-    const { contents } = this.#options.machine;
+    const { id, kind, machine } = this.#options;
+    const { contents } = machine;
     const data = ahead?.version ?? this.data;
     if (ahead === undefined && contents.store.mayClash) contents.showCommitted();
-    if (data === 0 || data === this.own) return contents.store.clash;
-    const { message, remedy } = this.#difference(data);
-    return new QuorateError(this.differenceCode, `${message}; ${remedy}`);
+    const isOutvoted = kind.isOutvoted(id);
+    if (!isOutvoted && (data === 0 || data === this.own)) return contents.store.clash;
+    const { message, remedy } = isOutvoted ? otherData(id, 'most members') : this.#difference(data);
+    return new QuorateError(isOutvoted ? 'not-deterministic' : this.differenceCode, `${message}; ${remedy}`);
   }
 
   /** The code of errors that say why the program and the data differ. */
@@ -131,7 +132,7 @@ export class Versions {
   /** As {@link refusal}, for a caller that sends its call again if another member can take it. */
   refusalOfCall(ahead?: { readonly version: number }): QuorateError | null {
     const refusal = this.refusal(ahead);
-    if (refusal === null || (ahead?.version ?? this.data) === this.own) return refusal;
+    if (refusal === null || isClash(refusal)) return refusal;
     const mayPass = this.#isChanging || this.serving.some((member) => member !== this.#options.id);
     return mayPass ? new QuorateError('transferring', refusal.message, { cause: refusal }) : refusal;
   }
@@ -148,29 +149,8 @@ export class Versions {
   }
 
   get problems(): MemberProblem[] {
-    const { id, machine } = this.#options;
-    const problems: MemberProblem[] = [];
-    const isRefused =
-      this.isStuck || this.#failure !== null || (this.own !== this.data && this.#failedMember() !== undefined);
-    if (isRefused) problems.push(this.difference);
-    if (this.#options.wantsCalls && machine.contents.chain !== null && !canHoldCalls(machine.contents, this.data)) {
-      const message = `the log cannot go back to calls, as ${id} asks: the state has a version, entries with a time, or other collections`;
-      problems.push({
-        member: id,
-        reason: 'version-differs',
-        message,
-        remedy: 'remove these first, or the option replicate',
-      });
-    }
-    const own = machine.contents.chain?.origin ?? null;
-    for (const member of this.#options.peers.all) {
-      if (member === id || !originsDiffer(own, machine.programs.factsOf(member)?.origin ?? null)) continue;
-      const message = `${member} had other data than ${id} when the log changed over from calls`;
-      const remedy =
-        'a command was changed, or was not deterministic; decide which member is right, and replace the others';
-      problems.push({ member, reason: 'state-differs', message, remedy });
-    }
-    return problems;
+    const hasFailed = this.#failure !== null || (this.own !== this.data && this.#failedMember() !== undefined);
+    return this.isStuck || hasFailed ? [this.difference] : [];
   }
 
   #difference(data: number): Pick<MemberProblem, 'message' | 'remedy'> {
@@ -182,9 +162,11 @@ export class Versions {
       return { message, remedy: `nothing was changed: correct the migration, or run version ${data}` };
     }
     if (machine.contents.chain === null) return { message: found, remedy: 'first upgrade quorate on all members' };
+    if (this.#options.revertTo === data)
+      return { message: found, remedy: `the data was reverted: now run version ${data}` };
     if (this.own > data)
       return { message: found, remedy: 'the data is migrated when most members have the new version' };
-    const remedy = `run version ${data}; to go back, give that a function revert, and then roll back one member at a time`;
+    const remedy = `run version ${data}; to go back, give that a function revert, and run it once with revertTo: ${this.own}`;
     return { message: found, remedy };
   }
 
@@ -197,8 +179,8 @@ export class Versions {
   /** The highest version above that of the data which most voters have reached, else the lowest below it to which most have gone back. */
   #agreed(data: number): number {
     const versions = this.#options.peers.voters.map((member) => {
-      const { version, failure } = this.#factsOf(member, data);
-      return failure === null ? version : data;
+      const { wanted, failure } = this.#factsOf(member, data);
+      return failure === null ? wanted : data;
     });
     versions.sort((a, b) => a - b);
     const [lower = data, upper = data] = [versions[(versions.length - 1) >> 1], versions[versions.length >> 1]];
@@ -209,6 +191,13 @@ export class Versions {
   #factsOf(member: NodeId, data: number): ProgramFacts {
     const { id, machine } = this.#options;
     if (member === id) return this.facts;
-    return machine.programs.factsOf(member) ?? { version: data, reverts: false, failure: null, origin: null };
+    return (
+      machine.programs.factsOf(member) ?? { version: data, wanted: data, reverts: false, failure: null, origin: null }
+    );
   }
+}
+
+/** Whether a refusal is of the program itself, so that other members with it would refuse, too. */
+export function isClash({ code }: QuorateError): boolean {
+  return code === 'unknown-collection';
 }

@@ -68,6 +68,39 @@ describe('a log of calls', () => {
     expect(onError).toHaveBeenCalledTimes(2);
   });
 
+  it('lets no member answer that came to other data than the others', async () => {
+    const cluster = await withCalls();
+    await restart(cluster, ['a', 'b'], booking, { onError() {} });
+    await restart(cluster, ['c'], edited, { onError() {} });
+    const member = cluster.replicas.get('c')!;
+    expect(await cluster.settled(member.state.all())).toEqual(['1A']);
+    expect(await cluster.rejection(member.ready())).toMatchObject({ code: 'not-deterministic' });
+  });
+
+  it('waits for a member that is away, which could return with another release', async () => {
+    const cluster = await withCalls();
+    await restart(cluster, ['a', 'b'], booking);
+    await cluster.crash('a');
+    await restart(cluster, ['c'], booking);
+    await cluster.settled(cluster.client(booking).state.book('1B'));
+    expect(cluster.replicas.get('b')!.status().state.replicates).toBe('calls');
+    await cluster.open('a', booking);
+    await cluster.clock.run(5000);
+    expect(replicates(cluster)).toBe('updates');
+  });
+
+  it('counts as one until the snapshot of the changeover is durable', async () => {
+    const cluster = await withCalls();
+    await restart(cluster, ['a', 'b'], booking);
+    const member = cluster.replicas.get('a')!;
+    const snapshots: number[] = [];
+    member.onApplied(
+      () => member.status().state.replicates === 'updates' && snapshots.push(member.status().snapshotIndex),
+    );
+    await restart(cluster, ['c'], booking);
+    expect(Math.min(...snapshots)).toBeGreaterThan(0);
+  });
+
   it('ends a member whose state has a later version, which would run the calls wrongly', async () => {
     const [cluster, onError] = [await withCalls(), vi.fn()];
     await restart(cluster, ['a'], defineState(collections, booking.commands, queries, { version: 2 }), { onError });
@@ -111,12 +144,26 @@ it('a new log holds calls while a member is connected whose version knows no upd
   expect([...seen]).toEqual(['calls']);
 });
 
-describe("one member with replicate: 'calls'", () => {
+describe("the option replicate: 'calls'", () => {
+  it('changes nothing while a member lacks it, whose commands need not be deterministic', async () => {
+    const cluster = await StateCluster.start(booking);
+    await cluster.settled(cluster.client(booking).state.book('1A'));
+    await restart(cluster, ['a', 'b'], booking, CALLS);
+    expect(replicates(cluster)).toBe('updates');
+  });
+
+  it('lets stop take a snapshot, so that the next release runs no call again', async () => {
+    const cluster = await withCalls();
+    await cluster.settled(cluster.replicas.get('a')!.stop());
+    await restart(cluster, ['a'], edited, CALLS);
+    expect(seats(cluster)[0]).toBe('1A');
+  });
+
   it('takes the log back, with its data and growing numbers, and each member writes a snapshot of calls', async () => {
     const cluster = await StateCluster.start(booking);
     const { state } = cluster.client(booking);
     const before = await cluster.settled(Promise.all(Array.from({ length: 50 }, () => state.book('1A'))));
-    await restart(cluster, ['a'], booking, CALLS);
+    await restart(cluster, ids, booking, CALLS);
     expect(replicates(cluster)).toBe('calls');
     expect(await cluster.settled(state.book('1B'))).toBeGreaterThan(Math.max(...before));
     for (const { journal } of cluster.replicas.values()) {
@@ -128,7 +175,7 @@ describe("one member with replicate: 'calls'", () => {
   it('waits until nothing is left to expire, and says so', async () => {
     const cluster = await StateCluster.start(booking);
     await cluster.settled(cluster.client(booking).state.hold('1A'));
-    await restart(cluster, ['a'], booking, { ...CALLS, onError() {} });
+    await restart(cluster, ids, booking, { ...CALLS, onError() {} });
     expect(replicates(cluster)).toBe('updates');
     expect(statuses(cluster)[0]!.problems).toMatchObject([
       { message: expect.stringContaining('cannot go back to calls') },

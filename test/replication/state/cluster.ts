@@ -1,10 +1,18 @@
 import { seededRandom, type Channel, type Clock, type NodeId, type Transport } from '../../../src/entries/core.js';
+import { MultiPaxosNode } from '../../../src/entries/paxos.js';
+import type { TestClusterOptions } from '../../../src/entries/state/testing.js';
 import { openClient, openReplica, type AnyState, type Replica, type StateClient } from '../../../src/entries/state.js';
 import { MemoryJournal } from '../../../src/entries/storage/memory.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
 import { VirtualTime } from '../../virtual-time.js';
 
 export const ids: readonly NodeId[] = ['a', 'b', 'c'];
+
+/** The options of a test cluster for each protocol. */
+export const logs: Readonly<Record<string, TestClusterOptions>> = {
+  Raft: {},
+  'Multi-Paxos': { openNode: (parts) => MultiPaxosNode.open(parts) },
+};
 
 /** Options of members whose log holds calls. */
 export const CALLS = { replicate: 'calls' } as const;

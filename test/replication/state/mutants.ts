@@ -302,8 +302,8 @@ export const stateMutants: readonly Mutant[] = [
     name: 'a query can delete from a map',
     suite: 'test/replication/state/guards.test.ts',
     file: 'replication/state/collections/map-collection.ts',
-    find: 'this.changes.requireOpen();\n    this.#expiries?.delete',
-    replace: 'this.#expiries?.delete',
+    find: 'this.changes.requireOpen();\n    this.expiries?.delete',
+    replace: 'this.expiries?.delete',
   },
   {
     name: 'a query can add to a counter',

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { MultiPaxosNode } from '../../../src/entries/paxos.js';
 import { counter, defineState, map, orderedMap, queue, schedule } from '../../../src/entries/state.js';
 import { openTestCluster, type TestCluster } from '../../../src/entries/state/testing.js';
 import { budget } from '../../budget.js';
+import { logs } from './cluster.js';
 
 /** What a call has drawn, the release that ran it, and how many came before. */
 type Draw = readonly [uuid: string, release: number, place: number];
@@ -119,7 +119,6 @@ async function simulate(seed: number, options: object, versions: number): Promis
   expect([counts.at(-1), counts]).toEqual([draws.size, [...new Set(counts)].sort((a, b) => a - b)]);
 }
 
-const logs = { Raft: {}, 'Multi-Paxos': { openNode: (parts: never) => MultiPaxosNode.open(parts) as never } };
 const seeds = Array.from({ length: Number(process.env['SEEDS'] ?? budget(2, 12)) }, (_, at) => at + 1);
 
 describe.each(Object.entries(logs))(

@@ -154,8 +154,8 @@ export const updateMutants: readonly Mutant[] = [
   {
     name: 'changes over beside a member of version 0.1',
     suite: changeover,
-    file: 'replication/state/command-service.ts',
-    find: " && !peers.lack('state-updates')",
+    file: 'replication/state/updates/log-kind.ts',
+    find: " && !this.#peers.lack('state-updates')",
     replace: '',
   },
   {
@@ -175,9 +175,9 @@ export const updateMutants: readonly Mutant[] = [
   {
     name: 'goes back to calls while entries wait to expire',
     suite: changeover,
-    file: 'replication/state/updates/changeover.ts',
-    find: ' && store.agenda.next === undefined',
-    replace: '',
+    file: 'replication/state/updates/log-kind.ts',
+    find: 'agenda.next !== undefined',
+    replace: 'agenda.next === null',
   },
   {
     name: 'migrates for the first member with a new version',
@@ -197,8 +197,8 @@ export const updateMutants: readonly Mutant[] = [
     name: 'runs queries on data of another version',
     suite: versions,
     file: 'replication/state/service.ts',
-    find: 'if (versions.refusal() === null) {',
-    replace: 'if (versions.own > 0) {',
+    find: 'if (refusal === null) {',
+    replace: 'if (refusal === null || versions.own > 0) {',
   },
   {
     name: 'counts a failed migration as done',

@@ -1,7 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 import { messagePackCodec } from '../../../src/entries/codec.js';
 import { plainCommand } from '../../../src/entries/host/sessions.js';
-import { MultiPaxosNode } from '../../../src/entries/paxos.js';
 import {
   counter,
   defineState,
@@ -19,7 +18,7 @@ import { stamped } from '../../../src/replication/state/calls/stamp.js';
 import { encodeCall } from '../../../src/replication/state/command.js';
 import { Primary } from '../../../src/replication/state/updates/primary.js';
 import { BEGINNING, encodePart } from '../../../src/replication/state/updates/update.js';
-import { ids, StateCluster } from './cluster.js';
+import { ids, logs, StateCluster } from './cluster.js';
 import { restoredFrom } from './state-log.js';
 
 const collections = {
@@ -56,8 +55,6 @@ const store = defineState(
     all: ({ values, ordered, line, sum }) => [[...values], [...ordered], [...line], sum.value],
   },
 );
-
-const logs = { Raft: {}, 'Multi-Paxos': { openNode: (parts: never) => MultiPaxosNode.open(parts) as never } };
 
 describe.each(Object.entries(logs))('on %s', (_, options) => {
   it('a release that edits a command leaves what was acknowledged', async () => {

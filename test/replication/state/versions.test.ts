@@ -1,5 +1,4 @@
 import { describe, expect, it, vi } from 'vitest';
-import { MultiPaxosNode } from '../../../src/entries/paxos.js';
 import type { RaftNode } from '../../../src/entries/raft.js';
 import {
   counter,
@@ -13,9 +12,8 @@ import {
 } from '../../../src/entries/state.js';
 import { openTestCluster, openTestState, type TestCluster } from '../../../src/entries/state/testing.js';
 import { Outbox } from '../../../src/replication/state/updates/outbox.js';
-import { ids, StateCluster } from './cluster.js';
+import { ids, logs, StateCluster } from './cluster.js';
 
-// eslint-disable-next-line @typescript-eslint/unbound-method -- a test calls it on its object
 const { send } = Outbox.prototype;
 
 const first = defineState(
@@ -82,8 +80,6 @@ async function booked(options = {}): Promise<Cluster> {
   await cluster.state.book('1A', 'ann');
   return cluster;
 }
-
-const logs = { Raft: {}, 'Multi-Paxos': { openNode: (parts: never) => MultiPaxosNode.open(parts) as never } };
 
 describe.each(Object.entries(logs))('a release with a new version, on %s', (_, options) => {
   it.each([1, 2, 3, 4])(
@@ -241,6 +237,62 @@ it('a member with an older version is not ready when no member can revert, says 
   expect(await cluster.settled(cluster.client(first).state['ownerOf']!('1A'))).toBe('ann');
 });
 
+it.each([['a'], ['a', 'b']])(
+  'revertTo brings the data back where no majority could go first: %s %s',
+  async (...all) => {
+    const cluster = new StateCluster<AnyState>();
+    const members = Object.fromEntries(all.map((id) => [id, null]));
+    const deployAll = async (state: AnyState, options = {}) => {
+      for (const id of all) {
+        if (cluster.replicas.has(id)) await cluster.crash(id);
+        await cluster.open(id, state, { members, ...options });
+      }
+      for (const replica of cluster.replicas.values()) await cluster.settled(replica.ready());
+      await cluster.clock.run(2000);
+      return cluster.replicas.get('a')!;
+    };
+    await cluster.settled((await deployAll(second)).state['book']!('1A', 'ann'));
+    expect((await deployAll(second, { revertTo: 1 })).status().state.dataVersion).toBe(1);
+    expect((await deployAll(first)).local['ownerOf']!('1A')).toBe('ann');
+  },
+);
+
+it.each([
+  [second, 2],
+  [secondWith({}), 1],
+])('revertTo is refused without an older version or a way there (%#)', async (state, revertTo) => {
+  await expect(new StateCluster<AnyState>().open('a', state, { revertTo })).rejects.toMatchObject({
+    option: 'revertTo',
+  });
+});
+
+it('a migration that costs the leadership and the connections is not tried again, and the old member serves', async () => {
+  const [cluster, onError, migrate] = [await StateCluster.start<AnyState>(first), vi.fn(), vi.fn()];
+  const { clock: time, network } = cluster;
+  await cluster.settled(cluster.client(first).state['book']!('1A', 'ann'));
+  for (const id of ['a', 'b']) {
+    let lateMs = 0;
+    const clock = { now: () => time.now() + lateMs, wall: () => time.wall(), after: time.after.bind(time) };
+    const others = ids.filter((other) => other !== id);
+    const slowly = (): void => {
+      migrate();
+      lateMs += 6000;
+      for (const other of others) network.disconnect(id, other);
+      time.after(6000, () => others.forEach((other) => network.connect(id, other)));
+    };
+    await cluster.crash(id);
+    await cluster.open(
+      id,
+      defineState(first.collections, first.commands, first.queries, { version: 2, migrate: slowly }),
+      { clock, onError },
+    );
+  }
+  await time.run(60_000);
+  expect(migrate.mock.calls.length).toBeLessThanOrEqual(2);
+  expect(onError).toHaveBeenCalledWith(expect.objectContaining({ code: 'migration-failed' }));
+  expect(await cluster.settled(cluster.client(first).state['ownerOf']!('1A'))).toBe('ann');
+});
+
 it('a new cluster begins with its version, and runs no migration', async () => {
   await using one = await openTestState(second);
   expect([await one.state.migrations(), one.replica.status().state.dataVersion]).toEqual([0, 2]);
@@ -271,6 +323,7 @@ it.each<[string, object]>([
   ['version', { version: 0 }],
   ['version', { migrate() {} }],
   ['revert', { version: 2, revert: 1 }],
+  ['a key of options', { version: 2, migration() {} }],
 ])('defineState names %s for %j', (option, options) => {
   expect(() => defineState({}, {}, {}, options)).toThrow(expect.objectContaining({ code: 'invalid-option', option }));
 });

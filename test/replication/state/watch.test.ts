@@ -295,7 +295,7 @@ describe('a watch ends', () => {
     await watch.next();
     const [next] = await Promise.all([
       watch.next(),
-      cluster.advance(10).then(() => (how === 'close' ? client.close() : watch.return())),
+      cluster.advance(10).then((): unknown => (how === 'close' ? client.close() : watch.return())),
     ]);
     expect(next).toEqual({ done: true, value: undefined });
   });

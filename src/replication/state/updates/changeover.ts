@@ -31,16 +31,6 @@ function* noteOrigin(chain: Chain, index: number, blocks: Iterable<Uint8Array>):
   chain.origin = `${index} ${checksum}`;
 }
 
-/** Whether a log of updates can go back to calls, which know no versions, no later times, and no collections of other releases. */
-export function canHoldCalls({ store }: Contents, version: number): boolean {
-  return version <= 1 && store.agenda.next === undefined && store.foreign.length === 0;
-}
-
-/** Whether two members had different data at the same changeover. */
-export function originsDiffer(own: string | null, other: string | null): boolean {
-  return own !== null && other !== null && own !== other && parseInt(own) === parseInt(other);
-}
-
 /** @throws what the snapshot of the log throws */
 export async function finishChangeover(
   { needsSnapshot, work }: Changeover,

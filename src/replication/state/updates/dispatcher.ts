@@ -11,7 +11,7 @@ import { every } from '../every.js';
 import type { CollectionMachine } from '../machine.js';
 import type { Peers } from '../peers.js';
 import type { Versions } from '../versions.js';
-import { canHoldCalls } from './changeover.js';
+import type { LogKind } from './log-kind.js';
 import { Primary } from './primary.js';
 
 /** What a {@link Dispatcher} needs. */
@@ -19,6 +19,7 @@ export interface DispatcherOptions {
   readonly log: ReplicatedLog<Answer>;
   readonly machine: CollectionMachine;
   readonly versions: Versions;
+  readonly kind: LogKind;
   readonly peers: Peers;
   readonly clock: Clock;
   /** Resolves when the time of this member may go into the log. */
@@ -79,7 +80,7 @@ export class Dispatcher {
         await confirmTime();
       },
       displaced: () => (this.#deputyUntil = -Infinity), // until the leader asks again
-      tooSlow: (ms) => this.#tooSlow(ms),
+      tooSlow: (ms, wasMigration) => this.#tooSlow(ms, wasMigration),
     });
     this.#stopLooking = every(clock, LOOK_EVERY_MS, async () => this.look());
   }
@@ -174,20 +175,18 @@ export class Dispatcher {
     if (member === this.#deputy) this.look();
   }
 
-  #tooSlow(ms: number): void {
-    const { peers, report } = this.#options;
+  #tooSlow(ms: number, wasMigration: boolean): void {
+    const { peers, report, migrationFailed } = this.#options;
     if (this.#isClosed) return;
     this.#noteSlow(ms);
     // One that does not hear of it finds out itself.
     for (const member of peers.others) peers.ask(member, { $slow: ms }).catch(() => {});
     if (ms < ANSWER_MS) return;
     const remedy = 'split the work into several commands, or raise electionTimeoutMs and silenceTimeoutMs';
-    report(
-      new QuorateError(
-        'too-slow',
-        `a command or migration ran for ${Math.round(ms)} ms, and was not committed; ${remedy}`,
-      ),
-    );
+    const found = `ran for ${Math.round(ms)} ms, and was not committed; ${remedy}`;
+    // Another attempt would stop the cluster again.
+    if (wasMigration) migrationFailed(`the migration ${found}`);
+    else report(new QuorateError('too-slow', `a command ${found}`));
   }
 
   #noteSlow(ms: number): void {
@@ -202,10 +201,9 @@ export class Dispatcher {
   }
 
   #wakeForWork(): void {
-    const { peers, versions, machine } = this.#options;
+    const { peers, versions, kind } = this.#options;
     if (!this.#isPrimary) return;
-    const goesBack = versions.areCallsWanted && canHoldCalls(machine.contents, versions.data);
-    if (goesBack || versions.migrationOf(peers.id) !== null) this.#primary.wake();
+    if (kind.goesBack(versions.data) || versions.migrationOf(peers.id) !== null) this.#primary.wake();
     this.#wakeForAgenda();
   }
 

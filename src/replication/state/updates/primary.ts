@@ -6,8 +6,8 @@ import { replacedError } from '../../log/log-errors.js';
 import { notRun, type Answer } from '../call-result.js';
 import type { CollectionMachine } from '../machine.js';
 import type { Versions } from '../versions.js';
-import { canHoldCalls } from './changeover.js';
 import { Epoch, type Made } from './epoch.js';
+import type { LogKind } from './log-kind.js';
 import { Outbox, Sizes } from './outbox.js';
 import { BEGINNING } from './update.js';
 
@@ -16,13 +16,14 @@ export interface PrimaryOptions {
   readonly id: string;
   readonly machine: CollectionMachine;
   readonly versions: Versions;
+  readonly kind: LogKind;
   readonly clock: Clock;
   /** Takes an entry into the log, and resolves with its answer. */
   readonly propose: (entry: Uint8Array) => Promise<Answer>;
   /** Resolves when this member has applied the entry with an index, and knows the time. */
   readonly prepare: (index: number) => Promise<void>;
   /** An update was lost whose commands took so long, in milliseconds, that this may be why. */
-  readonly tooSlow: (ms: number) => void;
+  readonly tooSlow: (ms: number, wasMigration: boolean) => void;
   /** Another member has begun as the primary. */
   readonly displaced: () => void;
   /** The migration of this member has failed. */
@@ -172,11 +173,11 @@ export class Primary {
 
   /** Makes the next update, and adds the requests that it answers to a list; `null` when there is nothing to do. */
   #make(epoch: Epoch, requests: Request[]): Made | null {
-    const { machine, versions } = this.#options;
+    const { machine, versions, kind } = this.#options;
     const round = (this.#round ??= { time: machine.time.read(), requests: this.#waiting.length });
     epoch.begin(round.time);
     const { version } = epoch;
-    if (versions.areCallsWanted && canHoldCalls(epoch.contents, version)) return epoch.take(true);
+    if (kind.goesBack(version)) return epoch.take(true);
     this.#migrate(epoch);
     const refusal = versions.refusalOfCall(epoch);
     const hadDue = refusal === null && epoch.hasDue;
@@ -218,7 +219,7 @@ export class Primary {
     };
     const dropped = (reason: unknown): void => {
       for (const { reject } of requests) reject(reason);
-      if (ms >= SLOW_MS) tooSlow(ms);
+      if (ms >= SLOW_MS) tooSlow(ms, update.version !== epoch.contents.chain?.version);
     };
     const sequence = outbox.add(bytes);
     epoch.contents.speculation.add({ epoch: epoch.index, sequence, update, notes: update.changes, committed, dropped });

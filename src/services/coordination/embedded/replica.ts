@@ -27,7 +27,10 @@ type StoreReplica<Node extends ReplicaNode = Replica['node']> = Replica<typeof s
  *
  * @inline
  */
-export type WithoutState<Options> = Omit<Options, 'state' | 'onRequest' | 'onWarning' | 'replicate' | 'maxApplyDelayMs'>;
+export type WithoutState<Options> = Omit<
+  Options,
+  'state' | 'onRequest' | 'onWarning' | 'replicate' | 'revertTo' | 'maxApplyDelayMs'
+>;
 
 /** Options of {@link openStoreReplica}: those of `openReplica`, without a state. */
 export type StoreReplicaOptions = WithoutState<ReplicaOptions<typeof storeState>>;

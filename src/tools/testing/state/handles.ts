@@ -92,7 +92,7 @@ export function memberHandle<State extends AnyState>(world: World, member: Membe
       return member.isRunning;
     },
     get replica() {
-      return member.replica as Replica<State, ReplicaNode>;
+      return member.replica as unknown as Replica<State, ReplicaNode>;
     },
     snapshot: async () => void (await world.driver.call(member.replica.node.snapshot())),
   };

@@ -19,6 +19,7 @@ export interface TestStateOptions extends Omit<
   | 'group'
   | 'incarnation'
   | 'onRequest'
+  | 'revertTo'
   | 'maxApplyDelayMs'
 > {
   /** Decides all that is random: the same seed gives the same run. A whole number from 0 to 2^32 - 1. @defaultValue 1 */

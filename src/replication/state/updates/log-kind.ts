@@ -1,0 +1,91 @@
+import type { NodeId } from '../../../base/core/node-id.js';
+import type { MemberProblem } from '../../log/problems.js';
+import type { CollectionMachine } from '../machine.js';
+import type { Peers } from '../peers.js';
+import { UPDATES } from '../programs.js';
+
+/** When a log changes from calls to updates and back, and which members came out of the calls with other data. */
+export class LogKind {
+  /** Whether this member asks for a log of calls. */
+  readonly wantsCalls: boolean;
+  readonly #machine: CollectionMachine;
+  readonly #peers: Peers;
+
+  constructor(machine: CollectionMachine, peers: Peers, wantsCalls: boolean) {
+    this.#machine = machine;
+    this.#peers = peers;
+    this.wantsCalls = wantsCalls;
+  }
+
+  /** Whether the log holds calls, though no member needs that. */
+  get isChangeoverDue(): boolean {
+    const { chain, programs } = this.#machine.contents;
+    return (
+      chain === null && !this.wantsCalls && programs.refusalOf(UPDATES) === null && !this.#peers.lack('state-updates')
+    );
+  }
+
+  /** The other members that have announced a program: none in a new log. */
+  get announced(): NodeId[] {
+    return this.#machine.programs.members.filter((member) => this.#peers.others.includes(member));
+  }
+
+  /** Whether a log of updates is to go back to calls. All must ask for it: the commands of the others need not be deterministic. */
+  goesBack(version: number): boolean {
+    const { programs } = this.#machine;
+    return (
+      this.wantsCalls &&
+      this.#peers.others.every((member) => programs.lacks(member, UPDATES)) &&
+      this.#obstacle(version) === null
+    );
+  }
+
+  /** What a log of calls cannot hold. */
+  #obstacle(version: number): string | null {
+    const { agenda, foreign } = this.#machine.contents.store;
+    if (version > 1) return `the data has version ${version}`;
+    if (agenda.next !== undefined) return 'entries wait to expire, or commands are scheduled';
+    return foreign.length === 0 ? null : `the collection ${foreign[0]!.name} has data, and is not declared`;
+  }
+
+  /** Whether a member had other data at the changeover than more members had that agree with each other. */
+  isOutvoted(member: NodeId): boolean {
+    const own = this.#originOf(member);
+    if (own === null) return false;
+    const origins = this.#peers.all.map((one) => this.#originOf(one));
+    const countOf = (origin: string | null): number => origins.filter((other) => other === origin).length;
+    return origins.some((other) => differ(own, other) && countOf(other) > countOf(own));
+  }
+
+  #originOf(member: NodeId): string | null {
+    const { chain, programs } = this.#machine.contents;
+    return (member === this.#peers.id ? chain?.origin : programs.factsOf(member)?.origin) ?? null;
+  }
+
+  get problems(): MemberProblem[] {
+    const { id, others } = this.#peers;
+    const { chain } = this.#machine.contents;
+    const differing = others.filter((member) => differ(this.#originOf(id), this.#originOf(member)));
+    const problems = differing.map((member) => otherData(member, id));
+    const obstacle = this.wantsCalls && chain !== null ? this.#obstacle(chain.version) : null;
+    if (obstacle === null) return problems;
+    const message = `the log cannot go back to calls, as ${id} asks: ${obstacle}`;
+    return [
+      ...problems,
+      { member: id, reason: 'version-differs', message, remedy: 'change that, or remove the option replicate' },
+    ];
+  }
+}
+
+/** The problem of a member whose data differs from that of another one. */
+export function otherData(member: NodeId, other: string): MemberProblem {
+  const message = `${member} had other data than ${other} when the log changed over from calls`;
+  const remedy =
+    'a command was changed, or was not deterministic; decide which member is right, and replace the others';
+  return { member, reason: 'state-differs', message, remedy };
+}
+
+/** Whether two members had different data at the same changeover. */
+function differ(own: string | null, other: string | null): boolean {
+  return own !== null && other !== null && own !== other && parseInt(own) === parseInt(other);
+}
