@@ -66,8 +66,8 @@ function drivenWatch<State extends AnyState>(
   const open = (...given: unknown[]): QueryWatch<unknown> => {
     const watch = (watcher().watch as (...given: unknown[]) => QueryWatch<unknown>)(...given);
     const next = watch.next.bind(watch);
-    const later = (): ReturnType<typeof next> => driver.follow(next());
-    watch.next = () => ((watch.next = later), driver.call(next()));
+    let reads = 0;
+    watch.next = () => (reads++ === 0 ? driver.call(next()) : driver.follow(next()));
     return watch;
   };
   return open as WatchQuery<State>;

@@ -77,8 +77,10 @@ describe('openTestState', () => {
   it('does not run its clock away for a watch, while the test waits for a file', async () => {
     await using member = await openTestState(defineState({ n: counter() }, {}, { n: ({ n }) => n.value }));
     const watch = member.watch('n');
-    await watch.next();
-    void watch.next();
+    const read = async (): Promise<void> => {
+      for await (const _ of watch);
+    };
+    void read();
     const before = member.clock.now();
     for (let i = 0; i < 20; i++) await readFile(new URL(import.meta.url));
     expect(member.clock.now() - before).toBeLessThanOrEqual(10);
