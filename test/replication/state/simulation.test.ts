@@ -98,13 +98,15 @@ async function simulate(seed: number, options: object, versions: number): Promis
   const watching = (async () => {
     for await (const count of watch) counts.push(count);
   })();
-  const definitionFor = (_: string, random: () => number): State => releases[Math.floor(random() * releases.length)]!;
+  // Where there are two versions, one member keeps the newer one: only that can revert.
+  const newer = releases[versions - 1]!;
+  await cluster.crash('a').then(() => cluster.restart('a', newer));
+  const definitionFor = (id: string, random: () => number): State =>
+    id === 'a' && versions > 1 ? newer : releases[Math.floor(random() * releases.length)]!;
   await cluster.withFaults(() => Promise.all(['x', 'y', 'z'].map((name) => work(cluster, name, history))), {
     definitionFor,
   });
-  const { dataVersion } = cluster.member('a').replica.status().state;
-  await cluster.crash('a').then(() => cluster.restart('a', releases[dataVersion - 1])); // one that can serve, whatever was rolled back
-  for (const id of cluster.ids) await cluster.crash(id).then(() => cluster.restart(id, releases[versions - 1]));
+  for (const id of cluster.ids) await cluster.crash(id).then(() => cluster.restart(id, newer));
   await cluster.advance(10_000);
   await watch.return().then(() => watching);
 
