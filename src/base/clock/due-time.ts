@@ -6,6 +6,6 @@ import { SteadyWall } from './steady.js';
  * So it follows a jump back at once, and a jump forward only when that lasts.
  */
 export function wallForDueTimes(clock: Clock): () => number {
-  const steady = new SteadyWall(clock);
-  return () => Math.min(steady.read(), clock.wall());
+  let steady: SteadyWall | undefined; // its owner may not have checked the clock yet
+  return () => Math.min((steady ??= new SteadyWall(clock)).read(), clock.wall());
 }

@@ -22,12 +22,12 @@ export type Change = readonly [key: string, revision: number, row: Row | null];
  */
 function rowsAt(state: ReadableStore, range: KeyRange, revision: number): Iterable<KeyRow> {
   const { revision: last, compacted } = headOf(state);
-  if (revision === last) return state.rows.entries(range);
+  if (revision === last) return state.rows.entries(boundsOf(range));
   if (revision > last) throw refusal('future-revision', `the last revision is ${last}, and ${revision} is asked for`);
   if (revision < compacted) {
     throw refusal('compacted', `revision ${revision} is forgotten; ${compacted} is the first that can be read`);
   }
-  const rows = new Map(state.rows.entries(range));
+  const rows = new Map(state.rows.entries(boundsOf(range)));
   for (let at = last; at > revision; at--) {
     for (const [key, before] of lastFirst(state.history.get(at)!)) {
       if (!isIn(range, key)) continue;
@@ -122,4 +122,9 @@ function sorted(rows: readonly KeyRow[], by: Required<RangeRequest>['sortBy'], d
 
 function withoutValue([key, [, ...numbers]]: KeyRow): KeyRow {
   return [key, ['', ...numbers] as unknown as Row];
+}
+
+/** The keys of a request, without its other fields, which a collection would take for options. */
+export function boundsOf({ from, to }: KeyRange): KeyRange {
+  return to === undefined ? { from } : { from, to };
 }

@@ -1,4 +1,4 @@
-import { readRange, type KeyRange, type KeyRow, type RangeRequest, type RangeResult } from './read.js';
+import { boundsOf, readRange, type KeyRange, type KeyRow, type RangeRequest, type RangeResult } from './read.js';
 import { places, type Row, type WritableStore } from './rows.js';
 import { refusal, Write } from './write.js';
 
@@ -79,7 +79,7 @@ function step(state: WritableStore, operation: Operation, write: Write, keys: Se
     case 'put':
       return put(state, operation, write, keys);
     case 'delete': {
-      const rows = [...state.rows.entries(operation.range)];
+      const rows = [...state.rows.entries(boundsOf(operation.range))];
       for (const [key] of rows) write.delete(key);
       return { type: 'delete', count: rows.length, previous: operation.withPrevious ? rows : [] };
     }
@@ -111,7 +111,7 @@ function holds(state: WritableStore, comparison: Comparison): boolean {
   const isOneKey = to === `${from}\0`;
   const rows = isOneKey
     ? [state.rows.get(from)].filter((row) => row !== undefined)
-    : [...state.rows.values(comparison)];
+    : [...state.rows.values(boundsOf(comparison))];
   return rows.length === 0 ? satisfies(undefined, comparison) : rows.every((row) => satisfies(row, comparison));
 }
 
