@@ -125,7 +125,7 @@ describe('a log of calls', () => {
     await cluster.settled(Promise.all([calls.book('1A'), calls.book('1B'), calls.free('1A')]));
     await cluster.clock.run(1000);
     await cluster.settled(cluster.replicas.get('c')!.node.snapshot());
-    await restart(cluster as never, ['c'], state, options);
+    await restart(cluster, ['c'], state, options);
     await cluster.settled(calls.book('1C'));
     await cluster.clock.run(5000);
     expect(options.onWarning).not.toHaveBeenCalled();

@@ -290,7 +290,7 @@ it.each<[string, unknown, (value: never) => Uint8Array]>([
     for (const found of [values.get('k')!, ...values.values(), line.peek()]) bytesOf(found).fill(9);
   };
   await using one = await openTestState(
-    defineState(collections, { put: store.commands.put, spoil: spoil as never as () => void }, store.queries),
+    defineState(collections, { put: store.commands.put, spoil: spoil as () => void }, store.queries),
   );
   await one.state.put('k', value);
   await one.state.spoil();
