@@ -49,8 +49,9 @@ async function ask(scene: Scene, ofMember: object, ofClient: object): Promise<vo
 
 export default {
   'quorate/state': {
-    plain: `counter defineState expiresAt map orderedMap queue schedule`,
+    plain: `counter expiresAt map orderedMap queue schedule`,
     rows: {
+      defineState: { make: (more) => defineState({}, {}, {}, more) },
       openClient: {
         make: (more) => openClient({ transport: new MemoryNetwork().transport('c'), members: ['a'], state, ...more }),
         fails: 'in the background it only asks for the members, and those may be away',
