@@ -24,6 +24,7 @@ export { Proposals, type ProposalsOptions } from '../replication/log/proposals.j
 export type { MemberProblem, MemberProblemReason } from '../replication/log/problems.js';
 export { NotReadyError, type ReadyOptions } from '../replication/log/ready.js';
 export type {
+  ChangeMembersOptions,
   LogLimits,
   LogNodeEvents,
   LogNodeMetrics,

@@ -62,6 +62,22 @@ export function changingError(): QuorateError {
   return new QuorateError('change-in-progress', 'another change of members is under way; wait until it ends');
 }
 
+/** A change of members would leave too few that are known to be alive. Code `no-live-majority`. */
+export function noLiveMajorityError(silent: readonly NodeId[], moved: readonly NodeId[]): QuorateError {
+  const found = [
+    ...(silent.length > 0 ? [`${silent.join(', ')} cannot be reached`] : []),
+    ...(moved.length > 0 ? [`${moved.join(', ')} may not be reachable at the new address`] : []),
+  ].join(', and ');
+  const first = silent.length > 0 ? `start or remove ${silent.join(', ')} first` : 'move fewer voters at a time';
+  const remedy = `${first}, or use force if you accept that the cluster may stop`;
+  return new QuorateError('no-live-majority', `the change would leave no live majority of voters: ${found}; ${remedy}`);
+}
+
+/** The member that is to lead does not answer. Code `no-successor`. */
+export function silentSuccessorError(id: NodeId): QuorateError {
+  return new QuorateError('no-successor', `${id} does not answer, so it cannot lead: start it, or name another voter`);
+}
+
 /** The requested list of members is invalid. Code `invalid-change`. */
 export function invalidChangeError(): QuorateError {
   return new QuorateError(

@@ -5,14 +5,7 @@ import type { NodeId } from '../../base/core/node-id.js';
 import { checkNumber, checkOptions } from '../../base/core/options.js';
 import { reporter, type Report } from '../../base/core/report.js';
 import { trySend } from '../../base/core/transport.js';
-import {
-  checkSignal,
-  linkAbort,
-  onDeadline,
-  pauseInBackground,
-  watchLimit,
-  whileHeld,
-} from '../../base/waiting/index.js';
+import { checkSignal, linkAbort, pauseInBackground, watchLimit, whileHeld } from '../../base/waiting/index.js';
 import { appendRecords } from '../../io/driver/append-records.js';
 import { ChannelDriver, type ChannelDriverOptions } from '../../io/driver/channel-driver.js';
 import { checkpointChunks } from '../../io/driver/checkpoint.js';
@@ -20,13 +13,13 @@ import { maxPayloadBytes, smallestMessage } from '../../io/driver/group.js';
 import { MemberAddresses } from '../../io/driver/member-addresses.js';
 import { idsOf, type Member } from '../../io/driver/members.js';
 import { isRoutine, tell } from '../../io/driver/node-events.js';
-import { checkCallOptions, type CallOptions } from '../../io/requests/call-options.js';
+import { checkCallOptions } from '../../io/requests/call-options.js';
 import { AppliedLog, type AnyEntry, type AppliedLogOptions } from './applied-log.js';
 import { CommitNotices, type CommitRole } from './commit-notices.js';
-import { journalLostError, lostChangeError, refusedError, silentError } from './log-errors.js';
+import { journalLostError, lostChangeError, refusedError } from './log-errors.js';
 import type { LogMachineCommand, LogMachineOutput } from './log-machine.js';
 import type { ResolvedLogNodeOptions } from './log-options.js';
-import { checkChange, targetOf } from './membership.js';
+import { MemberChanges, type ProtocolMembers } from './member-changes.js';
 import {
   failureProblem,
   findProblems,
@@ -35,14 +28,18 @@ import {
   type ProtocolStanding,
 } from './problems.js';
 import { NotReadyError, READY_TIMEOUT_MS, type ReadyOptions } from './ready.js';
-import type { LogLimits, LogNodeMetrics, LogNodeStatus, MembershipRequest } from './replicated-log.js';
+import type {
+  ChangeMembersOptions,
+  LogLimits,
+  LogNodeMetrics,
+  LogNodeStatus,
+  MembershipRequest,
+} from './replicated-log.js';
+import { RollCalls } from './roll-call.js';
 import { RoundTrips, type RoundsOf } from './round-trips.js';
 import { openSnapshot } from './snapshot-header.js';
 import { SnapshotTaking, type SnapshotTakingOptions, type StoredSnapshot } from './snapshot-taking.js';
 import { restoreFrom } from './state-machine.js';
-
-/** How often the silence of a new voter is looked at, within the time that it may last. */
-const LOOKS = 10;
 
 /** Enough microtasks for a new node to reach the program through all async functions that open it. Half of what `VirtualClock.run` waits. */
 const OPENING_MICROTASKS = 16;
@@ -91,6 +88,7 @@ interface LogState extends Acquaintance {
 export interface LogHostOptions<Message, Command, Output, Write, State, Entry, Result>
   extends
     ResolvedLogNodeOptions<Result>,
+    ProtocolMembers,
     Pick<
       ChannelDriverOptions<Message, NoInfer<Command> | LogMachineCommand<Entry>, Output, Write, State>,
       'channel' | 'machine' | 'parse' | 'dropped' | 'deliver'
@@ -103,8 +101,6 @@ export interface LogHostOptions<Message, Command, Output, Write, State, Entry, R
   readonly electionTimeoutMs: number;
   readonly heartbeatIntervalMs: number;
   readonly stalledWriteMs: number;
-  /** What the protocol knows of the reasons why nothing happens. Leaders: who was silent for so long. */
-  readonly standing: (silentMs: number) => ProtocolStanding;
   readonly encode: (group: string, writes: readonly Write[]) => readonly JournalRecord[];
   readonly decodeEntry: (record: JournalRecord) => Entry;
   /** Tells heartbeats and their answers from other messages. */
@@ -135,6 +131,8 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
   #leader: NodeId | null = null;
   #leaderChanges = 0;
   readonly #roundTrips: RoundTrips<Message>;
+  readonly #rollCalls: RollCalls<Message>;
+  readonly #changes: MemberChanges;
   readonly #notices: CommitNotices<Message>;
   readonly #options: LogHostOptions<Message, Command, Output, Write, State, Entry, Result>;
   readonly #firstCommand: Uint8Array | null;
@@ -179,14 +177,17 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
       fail: (error) => this.driver.fail(error),
     });
     const { clock, commitRoleOf: roleOf } = options;
-    const roundTrips = (this.#roundTrips = new RoundTrips(clock, options.roundsOf));
+    this.#roundTrips = new RoundTrips(clock, options.roundsOf);
+    const hurry = (signal: AbortSignal): void => void this.log.reads.read({ signal }).catch(() => undefined);
+    this.#rollCalls = new RollCalls({ ...options, hurry });
+    this.#changes = this.#openChanges();
     this.#notices = new CommitNotices({ clock, roleOf, send: (to, notice) => void trySend(channel, to, notice) });
     this.driver = new ChannelDriver({
       ...options,
       startsAfter: isOnlyVoter(transport.id, options.standing(0)) ? openReturned() : undefined,
       holds: (to, message) => this.#notices.holds(to, message),
-      sent: (to, message) => roundTrips.sent(to, message),
-      received: (from, message) => roundTrips.received(from, message),
+      sent: (to, message) => this.#sent(to, message),
+      received: (from, message) => this.#received(from, message),
       store: (writes, stored) => appendRecords(journal, encode(group, writes), stored),
       peerChanged: () => this.#offerFirstCommand(),
       ended: (reason) => this.#ended(reason),
@@ -201,6 +202,26 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
       this.driver.close(); // nobody would have the node that takes part
       throw error;
     }
+  }
+
+  #openChanges(): MemberChanges {
+    return new MemberChanges({
+      ...this.#options,
+      leader: () => this.#options.machine.state().leader,
+      problems: () => this.#problems(),
+      rollCall: (isEnough, signal) => this.rollCall(isEnough, signal),
+      submit: (change, signal) => this.requireOpen().requests.change(change, { signal }),
+    });
+  }
+
+  #sent(to: NodeId, message: Message): void {
+    this.#roundTrips.sent(to, message);
+    this.#rollCalls.sent(message);
+  }
+
+  #received(from: NodeId, message: Message): void {
+    this.#roundTrips.received(from, message);
+    this.#rollCalls.received(from, message);
   }
 
   /**
@@ -357,28 +378,24 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
     }
   }
 
-  /** Catching up may take long, and is waited for. A new voter that is silent for `callTimeoutMs` never will catch up. */
-  async changeMembers(request: MembershipRequest, options: CallOptions = {}): Promise<void> {
-    checkCallOptions('changeMembers', options);
-    const { requests } = this.requireOpen();
-    const { clock, transport, callTimeoutMs: timeoutMs, standing } = this.#options;
-    const change = checkChange(request, transport);
-    const wanted = idsOf(targetOf({ voters: [], learners: [] }, change).voters);
+  async changeMembers(request: MembershipRequest, options?: ChangeMembersOptions): Promise<void> {
+    this.driver.requireOpen();
+    await this.#changes.change(request, options);
+  }
+
+  /**
+   * Leaders: who answers a heartbeat from now on, and this node. Waits until they are enough, for an election timeout at most.
+   *
+   * @throws ClosedError, and the reason of the signal
+   */
+  async rollCall(isEnough: (alive: readonly NodeId[]) => boolean, signal?: AbortSignal): Promise<NodeId[]> {
+    const { id } = this.#options.transport;
     const end = new AbortController();
-    const unlink = linkAbort(end, [checkSignal(options.signal)]);
-    const look = (): void => {
-      const { voters, silent } = standing(timeoutMs);
-      const absent = silent.find((id) => wanted.includes(id) && !voters.includes(id));
-      if (absent === undefined) cancel = onDeadline(clock, timeoutMs / LOOKS, look);
-      else end.abort(silentError(absent, timeoutMs, this.#problems()));
-    };
-    let cancel = onDeadline(clock, timeoutMs, look);
-    try {
-      await whileHeld(clock, requests.change(change, { signal: end.signal }));
-    } finally {
-      cancel();
-      unlink();
-    }
+    const unlink = linkAbort(end, [signal, this.#over.signal]);
+    const others = await this.#rollCalls.take((alive) => isEnough([id, ...alive]), end.signal).finally(unlink);
+    signal?.throwIfAborted();
+    this.driver.requireOpen();
+    return [id, ...others];
   }
 
   #problems(): MemberProblem[] {

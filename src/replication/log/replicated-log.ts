@@ -19,6 +19,16 @@ export type MembershipChange =
 export type MembershipRequest =
   MembershipChange | { readonly type: 'add'; readonly member: Member; readonly role?: 'voter' | 'learner' };
 
+/** How a change of members is made. */
+export interface ChangeMembersOptions extends CallOptions {
+  /**
+   * Makes the change even if the voters that answer would be no majority. The cluster then stops until enough of them are back.
+   *
+   * @defaultValue false
+   */
+  readonly force?: boolean | undefined;
+}
+
 /**
  * A node of a replicated log: what was proposed on any of them is applied by all of them, in one order. What is built on
  * this runs on every consensus protocol that offers it.
@@ -52,9 +62,10 @@ export interface ReplicatedLog<Result = unknown> extends AsyncDisposable {
    * Changes who the members are, and resolves once the change is complete. A new voter counts after it has caught up,
    * which may take long: the signal ends the wait. One that does not answer at all ends it after `callTimeoutMs`.
    *
+   * @throws QuorateError with code `no-live-majority` when the voters that answer would be no majority, unless `force` is set
    * @throws QuorateError with an `outcome`, as of {@link ReplicatedLog.propose}
    */
-  changeMembers(change: MembershipChange, options?: CallOptions): Promise<void>;
+  changeMembers(change: MembershipChange, options?: ChangeMembersOptions): Promise<void>;
   /** Where this node stands, as of now. */
   status(): ReplicatedLogStatus;
   /**

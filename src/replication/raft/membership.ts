@@ -1,8 +1,9 @@
 import type { NodeId } from '../../base/core/node-id.js';
+import { isQuorum } from '../../base/quorum/decide.js';
 import { idsOf } from '../../io/driver/members.js';
 import { isReachable, nextMembers, targetOf, type Membership } from '../log/membership.js';
 import type { MembershipChange } from '../log/replicated-log.js';
-import { configurationOf, isJoint, memberIdsIn } from './configuration.js';
+import { configurationOf, isJoint, memberIdsIn, quorumIn } from './configuration.js';
 import { output, send, type Raft } from './context.js';
 import type { Configuration } from './entry.js';
 import { termAt } from './log.js';
@@ -64,6 +65,12 @@ export function nextConfiguration(
   const [before, after] = [idsOf(current.voters), idsOf(next.voters)];
   const changed = [...before, ...after].filter((id) => !before.includes(id) || !after.includes(id));
   return { voters: next.voters, outgoing: changed.length > 1 ? current.voters : [], learners: next.learners };
+}
+
+/** Whether these servers are a quorum of each configuration on the way to a target. */
+export function canReach(current: Configuration, target: Membership, alive: readonly NodeId[]): boolean {
+  const next = nextConfiguration(current, target, () => true) ?? null;
+  return next === null || (isQuorum(quorumIn(next), alive) && canReach(next, target, alive));
 }
 
 /** Leaders: takes the next step of a change, once the one before is committed and the new voters have caught up. */

@@ -1,16 +1,17 @@
 import { copyBytes } from '../../base/core/bytes.js';
 import { ClosedError, isQuorateError } from '../../base/core/errors.js';
 import type { NodeId } from '../../base/core/node-id.js';
-import { watchLimit, whileHeld } from '../../base/waiting/index.js';
+import { checkSignal, watchLimit, whileHeld } from '../../base/waiting/index.js';
 import { Emitter, type NodeEmitter } from '../../io/driver/emitter.js';
 import { requireOwn } from '../../io/driver/group.js';
 import { tell } from '../../io/driver/node-events.js';
 import { checkCallOptions, type CallOptions } from '../../io/requests/call-options.js';
 import { payloadBytes } from '../consensus/entry-size.js';
 import { commitRoleOf } from '../log/commit-notices.js';
+import { silentSuccessorError } from '../log/log-errors.js';
 import { LogHost } from '../log/log-host.js';
 import type { ReadyOptions } from '../log/ready.js';
-import type { LogNodeEvents, MembershipRequest, ReplicatedLog } from '../log/replicated-log.js';
+import type { ChangeMembersOptions, LogNodeEvents, MembershipRequest, ReplicatedLog } from '../log/replicated-log.js';
 import { roundNumber } from '../log/round-trips.js';
 import type { RaftCommand, RaftOutput, Role } from './commands.js';
 import { memberIdsIn, membersIn } from './configuration.js';
@@ -18,6 +19,7 @@ import type { Configuration, Entry, RaftRecord } from './entry.js';
 import { Forwarding } from './forwarding.js';
 import { isNew } from './log.js';
 import { RaftMachine } from './machine.js';
+import { canReach } from './membership.js';
 import type { RaftMessage } from './messages.js';
 import { DroppedMessages } from './node-drops.js';
 import { HeldCallers } from './node-held-callers.js';
@@ -135,6 +137,8 @@ export class RaftNode<Result = unknown> extends Emitter<RaftNodeEvents> implemen
       },
       commitRoleOf: (message) => (message.type === 'appendEntries' ? commitRoleOf(message) : null),
       currentMembers: () => membersIn(currentConfiguration(state)),
+      membership: () => currentConfiguration(state),
+      canReach: (target, alive) => canReach(currentConfiguration(state), target, alive),
       standing: (silentMs) => standing(raft.id, state, clock.now() - silentMs),
       isNew: () => isNew(state.log),
       isSending: () => isSendingSnapshot(state, clock.now() - raft.electionTimeoutMs),
@@ -215,11 +219,13 @@ export class RaftNode<Result = unknown> extends Emitter<RaftNodeEvents> implemen
    *
    * @throws What was not begun, outcome `failed`: `not-leader`, `change-in-progress`, `transferring`, `invalid-change` (no such
    * members can be), `invalid-option`, `closed`
+   * @throws `no-live-majority`, outcome `failed`: the voters that answer within an election timeout would be no majority after the
+   * change or on the way to it. `force` skips this check
    * @throws What may yet come about, outcome `unknown`: `proposal-lost` when leadership was lost on the way, `timeout`
    * when a new voter did not answer for `callTimeoutMs`, `closed` and `node-failed` while the call waited
    * @throws The reason of the signal, which gives the change up if it has not begun
    */
-  async changeMembers(change: MembershipRequest, options?: CallOptions): Promise<void> {
+  async changeMembers(change: MembershipRequest, options?: ChangeMembersOptions): Promise<void> {
     await this.#host.changeMembers(change, options);
   }
 
@@ -229,12 +235,26 @@ export class RaftNode<Result = unknown> extends Emitter<RaftNodeEvents> implemen
    * @param to - a voter; default the one with the longest log of those that answer
    * @returns who leads then
    * @throws With outcome `failed`: `not-leader` (this server does not lead, or another one than `to` was elected), `no-successor`
-   * (`to` is not a voter, or nobody answers), `transferring`, `closed`
+   * (`to` is not a voter or does not answer, or nobody answers), `transferring`, `closed`
    * @throws With outcome `unknown`: `transfer-timeout`, and `closed` and `node-failed` while the call waited
    * @throws The reason of the signal
    */
   async transferLeadership(to: NodeId | null = null, options?: CallOptions): Promise<NodeId> {
     checkCallOptions('transferLeadership', options);
+    this.#host.driver.requireOpen();
+    const { role, transfer } = this.#state;
+    const { clock, raft } = this.#options;
+    const isOtherVoter = to !== raft.id && currentConfiguration(this.#state).voters.some(({ id }) => id === to);
+    if (to !== null && isOtherVoter && role === 'leader' && transfer === null) {
+      // Proposals go on meanwhile, and a frozen member is not told to campaign whenever it wakes.
+      const call = this.#host.rollCall((alive) => alive.includes(to), checkSignal(options?.signal));
+      const alive = await whileHeld(clock, call);
+      if (!alive.includes(to) && this.#state.role === 'leader') throw silentSuccessorError(to);
+    }
+    return this.#transfer(to, options);
+  }
+
+  #transfer(to: NodeId | null, options?: CallOptions): Promise<NodeId> {
     const transfer = this.#host.requireOpen().requests.ask<NodeId>((id) => ({ type: 'transfer', id, to }), options);
     return whileHeld(this.#options.clock, transfer);
   }

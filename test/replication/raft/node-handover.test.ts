@@ -25,10 +25,10 @@ describe('leadership', () => {
     const cluster = await startCluster();
     const leader = await cluster.leader();
     const to = cluster.others(leader.id)[0]!;
-    await cluster.stop(to);
     const transfer = leader.node.transferLeadership(to);
-    await cluster.run(1);
-    expect(leader.node.status().transferringTo).toBe(to);
+    cluster.get(to).journal.beforeAppend = () => new Promise(() => {}); // it answers, and cannot campaign
+    void leader.node.propose(line('what it lacks'));
+    await cluster.until('it has begun', () => leader.node.status().transferringTo === to);
     expect(await cluster.failure(leader.node.propose(line('x')))).toMatchObject({
       code: 'transferring',
       outcome: 'failed',
@@ -36,6 +36,16 @@ describe('leadership', () => {
     expect(await cluster.failure(transfer)).toMatchObject({ code: 'transfer-timeout', outcome: 'unknown' });
     await write(cluster, leader, 'again');
     expect(leader.node.status()).toMatchObject({ role: 'leader', transferringTo: null });
+  });
+
+  it('is not handed to a member that has just died, and proposals go on meanwhile', async () => {
+    const cluster = await startCluster();
+    const leader = await cluster.leader();
+    const to = cluster.others(leader.id)[0]!;
+    await cluster.stop(to);
+    const refusal = leader.node.transferLeadership(to).catch((error: unknown) => error);
+    await write(cluster, leader, 'meanwhile');
+    expect(await cluster.settled(refusal)).toMatchObject({ code: 'no-successor', outcome: 'failed' });
   });
 
   it('may have gone over when the old leader is cut off meanwhile, and that says so', async () => {

@@ -239,7 +239,7 @@ it('a change whose leader is cut off has an unknown outcome once it has begun', 
   const leader = await cluster.leader();
   await write(cluster, leader, 'so that it may change the members');
   cluster.isolate(leader.id);
-  const change = leader.node.changeMembers({ type: 'add', member: member('d'), as: 'learner' });
+  const change = leader.node.changeMembers({ type: 'add', member: member('d'), as: 'learner' }, { force: true });
   expect(await cluster.failure(change)).toMatchObject({ code: 'proposal-lost', outcome: 'unknown' });
 });
 
@@ -309,7 +309,7 @@ it('a member that was started with its removal in the log hears so when that is 
   await cluster.run(20);
   await cluster.settled(cluster.get(removed).node.snapshot());
   cluster.network.disconnect(leader.id, other);
-  const change = leader.node.changeMembers({ type: 'remove', member: removed });
+  const change = leader.node.changeMembers({ type: 'remove', member: removed }, { force: true });
   await cluster.until('it has that', () => cluster.get(removed).node.status().membership === 'none');
   await cluster.stop(removed);
   const { node } = await cluster.start(removed);

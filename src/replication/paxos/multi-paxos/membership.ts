@@ -1,10 +1,12 @@
 import type { NodeId } from '../../../base/core/node-id.js';
+import { isQuorum } from '../../../base/quorum/decide.js';
 import { idsOf } from '../../../io/driver/members.js';
 import { isReachable, nextMembers, targetOf, type Membership } from '../../log/membership.js';
 import type { MembershipChange } from '../../log/replicated-log.js';
 import { accept, isHeard, output, quorumsOf, refuse, type Node } from './context.js';
 import { prepare } from './election.js';
 import { entryBytes } from './entry.js';
+import type { ResolvedMultiPaxosOptions } from './options.js';
 import { isChangingMembers, reachedByQuorum } from './proposer.js';
 import { becomeFollower, isVoter } from './roles.js';
 import { currentMembership, type PendingChange } from './state.js';
@@ -32,6 +34,24 @@ function isAllowed(node: Node, current: Membership, target: Membership): boolean
     return quorumsOf(node.options, target) !== null;
   } catch {
     return false; // the option says so: these voters have no quorums that meet
+  }
+}
+
+/** Whether these nodes are enough for each step to a target: the members before it choose it, and those after it promise anew. */
+export function canReach(
+  options: ResolvedMultiPaxosOptions,
+  current: Membership,
+  target: Membership,
+  alive: readonly NodeId[],
+): boolean {
+  const next = nextMembers(current, target, () => true);
+  if (typeof next === 'string') return true;
+  try {
+    const [before, after] = [quorumsOf(options, current)!, quorumsOf(options, next)!];
+    const needed = [before.phase2, after.phase1, after.phase2];
+    return needed.every((system) => isQuorum(system, alive)) && canReach(options, next, target, alive);
+  } catch {
+    return true; // these voters have no quorums that meet, which `changeMembers` refuses
   }
 }
 

@@ -9,7 +9,12 @@ import { commitRoleOf } from '../../log/commit-notices.js';
 import { LogHost } from '../../log/log-host.js';
 import type { Membership } from '../../log/membership.js';
 import type { ReadyOptions } from '../../log/ready.js';
-import type { LogNodeEvents, MembershipRequest, ReplicatedLog } from '../../log/replicated-log.js';
+import type {
+  ChangeMembersOptions,
+  LogNodeEvents,
+  MembershipRequest,
+  ReplicatedLog,
+} from '../../log/replicated-log.js';
 import { roundNumber } from '../../log/round-trips.js';
 import type { Ballot } from '../ballot.js';
 import { CheckpointTransfers } from './checkpoints.js';
@@ -17,6 +22,7 @@ import type { MultiPaxosCommand, MultiPaxosOutput, MultiPaxosRole } from './comm
 import type { LogEntry, MultiPaxosRecord } from './entry.js';
 import { found, recover } from './journal.js';
 import { MultiPaxosMachine } from './machine.js';
+import { canReach } from './membership.js';
 import type { MultiPaxosMessage } from './messages.js';
 import { resolveNodeOptions, type MultiPaxosNodeOptions, type ResolvedNodeOptions } from './node-options.js';
 import { machineStatus, standing, type MultiPaxosNodeStatus } from './node-status.js';
@@ -107,6 +113,8 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
       },
       commitRoleOf: (message) => (message.type === 'accept' ? commitRoleOf(message) : null),
       currentMembers: () => membersOf(currentMembership(state).data),
+      membership: () => currentMembership(state).data,
+      canReach: (target, alive) => canReach(paxos, currentMembership(state).data, target, alive),
       standing: (silentMs) => standing(paxos, state, options.clock.now() - silentMs),
       isNew: () => state.hasCommands === false,
       isSending: () => this.#transfers.isSending(),
@@ -155,11 +163,13 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
    *
    * @throws What was not begun, outcome `failed`: `not-leader`, `change-in-progress`, `invalid-change` (no such members can be),
    * `invalid-option`, `closed`
+   * @throws `no-live-majority`, outcome `failed`: the voters that answer within an election timeout would be no majority after the
+   * change or on the way to it. `force` skips this check
    * @throws What may yet come about, outcome `unknown`: `proposal-lost` when leadership was lost on the way, `timeout`
    * when a new voter did not answer for `callTimeoutMs`, `closed` and `node-failed` while the call waited
    * @throws The reason of the signal, which gives the change up if it has not begun
    */
-  async changeMembers(change: MembershipRequest, options?: CallOptions): Promise<void> {
+  async changeMembers(change: MembershipRequest, options?: ChangeMembersOptions): Promise<void> {
     await this.#host.changeMembers(change, options);
   }
 
