@@ -51,7 +51,9 @@ export default {
   'quorate/state': {
     plain: `counter expiresAt map orderedMap queue schedule`,
     rows: {
-      defineState: { make: (more) => defineState({}, {}, {}, more) },
+      defineState: {
+        make: 'it refuses every unknown option, since a misspelt migration would leave the data as it is',
+      },
       openClient: {
         make: (more) => openClient({ transport: new MemoryNetwork().transport('c'), members: ['a'], state, ...more }),
         fails: 'in the background it only asks for the members, and those may be away',
