@@ -1,16 +1,13 @@
-import { createServer, type Server } from 'node:http';
 import { once } from 'node:events';
 import { parseAddress } from '../../../base/core/address.js';
-import type { StoreMember } from '../../../services/coordination/embedded/replica.js';
 import type { StoreStatus } from '../../../services/coordination/embedded/service.js';
-import { etcdGateway } from '../../../services/coordination/etcd-gateway/gateway.js';
 import { openStore } from '../../../services/coordination/node/member.js';
-import { fetchListener } from '../../../traffic/http/node/fetch-listener.js';
 import { readJournalKeys } from '../journal-keys.js';
 import { untilSignal } from '../shell.js';
 import { table } from '../text.js';
 import type { StoreCommand } from './arguments.js';
 import { secretOf } from './connect.js';
+import { serveGateway } from './gateway.js';
 
 type StartCommand = Extract<StoreCommand, { readonly type: 'start' }>;
 
@@ -45,14 +42,6 @@ export async function runMember(call: StartCommand, print: (text: string) => voi
     await member.close();
   }
   tell({ id, state: 'stopped' }, `${id} has stopped`);
-}
-
-/** On loopback alone: the gateway lets everyone read and write who reaches it. */
-async function serveGateway(member: StoreMember, port: number): Promise<Server> {
-  const server = createServer(fetchListener(etcdGateway(member)));
-  server.listen(port, '127.0.0.1');
-  await once(server, 'listening');
-  return server;
 }
 
 /** How the store is, for people. */
