@@ -28,6 +28,7 @@ const LOCKS = `  quorate lock NAME -- COMMAND ...
 `;
 
 const STORE = `  --member ID=HOST:PORT       a member of the store; repeated. Or QUORATE_MEMBERS=a=HOST:PORT,b=HOST:PORT
+  --cluster NAME              the name of their cluster; default quorate. Or QUORATE_CLUSTER
   --store URL                 another engine: etcd://USER:PASSWORD@HOST:PORT,HOST:PORT, zookeeper://, consul://, nats://,
                               postgres://HOST/DATABASE, redis://, redis+cluster://, redis+sentinel://HOSTS/NAME. Or
                               QUORATE_STORE, which keeps a password out of the list of processes. After a ?, joined by &:
@@ -63,7 +64,7 @@ const TRANSACTIONS = `  quorate transactions [--stuck] [--limit NUMBER]
   --table NAME                the table of the coordinators; default quorate_transactions
   --member ID=HOST:PORT       a member of a replicated store of transactions, instead of a database; repeated
   --node ID=HOST:PORT         a node of atomic commitment (CommitNode); repeated
-  --cluster NAME              the cluster of the transports of these nodes
+  --cluster NAME              the cluster of these members, or of the transports of these nodes
   --group NAME                their group; default two-phase-commit
   --secret-file FILE          the secret that members, or nodes, and clients share
 `;

@@ -54,6 +54,8 @@ describe('the address of a store', () => {
     ['etcd://127.0.0.1:1?key-file=/no/such/file', 'key-file in --store cannot be read'],
     ['consul://me:hidden@127.0.0.1:1', 'token-file'],
     ['constructor://127.0.0.1:1?token=hidden', 'must begin with'],
+    ['etdc://127.0.0.1:1?password=a@hidden', 'found etdc://'],
+    ['me:hidden', 'found none of them'],
   ])('is refused without showing a secret: %s', async (url, said) => {
     const error = (await connectTo({ url, members: {}, secretFile: null }).catch((error: unknown) => error)) as Error;
     expect(error.message).toContain(said);

@@ -101,7 +101,7 @@ it('refuses to end by hand what is not in doubt', async () => {
 it.each([
   [['--node', 'a=b:1'], '--node needs --cluster'],
   [['--node', 'a', '--cluster', 'x'], '--node must be ID=HOST:PORT'],
-  [['--cluster', 'x', '--database', 'sqlite:x'], '--cluster and --group belong to --node'],
+  [['--cluster', 'x', '--database', 'sqlite:x'], '--cluster belongs to --member or --node'],
   [['--node', 'a=b:1', '--cluster', 'x', '--database', 'sqlite:x'], 'which have no --database'],
   [['abort', 't1', '--node', 'a=b:1', '--cluster', 'x'], 'needs --reason'],
   [['retry', 't1', '--node', 'a=b:1', '--cluster', 'x'], 'takes commit, abort or nothing with --node'],

@@ -1,3 +1,4 @@
+import { checkNodeId } from '../../../base/core/node-id.js';
 import { journalKeysOf, KEY_OPTIONS, type JournalKeys } from '../journal-keys.js';
 import { numberOf, parseOptions, shown, wrong } from '../shell.js';
 
@@ -5,6 +6,7 @@ import { numberOf, parseOptions, shown, wrong } from '../shell.js';
 const STORE_OPTIONS = {
   store: { type: 'string' },
   member: { type: 'string', multiple: true },
+  cluster: { type: 'string' },
   'secret-file': { type: 'string' },
   json: { type: 'boolean' },
   help: { type: 'boolean', short: 'h' },
@@ -36,6 +38,8 @@ export interface StoreChoice {
   readonly url: string | null;
   /** The members of an embedded store with their addresses. */
   readonly members: Readonly<Record<string, string>>;
+  /** The name of their cluster, where it is not the usual one. */
+  readonly cluster?: string | undefined;
   readonly secretFile: string | null;
 }
 
@@ -116,7 +120,7 @@ function clusterCommand(args: readonly string[], environment: NodeJS.ProcessEnv)
 const MARK = '\0';
 
 function keyCommand(args: readonly string[], environment: NodeJS.ProcessEnv): StoreCommand {
-  const isOperand = (at: number): boolean => !/^--(store|member|secret-file)$/.test(args[at - 1] ?? '');
+  const isOperand = (at: number): boolean => !/^--(store|member|cluster|secret-file)$/.test(args[at - 1] ?? '');
   const marked = args.map((arg, at) => (/^-\.?\d/.test(arg) && isOperand(at) ? MARK + arg : arg));
   const { values, positionals } = parseOptions(marked, STORE_OPTIONS);
   const json = values.json ?? false;
@@ -150,20 +154,33 @@ function lockCommand(type: 'lock' | 'elect', args: readonly string[], environmen
   return { type, json, store, name, command, ttlMs, waitMs, graceMs, unsafe: values.unsafe ?? false };
 }
 
-type StoreValues = { store?: string | undefined; member?: string[] | undefined; 'secret-file'?: string | undefined };
+type StoreValues = ReturnType<typeof parseOptions<typeof STORE_OPTIONS>>['values'];
 
 /** Options come before the environment. */
 function storeChoice(values: StoreValues, environment: NodeJS.ProcessEnv): StoreChoice {
   const { store, member = [] } = values;
   const secretFile = values['secret-file'] ?? null;
   if (store !== undefined && member.length > 0) throw wrong('--store and --member name two stores; give one of them');
-  const { QUORATE_STORE: url, QUORATE_MEMBERS: members = '' } = environment;
-  if (store !== undefined) return { url: store, members: {}, secretFile };
-  const texts = member.length > 0 ? member : members.split(',').filter((text) => text !== '');
-  if (texts.length > 0)
-    return { url: null, members: Object.fromEntries(texts.map((text) => memberOf(text))), secretFile };
-  if (url !== undefined) return { url, members: {}, secretFile };
-  throw wrong('no store is given: use --member ID=HOST:PORT for each member, or --store URL');
+  const { QUORATE_STORE, QUORATE_MEMBERS = '' } = environment;
+  const texts = member.length > 0 ? member : QUORATE_MEMBERS.split(',').filter((text) => text !== '');
+  if (store === undefined && texts.length > 0) {
+    const members = Object.fromEntries(texts.map((text) => memberOf(text)));
+    return { url: null, members, cluster: clusterOf(values, environment), secretFile };
+  }
+  const url = store ?? QUORATE_STORE;
+  if (url === undefined) throw wrong('no store is given: use --member ID=HOST:PORT for each member, or --store URL');
+  if (values.cluster !== undefined)
+    throw wrong('--cluster belongs to --member; other engines take ?prefix= in --store');
+  return { url, members: {}, secretFile };
+}
+
+/** The name of the cluster that a call or the environment gives, if one does. @throws InvalidOptionError */
+export function clusterOf(
+  values: { readonly cluster?: string | undefined },
+  { QUORATE_CLUSTER: name = '' }: NodeJS.ProcessEnv,
+): string | undefined {
+  if (values.cluster !== undefined) return checkNodeId('--cluster', values.cluster);
+  return name === '' ? undefined : checkNodeId('QUORATE_CLUSTER', name);
 }
 
 /** A member with its address, as `--member` gives it. @throws UsageError */

@@ -6,8 +6,8 @@ import { readJournalKeys } from '../journal-keys.js';
 import { untilSignal } from '../shell.js';
 import { table } from '../text.js';
 import type { StoreCommand } from './arguments.js';
-import { secretOf } from './connect.js';
 import { serveGateway } from './gateway.js';
+import { connectionOf } from './connect.js';
 
 type StartCommand = Extract<StoreCommand, { readonly type: 'start' }>;
 
@@ -20,8 +20,7 @@ export async function runMember(call: StartCommand, print: (text: string) => voi
     id,
     directory,
     join,
-    members: choice.members,
-    ...(await secretOf(choice)),
+    ...(await connectionOf(choice)),
     ...(keys !== null && { encryption: await readJournalKeys(keys) }),
     ...(listen !== null && { listen: parseAddress('--listen', listen) }),
   });

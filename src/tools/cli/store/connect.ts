@@ -4,7 +4,7 @@ import { readText } from '../../../base/core/text.js';
 import { connectConsul } from '../../../services/coordination/consul/connect.js';
 import { connectEtcd } from '../../../services/coordination/etcd/connect.js';
 import { connectNats } from '../../../services/coordination/nats/connect.js';
-import { connectStore } from '../../../services/coordination/node/member.js';
+import { connectStore, type ConnectStoreOptions } from '../../../services/coordination/node/member.js';
 import { connectPostgres } from '../../../services/coordination/postgres/connect.js';
 import { connectRedis } from '../../../services/coordination/redis/connect.js';
 import type { CoordinationStore } from '../../../services/coordination/store.js';
@@ -72,11 +72,12 @@ const engines: Readonly<Record<string, Engine>> = {
 
 /** Connects to the store that a call names. @throws UsageError */
 export async function connectTo(choice: StoreChoice): Promise<CoordinationStore> {
-  if (choice.url === null) return connectStore({ members: choice.members, ...(await secretOf(choice)) });
+  if (choice.url === null) return connectStore(await connectionOf(choice));
   const scheme = /^([a-z+]+):/.exec(choice.url)?.[1] ?? '';
   if (!Object.hasOwn(engines, scheme)) {
     const known = Object.keys(engines).map((name) => `${name}://`);
-    throw wrong(`--store must begin with ${known.join(', ')}, found ${choice.url.split('@').at(-1)!.split('?')[0]}`);
+    const found = /^[\w+.-]{1,32}:\/\//.exec(choice.url)?.[0] ?? 'none of them'; // the rest may have a password
+    throw wrong(`--store must begin with ${known.join(', ')}, found ${found}`);
   }
   const { takes = [], hasOthers = false, connect } = engines[scheme]!;
   const url = await readStoreUrl(choice.url, ['prefix', ...takes]);
@@ -84,6 +85,12 @@ export async function connectTo(choice: StoreChoice): Promise<CoordinationStore>
   if (hasOthers || unknown === undefined) return connect(url);
   const known = ['prefix', ...takes, 'password-file', 'tls', 'ca-file', 'cert-file', 'key-file', 'servername'];
   throw wrong(`--store for ${scheme} takes ${known.join(', ')}, each once; found ${unknown.split('=')[0]}`);
+}
+
+/** How members of an embedded store are reached, by each other and by clients. */
+export async function connectionOf(choice: Omit<StoreChoice, 'url'>): Promise<ConnectStoreOptions> {
+  const { members, cluster } = choice;
+  return { members, ...given({ cluster }), ...(await secretOf(choice)) };
 }
 
 function endpointsOf({ hosts, path }: Pick<StoreUrl, 'hosts' | 'path'>, tls: StoreUrl['tls']): string[] {

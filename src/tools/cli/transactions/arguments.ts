@@ -1,6 +1,6 @@
 import type { CommitDecision } from '../../../services/transaction/commit/participant.js';
 import { parseOptions, shown, wrong } from '../shell.js';
-import { memberOf } from '../store/arguments.js';
+import { clusterOf, memberOf } from '../store/arguments.js';
 
 export const TRANSACTION_OPTIONS = {
   database: { type: 'string' },
@@ -24,6 +24,8 @@ export interface PlaceChoice {
   readonly table: string;
   /** The members of a replicated store with their addresses. */
   readonly members: Readonly<Record<string, string>>;
+  /** The name of their cluster, where it is not the usual one. */
+  readonly cluster?: string | undefined;
   readonly secretFile: string | null;
 }
 
@@ -68,7 +70,9 @@ export function parseTransactionCommand(args: readonly string[], environment: No
   if (values.help === true) return { type: 'help', json };
   const [verb = 'list', ...ids] = positionals;
   if (values.node !== undefined) return nodeCommand(verb, ids, values, values.node);
-  if ((values.cluster ?? values.group) !== undefined) throw wrong('--cluster and --group belong to --node');
+  if (values.group !== undefined) throw wrong('--group belongs to --node');
+  if (values.cluster !== undefined && values.member === undefined)
+    throw wrong('--cluster belongs to --member or --node');
   if (verb !== 'list' && (stuck ?? limit) !== undefined) throw wrong('--stuck and --limit belong to the list');
   if (verb !== 'abort' && reason !== undefined) throw wrong('--reason belongs to abort');
   switch (verb) {
@@ -104,16 +108,16 @@ function nodeCommand(verb: string, ids: readonly string[], values: Values, nodes
 }
 
 /** Options come before the environment. */
-function placeChoice(values: Values, { QUORATE_DATABASE }: NodeJS.ProcessEnv): PlaceChoice {
+function placeChoice(values: Values, environment: NodeJS.ProcessEnv): PlaceChoice {
   const { database, table, member = [], 'secret-file': secretFile = null } = values;
   const members = Object.fromEntries(member.map((text) => memberOf(text)));
   if (member.length > 0) {
     if ((database ?? table) !== undefined)
       throw wrong('--member names a replicated store, which has no --database or --table');
-    return { database: null, table: '', members, secretFile };
+    return { database: null, table: '', members, cluster: clusterOf(values, environment), secretFile };
   }
   if (secretFile !== null) throw wrong('--secret-file belongs to --member');
-  const address = database ?? QUORATE_DATABASE;
+  const address = database ?? environment['QUORATE_DATABASE'];
   if (address !== undefined) return { database: address, table: table ?? 'quorate_transactions', members, secretFile };
   throw wrong('no store is given: use --database postgres://HOST/DATABASE, or --member ID=HOST:PORT for each member');
 }

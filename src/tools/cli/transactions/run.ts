@@ -11,7 +11,7 @@ import type {
 import { TransactionTable } from '../../../services/transaction/store/table.js';
 import { helpOf } from '../help.js';
 import type { Streams } from '../shell.js';
-import { secretOf } from '../store/connect.js';
+import { connectionOf } from '../store/connect.js';
 import type { ChangeCommand, PlaceChoice, TransactionCommand } from './arguments.js';
 import { openDatabase } from './load.js';
 import { runNodeCommand } from './nodes.js';
@@ -95,9 +95,9 @@ async function find(operator: TransactionOperator, id: string): Promise<Transact
 
 /** Opens the store that a call names. @throws UsageError */
 async function openTransactions(choice: PlaceChoice): Promise<{ store: TransactionStore; close: () => unknown }> {
-  const { database: address, table, members } = choice;
+  const { database: address, table } = choice;
   if (address === null) {
-    const client = await connect({ members, state: transactionState, ...(await secretOf(choice)) });
+    const client = await connect({ ...(await connectionOf(choice)), state: transactionState });
     return { store: replicatedTransactions(client.state), close: () => client.close() };
   }
   const { database, close } = await openDatabase(address);
