@@ -11,7 +11,7 @@ import {
   type FileLayer,
   type JournalError,
 } from '../../../src/entries/storage/file.js';
-import { backUp, copyJournal } from '../../../src/io/storage/file/backup.js';
+import { backUp, copyJournal, sourceOf } from '../../../src/io/storage/file/backup.js';
 import { freeze, type DirectoryAccess } from '../../../src/io/storage/file/frozen-files.js';
 import { load, withFrozenJournal } from '../../../src/io/storage/file/inspect.js';
 import { nodeFileLayer } from '../../../src/io/storage/file/node-file-layer.js';
@@ -153,7 +153,7 @@ describe('a backup', () => {
     const { directory, contents } = await prepare();
     const layer = new ForgetfulFileLayer(seededRandom(seed));
     await layer.makeDirectory('/backup');
-    await withFrozenJournal(directory, (store) => copyJournal(store, '/backup', layer));
+    await withFrozenJournal(directory, async (store) => copyJournal(await sourceOf(store), '/backup', layer));
     layer.powerLoss();
     const store = await load('/backup', { layer, names: await layer.list('/backup') });
     const all = { signal: undefined, refuse: () => undefined };

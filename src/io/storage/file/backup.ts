@@ -5,7 +5,7 @@ import type { NodeId } from '../../../base/core/node-id.js';
 import { corruption, unusableDirectory } from './errors.js';
 import type { FileLayer, OpenFile } from './file-layer.js';
 import { inspectFileJournal, openFrozenJournal, report, withFrozenJournal, type JournalReport } from './inspect.js';
-import { BACKUP_NAME, writeMetadata } from './metadata.js';
+import { BACKUP_NAME, writeMetadata, type Metadata } from './metadata.js';
 import { nodeFileLayer } from './node-file-layer.js';
 import { checkDirectory } from './options.js';
 import { replay } from './replay.js';
@@ -39,18 +39,56 @@ export async function backUp(directory: string, target: string, layer: FileLayer
     if (store.metadata.takenAt !== undefined) {
       throw unusableDirectory(store.directory, 'it is a backup itself; copy it as any directory');
     }
-    const expected = await report(store, files);
-    const created = await makeEmpty(to);
-    try {
-      await copyJournal(store, to, layer);
-      const found = await inspectFileJournal(to);
-      if (JSON.stringify(found.groups) === JSON.stringify(expected.groups)) return found;
-      throw corruption(to, 0, 'reading it back gives something other than what was copied');
-    } catch (error) {
-      await removeCopy(to, created);
-      throw openFailure(to, error);
-    }
+    const { groups } = await report(store, files);
+    return writeBackup(await sourceOf(store), groups, to, layer);
   });
+}
+
+/** What a backup is copied from: a journal as it is at one moment, here or on another machine. */
+export interface BackupSource {
+  readonly metadata: Metadata;
+  readonly files: readonly SourceFile[];
+}
+
+/** A file of a {@link BackupSource}. */
+export interface SourceFile extends Pick<OpenFile, 'read'> {
+  readonly name: string;
+  readonly bytes: number;
+}
+
+/** The files that count of a journal whose segments are verified. */
+export async function sourceOf(store: Store): Promise<BackupSource> {
+  const fileOf = (path: string, file: OpenFile, bytes: number): SourceFile => ({
+    name: basename(path),
+    bytes,
+    read: (target, position) => file.read(target, position),
+  });
+  const files = store.segments
+    .filter((segment) => segment.stub || segment.end > segment.base)
+    .map(({ path, file, fileBytes }) => fileOf(path, file, fileBytes));
+  for (const { checkpoint } of store.groups.values()) {
+    if (checkpoint !== undefined) files.push(fileOf(checkpoint.path, checkpoint.file, await checkpoint.file.size()));
+  }
+  return { metadata: store.currentMetadata(), files };
+}
+
+/** Writes a backup, and compares it with what the source holds. Leaves nothing behind when it fails. */
+export async function writeBackup(
+  source: BackupSource,
+  expected: JournalReport['groups'],
+  to: string,
+  layer: FileLayer,
+): Promise<JournalReport> {
+  const created = await makeEmpty(to);
+  try {
+    await copyJournal(source, to, layer);
+    const found = await inspectFileJournal(to);
+    if (JSON.stringify(found.groups) === JSON.stringify(expected)) return found;
+    throw corruption(to, 0, 'reading it back gives something other than what was copied');
+  } catch (error) {
+    await removeCopy(to, created);
+    throw openFailure(to, error);
+  }
 }
 
 /** A backup that is open for reading. */
@@ -104,22 +142,15 @@ async function removeCopy(directory: string, created: boolean): Promise<void> {
 }
 
 /** Writes the files of a backup into an empty directory; they are durable when this resolves. */
-export async function copyJournal(store: Store, to: string, layer: FileLayer): Promise<void> {
-  const files = store.segments
-    .filter((segment) => segment.stub || segment.end > segment.base)
-    .map(({ path, file, fileBytes }) => ({ path, file, bytes: fileBytes }));
-  for (const { checkpoint } of store.groups.values()) {
-    if (checkpoint === undefined) continue;
-    const { path, file } = checkpoint;
-    files.push({ path, file, bytes: await file.size() });
-  }
-  for (const { path, file, bytes } of files) await copyFile(layer, file, bytes, join(to, basename(path)));
-  const metadata = { ...store.currentMetadata(), takenAt: new Date().toISOString() };
+export async function copyJournal(source: BackupSource, to: string, layer: FileLayer): Promise<void> {
+  for (const file of source.files) await copyFile(layer, file, join(to, file.name));
+  const metadata = { ...source.metadata, takenAt: new Date().toISOString() };
   await writeMetadata(layer, join(to, BACKUP_NAME), metadata);
   for (const directory of [to, dirname(to)]) await layer.syncDirectory(directory, 'segment-directory');
 }
 
-async function copyFile(layer: FileLayer, from: OpenFile, bytes: number, path: string): Promise<void> {
+async function copyFile(layer: FileLayer, from: SourceFile, path: string): Promise<void> {
+  const { bytes } = from;
   const file = await layer.open(path, 'create');
   try {
     const chunk = Buffer.allocUnsafeSlow(Math.min(COPY_BYTES, bytes));
