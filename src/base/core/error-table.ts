@@ -292,7 +292,7 @@ export const ERRORS = /* @__PURE__ */ tableOf(() => ({
   // ## Inspection and supervisor
   'agent-running': OTHER, // Another agent uses the directory. Stop it, or use another directory.
   'cannot-start': BROKEN, // The program cannot be started. Check its command and folder.
-  'cross-site': { ...WRONG_CALL, inspection: 403 }, // A page of another site sent a command. Use the inspection's page.
+  'cross-site': { ...WRONG_CALL, inspection: 403 }, // A page of another site sent a command. Use the server's own page.
   'in-fleet': REFUSED, // The agent follows a fleet. Deploy through the fleet.
   learner: OTHER, // The member is a learner, so it is not ready. Promote it.
   'no-agent': OTHER, // No agent uses the directory. Start one.
@@ -308,7 +308,7 @@ export const ERRORS = /* @__PURE__ */ tableOf(() => ({
   'state-damaged': BROKEN, // A file of the agent is damaged. Remove the file that the message names.
   'unknown-request': REFUSED, // The agent is older than this command. Upgrade it.
   'unsupported-platform': REFUSED, // The agent needs Linux.
-  'wrong-host': { ...WRONG_CALL, inspection: 403 }, // The inspection does not answer to this name. Add it to `hosts`.
+  'wrong-host': { ...WRONG_CALL, inspection: 403 }, // The server does not answer to this name. Add it to `hosts`.
   'wrong-method': { ...WRONG_CALL, inspection: 405 }, // The HTTP method is wrong. Commands take POST.
 
   // ## Testing

@@ -3,6 +3,7 @@ import { meaningOf } from '../../base/core/error-meaning.js';
 import { isQuorateError, QuorateError } from '../../base/core/errors.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import { withLimit } from '../../base/waiting/index.js';
+import type { Tokens } from '../../traffic/http/tokens.js';
 import { viewOf, type ClusterView } from './cluster.js';
 import type { CommandRecord, Commands } from './commands.js';
 import { readEvents, SHARED_EVENTS, type EventLog, type MemberEvent } from './events.js';
@@ -11,7 +12,6 @@ import { failureOf, type NamedPart } from './parts.js';
 import type { PartCommand } from './part.js';
 import type { PeerAnswer, PeerRequest, Peers } from './peers.js';
 import { toJson, type Json } from './to-json.js';
-import type { Tokens } from './tokens.js';
 
 /** What the {@link Api} answers from. */
 export interface ApiParts {

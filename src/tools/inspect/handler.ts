@@ -1,6 +1,7 @@
 import { readBody } from '../../base/core/body.js';
 import { meaningOf } from '../../base/core/error-meaning.js';
 import { isQuorateError, QuorateError } from '../../base/core/errors.js';
+import { checkSite, hostOf } from '../../traffic/http/other-sites.js';
 import type { Api } from './api.js';
 import type { EventStreams } from './event-streams.js';
 import type { EventLog } from './events.js';
@@ -54,7 +55,7 @@ export class Handler {
 
   async #route(request: Request, path: string): Promise<Response> {
     const { hosts } = this.#given.settings;
-    const host = request.headers.get('host') ?? new URL(request.url).host;
+    const host = hostOf(request);
     const isOurs = hosts.allow(host);
     // Those who run containers ask by any name, and get no more than yes or no.
     if (isProbe(path))
@@ -131,11 +132,9 @@ export const MAX_BODY_BYTES = 16 * 1024;
  *
  * @throws QuorateError
  */
-async function readWrite({ headers, body }: Request): Promise<string> {
-  const site = headers.get('sec-fetch-site') ?? 'none';
-  if (site !== 'none' && site !== 'same-origin') {
-    throw new QuorateError('cross-site', 'a page of another site must not give commands');
-  }
+async function readWrite(request: Request): Promise<string> {
+  checkSite(request);
+  const { headers, body } = request;
   if (!/^application\/json\s*(;|$)/i.test(headers.get('content-type') ?? '')) {
     throw new QuorateError('not-json', 'send the arguments as JSON, with Content-Type: application/json');
   }

@@ -4,10 +4,10 @@ import { checkFunction, checkOptionKeys, checkOptions } from '../../base/core/op
 import type { ReportOptions } from '../../base/core/report.js';
 import { checkClock } from '../../base/core/system.js';
 import type { Transport } from '../../base/core/transport.js';
+import { Hosts } from '../../traffic/http/hosts.js';
+import { Tokens, type Token } from '../../traffic/http/tokens.js';
 import type { CommandRecord } from './commands.js';
-import { Hosts } from './hosts.js';
 import { hasMethods } from './kinds/kind.js';
-import { Tokens, type Token } from './tokens.js';
 
 /** What writes metrics as text, such as `Metrics` of `quorate/metrics`. */
 export interface MetricsSource {

@@ -1,6 +1,7 @@
 import { unlessAborted } from '../../../src/base/waiting/index.js';
 import { connectConsul } from '../../../src/entries/coordination/consul.js';
 import { connectEtcd, type Fetch } from '../../../src/entries/coordination/etcd.js';
+import { etcdGateway } from '../../../src/entries/coordination/etcd-gateway.js';
 import { connectNats } from '../../../src/entries/coordination/nats.js';
 import { connectStore, openStore } from '../../../src/entries/coordination/node.js';
 import { connectPostgres, type PostgresRow } from '../../../src/entries/coordination/postgres.js';
@@ -321,7 +322,15 @@ export default {
       connectEtcd: { make: onEtcd, protects: ['password', 'tls'], waits: waitsOf(storeCalls), fails: AS_CREATED },
     },
   },
-  'quorate/coordination/etcd-gateway': { plain: `etcdGateway`, rows: {} },
+  'quorate/coordination/etcd-gateway': {
+    plain: ``,
+    rows: {
+      etcdGateway: {
+        make: async (more, scene) => etcdGateway(scene.keep(await asClient({}, scene)), more),
+        protects: ['token'],
+      },
+    },
+  },
   'quorate/coordination/consul': {
     plain: ``,
     rows: {

@@ -12,8 +12,8 @@ export const inspectMutants: readonly Mutant[] = [
   },
   {
     name: 'a page of another site reads along by a name that contains ours',
-    suite: 'test/tools/inspect/hosts.test.ts',
-    file: 'tools/inspect/hosts.ts',
+    suite: 'test/traffic/http/hosts.test.ts',
+    file: 'traffic/http/hosts.ts',
     find: "name.endsWith('.localhost')",
     replace: "name.includes('localhost')",
   },
@@ -48,9 +48,16 @@ export const inspectMutants: readonly Mutant[] = [
   {
     name: 'pages of the same site at another port give commands',
     suite: 'test/tools/inspect/guard.test.ts',
-    file: 'tools/inspect/handler.ts',
+    file: 'traffic/http/other-sites.ts',
     find: "site !== 'none' && site !== 'same-origin'",
     replace: "site === 'cross-site'",
+  },
+  {
+    name: 'a page reads from the gateway by a name of its own that leads here',
+    suite: 'test/services/coordination/etcd-gateway/guard.test.ts',
+    file: 'services/coordination/etcd-gateway/guard.ts',
+    find: '(checksEveryHost || isFromBrowser(request))',
+    replace: 'checksEveryHost',
   },
   {
     name: 'a command gets a number above the maximum of its argument',
@@ -76,7 +83,7 @@ export const inspectMutants: readonly Mutant[] = [
   {
     name: 'one good token excuses a short one',
     suite: 'test/tools/inspect/rare-cases.test.ts',
-    file: 'tools/inspect/tokens.ts',
+    file: 'traffic/http/tokens.ts',
     find: 'this.#byName.every(',
     replace: 'this.#byName.some(',
   },

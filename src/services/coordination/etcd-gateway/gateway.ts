@@ -8,6 +8,7 @@ import type { Operation, OperationResult } from '../embedded/transaction.js';
 import { encoder } from '../entry.js';
 import type { CoordinationStore } from '../store.js';
 import { MAX_REQUEST_BYTES } from './checks.js';
+import { createGuard, type GatewayOptions } from './guard.js';
 import { compact, Fields, headerOf, parseObjects } from './json.js';
 import {
   fromDelete,
@@ -33,15 +34,18 @@ const MAX_TTL = 9_000_000_000;
 
 /**
  * Answers etcd's JSON gateway (`/v3/kv`, `/v3/lease`, `/v3/watch`) from an embedded store, so that programs in other languages use it. It
- * does not check who asks: let it listen on loopback, or put a check before it.
+ * refuses pages of other sites. Without a `token` it answers every other program: let it listen on loopback then.
  *
  * @param store - of `openStore`, `connectStore`, `openStoreReplica` or `openStoreClient`
- * @throws QuorateError with code `not-supported` for another store
+ * @throws InvalidOptionError
+ * @throws QuorateError with code `not-supported` for another store, and `unknown-option` for a misspelt `token`
  */
-export function etcdGateway(store: CoordinationStore): GatewayHandler {
+export function etcdGateway(store: CoordinationStore, options: GatewayOptions = {}): GatewayHandler {
+  const guard = createGuard(options);
   const access = accessOf(store);
   return async (request) => {
     try {
+      await guard(request);
       return await answer(store, access, request);
     } catch (error) {
       return refuse(error);
@@ -185,7 +189,18 @@ const etcdTexts: Readonly<Record<string, string | undefined>> = {
 };
 
 /** The HTTP status that etcd gives to a code of gRPC. @defaultValue 400 */
-const statuses: Readonly<Record<number, number | undefined>> = { 5: 404, 8: 429, 9: 412, 13: 500, 14: 503 };
+const statuses: Readonly<Record<number, number | undefined>> = {
+  5: 404,
+  7: 403,
+  8: 429,
+  9: 412,
+  13: 500,
+  14: 503,
+  16: 401,
+};
+
+/** The codes of gRPC for what the guard refuses. */
+const denials: Readonly<Record<string, number | undefined>> = { 'wrong-host': 7, 'cross-site': 7, unauthorized: 16 };
 
 /** What only etcd refuses, with its code of gRPC. */
 class EtcdRefusal extends Error {
@@ -202,7 +217,7 @@ function refuse(error: unknown): Response {
   const text = etcdTexts[name] ?? message;
   const isEtcds = name in etcdTexts || name === 'malformed';
   const ours = isEtcds ? meaningOf(error).grpc : isQuorateError(error) ? 14 : 13;
-  const code = error instanceof EtcdRefusal ? error.grpc : ours;
+  const code = error instanceof EtcdRefusal ? error.grpc : (denials[name] ?? ours);
   return Response.json({ error: text, message: text, code }, { status: statuses[code] ?? 400 });
 }
 

@@ -11,7 +11,7 @@ const MIN_LENGTH = 16;
 
 const HMAC = { name: 'HMAC', hash: 'SHA-256' };
 
-/** The tokens that open the inspection. */
+/** The tokens that open an inspection or a gateway. */
 export class Tokens {
   readonly #byName: readonly (readonly [name: string, token: string])[];
   #key: Promise<CryptoKey> | null = null;
@@ -27,7 +27,7 @@ export class Tokens {
     throw new InvalidOptionError('token', 'too short, or of another form', allowed);
   }
 
-  /** Whether there are any: without, all may read, and none may command. */
+  /** Whether there are any. */
   get exist(): boolean {
     return this.#byName.length > 0;
   }

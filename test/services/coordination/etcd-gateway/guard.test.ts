@@ -1,0 +1,79 @@
+import { once } from 'node:events';
+import { request, type IncomingMessage } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
+import type { StoreMember } from '../../../../src/entries/coordination/embedded.js';
+import { etcdGateway, type GatewayOptions } from '../../../../src/entries/coordination/etcd-gateway.js';
+import type { StorePlace } from '../../../../src/entries/testing.js';
+import { serveGateway } from '../../../../src/tools/cli/store/gateway.js';
+import { embeddedPlace } from '../embedded/place.js';
+import { base64 } from './requests.js';
+
+let place: StorePlace;
+let store: StoreMember;
+beforeAll(async () => {
+  place = await embeddedPlace(['a']);
+  store = (await place.open()) as StoreMember;
+});
+afterAll(() => place.remove!());
+
+type Headers = Readonly<Record<string, string>>;
+
+/** The status of a put, which has written if and only if that is 200. */
+async function put(headers: Headers, options?: GatewayOptions): Promise<number> {
+  await store.delete('plan');
+  const body = JSON.stringify({ key: base64('plan'), value: base64('new') });
+  const asked = new Request('http://127.0.0.1:2379/v3/kv/put', { method: 'POST', body, headers });
+  const { status } = await etcdGateway(store, options)(asked);
+  expect((await store.get('plan')) !== null).toBe(status === 200);
+  return status;
+}
+
+it.each<[string, Headers]>([
+  ['another site', { origin: 'https://other.example', 'sec-fetch-site': 'cross-site' }],
+  ['another port', { origin: 'http://127.0.0.1:8080', 'sec-fetch-site': 'same-site' }],
+  ['another site, in a browser that does not say so', { origin: 'https://other.example' }],
+  ['another port, in such a browser', { origin: 'http://127.0.0.1:8080', 'content-type': 'application/json' }],
+  ['a sandbox or a file', { origin: 'null' }],
+  ['a name that leads here', { host: 'other.example:2379', origin: 'http://other.example:2379' }],
+  ['such a name over HTTPS', { host: 'other.example', 'sec-fetch-site': 'same-origin' }],
+])('refuses a page of %s', async (_, headers) => {
+  expect(await put(headers)).toBe(403);
+});
+
+it.each<[string, Headers]>([
+  ['curl -d', { 'content-type': 'application/x-www-form-urlencoded' }],
+  ['fetch of Node.js', { 'sec-fetch-mode': 'cors' }],
+  ['a client that uses a name', { host: 'etcd.internal:2379' }],
+  ['a page of the same server', { origin: 'http://127.0.0.1:2379' }],
+  ['such a page behind a proxy', { origin: 'https://ops.example.com', 'sec-fetch-site': 'same-origin' }],
+])('answers %s', async (_, headers) => {
+  expect(await put(headers)).toBe(200);
+});
+
+it('answers only the names in hosts, once that is given', async () => {
+  const options = { hosts: ['etcd.internal'] };
+  expect(await put({ host: 'etcd.internal:2379', origin: 'http://etcd.internal:2379' }, options)).toBe(200);
+  expect(await put({ host: 'other.example:2379' }, options)).toBe(403);
+});
+
+it('wants its token for all but health and version', async () => {
+  const token = 'a-token-of-a-test';
+  const sent = [token, `Bearer ${token}`, `${token}x`, ''];
+  const statuses = [await put({}, { token })];
+  for (const authorization of sent) statuses.push(await put({ authorization }, { token }));
+  expect(statuses).toEqual([401, 200, 200, 401, 401]);
+  expect((await etcdGateway(store, { token })(new Request('http://localhost/health'))).status).toBe(200);
+});
+
+it('answers no other name when the command line serves it', async () => {
+  const server = await serveGateway(store, 0);
+  onTestFinished(() => void server.close());
+  const { port } = server.address() as AddressInfo;
+  const statusFor = async (host: string): Promise<number | undefined> => {
+    const target = { host: '127.0.0.1', port, path: '/v3/kv/range', method: 'POST', headers: { host }, agent: false };
+    const [answer] = (await once(request(target).end('{"key":"YQ=="}'), 'response')) as [IncomingMessage];
+    return answer.resume().statusCode;
+  };
+  expect([await statusFor(`localhost:${port}`), await statusFor(`other.example:${port}`)]).toEqual([200, 403]);
+});
