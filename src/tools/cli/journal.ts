@@ -13,6 +13,7 @@ import { checkSeed, seedNewCluster, type SeededGroup } from '../../replication/r
 import { doubtsAbout, type Command, type RestoreCommand } from './arguments.js';
 import { readJournalKeys } from './journal-keys.js';
 import { untilSignal, type Streams } from './shell.js';
+import { asText } from './terminal.js';
 import { reportText, restoreText } from './text.js';
 
 /** Prints what a command did: as data, or for people. */
@@ -38,7 +39,7 @@ export async function runJournalCommand(
     ...{ directory, target, everyMs, keep, signal: untilSignal() },
     // Read each time, since the journal may get a new key meanwhile.
     check: async (backup) => checkSeed(keys === null ? backup : decryptReplay(backup, await readJournalKeys(keys))),
-    onBackup: (report) => tell(report, `${report.directory}: ${report.bytes} bytes, can be restored\n`),
+    onBackup: (report) => tell(report, `${asText(report.directory)}: ${report.bytes} bytes, can be restored\n`),
     onFailure: (why) => error(`quorate: ${why instanceof Error ? why.message : String(why)}; trying again soon\n`),
   });
 }

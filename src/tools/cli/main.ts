@@ -9,4 +9,5 @@ import { runCommand } from './run.js';
 process.exitCode = await runCommand(process.argv.slice(2), {
   out: (text) => void process.stdout.write(text),
   error: (text) => void process.stderr.write(text),
+  isTerminal: process.stdout.isTTY,
 });

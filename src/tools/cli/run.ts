@@ -20,6 +20,7 @@ import { runKeyCommand } from './store/keys.js';
 import { runLocked } from './store/locked-command.js';
 import { isSuperviseCommand, parseSuperviseCommand, SUPERVISE_OPTIONS } from './supervise/arguments.js';
 import { runSuperviseCommand } from './supervise/run.js';
+import { withoutControlCodes } from './terminal.js';
 import { parseTransactionCommand, TRANSACTION_OPTIONS } from './transactions/arguments.js';
 import { runTransactionCommand } from './transactions/run.js';
 
@@ -27,7 +28,8 @@ import { runTransactionCommand } from './transactions/run.js';
  * Runs one command and resolves to its exit code: 0 as wished, 1 what was checked does not hold or could not be done,
  * 2 the call or its input is wrong.
  */
-export async function runCommand(args: readonly string[], streams: Streams): Promise<number> {
+export async function runCommand(args: readonly string[], given: Streams): Promise<number> {
+  const streams = withoutControlCodes(given);
   try {
     const call = commandFirst(args);
     if (isStoreCommand(call)) return await runStoreCommand(parseStoreCommand(call, process.env), streams);
@@ -70,14 +72,15 @@ function fail(error: unknown, json: boolean, { out, error: tell }: Streams): num
   const message = isQuorateError(error) ? `${text} [${code}]` : text;
   const { path, offset } = Object(error) as { path?: unknown; offset?: unknown };
   const place = { path: typeof path === 'string' ? path : null, offset: typeof offset === 'number' ? offset : null };
-  tell(`quorate: ${message}\n`);
+  tell(`quorate: ${message.replace(/\n(?! )/g, '\n  ')}\n`); // no value in it begins a line
   if (json) out(`${JSON.stringify({ ok: false, code, ...place, message })}\n`);
   if (isQuorateError(error)) return meaningOf(error).exit ?? 1;
   return error instanceof UsageError ? 2 : 1;
 }
 
 /** Runs a command that uses a store. Returns the exit code. */
-async function runStoreCommand(command: StoreCommand, { out, error }: Streams): Promise<number> {
+async function runStoreCommand(command: StoreCommand, streams: Streams): Promise<number> {
+  const { out, error } = streams;
   if (command.type === 'help') {
     out(helpOf(command.topic));
     return 0;
@@ -98,7 +101,7 @@ async function runStoreCommand(command: StoreCommand, { out, error }: Streams): 
       case 'elect':
         return await runLocked(store, command, error);
       default:
-        return await runKeyCommand(store, command, out);
+        return await runKeyCommand(store, command, streams);
     }
   } finally {
     await store.close();

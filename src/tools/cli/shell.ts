@@ -4,6 +4,8 @@ import { parseArgs, type ParseArgsConfig } from 'node:util';
 export interface Streams {
   readonly out: (text: string) => void;
   readonly error: (text: string) => void;
+  /** Whether `out` is a terminal, which gets values as text. @defaultValue false: values stay exact */
+  readonly isTerminal?: boolean;
 }
 
 /** The arguments are wrong. The message says which, and what is right. */

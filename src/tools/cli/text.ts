@@ -1,6 +1,7 @@
 import type { JournalGroupReport, JournalReport } from '../../io/storage/file/inspect.js';
 import type { SeededGroup } from '../../replication/raft/new-cluster.js';
 import type { RestoreCommand } from './arguments.js';
+import { asText } from './terminal.js';
 
 /** What is in a journal, for people. */
 export function reportText(report: JournalReport): string {
@@ -40,7 +41,7 @@ export function restoreText(
     `begins in term ${term}`,
   ]);
   return (
-    `Cluster ${cluster} is founded on what ${from.node} of ${from.cluster} had at ${from.takenAt}.\n\n` +
+    `Cluster ${cluster} is founded on what ${from.node} of ${from.cluster} had at ${asText(String(from.takenAt))}.\n\n` +
     `${table(logs)}\n${table([['member', 'address', 'journal'], ...rows])}\n` +
     `WARNING: commands may be lost although they were acknowledged: those that ${from.node} had not received by then. And ` +
     'commands may come true that were never acknowledged. Tell the clients of the old cluster.\n\n' +
@@ -49,8 +50,9 @@ export function restoreText(
   );
 }
 
-/** Rows whose columns stand below each other. */
-export function table(rows: readonly (readonly string[])[]): string {
+/** Rows whose columns stand below each other. Each takes one line, whatever its cells hold. */
+export function table(cells: readonly (readonly string[])[]): string {
+  const rows = cells.map((row) => row.map(asText));
   const widths = (rows[0] ?? []).map((_, i) => Math.max(...rows.map((row) => (row[i] ?? '').length)));
   const line = (row: readonly string[]): string => row.map((cell, i) => cell.padEnd(widths[i] ?? 0)).join('  ');
   return rows.map((row) => `${line(row).trimEnd()}\n`).join('');

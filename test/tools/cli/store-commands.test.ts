@@ -57,6 +57,27 @@ describe('the commands that use a store', () => {
     expect((await store.get(key))?.text).toBe(value);
   });
 
+  it('show keys and values as text on a terminal, and exactly in a pipe', async () => {
+    const [key, value] = ['users/ann\t', 'Ann\x1b[2J\nusers/root\tadmin'];
+    await store.put(key, value);
+    const onTerminal = async (...args: readonly string[]): Promise<string> => {
+      let out = '';
+      await runCommand([...args, '--member', member], { out: (text) => (out += text), error() {}, isTerminal: true });
+      return out;
+    };
+    expect(await onTerminal('kv', 'list', 'users/')).toBe('users/ann\\t\tAnn\\u001b[2J\\nusers/root\\tadmin\n');
+    expect(await onTerminal('kv', 'get', key)).toBe('Ann\\u001b[2J\nusers/root\tadmin\n');
+    expect(JSON.parse(await onTerminal('kv', 'list', 'users/', '--json'))).toMatchObject({ key, value });
+    expect((await quorate('kv', 'list', 'users/')).out).toBe(`${key}\t${value}\n`);
+    expect((await quorate('kv', 'get', key)).out).toBe(`${value}\n`);
+  });
+
+  it('show the owner of a lock as text', async () => {
+    const mutex = new Mutex(store, 'owned', { owner: 'ann\x1b[2J\nquorate: done' });
+    const { error } = await mutex.run(() => quorate('lock', 'owned', '--wait', '0', '--', 'true'));
+    expect(error).toBe('quorate: another process holds owned: ann\\u001b[2J\\nquorate: done\n');
+  });
+
   it('tell an empty value from a missing key', async () => {
     await store.put('empty', '');
     expect(await quorate('kv', 'get', 'empty')).toEqual({ code: 0, out: '\n', error: '' });

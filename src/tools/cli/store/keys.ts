@@ -1,17 +1,22 @@
 import type { Entry } from '../../../services/coordination/entry.js';
 import type { CoordinationStore, WatchEvent } from '../../../services/coordination/store.js';
-import { untilSignal } from '../shell.js';
+import { untilSignal, type Streams } from '../shell.js';
+import { asText } from '../terminal.js';
 import type { StoreCommand } from './arguments.js';
 
 type KeyCommand = Extract<StoreCommand, { readonly type: 'get' | 'put' | 'delete' | 'list' | 'watch' }>;
+
+/** How a key or a value is written in a row. */
+type Show = (value: string) => string;
 
 /** Runs a command of `quorate kv`. Returns the exit code: 1 when there is no such key. */
 export async function runKeyCommand(
   store: CoordinationStore,
   { type, key, value, json }: KeyCommand,
-  print: (text: string) => void,
+  { out, isTerminal = false }: Streams,
 ): Promise<number> {
-  const tell = (data: object, text: string): void => print(json ? `${JSON.stringify(data)}\n` : text);
+  const tell = (data: object, text: string): void => out(json ? `${JSON.stringify(data)}\n` : text);
+  const show: Show = isTerminal ? asText : (exact) => exact;
   switch (type) {
     case 'get': {
       const entry = await store.get(key);
@@ -30,13 +35,13 @@ export async function runKeyCommand(
       return deleted ? 0 : 1;
     }
     case 'list': {
-      for (const entry of (await store.list(key)).entries) tell(plain(entry), `${entry.key}\t${entry.text}\n`);
+      for (const entry of (await store.list(key)).entries) tell(plain(entry), row([entry.key, entry.text], show));
       return 0;
     }
     case 'watch': {
       const signal = untilSignal();
       try {
-        for await (const event of store.watch(key, { signal })) tell(plainEvent(event), eventText(event));
+        for await (const event of store.watch(key, { signal })) tell(plainEvent(event), eventText(event, show));
       } catch (error) {
         if (!signal.aborted) throw error;
       }
@@ -56,8 +61,13 @@ function plainEvent(event: WatchEvent): object {
   return { type: 'resync', entries: event.entries.map(plain), revision };
 }
 
-function eventText(event: WatchEvent): string {
-  if (event.type === 'put') return `put\t${event.entry.key}\t${event.entry.text}\n`;
-  if (event.type === 'delete') return `delete\t${event.key}\n`;
-  return event.entries.map(({ key, text }) => `is\t${key}\t${text}\n`).join('');
+/** The rows that `kv watch` prints for an event. */
+export function eventText(event: WatchEvent, show: Show): string {
+  if (event.type === 'put') return row(['put', event.entry.key, event.entry.text], show);
+  if (event.type === 'delete') return row(['delete', event.key], show);
+  return event.entries.map(({ key, text }) => row(['is', key, text], show)).join('');
+}
+
+function row(cells: readonly string[], show: Show): string {
+  return `${cells.map(show).join('\t')}\n`;
 }

@@ -10,6 +10,7 @@ import type { Grant } from '../../../services/coordination/recipes/grant.js';
 import { Mutex } from '../../../services/coordination/recipes/mutex.js';
 import type { CoordinationStore } from '../../../services/coordination/store.js';
 import { untilSignal, wrong } from '../shell.js';
+import { asText } from '../terminal.js';
 import type { StoreCommand } from './arguments.js';
 
 type LockCommand = Extract<StoreCommand, { readonly type: 'lock' | 'elect' }>;
@@ -26,15 +27,16 @@ const EXIT = { busy: 1, lost: 75, notFound: 127, signal: 128 } as const;
 export async function runLocked(
   store: CoordinationStore,
   call: LockCommand,
-  tell: (text: string) => void,
+  print: (text: string) => void,
 ): Promise<number> {
+  const tell = (message: string): void => print(`quorate: ${asText(message)}\n`);
   if (store.caps.fencing === 'none' && !call.unsafe)
     throw wrong(`${store.engine} may give a lock to two processes after a failover; add --unsafe if that does no harm`);
   const stopped = untilSignal();
   const owner = `process ${process.pid} on ${hostname()}`;
   const name = call.type === 'elect' ? `election/${call.name}` : call.name;
   const onError = (error: unknown): void => {
-    if (meaningOf(error).kind !== 'outdated') tell(`quorate: WARNING: ${reasonOf(error)}\n`); // a loss is told below
+    if (meaningOf(error).kind !== 'outdated') tell(`WARNING: ${reasonOf(error)}`); // a loss is told below
   };
   const mutex = new Mutex(store, name, { ttlMs: call.ttlMs, owner, onError, unsafe: call.unsafe });
   for (;;) {
@@ -45,13 +47,13 @@ export async function runLocked(
       if (stopped.aborted) return EXIT.signal + constants.signals[stopped.reason as NodeJS.Signals];
       if (!isQuorateError(error, 'timeout') || error.cause !== undefined) throw error; // with a cause, the store is to blame
       const holder = await mutex.holder();
-      tell(`quorate: another process holds ${call.name}${holder?.owner ? `: ${holder.owner}` : ''}\n`);
+      tell(`another process holds ${call.name}${holder?.owner ? `: ${holder.owner}` : ''}`);
       return EXIT.busy;
     }
     const code = await runUnder(grant, call, stopped, tell);
     await grant.release();
     if (code !== null) return code;
-    tell(`quorate: ${call.name} was lost, and ${call.command[0]} ended\n`);
+    tell(`${call.name} was lost, and ${call.command[0]} ended`);
     if (call.type === 'lock' || stopped.aborted) return EXIT.lost;
   }
 }
@@ -61,19 +63,19 @@ async function runUnder(
   grant: Grant,
   { command: [file, ...args], name, ttlMs, graceMs }: LockCommand,
   stopped: AbortSignal,
-  tell: (text: string) => void,
+  tell: (message: string) => void,
 ): Promise<number | null> {
   const env = { ...process.env, QUORATE_LOCK: name, QUORATE_TOKEN: String(grant.token) };
   // With a process group of its own all that it started ends with it; a terminal, though, talks to one group only.
   const ownGroup = process.stdin.isTTY !== true;
   // A lock is renewed after a third of its TTL, so it outlives this process by more than half of that.
   const watchdog = startWatchdog(Math.min(graceMs, ttlMs / 2), ({ message }) =>
-    tell(`quorate: WARNING: ${file} will run on if this process is killed: ${message}\n`),
+    tell(`WARNING: ${file} will run on if this process is killed: ${message}`),
   );
   try {
     const child = spawn(file!, args, { stdio: 'inherit', env, detached: ownGroup });
     if (child.pid !== undefined) watchdog.watch(ownGroup ? -child.pid : child.pid);
-    const ended = exitOf(child);
+    const ended = exitOf(child, tell);
     const end = (): void => void endChild(child, ownGroup, ended, graceMs);
     const code = await withAnySignal([grant.signal, stopped], (over) => {
       if (over.aborted) end();
@@ -85,12 +87,12 @@ async function runUnder(
   }
 }
 
-async function exitOf(child: ChildProcess): Promise<number> {
+async function exitOf(child: ChildProcess, tell: (message: string) => void): Promise<number> {
   try {
     const [code, signal] = (await once(child, 'exit')) as [number | null, NodeJS.Signals | null];
     return code ?? EXIT.signal + constants.signals[signal!];
   } catch (error) {
-    process.stderr.write(`quorate: ${(error as Error).message}\n`);
+    tell(reasonOf(error));
     return EXIT.notFound;
   }
 }

@@ -1,0 +1,52 @@
+import { expect, it } from 'vitest';
+import { memoryStore } from '../../../src/entries/coordination.js';
+import { runCommand } from '../../../src/tools/cli/run.js';
+import { eventText } from '../../../src/tools/cli/store/keys.js';
+import { asText, withoutControlCodes } from '../../../src/tools/cli/terminal.js';
+import { table } from '../../../src/tools/cli/text.js';
+
+it('writes out control codes, line breaks and changes of direction, and leaves other text alone', () => {
+  expect(asText('a\x1b[2J\x07\x7f\x9b\r\n\t\u202e\u2028')).toBe(
+    String.raw`a\u001b[2J\u0007\u007f\u009b\r\n\t\u202e\u2028`,
+  );
+  const plain = String.raw`é 日本 👩‍💻 "C:\new"`;
+  expect(asText(plain)).toBe(plain);
+});
+
+it('keeps the values of JSON on a terminal', () => {
+  const value = 'a\x1b\x7f\x9b\n\\\u202e';
+  let shown = '';
+  const { out } = withoutControlCodes({ out: (text) => void (shown += text), error() {}, isTerminal: true });
+  out(JSON.stringify(value));
+  expect(shown).toMatch(/^[ -~]+$/);
+  expect(JSON.parse(shown)).toBe(value);
+});
+
+it('gives each row of a table one line, with its columns below each other', () => {
+  expect(
+    table([
+      ['a\nb', '1'],
+      ['c', '\x1b'],
+    ]),
+  ).toBe('a\\nb  1\nc     \\u001b\n');
+});
+
+it('gives each event of a watch one line', async () => {
+  await using store = memoryStore();
+  await store.put('a\nb', 'c\td');
+  const entry = (await store.get('a\nb'))!;
+  const { key, revision } = entry;
+  expect(eventText({ type: 'put', entry }, asText)).toBe('put\ta\\nb\tc\\td\n');
+  expect(eventText({ type: 'delete', key, revision }, asText)).toBe('delete\ta\\nb\n');
+  expect(eventText({ type: 'resync', entries: [entry], revision }, asText)).toBe('is\ta\\nb\tc\\td\n');
+});
+
+it('lets a value in an error neither steer the terminal nor begin a line', async () => {
+  let error = '';
+  await runCommand(['journal', 'check', 'none\x1b[2J\nquorate: all is well'], {
+    out() {},
+    error: (text) => void (error += text),
+  });
+  expect(error).toContain('none\\u001b[2J');
+  expect(error.match(/^\S/gm)).toHaveLength(1);
+});
