@@ -119,6 +119,12 @@ export interface StateMachine<Result = unknown> {
    * before anything else happens. May be left out.
    */
   checkCommand?(command: Uint8Array): void;
+  /**
+   * Have this method if indexes must grow across a restore from a backup, as fencing tokens must. The log of the new cluster then goes on
+   * above `index`, which is far above all that the old one can have reached: raise counters of your own to it here. Called once, on the
+   * first member, after the commands of the backup. The others get its snapshot. Raft only.
+   */
+  restoredFromBackup?(index: number): void | Promise<void>;
   /** @deprecated is not called: commands are applied at once */
   maxApplyDelayMs?(): number;
 }

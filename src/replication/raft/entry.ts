@@ -66,6 +66,8 @@ export interface Identity {
   readonly admitted: boolean;
   /** Whether enough of the others know the identity. */
   readonly introduced: boolean;
+  /** Set for the first member of a cluster that was founded on a backup, until it has started. */
+  readonly restored?: true;
 }
 
 /** Whose journal has which identity, as another member has said. */

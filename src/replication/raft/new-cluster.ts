@@ -43,6 +43,9 @@ export interface SeededGroup {
  * over: not its vote, not its identity, not whom it knew. The old members in the log become no-ops, so that nobody
  * calls at their addresses. Nothing here can take part in the old cluster.
  *
+ * The member with the lowest id leads first, so the cluster waits for it. At its first start the indexes of a state or a store jump
+ * far ahead, above all that the old cluster gave out; see `restoredFromBackup` of `StateMachine`.
+ *
  * Not for bringing a member of a living cluster back: that needs its own journal.
  *
  * @param target - an empty journal of the new cluster; of no use when this rejects on the way
@@ -127,7 +130,7 @@ class Seeding {
     for (const [group, state] of this.#groups) {
       checkEnd(state);
       const { currentTerm, log } = state;
-      const term = currentTerm + 1;
+      const term = Math.max(currentTerm, 1) + 1;
       for (const record of this.#founding(term, log.lastIndex + 1)) await this.#append(encodeRecord(group, record));
       seeded.push({ group, lastIndex: log.lastIndex, term });
     }
@@ -135,13 +138,23 @@ class Seeding {
     return seeded;
   }
 
-  /** As `bootstrap` founds a blank server, but behind a log; the term before the entry that has it. */
+  /**
+   * As `bootstrap` founds a blank server, but behind a log; the term before the entry that has it. The first member must lead first, since
+   * it alone decides where the log goes on. So the others get an older entry, by which they need its vote. It refuses that to an older log,
+   * and replaces the entry when it leads.
+   */
   #founding(term: number, index: number): RaftRecord[] {
-    const alone = introductionsNeeded(this.#configuration.voters.length) === 0;
+    const data = this.#configuration;
+    const first = data.voters[0]!;
+    const isFirst = first.id === this.#node;
+    const alone = introductionsNeeded(data.voters.length) === 0;
+    const identity = { identity: newIdentity(this.#node), admitted: alone, introduced: alone };
     return [
-      { type: 'identity', identity: newIdentity(this.#node), admitted: alone, introduced: alone },
+      { type: 'identity', ...identity, ...(isFirst && { restored: true }) },
       { type: 'hardState', term, votedFor: null },
-      { type: 'configuration', index, term, data: this.#configuration },
+      isFirst
+        ? { type: 'configuration', index, term, data }
+        : { type: 'configuration', index, term: term - 1, data: { ...data, outgoing: [first] } },
     ];
   }
 

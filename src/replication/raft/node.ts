@@ -3,7 +3,6 @@ import { ClosedError, isQuorateError } from '../../base/core/errors.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import { checkSignal, watchLimit, whileHeld } from '../../base/waiting/index.js';
 import { Emitter, type NodeEmitter } from '../../io/driver/emitter.js';
-import { requireOwn } from '../../io/driver/group.js';
 import { tell } from '../../io/driver/node-events.js';
 import { checkCallOptions, type CallOptions } from '../../io/requests/call-options.js';
 import { payloadBytes } from '../consensus/entry-size.js';
@@ -81,8 +80,7 @@ export class RaftNode<Result = unknown> extends Emitter<RaftNodeEvents> implemen
   static async open<Result>(options: RaftNodeOptions<Result>): Promise<RaftNode<Result>> {
     const resolved = resolveNodeOptions(options);
     const { journal, group, raft, stateMachine, members } = resolved;
-    const state = await recover(journal, group, raft, stateMachine);
-    requireOwn(state.identity, raft.id);
+    const state = await recover(journal, group, raft, stateMachine, resolved.clock);
     if (members.length > 0) await bootstrap(journal, group, state, resolved);
     return new RaftNode(resolved, state);
   }

@@ -58,9 +58,8 @@ function bodyOf(record: RaftRecord): Uint8Array {
   if (isEntry(record)) return encodeEntryData(record);
   if (record.type === 'hardState') return codec.encode(record.votedFor);
   const { identity } = record;
-  return codec.encode(
-    record.type === 'identity' ? [identity, record.admitted, record.introduced] : [record.member, identity],
-  );
+  if (record.type === 'introduced') return codec.encode([record.member, identity]);
+  return codec.encode([identity, record.admitted, record.introduced, ...(record.restored ? [true] : [])]);
 }
 
 /**
@@ -103,9 +102,9 @@ function decodeVote(body: Uint8Array): string | null {
 }
 
 function decodeIdentity(value: unknown): RaftRecord {
-  const [identity, admitted, introduced] = Array.isArray(value) ? (value as unknown[]) : [];
+  const [identity, admitted, introduced, restored] = Array.isArray(value) ? (value as unknown[]) : [];
   if (isIdentity(identity) && typeof admitted === 'boolean' && typeof introduced === 'boolean') {
-    return { type: 'identity', identity, admitted, introduced };
+    return { type: 'identity', identity, admitted, introduced, ...(restored === true && { restored }) };
   }
   throw malformed(0, 'it is not the identity of a journal');
 }

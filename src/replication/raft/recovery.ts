@@ -1,36 +1,47 @@
+import type { Clock } from '../../base/core/clock.js';
 import type { Journal } from '../../base/core/journal.js';
+import { requireOwn } from '../../io/driver/group.js';
 import type { Founding } from '../log/log-options.js';
 import { recoverLog } from '../log/snapshot-header.js';
 import type { StateMachine } from '../log/state-machine.js';
 import { introductionsNeeded } from './admission.js';
 import { configurationOf } from './configuration.js';
-import type { RaftRecord } from './entry.js';
+import type { Identity, RaftRecord } from './entry.js';
+import { jump } from './jump.js';
 import type { ResolvedRaftOptions } from './options.js';
 import { decodeRecord, encodeRecords, snapshotHeader } from './record-codec.js';
 import { inconsistent, initialState, replay, replaySnapshot, type RaftState } from './state.js';
 
 /**
  * Brings the state back that the journal holds, and the state machine to where the checkpoint was taken; what follows in
- * the log is applied once it is known to be committed.
+ * the log is applied once it is known to be committed. The first member of a restored cluster applies it at once, see {@link jump}.
  *
- * @throws QuorateError with code `journal-inconsistent`, and what the journal and the state machine throw
+ * @throws QuorateError with code `journal-inconsistent` or `journal-mismatch`, and what the journal and the state machine throw
  */
 export async function recover(
   journal: Journal,
   group: string,
   options: ResolvedRaftOptions,
   stateMachine: StateMachine,
+  clock: Clock,
 ): Promise<RaftState> {
   const state = initialState(options);
+  let identity: Identity | undefined;
   await recoverLog({
     journal,
     group,
     stateMachine,
     headers: snapshotHeader,
     replaySnapshot: (header) => replaySnapshot(state, header),
-    replay: (record) => replay(state, decodeRecord(record)),
+    replay(bytes) {
+      const record = decodeRecord(bytes);
+      if (record.type === 'identity') identity = record;
+      replay(state, record);
+    },
   });
   checkEnd(state);
+  requireOwn(state.identity, options.id);
+  if (identity !== undefined) await jump(state, { journal, group, stateMachine, identity, wallMs: clock.wall() });
   return state;
 }
 

@@ -126,12 +126,15 @@ export class WrappedMachine<Result> implements SessionMachine<Result> {
   readonly #startOf: (data: Uint8Array) => number;
   readonly #isSmall: (result: Result) => boolean;
   #table = new SessionTable();
+  /** That of the state machine inside, if it has one. */
+  declare readonly restoredFromBackup?: NonNullable<StateMachine['restoredFromBackup']>;
 
   constructor(machine: StateMachine<Result>, codec: Codec, traits: SessionTraits<Result>) {
     this.#machine = machine;
     this.#codec = codec;
     this.#startOf = traits.startOf ?? (() => 0);
     this.#isSmall = traits.isSmall;
+    if (machine.restoredFromBackup !== undefined) this.restoredFromBackup = machine.restoredFromBackup.bind(machine);
   }
 
   apply(

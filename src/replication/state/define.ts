@@ -62,6 +62,8 @@ export interface StateDefinition<
   readonly collections: C;
   readonly commands: Commands;
   readonly queries: Queries;
+  /** See `StateMachine.restoredFromBackup`. @internal */
+  restoredFromBackup?(this: void, state: CommandState<C>, index: number): void;
 }
 
 /** Any {@link StateDefinition}. */

@@ -203,6 +203,10 @@ export class CollectionMachine implements StateMachine<Answer> {
     return stamped(this.#sessions.firstCommand(), 0); // the same on all members
   }
 
+  restoredFromBackup(index: number): void {
+    this.contents.store.restoredFromBackup(index, this.contents.time); // the numbers of commands follow the log by themselves
+  }
+
   snapshot(): ReturnType<StateMachine['snapshot']> {
     return this.#sessions.snapshot();
   }

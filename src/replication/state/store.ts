@@ -142,6 +142,13 @@ export class Store {
     return result;
   }
 
+  /** Lets the counters of a state of this package jump with the log. */
+  restoredFromBackup(index: number, time: number): void {
+    this.context.begin(index, time);
+    this.changes.during(() => this.#definition.restoredFromBackup?.(this.#state as never, index));
+    this.changes.keep();
+  }
+
   /** Data that is left in the collection of the other version would keep the functions from running. */
   #requireMoved(name: 'migrate' | 'revert'): void {
     for (const { name: twin, collection } of this.#foreign) {

@@ -196,6 +196,20 @@ export const lineMutants: readonly Mutant[] = [
     replace: 'this.#batchBytes >= BATCH_BYTES) void',
   },
   {
+    name: 'lets a restored cluster elect a leader without its first member',
+    suite: 'test/replication/raft/jump.test.ts',
+    file: 'replication/raft/new-cluster.ts',
+    find: 'outgoing: [first]',
+    replace: 'outgoing: []',
+  },
+  {
+    name: 'lets a restored log jump after its member has campaigned',
+    suite: 'test/replication/raft/jump.test.ts',
+    file: 'replication/raft/jump.ts',
+    find: ' || !hasNeverCampaigned(state)',
+    replace: '',
+  },
+  {
     name: 'reads a log without a pause that a checkpoint cuts',
     suite: 'test/replication/raft/node-restart.test.ts',
     file: 'replication/log/log-host.ts',

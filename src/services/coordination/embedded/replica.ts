@@ -16,6 +16,7 @@ import {
 } from '../../../replication/state/replica.js';
 import type { CoordinationStore } from '../store.js';
 import { createEmbeddedStore, granting, type StoreAccess } from './access.js';
+import { skipToRevision } from './restored.js';
 import { StoreService, type StoreContents, type StoreStatus } from './service.js';
 import { storeState } from './state.js';
 
@@ -96,7 +97,7 @@ export async function openMemberBy<Node extends ReplicaNode>(
     if (service === null) throw new NotLeaderError(null); // it is being opened
     return service.answer(body, signal);
   };
-  const replica = await open({ state: storeState, group, onRequest });
+  const replica = await open({ state: { ...storeState, restoredFromBackup: skipToRevision }, group, onRequest });
   const opened = (service = new StoreService(replica, { clock, random, report }));
   const access: StoreAccess = {
     clock,

@@ -3,7 +3,9 @@ import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/o
 import { warn, type LogOptions } from '../../../base/core/report.js';
 import { unlessAborted, whileHeld } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
+import { RESTORED_FROM } from '../../../replication/log/restored-index.js';
 import { checkName } from '../checks.js';
+import type { Entry } from '../entry.js';
 import { unlessRefused } from '../errors.js';
 import type { CoordinationStore } from '../store.js';
 import { signalOf } from '../waits.js';
@@ -37,7 +39,7 @@ const OF_THE_CLOCK = 1e15;
 
 /**
  * Numbers that are given once, whatever process asks. Each process takes a block of them at a time, so most calls of `next` need no request.
- * They rise in each process, not across processes, and some are never given.
+ * They rise in each process, not across processes, and some are never given. After a restore of an embedded store they go on with 15 digits.
  */
 export class IdBlocks {
   readonly #store: CoordinationStore;
@@ -108,8 +110,8 @@ export class IdBlocks {
   async #take(options: CallOptions): Promise<IdBlock> {
     for (;;) {
       const known = this.#end; // a block that is taken during the read may be missing in it
-      const entry = await this.#store.get(this.#key, options);
-      const first = this.#firstFree(entry === null ? null : this.#parse(entry.text));
+      const { entry, skipped } = await this.#read(options);
+      const first = this.#firstFree(entry === null ? null : this.#parse(entry.text)) + skipped;
       if (first < known) throw this.#wentBack(first);
       const end = first + this.#size;
       if (end > Number.MAX_SAFE_INTEGER) throw new OverloadedError(this.#key, Number.MAX_SAFE_INTEGER);
@@ -118,6 +120,17 @@ export class IdBlocks {
       this.#end = Math.max(this.#end, end);
       return { first, last: end - 1 };
     }
+  }
+
+  /**
+   * The counter, and how many numbers it skips. A restored embedded store has lost blocks that were given, perhaps the whole counter. Its
+   * revisions have jumped above them, so from then on a counter also advances with each revision.
+   */
+  async #read(options: CallOptions): Promise<{ readonly entry: Entry | null; readonly skipped: number }> {
+    if (this.#store.engine !== 'quorate') return { entry: await this.#store.get(this.#key, options), skipped: 0 };
+    const { entries, revision } = await this.#store.list(this.#key, { ...options, limit: 1 });
+    const entry = entries.find(({ key }) => key === this.#key) ?? null;
+    return { entry, skipped: revision < RESTORED_FROM ? 0 : Number(revision - (entry?.revision ?? 0n)) };
   }
 
   /** A counter that has begun low stays low: its numbers may have to fit 32 bits. */

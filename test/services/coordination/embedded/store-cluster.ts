@@ -1,9 +1,11 @@
 import type { CoordinationStore } from '../../../../src/entries/coordination.js';
 import { openStoreClient, openStoreReplica, type StoreMember } from '../../../../src/entries/coordination/embedded.js';
 import { seededRandom, type NodeId, type Transport } from '../../../../src/entries/core.js';
+import { seedNewCluster } from '../../../../src/entries/raft.js';
 import { MemoryJournal } from '../../../../src/entries/storage/memory.js';
 import { MemoryNetwork } from '../../../../src/entries/transport/memory.js';
 import { accessOf } from '../../../../src/services/coordination/embedded/access.js';
+import { copyOf } from '../../../io/storage/copy.js';
 import { VirtualTime } from '../../../virtual-time.js';
 
 export const ids: readonly NodeId[] = ['a', 'b', 'c'];
@@ -62,6 +64,23 @@ export class StoreCluster extends VirtualTime {
     for (const id of ids) await this.kill(id);
     this.#journals.clear();
     for (const id of ids) await this.open(id);
+    await this.until(() => this.leader !== undefined);
+  }
+
+  /** A copy of the journal of a member, as it is now. */
+  backUp(id: NodeId): Promise<MemoryJournal> {
+    return copyOf(this.#journals.get(id)!);
+  }
+
+  /** Kills all members, and starts a new cluster in their place, on a backup. */
+  async restore(backup: MemoryJournal): Promise<void> {
+    for (const id of ids) await this.kill(id);
+    const members = Object.fromEntries(ids.map((member) => [member, null]));
+    for (const node of ids) {
+      this.#journals.set(node, new MemoryJournal());
+      await seedNewCluster(backup, this.#journals.get(node)!, { node, members });
+      await this.open(node);
+    }
     await this.until(() => this.leader !== undefined);
   }
 

@@ -1,0 +1,12 @@
+import type { Journal } from '../../../src/entries/core.js';
+import { MemoryJournal } from '../../../src/entries/storage/memory.js';
+
+/** What a backup of a journal would hold. */
+export async function copyOf(journal: Journal): Promise<MemoryJournal> {
+  const copy = new MemoryJournal();
+  for await (const item of journal.replay()) {
+    if (item.type === 'record') await copy.append([item.record]);
+    else await copy.checkpoint(item.group, item.chunks, { keepFrom: Infinity, carry: [] });
+  }
+  return copy;
+}

@@ -1,0 +1,157 @@
+import { describe, expect, it } from 'vitest';
+import type { NodeId } from '../../../src/entries/core.js';
+import type { StateMachine } from '../../../src/entries/host.js';
+import { withSessions } from '../../../src/entries/host/sessions.js';
+import { RaftNode, seedNewCluster } from '../../../src/entries/raft.js';
+import { positionsOf, SessionReplica } from '../../../src/entries/session-token.js';
+import { defineState, openReplica, queue } from '../../../src/entries/state.js';
+import { MemoryJournal } from '../../../src/entries/storage/memory.js';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
+import { indexAfterRestore } from '../../../src/replication/log/restored-index.js';
+import { encodeRecord } from '../../../src/replication/raft/record-codec.js';
+import { copyOf } from '../../io/storage/copy.js';
+import { VirtualTime } from '../../virtual-time.js';
+
+const membersOf = (ids: readonly NodeId[]) => Object.fromEntries(ids.map((id) => [id, null]));
+
+async function seeded(backup: MemoryJournal, node: NodeId, ids: readonly NodeId[]): Promise<MemoryJournal> {
+  const journal = new MemoryJournal();
+  await seedNewCluster(backup, journal, { node, members: membersOf(ids) });
+  return journal;
+}
+
+describe('the index after a restore', () => {
+  const now = Date.UTC(2027, 0);
+
+  it('is the microseconds since 2020', () => {
+    expect(indexAfterRestore(50, now)).toBe(1000 * (now - Date.UTC(2020, 0)));
+  });
+
+  it.each([0, NaN, Date.UTC(2020, 1), Date.UTC(2163, 0)])('jumps all the same when the clock says %d', (wallMs) => {
+    expect(indexAfterRestore(50, wallMs)).toBe(1e13);
+    expect(indexAfterRestore(3e14, wallMs)).toBe(3e14 + 1e12);
+  });
+
+  it('jumps when the clock is behind that of an earlier restore', () => {
+    const last = indexAfterRestore(50, now);
+    expect(indexAfterRestore(last, now)).toBe(last + 1e12);
+  });
+});
+
+describe.each(['updates', 'calls'] as const)('a restored state that replicates %s', (replicate) => {
+  const state = defineState(
+    { numbers: queue<number>() },
+    { next: ({ numbers, context }) => (numbers.push(context.index), context.index) },
+    { all: ({ numbers }) => [...numbers] },
+  );
+
+  it('keeps the numbers of the backup, and goes on above the lost ones and their session tokens', async () => {
+    const time = new VirtualTime();
+    const { clock } = time;
+    const network = new MemoryNetwork({ clock });
+    const open = (id: NodeId, journal: MemoryJournal, members = [id]) => {
+      const transport = network.transport(id);
+      return time.settled(openReplica({ transport, journal, clock, state, replicate, members: membersOf(members) }));
+    };
+    const journal = new MemoryJournal();
+    const old = await open('old', journal);
+    const calls = (count: number) => time.settled(Promise.all(Array.from({ length: count }, () => old.state.next())));
+    const kept = [...(await calls(1)), ...(await calls(20))];
+    const backup = await copyOf(journal);
+    const lost = await calls(20);
+    const { token } = new SessionReplica({ ...positionsOf(old), clock });
+    await time.settled(old.close());
+
+    const ids = ['x', 'y', 'z'];
+    const members = [];
+    for (const id of ids) members.push(await open(id, await seeded(backup, id, ids), ids));
+    const next = await time.settled(members[2]!.state.next());
+    expect(next).toBeGreaterThan(1e6 * Math.max(...lost));
+    await clock.run(2000);
+    for (const member of members) {
+      const reading = new SessionReplica({ ...positionsOf(member), clock }).run(token, () => member.local.all());
+      expect((await time.settled(reading)).value).toEqual([...kept, next]);
+      expect(member.status().problems).toEqual([]);
+    }
+    for (const member of members) await time.settled(member.close());
+  });
+});
+
+describe('a restored log', () => {
+  const plain: StateMachine<number> = {
+    apply: (all) => all.map(({ index }) => index),
+    snapshot: () => [],
+    restore() {},
+  };
+  const jumping = { ...plain, restoredFromBackup() {} };
+
+  async function restored(ids: readonly NodeId[]) {
+    const time = new VirtualTime();
+    const { clock } = time;
+    const network = new MemoryNetwork({ clock });
+    const backup = new MemoryJournal();
+    await backup.append([encodeRecord('raft', { type: 'command', index: 1, term: 3, data: Uint8Array.of(1) })]);
+    const journals = new Map<NodeId, MemoryJournal>();
+    for (const id of ids) journals.set(id, await seeded(backup, id, ids));
+    const open = async (id: NodeId, stateMachine: StateMachine<number>, options = {}) => {
+      const transport = network.transport(id);
+      const parts = { transport, journal: journals.get(id)!, clock, stateMachine, ...options };
+      const node = await time.settled(
+        RaftNode.open(parts).catch((error) => transport.close().then(() => Promise.reject(error))),
+      );
+      return Object.assign(node, { end: () => node.close().then(() => transport.close()) });
+    };
+    return { time, network, journals, open };
+  }
+
+  it('goes on where it ended for a state machine that does not ask for more', async () => {
+    const { time, open } = await restored(['x', 'y', 'z']);
+    const nodes = [await open('x', plain), await open('y', plain), await open('z', plain)];
+    await time.until(() => nodes[0]!.status().role === 'leader');
+    expect(await time.settled(nodes[0]!.propose(Uint8Array.of(2)))).toBe(4);
+    await nodes[0]!.end();
+    await time.until(() => nodes.slice(1).some((node) => node.status().role === 'leader'));
+  });
+
+  it.each([true, false])('has no leader before its first member, with preVote: %s', async (preVote) => {
+    const { time, network, open } = await restored(['x', 'y', 'z']);
+    const nodes = [];
+    for (const id of ['x', 'y', 'z']) nodes.push(await open(id, jumping, { preVote }));
+    await time.clock.run(500); // they have introduced themselves
+    for (const id of ['y', 'z']) network.disconnect('x', id);
+    await time.clock.run(20_000);
+    expect(nodes.map((node) => node.status().leader)).toEqual([null, null, null]);
+    for (const id of ['y', 'z']) network.connect('x', id);
+    const all = nodes;
+    await time.until(() => all.every((node) => node.status().appliedIndex > 1e14));
+  });
+
+  it('jumps once, however often its member starts', async () => {
+    const { time, open } = await restored(['x', 'y']);
+    const first = await open('x', jumping);
+    const { appliedIndex } = first.status();
+    await first.end();
+    await time.clock.run(1000);
+    expect((await open('x', jumping)).status().appliedIndex).toBe(appliedIndex);
+  });
+
+  it('jumps at the next start when the snapshot failed', async () => {
+    const { open } = await restored(['x']);
+    const snapshot = (): never => {
+      throw new Error('no room');
+    };
+    await expect(open('x', { ...jumping, snapshot })).rejects.toThrow('no room');
+    expect((await open('x', jumping)).status().appliedIndex).toBeGreaterThan(1e14);
+  });
+
+  it('does not jump after a version that cannot has campaigned', async () => {
+    const { journals, open } = await restored(['x', 'y']);
+    await journals.get('x')!.append([encodeRecord('raft', { type: 'hardState', term: 5, votedFor: 'x' })]);
+    expect((await open('x', jumping)).status().appliedIndex).toBe(0);
+  });
+
+  it('jumps with sessions if the state machine inside them asks for it', () => {
+    expect(withSessions(plain)).not.toHaveProperty('restoredFromBackup');
+    expect(withSessions(jumping)).toHaveProperty('restoredFromBackup');
+  });
+});
