@@ -49,3 +49,5 @@ export type {
 } from '../replication/state/replica.js';
 export type { OnRequest } from '../replication/state/service.js';
 export type { ArgumentsOf, QueryWatch, WatchOptions, WatchQuery } from '../replication/state/watches/watches.js';
+export type { ClusterCalls } from '../replication/state/cluster/calls.js';
+export type { ClusterStatus } from '../replication/state/cluster/status.js';

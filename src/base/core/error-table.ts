@@ -188,6 +188,7 @@ export const ERRORS = /* @__PURE__ */ tableOf(() => ({
   'change-rejected': REFUSED, // The function that changes the register refused. The message has its reason.
   empty: REFUSED, // The journal is empty, so no cluster can be founded on it. Check the directory.
   'invalid-change': WRONG_CALL, // The new list of members is invalid. Name each once, with at least one voter.
+  'member-running': OTHER, // A member of this name still works. Stop it before another process rejoins under its name.
   'no-live-majority': OTHER, // The change would leave too few live voters. Start or remove the dead ones first, or pass `force`.
   'no-successor': OTHER, // No voter can take over. Name one that is up, or start one.
   'node-failed': NO_ANSWER, // The node stopped after an error. Ask another member, and look at `cause`.

@@ -5,10 +5,15 @@
  * @module coordination/embedded
  */
 export { storeStatus } from '../../services/coordination/embedded/access.js';
-export { openStoreClient, type StoreClientOptions } from '../../services/coordination/embedded/client.js';
+export {
+  openStoreClient,
+  type StoreClient,
+  type StoreClientOptions,
+} from '../../services/coordination/embedded/client.js';
 export { openStoreReplica, openStoreReplicaOn } from '../../services/coordination/embedded/replica.js';
 export type { StoreMember, StoreReplicaOptions } from '../../services/coordination/embedded/replica.js';
-export type { MemberStatus, StoreContents, StoreStatus } from '../../services/coordination/embedded/service.js';
+export type { MemberStatus } from '../../replication/state/cluster/status.js';
+export type { StoreContents, StoreStatus } from '../../services/coordination/embedded/service.js';
 export { listAt, transact } from '../../services/coordination/embedded/transact.js';
 export type {
   StoreCondition,

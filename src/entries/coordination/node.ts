@@ -5,5 +5,5 @@
  * @module coordination/node
  */
 export { connectStore, openStore } from '../../services/coordination/node/member.js';
-export type { ConnectStoreOptions, OpenStoreOptions } from '../../services/coordination/node/member.js';
+export type { ConnectedStore, ConnectStoreOptions, OpenStoreOptions } from '../../services/coordination/node/member.js';
 export { stopOnSignals } from '../../base/waiting/shutdown.js';

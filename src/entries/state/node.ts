@@ -3,7 +3,8 @@
  *
  * @module state/node
  */
-export { connect, type ConnectOptions } from '../../replication/state/node/connect.js';
+export type { BackupCall, BackUpOptions } from '../../replication/state/node/backup.js';
+export { connect, type ConnectedClient, type ConnectOptions } from '../../replication/state/node/connect.js';
 export { openMember, openMemberOn } from '../../replication/state/node/member.js';
 export type { Member, MemberOn, MemberOptions } from '../../replication/state/node/member.js';
 export { stopOnSignals } from '../../base/waiting/shutdown.js';

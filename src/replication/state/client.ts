@@ -10,6 +10,7 @@ import { checkReporting } from '../../io/driver/node-options.js';
 import { LeaderRoute, type AskOptions } from '../sessions/leader-route.js';
 import type { CallResult } from './call-result.js';
 import { Caller, type CallSettings } from './caller.js';
+import { clusterCalls, type ClusterCalls, type OperatorRoute } from './cluster/calls.js';
 import type { AnyState, Calls } from './define.js';
 import { every } from './every.js';
 import { openStateRequests } from './service.js';
@@ -57,7 +58,7 @@ export interface ClientOptions<State extends AnyState = AnyState> extends Client
 }
 
 /** A client of the members that replicate a state. Made by {@link openClient}. */
-export interface StateClient<State extends AnyState = AnyState> extends AsyncDisposable {
+export interface StateClient<State extends AnyState = AnyState> extends ClusterCalls, AsyncDisposable {
   /** A call for each function of the state: `await client.state.put('a', 1)`. */
   readonly state: Calls<State>;
   /** The same calls with a signal, or with local reads: `await client.with({ reads: 'local' }).get('a')`. */
@@ -113,6 +114,14 @@ export function checkClientSettings(options: ClientSettings): CheckedSettings {
  */
 export function openClient<State extends AnyState>(options: ClientOptions<State>): StateClient<State> {
   checkOptionKeys('openClient', options, `${CLIENT_KEYS} state transport members`);
+  return openClientWith(options, () => ({}));
+}
+
+/** As {@link openClient}, with further calls for operators. */
+export function openClientWith<State extends AnyState, More extends object>(
+  options: ClientOptions<State>,
+  more: (operator: OperatorRoute) => More,
+): StateClient<State> & More {
   const settings = checkClientSettings(options);
   const { clock, random, group, state: definition, reporting } = settings;
   const { transport, members } = options;
@@ -143,6 +152,8 @@ export function openClient<State extends AnyState>(options: ClientOptions<State>
     await requests.close();
   };
   return {
+    ...clusterCalls({ ...settings, route }),
+    ...more({ ...settings, route }),
     state: caller.calls(),
     with: (given) => caller.calls(given),
     watch: watches.open.bind(watches) as WatchQuery<State>,

@@ -10,6 +10,8 @@ import { LeaderRoute, type AskOptions } from '../sessions/leader-route.js';
 import { valueOf, type CallResult } from './call-result.js';
 import { Caller, type CallSettings } from './caller.js';
 import type { CheckedSettings } from './client.js';
+import { clusterCalls, type ClusterCalls } from './cluster/calls.js';
+import type { ServeBackup } from './cluster/service.js';
 import type { AnyState, Calls, LocalQueries } from './define.js';
 import type { CollectionMachine } from './machine.js';
 import type { LogReplicaOptions, Replica, ReplicaNode, StateStatus } from './replica.js';
@@ -28,6 +30,7 @@ export interface ReplicaParts<Node> extends Pick<Replica, 'transport' | 'journal
   readonly requests: ChannelRequests;
   /** Closes what belongs to the replica, after it. */
   readonly closeOthers: () => Promise<void>;
+  readonly serveBackup?: ServeBackup;
   /** Whether it asks for a log of calls. */
   readonly wantsCalls: boolean;
   readonly revertTo: number | undefined;
@@ -44,6 +47,9 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
   readonly state: Calls<State>;
   readonly local: LocalQueries<State>;
   readonly watch: WatchQuery<State>;
+  readonly clusterStatus: ClusterCalls['clusterStatus'];
+  readonly changeMembers: ClusterCalls['changeMembers'];
+  readonly transferLeadership: ClusterCalls['transferLeadership'];
   readonly node: Node;
   readonly transport: Transport;
   readonly journal: Journal;
@@ -85,6 +91,7 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
       versions,
       peers,
       hub,
+      cluster: { node, status: () => this.status(), serveBackup: parts.serveBackup },
       onRequest,
     }));
     const self = async (body: unknown, signal?: AbortSignal, timeoutMs?: number): Promise<unknown> => {
@@ -109,6 +116,10 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
     this.state = caller.calls();
     this.local = this.#localQueries();
     this.watch = this.#watches.open.bind(this.#watches) as WatchQuery<State>;
+    const operator = clusterCalls({ ...settings, route });
+    this.clusterStatus = operator.clusterStatus;
+    this.changeMembers = operator.changeMembers;
+    this.transferLeadership = operator.transferLeadership;
     this.#serve(requests, true);
     parts.listeners.add(() => upkeep.applied());
     node.on('members', () => this.#clusterChanged());

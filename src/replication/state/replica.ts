@@ -3,7 +3,9 @@ import { InvalidOptionError } from '../../base/core/errors.js';
 import type { Journal } from '../../base/core/journal.js';
 import { checkNumber, checkOptionKeys, pickOptions } from '../../base/core/options.js';
 import type { ReportOptions } from '../../base/core/report.js';
+import type { NodeId } from '../../base/core/node-id.js';
 import type { Transport } from '../../base/core/transport.js';
+import type { CallOptions } from '../../io/requests/call-options.js';
 import type { ReadyOptions } from '../log/ready.js';
 import type { ReplicatedLog } from '../log/replicated-log.js';
 import type { StateMachine } from '../log/state-machine.js';
@@ -15,8 +17,9 @@ import type { SessionMachineStatus } from '../sessions/with-sessions.js';
 import type { CallResult } from './call-result.js';
 import type { CallSettings } from './caller.js';
 import { checkClientSettings, CLIENT_KEYS, type ClientSettings } from './client.js';
+import type { ClusterCalls } from './cluster/calls.js';
 import type { AnyState, Calls, LocalQueries } from './define.js';
-import { LogReplica } from './log-replica.js';
+import { LogReplica, type ReplicaParts } from './log-replica.js';
 import { CollectionMachine } from './machine.js';
 import { openStateRequests, type OnRequest } from './service.js';
 import type { Warn } from './store.js';
@@ -66,6 +69,8 @@ export interface ReplicaNode extends ReplicatedLog<SessionAnswer<CallResult>> {
   on(event: 'leader' | 'members', listener: () => void): unknown;
   /** Closes it in good order. @defaultValue as `close` */
   stop?(): Promise<void>;
+  /** Hands leadership over, and resolves with who leads then. @defaultValue none: operators get `not-supported` */
+  transferLeadership?(to: NodeId | null, options?: CallOptions): Promise<NodeId>;
 }
 
 /** Where the state of a member stands. */
@@ -84,7 +89,8 @@ export interface StateStatus {
 export interface Replica<
   State extends AnyState = AnyState,
   Node extends ReplicaNode = RaftNode<SessionAnswer<CallResult>>,
-> extends AsyncDisposable {
+>
+  extends ClusterCalls, AsyncDisposable {
   /** A call for each function of the state: `await replica.state.put('a', 1)`. Works on every member, whoever leads. */
   readonly state: Calls<State>;
   /** The node, with its events, its status and changes of members. */
@@ -186,11 +192,11 @@ export async function openReplicaOn<State extends AnyState, Node extends Replica
   return openLogReplica(options, openNode);
 }
 
-/** As {@link openReplicaOn}. @param closeOthers - closes what belongs to the replica, after it */
+/** As {@link openReplicaOn}. @param owned - what belongs to a replica that has opened its journal itself */
 export async function openLogReplica<State extends AnyState, Node extends ReplicaNode>(
   options: LogReplicaOptions<State>,
   openNode: (parts: NodeParts) => Promise<Node>,
-  closeOthers: () => Promise<void> = async () => {},
+  owned: Pick<ReplicaParts<Node>, 'closeOthers' | 'serveBackup'> = { closeOthers: async () => {} },
 ): Promise<Replica<State, Node>> {
   const settings = checkClientSettings(options);
   const { transport, journal, onWarning } = options;
@@ -206,7 +212,7 @@ export async function openLogReplica<State extends AnyState, Node extends Replic
   const requests = openStateRequests(transport, group, { clock, ...reporting });
   try {
     const node = await openNode({ transport, journal, clock, group, stateMachine: machine, ...reporting });
-    const parts = { node, machine, listeners, requests, transport, journal, closeOthers, wantsCalls, revertTo };
+    const parts = { node, machine, listeners, requests, transport, journal, ...owned, wantsCalls, revertTo };
     return new LogReplica<State, Node>(settings, parts, options);
   } catch (error) {
     await requests.close();

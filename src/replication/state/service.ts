@@ -6,6 +6,7 @@ import { ChannelRequests, type RequestsOptions } from '../../io/requests/request
 import type { RequestContext } from '../../io/requests/serve.js';
 import type { ReplicatedLog } from '../log/replicated-log.js';
 import type { Answer } from './call-result.js';
+import { answerOperator, isClusterRequest, notAnOperatorError, type ClusterParts } from './cluster/service.js';
 import { decodeCall } from './command.js';
 import type { CommandService } from './command-service.js';
 import type { CollectionMachine } from './machine.js';
@@ -36,6 +37,7 @@ export interface ServiceOptions {
   readonly versions: Versions;
   readonly peers: Peers;
   readonly hub: WatchHub;
+  readonly cluster: ClusterParts;
   /** Answers requests that are none of a state. Default: they are refused */
   readonly onRequest: OnRequest | undefined;
 }
@@ -75,6 +77,7 @@ export class StateService {
     if (body === 'effects') return []; // those of version 0.1 have other checksums
     const question = parseQuestion(body);
     if (question !== null) return this.ask(question, context.signal, isInside && peers.all.includes(context.from));
+    if (!isInside && isClusterRequest(body)) throw notAnOperatorError();
     const request = isInside ? parseMemberRequest(body) : null;
     if (request === null) return this.answerOther(body, context.signal);
     if (!peers.all.includes(context.from)) peers.refresh();
@@ -84,7 +87,8 @@ export class StateService {
 
   /** Answers a request that is none of a state. */
   answerOther(body: unknown, signal?: AbortSignal): unknown {
-    const { onRequest } = this.#options;
+    const { onRequest, cluster } = this.#options;
+    if (isClusterRequest(body)) return answerOperator(cluster, body, signal);
     if (onRequest !== undefined) return onRequest(body, signal);
     const remedy = 'the client may have a newer version: upgrade the members';
     throw new MalformedError(`members do not know such a request; ${remedy}`);

@@ -113,7 +113,8 @@ const excused = (why: string, names = Object.keys(storeCalls)): Record<string, s
 
 const AS_ETCD = 'the same store and EngineCalls as of connectEtcd';
 const AS_CREATED = 'passes onError and log to createStore';
-const SAME_MEMBER = [...Object.keys(storeCalls), 'ready'];
+const OF_OPERATORS = ['clusterStatus', 'changeMembers', 'transferLeadership'];
+const SAME_MEMBER = [...Object.keys(storeCalls), ...OF_OPERATORS, 'ready'];
 
 /** Lets what `hold` takes outlive its session: the engine's time runs, and its answer to a renewal is that it is over. */
 function losing(
@@ -282,7 +283,11 @@ export default {
       transact: {
         waits: { call: unanswered((store, options) => embedded.transact(store, { then: [] }, options), asClient) },
       },
-      openStoreClient: { make: asClient, waits: waitsOf(storeCalls, asClient), fails: AS_CREATED },
+      openStoreClient: {
+        make: asClient,
+        waits: { ...waitsOf(storeCalls, asClient), ...excused('those of openClient', OF_OPERATORS) },
+        fails: AS_CREATED,
+      },
       openStoreReplica: {
         make: asReplica,
         waits: excused('the calls of openStoreClient, and ready of openReplica', SAME_MEMBER),
@@ -304,7 +309,7 @@ export default {
       connectStore: {
         make: async (more) => connectStore({ members: { a: await freeAddress() }, ...more }),
         protects: ['secret', 'tls'],
-        waits: excused('as openStoreClient'),
+        waits: { ...excused('as openStoreClient'), ...excused('those of connect', [...OF_OPERATORS, 'backUp']) },
         fails: AS_CREATED,
       },
       openStore: {

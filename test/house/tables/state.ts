@@ -2,15 +2,18 @@ import { join } from 'node:path';
 import { expect } from 'vitest';
 import { deferred } from '../../../src/base/waiting/index.js';
 import { MultiPaxosNode } from '../../../src/entries/paxos.js';
-import { defineState, openClient, openReplica, openReplicaOn } from '../../../src/entries/state.js';
+import { defineState, openClient, openReplica, openReplicaOn, type ClusterCalls } from '../../../src/entries/state.js';
 import { connect, openMember, openMemberOn, stopOnSignals } from '../../../src/entries/state/node.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
+import { freePorts } from '../../process/free-ports.js';
 import { partsOf } from '../../replication/log/house-scenes.js';
 import type { Scene, Tables, Wait } from '../table.js';
 
 const state = defineState({}, {});
 const SAME = 'the row of openReplica tries the same code';
-const same = { ask: SAME, ready: SAME };
+const OPERATOR = 'the row of openClient tries the same code';
+const operator = { clusterStatus: OPERATOR, changeMembers: OPERATOR, transferLeadership: OPERATOR };
+const same = { ask: SAME, ready: SAME, ...operator };
 const onRequest = (): never => JSON.parse('a mistake') as never;
 
 /** A replica whose cluster has no majority, and a client of it. */
@@ -30,6 +33,14 @@ const asking = (who: 'replica' | 'client'): Wait => ({
     const { promise, resolve: answer } = deferred();
     const asked = (await pair(scene, { onRequest: () => promise }))[who];
     return { call: (options) => asked.ask('anything', options), answer };
+  },
+});
+
+/** A call of an operator who finds no leader. */
+const leaderless = (call: (client: ClusterCalls, options: { signal?: AbortSignal }) => Promise<unknown>): Wait => ({
+  async prepare(scene) {
+    const { client } = await pair(scene, {});
+    return { call: (options) => call(client, options) };
   },
 });
 
@@ -57,12 +68,20 @@ export default {
       openClient: {
         make: (more) => openClient({ transport: new MemoryNetwork().transport('c'), members: ['a'], state, ...more }),
         fails: 'in the background it only asks for the members, and those may be away',
-        waits: { ask: asking('client') },
+        waits: {
+          ask: asking('client'),
+          clusterStatus: leaderless((client, options) => client.clusterStatus(options)),
+          changeMembers: leaderless((client, options) =>
+            client.changeMembers({ type: 'remove', member: 'b' }, options),
+          ),
+          transferLeadership: leaderless((client, options) => client.transferLeadership('b', options)),
+        },
       },
       openReplica: {
         make: (more) => openReplica({ ...partsOf('a'), state, ...more }),
         fails: async (options, scene) => (await pair(scene, { ...options, onRequest })).client.ask(1).catch(() => {}),
         waits: {
+          ...operator,
           ask: asking('replica'),
           ready: {
             timesOut: 'not-ready',
@@ -93,7 +112,18 @@ export default {
         },
         protects: ['secret', 'tls'],
         fails: (options, scene) => ask(scene, { onError() {} }, { ...options, cluster: 'another' }),
-        waits: { ask: 'the row of openClient tries the same code' },
+        waits: {
+          ...operator,
+          ask: OPERATOR,
+          backUp: {
+            async prepare({ keep, folder, clock }) {
+              const client = keep(
+                await connect({ members: { a: `127.0.0.1:${(await freePorts(1))[0]!}` }, state, clock }),
+              );
+              return { call: (options) => client.backUp(join(folder(), 'backup'), options) };
+            },
+          },
+        },
       },
       openMember: {
         make: (more, scene) => openMember(memberOf(scene, more)),

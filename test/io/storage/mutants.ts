@@ -27,8 +27,8 @@ export const storageMutants: readonly Mutant[] = [
     name: 'a backup is not compared with what was copied',
     suite: 'test/io/storage/backup.test.ts',
     file: 'io/storage/file/backup.ts',
-    find: 'if (JSON.stringify(found.groups) === JSON.stringify(expected.groups)) return found;',
-    replace: 'if (expected.groups) return found;',
+    find: 'if (JSON.stringify(found.groups) === JSON.stringify(expected)) return found;',
+    replace: 'if (expected) return found;',
   },
   {
     name: 'the end of the last segment is always a torn write',

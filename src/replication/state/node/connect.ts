@@ -2,8 +2,9 @@ import type { NodeId } from '../../../base/core/node-id.js';
 import { checkOptionKeys, checkOptions, checkRecord, pickOptions } from '../../../base/core/options.js';
 import { openTcpTransport } from '../../../io/transport/tcp.js';
 import type { TcpTransportOptions } from '../../../io/transport/tcp/options.js';
-import { CLIENT_KEYS, openClient, type ClientSettings, type StateClient } from '../client.js';
+import { CLIENT_KEYS, openClientWith, type ClientSettings, type StateClient } from '../client.js';
 import type { AnyState } from '../define.js';
+import { fetchBackup, type BackupCall } from './backup.js';
 
 /** The cluster that members and clients belong to when they do not say which. */
 export const CLUSTER = 'quorate';
@@ -30,13 +31,16 @@ export interface ConnectOptions<State extends AnyState = AnyState> extends Clien
   readonly members: Readonly<Record<NodeId, string>>;
 }
 
+/** A client over TCP. Made by {@link connect}. */
+export interface ConnectedClient<State extends AnyState = AnyState> extends StateClient<State>, BackupCall {}
+
 /**
  * Connects a client over TCP with the members that replicate a state. Resolves at once: the first call finds the leader.
  *
  * @throws InvalidOptionError
  * @throws QuorateError with code `unknown-option` for a near miss of `secret` or `tls`; other unknown options warn
  */
-export async function connect<State extends AnyState>(options: ConnectOptions<State>): Promise<StateClient<State>> {
+export async function connect<State extends AnyState>(options: ConnectOptions<State>): Promise<ConnectedClient<State>> {
   checkOptionKeys('connect', checkOptions('options', options), `${CONNECT_KEYS} state`);
   const { members, cluster = CLUSTER } = options;
   const ids = checkRecord('members', members, "a record of addresses by id, such as { a: '10.0.0.1:4100' }");
@@ -45,7 +49,10 @@ export async function connect<State extends AnyState>(options: ConnectOptions<St
   const transport = await openTcpTransport({ ...connection, id, cluster, listen: null, addresses: members });
   try {
     const settings = { ...pickOptions(options, CLIENT_KEYS), state: options.state };
-    const client = openClient({ ...settings, transport, members: ids.map(([member]) => member) });
+    const client = openClientWith<State, BackupCall>(
+      { ...settings, transport, members: ids.map(([member]) => member) },
+      (operator) => ({ backUp: (directory, given) => fetchBackup(operator, directory, given) }),
+    );
     const close = async (): Promise<void> => {
       await client.close();
       await transport.close();

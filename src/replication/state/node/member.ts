@@ -2,7 +2,8 @@ import { parseAddress, type HostPort } from '../../../base/core/address.js';
 import { InvalidOptionError, type QuorateError } from '../../../base/core/errors.js';
 import { checkNodeId, type NodeId } from '../../../base/core/node-id.js';
 import { checkOptionKeys, checkOptions, checkRecord, pickOptions } from '../../../base/core/options.js';
-import { warn, type LogOptions } from '../../../base/core/report.js';
+import { reporter, warn, type LogOptions } from '../../../base/core/report.js';
+import { checkClock } from '../../../base/core/system.js';
 import { stopOnSignals } from '../../../base/waiting/shutdown.js';
 import { EncryptedJournal } from '../../../io/storage/encrypted/encrypted-journal.js';
 import type { EncryptionOptions } from '../../../io/storage/encrypted/keyring.js';
@@ -21,11 +22,13 @@ import {
   type ReplicaNode,
   type ReplicaOptions,
 } from '../replica.js';
-import { CLUSTER, CONNECT_KEYS, TRANSPORT_KEYS, type ConnectionOptions } from './connect.js';
+import { BackupServer } from './backup-server.js';
+import { CLUSTER, connect, CONNECT_KEYS, TRANSPORT_KEYS, type ConnectionOptions } from './connect.js';
+import { forgetFormerRun, hasHistory, regainVote, type Returning } from './rejoin.js';
 
 /** The options of `openMember`, without `STATE_KEYS`. */
 export const MEMBER_KEYS =
-  `${CONNECT_KEYS} ${RAFT_TUNING_KEYS} id listen directory encryption join stopOnSignals` as const;
+  `${CONNECT_KEYS} ${RAFT_TUNING_KEYS} id listen directory encryption join rejoin stopOnSignals` as const;
 
 /** Options of {@link openMember}: those of a replica, and where it keeps its journal and listens. */
 export interface MemberOptions<State extends AnyState = AnyState>
@@ -60,11 +63,19 @@ export interface MemberOptions<State extends AnyState = AnyState>
    */
   readonly listen?: HostPort;
   /**
-   * Whether this member waits for a running cluster to add it, by `changeMembers` of the leader's `node`.
+   * Whether this member waits for a running cluster to add it, by `changeMembers` of any member or client.
    *
    * @defaultValue `false`
    */
   readonly join?: boolean;
+  /**
+   * Whether this member returns under its old name after it has lost its journal. On an empty directory it has the others of `members`
+   * remove it, and then add it as a voter; they must have a majority without it. It votes once it has caught up. On a directory that has
+   * the log it only finishes that, so the option may stay.
+   *
+   * @defaultValue `false`
+   */
+  readonly rejoin?: boolean;
   /**
    * Whether SIGINT and SIGTERM close the member in good order before they end the process.
    *
@@ -92,6 +103,7 @@ export type MemberOn<State extends AnyState, Node extends ReplicaNode> = Replica
  * @throws InvalidOptionError
  * @throws QuorateError with code `unknown-option` for a near miss of `secret`, `tls` or `encryption`; other unknown
  * options warn
+ * @throws QuorateError with `rejoin`: code `timeout` when no leader answers, `member-running` while a member of this name works
  * @throws whatever `openTcpTransport`, `openFileJournal` and `RaftNode.open` throw
  */
 export function openMember<State extends AnyState>(options: MemberOptions<State>): Promise<Member<State>> {
@@ -117,16 +129,24 @@ async function openMemberBy<State extends AnyState, Node extends ReplicaNode>(
   openNode: (parts: NodeParts & Pick<ReplicaOptions, 'members'>) => Promise<Node>,
 ): Promise<MemberOn<State, Node>> {
   checkOptionKeys(call, checkOptions('options', options), `${MEMBER_KEYS} ${STATE_KEYS}`);
-  const { reporting } = checkClientSettings(options);
+  const { clock, group, reporting } = checkClientSettings(options);
   const { members, cluster, listen } = checkMemberOptions(options);
-  const { id, directory, join = false, encryption } = options;
-  const file = await openFileJournal({ directory, cluster, node: id });
-  const opened: { close(): Promise<void> }[] = [file];
+  const { id, directory, rejoin = false, encryption } = options;
+  const join = rejoin || options.join === true;
+  const openFile = (): Promise<FileJournal> => openFileJournal({ directory, cluster, node: id });
+  let file = await openFile();
+  const opened: { close(): Promise<void> }[] = [{ close: () => file.close() }];
   const closeAll = async (): Promise<void> => {
     for (const part of opened.splice(0).reverse()) await part.close();
   };
   const onWarning = options.onWarning ?? developmentWarning(options);
   try {
+    const returning = rejoin ? await connectReturning(options) : null;
+    if (returning !== null) opened.push(returning.cluster);
+    const isNew = returning !== null && !(await hasHistory(file, group));
+    if (isNew) file = await forgetFormerRun(returning, file).then(openFile);
+    const backups = new BackupServer(file, clock);
+    opened.push(backups);
     const journal = encryption === undefined ? file : new EncryptedJournal(file, encryption);
     // Last, since what comes before the replica is there gets no answer: clients would wait until their time is up.
     const connection = pickOptions(options, TRANSPORT_KEYS);
@@ -135,7 +155,8 @@ async function openMemberBy<State extends AnyState, Node extends ReplicaNode>(
     const { members: _, ...tuning } = pickOptions(options, RAFT_TUNING_KEYS);
     const open = (parts: NodeParts): Promise<Node> => openNode({ ...tuning, ...(!join && { members }), ...parts });
     const settings = { ...options, transport, journal, ...(onWarning && { onWarning }) };
-    const replica = await openLogReplica(settings, open, closeAll);
+    const replica = await openLogReplica(settings, open, { closeOthers: closeAll, serveBackup: backups.serve });
+    if (returning !== null) opened.push(regainVote(returning, isNew, reporter(options, `${id} cannot rejoin yet`)));
     if (options.stopOnSignals === true) {
       const release = stopOnSignals(() => replica.stop(), reporting);
       opened.push({ close: async () => release() });
@@ -145,6 +166,16 @@ async function openMemberBy<State extends AnyState, Node extends ReplicaNode>(
     await closeAll();
     throw error;
   }
+}
+
+/** Connects with the other members: this one knows nobody until it is added. @throws InvalidOptionError */
+async function connectReturning(options: MemberOptions): Promise<Returning> {
+  const { id, state } = options;
+  const { [id]: address, ...members } = options.members;
+  if (Object.keys(members).length === 0)
+    throw new InvalidOptionError('members', id, 'the other members too, for rejoin');
+  const cluster = await connect({ ...pickOptions(options, CONNECT_KEYS), members, state });
+  return { id, address: address!, cluster, clock: checkClock(options.clock) };
 }
 
 /** What can be wrong before anything is opened. @throws InvalidOptionError */

@@ -8,6 +8,7 @@ import {
   type ClientSettings,
   type StateClient,
 } from '../../../replication/state/client.js';
+import { clusterCallsOf, type ClusterCalls } from '../../../replication/state/cluster/calls.js';
 import type { CoordinationStore } from '../store.js';
 import { createEmbeddedStore, granting, type StoreAccess } from './access.js';
 import { GROUP } from './replica.js';
@@ -18,6 +19,9 @@ import { WATCH_MS, type WatchAnswer } from './watch-hub.js';
 /** Options of {@link openStoreClient}: those of `openClient`, without a state. */
 export type StoreClientOptions = Omit<ClientOptions<typeof storeState>, 'state'>;
 
+/** A client of an embedded store. Made by {@link openStoreClient}. */
+export interface StoreClient extends CoordinationStore, ClusterCalls {}
+
 /** How much longer a watch waits for an answer than a member takes, in milliseconds. */
 const GRACE_MS = 10_000;
 
@@ -27,7 +31,7 @@ const GRACE_MS = 10_000;
  *
  * @throws whatever `openClient` throws
  */
-export function openStoreClient(options: StoreClientOptions): CoordinationStore {
+export function openStoreClient(options: StoreClientOptions): StoreClient {
   const keys = `${CLIENT_KEYS} transport members` as const;
   const { group = GROUP } = checkOptionKeys('openStoreClient', options, keys);
   return storeOf(openClient({ ...pickOptions(options, keys), group, state: storeState }), options);
@@ -37,7 +41,7 @@ export function openStoreClient(options: StoreClientOptions): CoordinationStore 
 export function storeOf(
   client: StateClient<typeof storeState>,
   options: Pick<ClientSettings, 'clock' | 'random'> & ReportOptions,
-): CoordinationStore {
+): StoreClient {
   const { clock, random } = options;
   const access: StoreAccess = {
     clock: checkClock(clock),
@@ -53,5 +57,5 @@ export function storeOf(
     status: async (signal) => (await client.ask('status', { signal })) as StoreStatus,
     close: () => client.close(),
   };
-  return createEmbeddedStore(access, options);
+  return Object.assign(createEmbeddedStore(access, options), clusterCallsOf(client));
 }

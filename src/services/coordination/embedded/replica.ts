@@ -3,6 +3,7 @@ import { reporter, type ReportOptions } from '../../../base/core/report.js';
 import { checkClock } from '../../../base/core/system.js';
 import { withLimit } from '../../../base/waiting/index.js';
 import { NotLeaderError } from '../../../replication/log/log-errors.js';
+import { clusterCallsOf, type ClusterCalls } from '../../../replication/state/cluster/calls.js';
 import {
   LOG_REPLICA_KEYS,
   openReplica,
@@ -38,7 +39,10 @@ export type StoreReplicaOptions = WithoutState<ReplicaOptions<typeof storeState>
 
 /** A member of a cluster that keeps a store: the store as its process sees it, and the member. */
 export interface StoreMember<Node extends ReplicaNode = Replica['node']>
-  extends CoordinationStore, Pick<StoreReplica<Node>, 'node' | 'transport' | 'journal' | 'status' | 'ready' | 'serve'> {
+  extends
+    CoordinationStore,
+    ClusterCalls,
+    Pick<StoreReplica<Node>, 'node' | 'transport' | 'journal' | 'status' | 'ready' | 'serve'> {
   /** What this member has of the store, without asking others. */
   contents(): StoreContents;
 }
@@ -117,6 +121,7 @@ export async function openMemberBy<Node extends ReplicaNode>(
     },
   };
   return Object.assign(createEmbeddedStore(access, options), {
+    ...clusterCallsOf(replica),
     node: replica.node,
     transport: replica.transport,
     journal: replica.journal,

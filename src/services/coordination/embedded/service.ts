@@ -1,7 +1,7 @@
 import { MalformedError } from '../../../base/core/errors.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { NotLeaderError } from '../../../replication/log/log-errors.js';
-import type { ReplicatedLogStatus } from '../../../replication/log/replicated-log.js';
+import { clusterStatusOf, type MemberStatus } from '../../../replication/state/cluster/status.js';
 import type { Replica, ReplicaNode } from '../../../replication/state/replica.js';
 import { LeaseKeeper, type LeaseKeeperOptions } from './lease-keeper.js';
 import type { storeState } from './state.js';
@@ -30,17 +30,6 @@ export interface StoreStatus {
   readonly problems: readonly string[];
 }
 
-/** How a member is, as the leader sees it. */
-export interface MemberStatus {
-  readonly id: NodeId;
-  readonly address: string | null;
-  readonly voter: boolean;
-  /** How many entries of the log it lacks. */
-  readonly lag: number;
-  /** How long the leader has heard nothing of it, in milliseconds. */
-  readonly silentMs: number;
-}
-
 /** What a member has of a store, and does for it. */
 export interface StoreContents extends Pick<StoreStatus, 'revision' | 'keys' | 'leases' | 'bytes'> {
   /** Keys that end with their lease: locks that are held or waited for, leaders, registered services. */
@@ -48,9 +37,6 @@ export interface StoreContents extends Pick<StoreStatus, 'revision' | 'keys' | '
   /** Watches that wait for a change on this member. */
   readonly watches: number;
 }
-
-/** What the leader of some logs knows of another member. */
-type Lag = Pick<MemberStatus, 'id' | 'lag' | 'silentMs'>;
 
 /** What a member does for a store besides its state: watches and leases. */
 export class StoreService {
@@ -87,14 +73,9 @@ export class StoreService {
 
   #status(): StoreStatus {
     this.#requireLeading();
-    const status: ReplicatedLogStatus & { readonly peers?: readonly Lag[] } = this.#replica.status();
-    const { id, members: voters, addresses, peers = [], problems = [] } = status;
-    const members = Object.entries(addresses).map(([member, address]): MemberStatus => {
-      const { lag = 0, silentMs = 0 } = peers.find((peer) => peer.id === member) ?? {};
-      return { id: member, address, voter: voters.includes(member), lag, silentMs: Math.round(silentMs) };
-    });
+    const { leader, members, problems } = clusterStatusOf(this.#replica.status());
     const texts = problems.map(({ member, message, remedy }) => `${member}: ${message}; ${remedy}`);
-    return { leader: id, ...this.#replica.local.size(), members, problems: texts };
+    return { leader, ...this.#replica.local.size(), members, problems: texts };
   }
 
   /** What this member has now. */

@@ -1,11 +1,11 @@
 import { checkOptionKeys, pickOptions } from '../../../base/core/options.js';
 import { stopOnSignals } from '../../../base/waiting/shutdown.js';
+import type { BackupCall } from '../../../replication/state/node/backup.js';
 import { connect, CONNECT_KEYS, type ConnectOptions } from '../../../replication/state/node/connect.js';
 import { MEMBER_KEYS, openMember, type MemberOptions } from '../../../replication/state/node/member.js';
-import { storeOf } from '../embedded/client.js';
+import { storeOf, type StoreClient } from '../embedded/client.js';
 import { GROUP, openMemberBy, type StoreMember, type WithoutState } from '../embedded/replica.js';
 import { storeState } from '../embedded/state.js';
-import type { CoordinationStore } from '../store.js';
 
 /** Options of {@link openStore}: those of `openMember`, without a state. */
 export type OpenStoreOptions = WithoutState<MemberOptions<typeof storeState>>;
@@ -29,13 +29,16 @@ export async function openStore(options: OpenStoreOptions): Promise<StoreMember>
 /** Options of {@link connectStore}: those of `connect`, without a state. */
 export type ConnectStoreOptions = Omit<ConnectOptions<typeof storeState>, 'state'>;
 
+/** A client of a store over TCP. Made by {@link connectStore}. */
+export interface ConnectedStore extends StoreClient, BackupCall {}
+
 /**
  * Connects over TCP with the members that keep a store. Resolves at once: the first call finds the leader.
  *
  * @throws whatever `connect` of `quorate/state/node` throws
  */
-export async function connectStore(options: ConnectStoreOptions): Promise<CoordinationStore> {
+export async function connectStore(options: ConnectStoreOptions): Promise<ConnectedStore> {
   checkOptionKeys('connectStore', options, CONNECT_KEYS);
   const client = await connect({ group: GROUP, ...pickOptions(options, CONNECT_KEYS), state: storeState });
-  return storeOf(client, options);
+  return Object.assign(storeOf(client, options), { backUp: client.backUp });
 }

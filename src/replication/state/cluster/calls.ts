@@ -1,0 +1,110 @@
+import type { Clock } from '../../../base/core/clock.js';
+import { InvalidOptionError, isQuorateError, QuorateError, TimeoutError } from '../../../base/core/errors.js';
+import { checkNodeId, type NodeId } from '../../../base/core/node-id.js';
+import { checkOptions } from '../../../base/core/options.js';
+import { checkSignal, retryTemporary } from '../../../base/waiting/index.js';
+import { checkCallOptions, type CallOptions } from '../../../io/requests/call-options.js';
+import type { ChangeMembersOptions, MembershipRequest } from '../../log/replicated-log.js';
+import { isWorthRepeating } from '../../sessions/attempts.js';
+import type { LeaderRoute } from '../../sessions/leader-route.js';
+import type { ClusterRequest } from './service.js';
+import type { ClusterStatus } from './status.js';
+
+/**
+ * What an operator does with a cluster, from any member or client. Each call finds the leader, and rejects with code `timeout` when none
+ * answers within `callTimeoutMs`. Clients on a transport that was given to `serve` get `permission-denied`.
+ */
+export interface ClusterCalls {
+  /** Who leads, how far each member is, and what is wrong. */
+  clusterStatus(options?: CallOptions): Promise<ClusterStatus>;
+  /**
+   * Adds, removes or moves members, and resolves once that is done: `changeMembers({ type: 'remove', member: 'c' })`. Start a new member
+   * first, with `join`. It votes when it has caught up, which may take longer than `callTimeoutMs`.
+   *
+   * @throws QuorateError with code `no-live-majority` when the voters that answer would be no majority, unless `force` is set; `timeout`
+   * when a new voter does not answer. After outcome `unknown` the same call is safe
+   */
+  changeMembers(change: MembershipRequest, options?: ChangeMembersOptions): Promise<void>;
+  /**
+   * Hands leadership over, and resolves with who leads then.
+   *
+   * @param to - a voter; default the one with the longest log of those that answer
+   * @throws QuorateError with code `no-successor`; `not-supported` on Multi-Paxos
+   */
+  transferLeadership(to?: NodeId | null, options?: CallOptions): Promise<NodeId>;
+}
+
+/** How operators reach the leader. */
+export interface OperatorRoute {
+  readonly route: Pick<LeaderRoute, 'ask' | 'problems'>;
+  readonly clock: Clock;
+  readonly random: () => number;
+  readonly callTimeoutMs: number;
+}
+
+/** How long the leader may work on one request, in milliseconds: a new member may have gigabytes to fetch. */
+const WORK_MS = 3_600_000;
+
+const BACK_OFF = { backoffMs: 20, maxBackoffMs: 500 };
+
+/** The calls of operators. */
+export function clusterCalls(operator: OperatorRoute): ClusterCalls {
+  const status = (signal: AbortSignal | undefined): Promise<ClusterStatus> =>
+    askLeader(operator, { $cluster: 'status' }, signal) as Promise<ClusterStatus>;
+  return {
+    async clusterStatus(options) {
+      checkCallOptions('clusterStatus', options);
+      return status(options?.signal);
+    },
+    async changeMembers(change, options = {}) {
+      checkCallOptions('changeMembers', options, 'signal force');
+      checkOptions('change', change, "an object such as { type: 'remove', member: 'c' }");
+      const { force = false, signal } = options;
+      if (typeof force !== 'boolean') throw new InvalidOptionError('force', force, 'true or false');
+      await askLeader(operator, { $cluster: 'change', change, force }, signal);
+    },
+    async transferLeadership(to = null, options) {
+      checkCallOptions('transferLeadership', options);
+      if (to !== null) checkNodeId('to', to);
+      const { leader: from } = await status(options?.signal);
+      return (await askLeader(operator, { $cluster: 'transfer', from, to }, options?.signal)) as NodeId;
+    },
+  };
+}
+
+/** The calls of operators that a member or a client has, for what wraps it. */
+export function clusterCallsOf({ clusterStatus, changeMembers, transferLeadership }: ClusterCalls): ClusterCalls {
+  return { clusterStatus, changeMembers, transferLeadership };
+}
+
+/** Repeats a request until a leader has done or refused it. Making it twice does no harm. */
+export async function askLeader(
+  { route, clock, random, callTimeoutMs }: OperatorRoute,
+  request: ClusterRequest,
+  signal: AbortSignal | undefined,
+): Promise<unknown> {
+  checkSignal(signal)?.throwIfAborted();
+  const isChange = request.$cluster === 'change' || request.$cluster === 'transfer';
+  const ask = (): Promise<unknown> =>
+    route.ask(request, signal, request.$cluster === 'status' ? undefined : WORK_MS, true);
+  const deadline = clock.now() + callTimeoutMs;
+  let mayBeDone = false;
+  const mayRetry = (error: unknown): boolean => {
+    mayBeDone ||= isChange && isQuorateError(error) && error.outcome === 'unknown';
+    return passes(error) && clock.now() < deadline;
+  };
+  return retryTemporary({ ...BACK_OFF, clock, random, signal }, ask, mayRetry).catch((cause: unknown) => {
+    if (!isQuorateError(cause) || cause === signal?.reason) throw cause;
+    const outcome = mayBeDone ? 'unknown' : 'failed';
+    if (!passes(cause) || cause.code === 'change-in-progress') {
+      throw cause.outcome === outcome ? cause : new QuorateError(cause.code, cause.message, { cause, outcome });
+    }
+    const why = [...route.problems, `The last attempt failed: ${cause.message}`].join('. ');
+    throw new QuorateError('timeout', `no leader answered within ${callTimeoutMs} ms. ${why}`, { cause, outcome });
+  });
+}
+
+/** A timeout that the leader reports is its verdict on a new member. */
+function passes(error: unknown): boolean {
+  return isQuorateError(error, 'timeout') ? error instanceof TimeoutError : isWorthRepeating(error);
+}

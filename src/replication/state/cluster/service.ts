@@ -1,0 +1,68 @@
+import { MalformedError, QuorateError } from '../../../base/core/errors.js';
+import { checkNodeId, type NodeId } from '../../../base/core/node-id.js';
+import { NotLeaderError } from '../../log/log-errors.js';
+import type { MembershipChange, MembershipRequest } from '../../log/replicated-log.js';
+import type { ReplicaNode } from '../replica.js';
+import { clusterStatusOf, type LeaderStatus } from './status.js';
+
+/** What operators ask the leader for. */
+export type ClusterRequest =
+  | { readonly $cluster: 'status' }
+  | { readonly $cluster: 'change'; readonly change: MembershipRequest; readonly force: boolean }
+  /** Without `to`, any leader but `from` will do: so the request may be repeated. */
+  | { readonly $cluster: 'transfer'; readonly from: NodeId; readonly to: NodeId | null }
+  | { readonly $cluster: 'backup'; readonly step: unknown };
+
+/** Answers a step of a backup. The step comes from outside: parse it. */
+export type ServeBackup = (step: unknown, node: ReplicaNode, signal: AbortSignal | undefined) => Promise<unknown>;
+
+/** What a leader answers operators with. */
+export interface ClusterParts {
+  readonly node: ReplicaNode;
+  /** That of the node, with the problems of the state. */
+  readonly status: () => LeaderStatus;
+  /** Only a member with a journal in files has it. */
+  readonly serveBackup: ServeBackup | undefined;
+}
+
+/** Whether a body is meant as a {@link ClusterRequest}. Its other fields are checked where they are used. */
+export function isClusterRequest(body: unknown): body is ClusterRequest {
+  return typeof (Object(body) as Partial<ClusterRequest>).$cluster === 'string';
+}
+
+/** Answers an operator. @throws NotLeaderError */
+export async function answerOperator(
+  { node, status, serveBackup }: ClusterParts,
+  request: ClusterRequest,
+  signal: AbortSignal | undefined,
+): Promise<unknown> {
+  const { id, leader } = node.status();
+  if (leader !== id) throw new NotLeaderError(leader);
+  switch (request.$cluster) {
+    case 'status':
+      return clusterStatusOf(status());
+    case 'change':
+      await node.changeMembers(request.change as MembershipChange, { force: request.force, signal });
+      return null;
+    case 'transfer': {
+      const to = request.to === null ? null : checkNodeId('to', request.to);
+      if (to === null ? request.from !== id : to === id) return id;
+      if (node.transferLeadership !== undefined) return node.transferLeadership(to, { signal });
+      throw new QuorateError(
+        'not-supported',
+        `the protocol of ${id} cannot hand leadership over; restart ${id} instead`,
+      );
+    }
+    case 'backup':
+      if (serveBackup !== undefined) return serveBackup(request.step, node, signal);
+      throw new QuorateError('not-supported', `${id} was not opened with a directory; back up its journal yourself`);
+    default:
+      throw new MalformedError('members do not know such a request; the client may have a newer version: upgrade them');
+  }
+}
+
+/** Clients on other transports, such as browsers, only use the state. Code `permission-denied`. */
+export function notAnOperatorError(): QuorateError {
+  const remedy = 'connect to the addresses at which the members reach each other';
+  return new QuorateError('permission-denied', `clients on this transport cannot operate the cluster; ${remedy}`);
+}

@@ -1,0 +1,114 @@
+import type { Cancel, Clock } from '../../../base/core/clock.js';
+import { MalformedError, QuorateError } from '../../../base/core/errors.js';
+import { sourceOf, type BackupSource, type SourceFile } from '../../../io/storage/file/backup.js';
+import type { FileJournal } from '../../../io/storage/file/file-journal.js';
+import { openFrozenJournal, report, type JournalReport } from '../../../io/storage/file/inspect.js';
+import type { ServeBackup } from '../cluster/service.js';
+
+/** What a client that takes a backup asks for. */
+export type BackupStep =
+  | { readonly type: 'begin' }
+  | { readonly type: 'read'; readonly id: string; readonly name: string; readonly offset: number }
+  | { readonly type: 'end'; readonly id: string };
+
+/** The answer to `begin`. */
+export interface BackupOffer {
+  readonly id: string;
+  readonly metadata: BackupSource['metadata'];
+  readonly files: readonly Pick<SourceFile, 'name' | 'bytes'>[];
+  readonly groups: JournalReport['groups'];
+}
+
+/** The most that one answer carries: small enough not to delay heartbeats. */
+const PIECE_BYTES = 256 * 1024;
+
+/** Each keeps files on the disk that the journal may have replaced. */
+export const MOST_BACKUPS = 4;
+
+/** After this long without a request, the client of a backup counts as gone, in milliseconds. */
+export const BACKUP_IDLE_MS = 60_000;
+
+interface OpenBackup {
+  readonly source: BackupSource;
+  readonly close: () => Promise<void>;
+  cancelExpiry: Cancel;
+}
+
+/** Lets clients copy the journal of a member as it is at one moment. An encrypted journal stays encrypted. */
+export class BackupServer {
+  readonly #journal: FileJournal;
+  readonly #clock: Clock;
+  readonly #open = new Map<string, OpenBackup>();
+  #opening = 0;
+  #isClosed = false;
+
+  constructor(journal: FileJournal, clock: Clock) {
+    this.#journal = journal;
+    this.#clock = clock;
+  }
+
+  readonly serve: ServeBackup = async (step, node, signal) => {
+    const { type, id, name, offset } = Object(step) as Readonly<Record<string, unknown>>;
+    if (type === 'read' && typeof id === 'string') return this.#read(id, name, offset);
+    if (type === 'end' && typeof id === 'string') return this.#end(id);
+    if (type !== 'begin') throw new MalformedError('members do not know such a step of a backup');
+    await node.read({ signal });
+    await this.#journal.append([]); // followers may have made a command safe before this disk did
+    return this.#begin();
+  };
+
+  async #begin(): Promise<BackupOffer> {
+    if (this.#open.size + this.#opening >= MOST_BACKUPS)
+      throw new QuorateError('overloaded', `${MOST_BACKUPS} backups are being taken; wait until one has ended`);
+    this.#opening++;
+    const { store, files } = await openFrozenJournal(this.#journal.directory).finally(() => this.#opening--);
+    const id = crypto.randomUUID();
+    try {
+      const source = await sourceOf(store);
+      this.#open.set(id, { source, close: () => files.close(), cancelExpiry: () => {} });
+      const { groups } = await report(store, files);
+      if (this.#isClosed) throw new QuorateError('not-served', 'the member is being closed; ask another one');
+      this.#keep(id);
+      return { id, metadata: source.metadata, files: source.files.map(({ name, bytes }) => ({ name, bytes })), groups };
+    } catch (error) {
+      this.#open.delete(id);
+      await files.close();
+      throw error;
+    }
+  }
+
+  /** @throws QuorateError with code `not-found` */
+  #keep(id: string): BackupSource {
+    const backup = this.#open.get(id);
+    if (backup === undefined) {
+      const why = `its member restarted or no longer leads, or nothing was fetched for ${BACKUP_IDLE_MS} ms`;
+      throw new QuorateError('not-found', `the backup was interrupted: ${why}; take it again`);
+    }
+    backup.cancelExpiry();
+    backup.cancelExpiry = this.#clock.after(BACKUP_IDLE_MS, () => void this.#end(id));
+    return backup.source;
+  }
+
+  async #read(id: string, name: unknown, offset: unknown): Promise<Uint8Array> {
+    const file = this.#keep(id).files.find((one) => one.name === name);
+    const isPlace = typeof offset === 'number' && Number.isInteger(offset) && offset >= 0;
+    if (file === undefined || !isPlace || offset >= file.bytes)
+      throw new MalformedError('the backup has no such piece');
+    const piece = new Uint8Array(Math.min(PIECE_BYTES, file.bytes - offset));
+    return piece.subarray(0, await file.read(piece, offset));
+  }
+
+  async #end(id: string): Promise<null> {
+    const backup = this.#open.get(id);
+    this.#open.delete(id);
+    backup?.cancelExpiry();
+    await backup?.close();
+    return null;
+  }
+
+  /** Gives up the backups that are being taken. */
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    await Promise.all([...this.#open.keys()].map((id) => this.#end(id)));
+  }
+}

@@ -1,0 +1,84 @@
+import { basename } from 'node:path';
+import { isBytes } from '../../../base/core/bytes.js';
+import { MalformedError } from '../../../base/core/errors.js';
+import { checkFunction } from '../../../base/core/options.js';
+import { checkCallOptions, type CallOptions } from '../../../io/requests/call-options.js';
+import { writeBackup, type SourceFile } from '../../../io/storage/file/backup.js';
+import type { JournalReport } from '../../../io/storage/file/inspect.js';
+import { METADATA_NAME } from '../../../io/storage/file/metadata.js';
+import { nodeFileLayer } from '../../../io/storage/file/node-file-layer.js';
+import { checkDirectory } from '../../../io/storage/file/options.js';
+import { isOfJournal } from '../../../io/storage/file/recovery.js';
+import { askLeader, type OperatorRoute } from '../cluster/calls.js';
+import type { BackupOffer, BackupStep } from './backup-server.js';
+
+/** Options of {@link BackupCall.backUp}. */
+export interface BackUpOptions extends CallOptions {
+  /** Told after each piece how many bytes of all have arrived. @defaultValue none */
+  readonly onProgress?: (bytes: number, totalBytes: number) => void;
+}
+
+/** What a client on Node.js can do beyond others. */
+export interface BackupCall {
+  /**
+   * Copies the journal of the leader to a directory of this machine, and verifies the copy. It has every command that was acknowledged
+   * before the call. An encrypted journal stays encrypted. `quorate journal restore` founds a cluster on it.
+   *
+   * @param directory - must not exist or be empty, and its parent must exist. Nothing is left there after a failure
+   * @throws QuorateError with code `timeout` when no leader answers; `not-found` when the leader changes meanwhile; as `backupFileJournal`
+   */
+  backUp(directory: string, options?: BackUpOptions): Promise<JournalReport>;
+}
+
+/** See {@link BackupCall.backUp}. */
+export async function fetchBackup(
+  operator: OperatorRoute,
+  directory: string,
+  options: BackUpOptions = {},
+): Promise<JournalReport> {
+  checkCallOptions('backUp', options, 'signal onProgress');
+  const { signal } = options;
+  const onProgress = checkFunction('onProgress', options.onProgress ?? (() => {}));
+  const to = checkDirectory('directory', directory);
+  const ask = (step: BackupStep): Promise<unknown> => askLeader(operator, { $cluster: 'backup', step }, signal);
+  const { id, metadata, files, groups } = parseOffer(await ask({ type: 'begin' }));
+  const totalBytes = files.reduce((sum, { bytes }) => sum + bytes, 0);
+  let arrived = 0;
+  const fileOf = ({ name, bytes }: BackupOffer['files'][number]): SourceFile => ({
+    name,
+    bytes,
+    async read(target, position) {
+      for (let filled = 0; filled < target.length;) {
+        const piece = await ask({ type: 'read', id, name, offset: position + filled });
+        if (!isBytes(piece) || piece.length === 0) throw new MalformedError('the leader sent no piece of the backup');
+        const taken = piece.subarray(0, target.length - filled);
+        target.set(taken, filled);
+        filled += taken.length;
+        onProgress((arrived += taken.length), totalBytes);
+      }
+      return target.length;
+    },
+  });
+  try {
+    return await writeBackup({ metadata, files: files.map(fileOf) }, groups, to, nodeFileLayer);
+  } catch (error) {
+    signal?.throwIfAborted();
+    throw error;
+  } finally {
+    // If the leader does not hear of it, it ends the backup by itself.
+    await operator.route.ask({ $cluster: 'backup', step: { type: 'end', id } }).catch(() => {});
+  }
+}
+
+/** Only the names matter here: all else is verified when the copy is read back. @throws MalformedError */
+function parseOffer(answer: unknown): BackupOffer {
+  const { files } = Object(answer) as { readonly files?: unknown };
+  if (Array.isArray(files) && files.every(isFileOfJournal)) return answer as BackupOffer;
+  throw new MalformedError('what the leader offers as a backup is not the files of a journal');
+}
+
+function isFileOfJournal(file: unknown): boolean {
+  const { name, bytes } = Object(file) as Readonly<Record<string, unknown>>;
+  const isName = typeof name === 'string' && name === basename(name) && name !== METADATA_NAME && isOfJournal(name);
+  return isName && typeof bytes === 'number' && Number.isSafeInteger(bytes) && bytes >= 0;
+}

@@ -1,0 +1,91 @@
+import { join } from 'node:path';
+import type { Clock } from '../../../base/core/clock.js';
+import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
+import type { Journal } from '../../../base/core/journal.js';
+import type { NodeId } from '../../../base/core/node-id.js';
+import type { Report } from '../../../base/core/report.js';
+import { pause, retryForever } from '../../../base/waiting/index.js';
+import type { FileJournal } from '../../../io/storage/file/file-journal.js';
+import { inspectFileJournal } from '../../../io/storage/file/inspect.js';
+import { nodeFileLayer } from '../../../io/storage/file/node-file-layer.js';
+import { isOfJournal } from '../../../io/storage/file/recovery.js';
+import type { MemberProblemReason } from '../../log/problems.js';
+import type { ClusterCalls } from '../cluster/calls.js';
+
+/** A member that returns under its old name, and the client by which it asks the others. */
+export interface Returning {
+  readonly id: NodeId;
+  readonly address: string;
+  readonly cluster: ClusterCalls & { close(): Promise<void> };
+  readonly clock: Clock;
+}
+
+/** How long the leader may take to notice that the former run is gone, in milliseconds: twice what TCP transports take. */
+export const GONE_WITHIN_MS = 10_000;
+
+const LOOK_MS = 250;
+
+/** Problems that a member has while it works. */
+const OF_THE_LIVING: readonly MemberProblemReason[] = ['clock-differs', 'state-differs', 'version-differs'];
+
+/** Whether a journal has more of a group than the first entry, which a start on an empty directory writes by itself. */
+export async function hasHistory(journal: Journal, group: string): Promise<boolean> {
+  if ((await journal.readCheckpoint(group, 0, 1)) !== null) return true;
+  return (await journal.read(group, 2, Infinity, { maxBytes: 0 })).length > 0;
+}
+
+/**
+ * Has the cluster forget a member whose journal has no history, and then closes and deletes that journal. Once the member is removed,
+ * no decision depends on what it voted or acknowledged.
+ *
+ * @throws QuorateError with code `member-running` while a member of that name works; as `changeMembers`
+ */
+export async function forgetFormerRun(member: Returning, journal: FileJournal): Promise<void> {
+  const { directory } = journal;
+  const { groups } = await inspectFileJournal(directory);
+  if (groups.some(({ lastIndex, checkpoint }) => lastIndex > 1 || checkpoint !== null))
+    throw new InvalidOptionError('directory', directory, 'empty for rejoin, and it has the log of another group');
+  if (await isListedAsGone(member)) await member.cluster.changeMembers({ type: 'remove', member: member.id });
+  await journal.close();
+  // The file that says whose journal it is goes last: without it the others could not be opened.
+  const names = (await nodeFileLayer.list(directory)).filter(isOfJournal);
+  for (const name of names.sort((a, b) => Number(a.endsWith('.json')) - Number(b.endsWith('.json'))))
+    await nodeFileLayer.remove(join(directory, name));
+}
+
+/** `false` when the cluster has no such member. */
+async function isListedAsGone({ id, cluster, clock }: Returning): Promise<boolean> {
+  for (let waitedMs = 0; ; waitedMs += LOOK_MS) {
+    const { members, problems } = await cluster.clusterStatus();
+    const former = members.find((member) => member.id === id);
+    if (former === undefined) return false;
+    if (problems.some(({ member, reason }) => member === id && !OF_THE_LIVING.includes(reason))) return true;
+    if (waitedMs >= GONE_WITHIN_MS) {
+      const found = `a member ${id} works at ${former.address ?? 'an unknown address'}`;
+      throw new QuorateError('member-running', `${found}; stop it before another process rejoins as ${id}`);
+    }
+    await pause(clock, LOOK_MS);
+  }
+}
+
+/**
+ * Has the cluster give a member its vote back, however long that takes, and then closes the client.
+ *
+ * @param isNew - whether it was just forgotten. Else it only goes on where an earlier start was interrupted
+ * @returns what gives it up
+ */
+export function regainVote(member: Returning, isNew: boolean, report: Report): { close(): Promise<void> } {
+  const { id, address, cluster, clock } = member;
+  const end = new AbortController();
+  const { signal } = end;
+  const attempt = async (): Promise<void> => {
+    const { members } = await cluster.clusterStatus({ signal });
+    const listed = members.find((one) => one.id === id);
+    if (listed === undefined ? !isNew : listed.voter) return;
+    await cluster.changeMembers({ type: 'add', member: { id, address }, role: 'voter' }, { signal });
+  };
+  const ended = retryForever({ backoffMs: 500, maxBackoffMs: 10_000, clock, signal }, attempt, report)
+    .catch(() => {}) // only when it is given up
+    .then(() => cluster.close());
+  return { close: () => (end.abort(), ended) };
+}

@@ -1,0 +1,97 @@
+import { existsSync, mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { defineState, map } from '../../../src/entries/state.js';
+import { connect, openMember, type ConnectedClient, type Member } from '../../../src/entries/state/node.js';
+import { fetchBackup } from '../../../src/replication/state/node/backup.js';
+import { BACKUP_IDLE_MS, BackupServer, MOST_BACKUPS } from '../../../src/replication/state/node/backup-server.js';
+import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
+
+const state = defineState(
+  { values: map<string, string>() },
+  { put: ({ values }, key: string, value: string) => values.set(key, value) },
+);
+
+let folder: string;
+let member: Member<typeof state>;
+let client: ConnectedClient<typeof state>;
+
+beforeAll(async () => {
+  folder = mkdtempSync(join(tmpdir(), 'quorate-backup-'));
+  const listen = { host: '127.0.0.1', port: 0 };
+  member = await openMember({ id: 'a', members: { a: '127.0.0.1:1' }, listen, directory: join(folder, 'a'), state });
+  client = await connect({ members: { a: member.transport.address! }, state });
+  await client.state.put('first', 'x'.repeat(600_000));
+  await member.node.snapshot();
+  await client.state.put('second', 'y'.repeat(600_000));
+});
+
+afterAll(async () => {
+  await client.close();
+  await member.close();
+  rmSync(folder, { recursive: true });
+});
+
+describe('a backup that a client takes', () => {
+  it('has the checkpoint and the last acknowledged command', async () => {
+    const { commitIndex } = member.status();
+    const { groups, takenAt } = await client.backUp(join(folder, 'whole'));
+    expect([takenAt, groups[0]!.checkpoint]).not.toContain(null);
+    expect(groups[0]!.lastIndex).toBeGreaterThanOrEqual(commitIndex);
+  });
+
+  it('tells its progress up to the total', async () => {
+    const shares: number[] = [];
+    await client.backUp(join(folder, 'told'), { onProgress: (bytes, total) => shares.push(bytes / total) });
+    expect([shares.length > 2, shares.at(-1)]).toEqual([true, 1]);
+  });
+
+  it('leaves nothing behind on either side when it is given up', async () => {
+    for (let i = 0; i <= MOST_BACKUPS; i++) {
+      const end = new AbortController();
+      const options = { signal: end.signal, onProgress: () => end.abort('enough') };
+      await expect(client.backUp(join(folder, 'half'), options)).rejects.toBe('enough');
+    }
+    expect(existsSync(join(folder, 'half'))).toBe(false);
+  });
+
+  it.each(['../journal-of-another', 'journal.json', 'notes.txt'])('refuses a file called %s', async (name) => {
+    const route = { ask: async () => ({ id: 'x', files: [{ name, bytes: 0 }] }), problems: [] };
+    const operator = { route, clock: new VirtualClock(), random: () => 0, callTimeoutMs: 1 };
+    await expect(fetchBackup(operator, join(folder, 'odd'))).rejects.toMatchObject({ code: 'malformed' });
+  });
+});
+
+describe('the member that serves backups', () => {
+  function opened() {
+    const clock = new VirtualClock();
+    const server = new BackupServer(member.journal, clock);
+    onTestFinished(() => server.close());
+    const ask = (step: object) => server.serve(step, member.node, undefined);
+    const begin = () => ask({ type: 'begin' }) as Promise<{ id: string; files: { name: string }[] }>;
+    return { clock, ask, begin };
+  }
+
+  it('refuses one beyond its limit', async () => {
+    const { begin } = opened();
+    for (let i = 0; i < MOST_BACKUPS; i++) await begin();
+    await expect(begin()).rejects.toMatchObject({ code: 'overloaded' });
+  });
+
+  it('forgets one whose client is gone', async () => {
+    const { clock, ask, begin } = opened();
+    const { id, files } = await begin();
+    await clock.advance(BACKUP_IDLE_MS);
+    await expect(ask({ type: 'read', id, name: files[0]!.name, offset: 0 })).rejects.toMatchObject({
+      code: 'not-found',
+    });
+  });
+
+  it.each([{ name: 'journal.json' }, { offset: -1 }, { offset: 2 ** 40 }])('refuses the piece %j', async (wrong) => {
+    const { ask, begin } = opened();
+    const { id, files } = await begin();
+    const step = { type: 'read', id, name: files[0]!.name, offset: 0, ...wrong };
+    await expect(ask(step)).rejects.toMatchObject({ code: 'malformed' });
+  });
+});

@@ -1,0 +1,133 @@
+import { describe, expect, it } from 'vitest';
+import { defineState, map, openClient, openReplicaOn } from '../../../src/entries/state.js';
+import { MultiPaxosNode } from '../../../src/entries/paxos.js';
+import { MemoryJournal } from '../../../src/entries/storage/memory.js';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
+import { ids, StateCluster } from './cluster.js';
+
+const state = defineState({ values: map<string, number>() }, {});
+const d = { id: 'd', address: null };
+
+async function started() {
+  const cluster = await StateCluster.start(state);
+  const leader = cluster.leader!.transport.id;
+  const [follower, other] = ids.filter((id) => id !== leader) as [string, string];
+  const client = cluster.client(state, { members: [follower] });
+  const voters = async () => {
+    const { members } = await cluster.settled(client.clusterStatus());
+    return members.flatMap(({ id, voter }) => (voter ? id : [])).sort();
+  };
+  const refusal = (call: Promise<unknown>) => cluster.settled(call.catch((error: unknown) => error));
+  return { cluster, client, leader, follower, other, voters, refusal };
+}
+
+describe('a client that operates a cluster', () => {
+  it('gets the status from the leader, though it knows only a follower', async () => {
+    const { cluster, client, leader } = await started();
+    expect(await cluster.settled(client.clusterStatus())).toMatchObject({ leader, problems: [] });
+  });
+
+  it('adds a voter', async () => {
+    const { cluster, client, voters } = await started();
+    await cluster.open('d', state, { members: undefined });
+    await cluster.settled(client.changeMembers({ type: 'add', member: d }));
+    expect(await voters()).toEqual(['a', 'b', 'c', 'd']);
+  });
+
+  it('removes the leader itself', async () => {
+    const { cluster, client, leader, follower, other, voters } = await started();
+    await cluster.settled(client.changeMembers({ type: 'remove', member: leader }));
+    expect(await voters()).toEqual([follower, other]);
+  });
+
+  it('removes a leader that has just died', async () => {
+    const { cluster, client, leader, follower, other, voters } = await started();
+    await voters();
+    await cluster.crash(leader);
+    await cluster.settled(client.changeMembers({ type: 'remove', member: leader }));
+    expect(await voters()).toEqual([follower, other]);
+  });
+
+  it('is refused a removal that leaves no live majority', async () => {
+    const { cluster, client, follower, other, refusal } = await started();
+    await cluster.crash(other);
+    const error = await refusal(client.changeMembers({ type: 'remove', member: follower }));
+    expect(error).toMatchObject({ code: 'no-live-majority', outcome: 'failed' });
+  });
+
+  it('is not refused with force', async () => {
+    const { cluster, client, follower, other, refusal } = await started();
+    await cluster.crash(other);
+    const error = await refusal(client.changeMembers({ type: 'remove', member: follower }, { force: true }));
+    expect(error).toMatchObject({ outcome: 'unknown' });
+  });
+
+  it('hears that a new voter does not answer, and does not try again', async () => {
+    const { client, refusal } = await started();
+    const error = await refusal(client.changeMembers({ type: 'add', member: d }));
+    expect(error).toMatchObject({ code: 'timeout', message: expect.stringContaining('it stays a learner') });
+  });
+
+  it('hands leadership to a member that it names', async () => {
+    const { cluster, client, other } = await started();
+    expect(await cluster.settled(client.transferLeadership(other))).toBe(other);
+    expect(cluster.leader!.transport.id).toBe(other);
+  });
+
+  it('hands leadership to any other member', async () => {
+    const { cluster, client, follower, other } = await started();
+    expect([follower, other]).toContain(await cluster.settled(client.transferLeadership()));
+  });
+
+  it('does not hand over again when its request is repeated at the next leader', async () => {
+    const { cluster, leader, follower } = await started();
+    const again = cluster.leader!.ask({ $cluster: 'transfer', from: follower, to: null });
+    expect(await cluster.settled(again)).toBe(leader);
+  });
+
+  it('gives up without a majority, and says that nothing was changed', async () => {
+    const { cluster, client, leader, other, refusal } = await started();
+    for (const id of [leader, other]) await cluster.crash(id);
+    const error = await refusal(client.changeMembers({ type: 'remove', member: other }));
+    expect(error).toMatchObject({ code: 'timeout', outcome: 'failed', message: expect.stringContaining('no leader') });
+  });
+
+  it('is refused on a transport that is only served', async () => {
+    const { cluster, leader, refusal } = await started();
+    const network = new MemoryNetwork({ clock: cluster.clock });
+    cluster.leader!.serve(network.transport(leader));
+    const page = openClient({ transport: network.transport('page'), members: [leader], state, clock: cluster.clock });
+    const error = await refusal(page.changeMembers({ type: 'remove', member: leader }));
+    expect(error).toMatchObject({ code: 'permission-denied' });
+  });
+
+  it.each([
+    [{ $cluster: 'change' }, 'invalid-option'],
+    [{ $cluster: 'change', change: { type: 'remove', member: 'a' }, force: 'yes' }, 'invalid-option'],
+    [{ $cluster: 'transfer', to: 7 }, 'invalid-option'],
+    [{ $cluster: 'backup', step: { type: 'begin' } }, 'not-supported'],
+    [{ $cluster: 'melt' }, 'malformed'],
+  ])('is refused %j', async (request, code) => {
+    const { client, refusal } = await started();
+    expect(await refusal(client.ask(request))).toMatchObject({ code });
+  });
+});
+
+describe('a member that operates its cluster', () => {
+  it.each(['leader', 'follower'] as const)('removes another as a %s', async (role) => {
+    const scene = await started();
+    const member = scene.cluster.replicas.get(scene[role])!;
+    await scene.cluster.settled(member.changeMembers({ type: 'remove', member: scene.other }));
+    expect(await scene.voters()).not.toContain(scene.other);
+  });
+
+  it('says that Multi-Paxos cannot hand over', async () => {
+    const cluster = new StateCluster();
+    const parts = { transport: cluster.network.transport('a'), journal: new MemoryJournal(), clock: cluster.clock };
+    const member = await cluster.settled(
+      openReplicaOn({ ...parts, state }, (given) => MultiPaxosNode.open({ ...given, members: { a: null } })),
+    );
+    const error = await cluster.settled(member.transferLeadership().catch((error: unknown) => error));
+    expect(error).toMatchObject({ code: 'not-supported' });
+  });
+});
