@@ -117,7 +117,7 @@ function copyLayer(layer: NamedLayer, problems: ConfigProblem[]): NamedLayer {
 
 /** All layers in one, later ones above. */
 function mergeLayers(layers: readonly NamedLayer[]): ConfigValues {
-  return layers.reduce<unknown>((merged, { values }) => merge(merged, values), {}) as ConfigValues;
+  return merge([{}, ...layers.map(({ values }) => values)]) as ConfigValues;
 }
 
 /** Where a setting that holds stands; for one that is missing, where it is empty, or the group that lacks it. */

@@ -1,6 +1,6 @@
 import type { StandardSchema } from '../core/standard-schema.js';
 import type { ConfigValues } from './source.js';
-import { childOf, isGroup, plainName, type Path } from './tree.js';
+import { childOf, isGroup, namesAlike, type Path } from './tree.js';
 
 /** The names by which a schema asks for the parts of a value. */
 export interface Names {
@@ -63,8 +63,7 @@ export function rename(value: unknown, names: Names, refuse: (path: Path, messag
 
 function spellingOf(name: string, { parts }: Names): string {
   if (parts.has(name)) return name;
-  const plain = plainName(name);
-  const alike = Array.from(parts.keys()).filter((known) => plainName(known) === plain);
+  const alike = namesAlike(name, parts, () => Array.from(parts.keys()));
   return alike.length === 1 ? alike[0]! : name;
 }
 

@@ -1,6 +1,6 @@
 import type { SchemaIssue, SchemaResult, StandardSchema } from '../core/standard-schema.js';
 import type { ConfigValues } from './source.js';
-import { replaceAt, valueAt, type Path } from './tree.js';
+import { replacerOf, valueAt, type Path } from './tree.js';
 
 const NUMBER = /^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i;
 const SWITCHES: Readonly<Record<string, boolean>> = {
@@ -88,6 +88,7 @@ export async function check<Output>(
     const result = await schema['~standard'].validate(read);
     if (result.issues === undefined) return { result, read };
     const complaints = new Map(result.issues.map((issue) => [JSON.stringify(pathOf(issue)), issue]));
+    const replaceAt = replacerOf(); // for each round: the schema may keep or freeze what it got
     let isOther = false;
     for (const [key, issue] of complaints) {
       const path = pathOf(issue);

@@ -25,29 +25,55 @@ export function childOf(value: unknown, name: string): unknown {
   if (Array.isArray(value)) return /^\d+$/.test(name) ? (value as unknown[])[Number(name)] : undefined;
   if (!isGroup(value)) return undefined;
   if (Object.hasOwn(value, name)) return value[name];
-  const other = Object.keys(value).find((key) => plainName(key) === plainName(name));
+  const [other] = namesAlike(name, value, () => Object.keys(value));
   return other === undefined ? undefined : value[other];
+}
+
+const spellings = /* @__PURE__ */ new WeakMap<object, ReadonlyMap<string, readonly string[]>>();
+
+/** Those names of an object that are the same as a name to people. They are listed once, so the object must not get new ones. */
+export function namesAlike(name: string, owner: object, namesOf: () => readonly string[]): readonly string[] {
+  if (!spellings.has(owner)) spellings.set(owner, collect(namesOf().map((known) => [plainName(known), known])));
+  return spellings.get(owner)!.get(plainName(name)) ?? [];
+}
+
+/** The values of each name. */
+function collect<Value>(entries: readonly (readonly [string, Value])[]): Map<string, Value[]> {
+  const collected = new Map<string, Value[]>();
+  for (const [name, value] of entries) {
+    if (!collected.has(name)) collected.set(name, []);
+    collected.get(name)!.push(value);
+  }
+  return collected;
 }
 
 export function valueAt(value: unknown, path: Path): unknown {
   return path.reduce(childOf, value);
 }
 
-/** A copy with another value at a path, which must lead somewhere. */
-export function replaceAt(value: unknown, [name, ...rest]: Path, replacement: unknown): unknown {
-  if (name === undefined) return replacement;
-  const child = replaceAt(childOf(value, name), rest, replacement);
-  if (Array.isArray(value)) return (value as unknown[]).with(Number(name), child);
-  return { ...(value as ConfigValues), [name]: child };
+/**
+ * Makes a function that gives a copy with another value at a path, which must lead somewhere. It changes its own copies in place, so
+ * that many values of a group cost one copy.
+ */
+export function replacerOf(): (value: unknown, path: Path, replacement: unknown) => unknown {
+  const copies = new Set<unknown>();
+  return function replaceAt(value, [name, ...rest], replacement): unknown {
+    if (name === undefined) return replacement;
+    const child = replaceAt(childOf(value, name), rest, replacement);
+    const copy = copies.has(value) ? value : Array.isArray(value) ? value.slice() : { ...(value as ConfigValues) };
+    copies.add(copy);
+    // An assignment would not take __proto__ for a name as others.
+    return Object.defineProperty(copy, name, { value: child, enumerable: true, writable: true, configurable: true });
+  };
 }
 
 /** Later values win. Groups are merged; lists are replaced as a whole, like all else. */
-export function merge(lower: unknown, higher: unknown): unknown {
-  if (!isGroup(lower) || !isGroup(higher)) return higher;
-  const merged = new Map(Object.entries(lower));
-  for (const [name, value] of Object.entries(higher))
-    merged.set(name, merged.has(name) ? merge(merged.get(name), value) : value);
-  return Object.fromEntries(merged); // which takes __proto__ for a name as others
+export function merge(values: readonly unknown[]): unknown {
+  const groups = values.slice(values.findLastIndex((value) => !isGroup(value)) + 1) as ConfigValues[];
+  if (groups.length <= 1) return values.at(-1);
+  const parts = collect(groups.flatMap((group) => Object.entries(group)));
+  // It takes __proto__ for a name as others.
+  return Object.fromEntries(Array.from(parts, ([name, part]) => [name, merge(part)]));
 }
 
 /** Whether settings are equal: two readings of the same sources, or what a schema made of them. */

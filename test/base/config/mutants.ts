@@ -6,8 +6,8 @@ export const configMutants: readonly Mutant[] = [
     name: 'earlier sources win',
     suite: 'test/base/config/config.test.ts',
     file: 'base/config/build.ts',
-    find: 'merge(merged, values), {})',
-    replace: 'merge(values, merged), {})',
+    find: '...layers.map(({ values }) => values)]',
+    replace: '...layers.map(({ values }) => values).reverse()]',
   },
   {
     name: '__proto__ in a file is a setting',

@@ -40,5 +40,5 @@ function parse(args: readonly string[]): ConfigValues {
     const value: unknown = values.length === 1 ? values[0] : values;
     return name.split('.').reduceRight<unknown>((inner, part) => Object.fromEntries([[part, inner]]), value);
   });
-  return each.reduce(merge, {}) as ConfigValues;
+  return merge([{}, ...each]) as ConfigValues;
 }

@@ -1,5 +1,5 @@
-import { isGroup, plainName, valueAt, type Path } from '../tree.js';
-import { LineError, type ParsedFile } from './lines.js';
+import { isGroup, type Path } from '../tree.js';
+import { LineError, Lines, type ParsedFile } from './lines.js';
 import { loadToml } from './load.js';
 
 type Parse = (text: string) => unknown;
@@ -8,7 +8,8 @@ type Parse = (text: string) => unknown;
 export async function parseToml(text: string): Promise<ParsedFile> {
   const { parse, TomlError } = await loadToml();
   try {
-    return { values: parse(text), lineOf: (path) => lineOf(text, path, parse) };
+    let lines: Lines | undefined;
+    return { values: parse(text), lineOf: (path) => (lines ??= linesOf(text, parse)).get(path) };
   } catch (error) {
     if (!(error instanceof TomlError)) throw error;
     // Behind the first line the message quotes the file.
@@ -17,14 +18,20 @@ export async function parseToml(text: string): Promise<ParsedFile> {
   }
 }
 
-/** How much is parsed again to find a line, in characters. */
+/** How much is parsed again to find the lines, in characters. */
 const MAX_SEARCH = 10_000_000;
 
 /**
- * The line where a setting stands. The parser does not tell, so it is given one statement after another; only errors need it. O(size of
+ * The lines where settings stand. The parser does not tell, so it is given one statement after another; only errors need them. O(size of
  * the file), and more for statements of many lines.
  */
-function lineOf(text: string, path: Path, parse: Parse): number | undefined {
+function linesOf(text: string, parse: Parse): Lines {
+  const found = new Lines();
+  const note = (path: Path, value: unknown, line: number): void => {
+    if (found.get(path) === undefined) found.set(path, line);
+    if (!isGroup(value) && !Array.isArray(value)) return;
+    for (const [name, part] of Object.entries(value)) note([...path, name], part, line);
+  };
   const lines = text.split('\n');
   const counts = new Map<string, number>();
   let table: Path = [];
@@ -36,12 +43,10 @@ function lineOf(text: string, path: Path, parse: Parse): number | undefined {
     if (said === undefined) continue; // it goes on in the next line
     const isTable = /^\s*\[/.test(statement);
     if (isTable) table = tableOf(said, /^\s*\[\[/.test(statement), counts);
-    const isWithin = table.every((name, i) => plainName(name) === plainName(path[i] ?? ''));
-    const isHere = isTable ? table.length === path.length : valueAt(said, path.slice(table.length)) !== undefined;
-    if (isWithin && isHere) return first + 1;
+    note(table, isTable ? null : said, first + 1);
     first = last + 1;
   }
-  return undefined;
+  return found;
 }
 
 function parsed(statement: string, parse: Parse): unknown {

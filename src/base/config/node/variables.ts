@@ -117,18 +117,18 @@ const ADDRESS = /^(.+)_PORT_(\d+)_(?:TCP|UDP|SCTP)_ADDR$/;
 function serviceLinks(variables: Readonly<Record<string, string | undefined>>, prefix: string): ReadonlySet<string> {
   const links = new Set<string>();
   const own = Object.entries(variables).filter(([name]) => name.startsWith(prefix));
+  const ports = new Set<string>();
   for (const [name, host] of own) {
     const [, service, port] = ADDRESS.exec(name) ?? [];
     if (service === undefined) continue;
     const link = name.slice(0, -'_ADDR'.length);
     for (const end of ['', '_PROTO', '_PORT', '_ADDR']) links.add(`${link}${end}`);
-    for (const [other, text] of own) {
-      const isLink =
-        (other === `${service}_PORT` && text === variables[link]) ||
-        (other === `${service}_SERVICE_HOST` && text === host) ||
-        (other.startsWith(`${service}_SERVICE_PORT`) && text === port);
-      if (isLink) links.add(other);
-    }
+    if (variables[`${service}_PORT`] === variables[link]) links.add(`${service}_PORT`);
+    if (variables[`${service}_SERVICE_HOST`] === host) links.add(`${service}_SERVICE_HOST`);
+    ports.add(`${service}=${port}`);
   }
+  for (const [name, text] of own)
+    for (const { index } of name.matchAll(/_SERVICE_PORT/g))
+      if (ports.has(`${name.slice(0, index)}=${text}`)) links.add(name);
   return links;
 }

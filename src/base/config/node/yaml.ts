@@ -7,7 +7,6 @@ const NO_SETTING = 'a line is not a setting such as port: 80; there must be a sp
 const MISTAKES: Readonly<Record<string, string>> = {
   TAB_AS_INDENT: 'a line is indented with a tab: use spaces',
   BAD_INDENT: 'a line is indented differently from those beside it, or a bracket before it is not closed',
-  DUPLICATE_KEY: 'a name is there twice',
   MISSING_CHAR: 'a quote, a bracket, a comma or a colon is missing',
   MULTIPLE_DOCS: 'there is more than one document: remove the --- and what follows, or save them as two files',
   BLOCK_AS_IMPLICIT_KEY: 'a text has a colon, or a line is indented too far: put the text in quotes',
@@ -20,7 +19,9 @@ const SPECIAL = 'a value begins with a sign that has a meaning in YAML, such as 
 export async function parseYaml(text: string): Promise<ParsedFile> {
   const { isAlias, isMap, isScalar, isSeq, LineCounter, parseDocument } = await loadYaml();
   const counter = new LineCounter();
-  const document = parseDocument(text, { merge: true, prettyErrors: false, lineCounter: counter, logLevel: 'error' });
+  // Its own check for unique names compares each with all others.
+  const options = { merge: true, uniqueKeys: false, prettyErrors: false, lineCounter: counter };
+  const document = parseDocument(text, { ...options, logLevel: 'error' });
   const lineAt = (offset: number): number => counter.linePos(offset).line;
   const [mistake] = [...document.errors, ...document.warnings];
   if (mistake !== undefined) throw new LineError(lineAt(mistake.pos[0]), MISTAKES[mistake.code] ?? SPECIAL);
@@ -35,7 +36,11 @@ export async function parseYaml(text: string): Promise<ParsedFile> {
     node === null || (isScalar(node) && node.value === null && !node.source && node.tag === undefined);
   const walk = (node: unknown, path: Path): void => {
     if (isMap(node)) {
+      const names = new Set<unknown>();
       for (const { key, value } of node.items as YamlPair<YamlNode, YamlNode | null>[]) {
+        const name = isScalar(key) ? key.value : key;
+        if (names.has(name)) throw new LineError(lineAt(key.range?.[0] ?? 0), 'a name is there twice');
+        names.add(name);
         const child = [...path, isScalar(key) ? String(key.value) : String(key)];
         lines.set(child, lineAt(key.range?.[0] ?? 0));
         walk(value, child);

@@ -1,0 +1,37 @@
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { z } from 'zod';
+import { replacerOf } from '../../../src/base/config/tree.js';
+import { defaults, openConfig, type ConfigSource } from '../../../src/entries/config.js';
+import { flags } from '../../../src/entries/config/node.js';
+
+const group = <Value>(count: number, nameOf: (at: number) => string, value: Value): Record<string, Value> =>
+  Object.fromEntries(Array.from({ length: count }, (_, at) => [nameOf(at), value]));
+
+/** How many names of groups are listed while so many settings are read. */
+async function namesListed(count: number, sourceOf: (count: number) => ConfigSource): Promise<number> {
+  const schema = z.object(group(count, (at) => `maxSize${at}`, z.number().default(1)));
+  const spies = [vi.spyOn(Object, 'keys'), vi.spyOn(Object, 'entries'), vi.spyOn(Array, 'from')];
+  onTestFinished(() => void vi.restoreAllMocks());
+  await openConfig({ schema, sources: [sourceOf(count)] });
+  const lists = spies.flatMap((spy) => spy.mock.results.map(({ value }) => value as unknown[]));
+  vi.restoreAllMocks();
+  return lists.reduce((sum, { length }) => sum + length, 0);
+}
+
+describe('ten times the settings', () => {
+  it.each<[string, (count: number) => ConfigSource]>([
+    ['that are spelled differently', (count) => defaults(group(count, (at) => `max_size_${at}`, '5'))],
+    ['that refer to missing ones', (count) => defaults(group(count, (at) => `maxSize${at}`, '${other:5}'))],
+    ['as flags', (count) => flags(Object.keys(group(count, (at) => `--maxSize${at}=5`, null)))],
+  ])('%s take about ten times the steps', async (_, sourceOf) => {
+    expect(await namesListed(200, sourceOf)).toBeLessThan(12 * (await namesListed(20, sourceOf)));
+  });
+
+  it('are converted in one copy of their group, and the original stays', () => {
+    const given = Object.freeze({ all: Object.freeze({ a: '1', b: Object.freeze(['2']) }) });
+    const replaceAt = replacerOf();
+    const first = replaceAt(given, ['all', 'a'], 1);
+    expect(replaceAt(first, ['all', 'b', '0'], 2)).toBe(first);
+    expect(first).toEqual({ all: { a: 1, b: [2] } });
+  });
+});
