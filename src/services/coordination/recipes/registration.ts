@@ -16,7 +16,7 @@ import { unlessAway } from '../background.js';
 import { checkValue } from '../checks.js';
 import type { Session } from '../session.js';
 import type { CoordinationStore } from '../store.js';
-import { inBackground, retryCall } from '../waits.js';
+import { inBackground, retryCall, retryWhenLost } from '../waits.js';
 import { checkOwnInstance, type RegisteredInstance, type ServiceInstance } from './service-instance.js';
 
 /** What {@link Registration} is made with. */
@@ -60,10 +60,9 @@ export class Registration implements AsyncDisposable {
     const registration = new Registration(store, checkOwnInstance(instance), options);
     const unlink = linkAbort(registration.#over, [signal]);
     try {
-      await whileHeld(
-        store.clock,
-        retryCall(store, registration.#over.signal, () => registration.#write()),
-      );
+      const { signal: over } = registration.#over;
+      const write = (): Promise<void> => retryCall(store, over, () => registration.#write());
+      await whileHeld(store.clock, retryWhenLost(store, over, write));
       void registration.#keep();
       void registration.#check();
       return registration;

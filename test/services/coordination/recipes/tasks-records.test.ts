@@ -166,3 +166,23 @@ describe('a task that nearly fills a value', () => {
     expect([await tasks.get('full'), await tasks.get('next')]).toMatchObject([{ state: 'failed' }, { state: 'done' }]);
   });
 });
+
+it('a task whose checkpoint leaves no room to count its parts is given up', async () => {
+  const owners = new Owners();
+  const states = new Set<unknown>();
+  for (let bytes = 360; bytes < 392; bytes += 2) {
+    const store = owners.open({ caps: { ...owners.client().caps, maxValueBytes: 500 } });
+    const [tasks, stop] = [new Tasks(store, `jobs${bytes}`, { maxAttempts: 1 }), new AbortController()];
+    const handle = async (task: Task): Promise<void> => {
+      if (task.id !== 'all' || (await task.gather()) !== null) return;
+      await task.checkpoint('x'.repeat(bytes));
+      await task.split([1]);
+    };
+    await tasks.add('all', 0);
+    void tasks.work(handle, { signal: stop.signal });
+    await owners.run(300);
+    stop.abort();
+    states.add((await tasks.get('all'))?.state);
+  }
+  expect([...states]).toEqual(['done', 'failed']);
+});

@@ -18,6 +18,8 @@ export class Room {
   #fullUntil = -Infinity;
   /** Calls that add at the same time share one count. */
   #counting: Promise<void> | null = null;
+  /** The ends of the calls that have room, and may not have written their tasks yet. */
+  readonly #adding = new Set<Promise<void>>();
 
   constructor(table: TaskTable, maxTasks: number) {
     this.#table = table;
@@ -25,8 +27,13 @@ export class Room {
     this.#untilCount = Math.min(FIRST_COUNT, maxTasks);
   }
 
-  /** Takes the room for one task. @throws OverloadedError */
-  async take(signal: AbortSignal): Promise<void> {
+  /**
+   * Takes the room for one task.
+   *
+   * @param ended - resolves when the task is written, or will not be
+   * @throws OverloadedError
+   */
+  async take(signal: AbortSignal, ended: Promise<void>): Promise<void> {
     const { store } = this.#table;
     const count = (): Promise<void> => (this.#counting ??= this.#count().finally(() => (this.#counting = null)));
     while (this.#untilCount <= 0) {
@@ -34,9 +41,12 @@ export class Room {
       await retryCall(store, signal, () => unlessAborted(count(), signal));
     }
     this.#untilCount--;
+    this.#adding.add(ended);
+    void ended.then(() => this.#adding.delete(ended));
   }
 
   async #count(): Promise<void> {
+    await Promise.all(this.#adding); // or their room would be given out again
     const room = this.#maxTasks - (await this.#table.count(this.#maxTasks));
     this.#untilCount = Math.ceil(room / 10);
     if (room <= 0) this.#fullUntil = this.#table.store.clock.now() + COUNT_AGAIN_MS;

@@ -2,6 +2,7 @@ import { isQuorateError, QuorateError } from '../../../../base/core/errors.js';
 import { reasonOf } from '../../../../base/core/reason.js';
 import type { Report } from '../../../../base/core/report.js';
 import { backOffMs } from '../../../../base/waiting/index.js';
+import { checkValue } from '../../checks.js';
 import { unlessRefused } from '../../errors.js';
 import { isOver, isPartOf, type TaskRecord } from './record.js';
 import type { Reminder, StoredTask, TaskTable } from './table.js';
@@ -188,9 +189,12 @@ export class TaskRules {
     if (reminder.due !== task.record.due) await this.#table.forget(reminder, task, signal);
   }
 
-  /** Lets a task wait for its parts, which are there. */
+  /** Lets a task wait for its parts, which are there. @throws QuorateError with code `too-large` if it could not go on after them */
   async split(task: StoredTask, parts: number, signal: AbortSignal): Promise<void> {
     const record: TaskRecord = { ...task.record, state: 'split', worker: undefined, attempts: 0, parts, partsOver: 0 };
+    const due = this.#table.now() + this.#times.keepFailedMs;
+    const largest = { ...record, state: 'waiting', due, partsOver: parts, error: undefined };
+    checkValue(this.#table.store, JSON.stringify(largest));
     const split = await this.#table.update(task, record, signal);
     if (split !== null) await this.gather(record.id, signal);
   }

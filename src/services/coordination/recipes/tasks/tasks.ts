@@ -2,7 +2,7 @@ import { InvalidOptionError } from '../../../../base/core/errors.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../../base/core/options.js';
 import type { LogOptions, Report } from '../../../../base/core/report.js';
 import { systemRandom } from '../../../../base/core/system.js';
-import { checkSignal, whileHeld } from '../../../../base/waiting/index.js';
+import { checkSignal, deferred, whileHeld } from '../../../../base/waiting/index.js';
 import type { CallOptions } from '../../../../io/requests/call-options.js';
 import { randomOf, reporterOf } from '../../background.js';
 import { requireFencing } from '../../checks.js';
@@ -134,12 +134,13 @@ export class Tasks<Input = unknown, Result = unknown> {
     toJson('input', input);
     const signal = checkSignal(options.signal) ?? new AbortController().signal;
     const record = { id, state: 'waiting', due, input, attempts: 0 } as const;
+    const ended = deferred();
     const mayAdd = async (): Promise<boolean> => {
       if (await retryCall(this.#store, signal, () => this.#table.has(id, signal))) return false;
-      await this.#room.take(signal);
+      await this.#room.take(signal, ended.promise);
       return true;
     };
-    const added = await whileHeld(this.#store.clock, this.#table.add(record, signal, mayAdd));
+    const added = await whileHeld(this.#store.clock, this.#table.add(record, signal, mayAdd).finally(ended.resolve));
     if (added !== null) this.#table.ring(added.record.due);
     return added !== null;
   }

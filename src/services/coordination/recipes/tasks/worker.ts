@@ -3,7 +3,7 @@ import { isQuorateError, QuorateError } from '../../../../base/core/errors.js';
 import type { Report } from '../../../../base/core/report.js';
 import { backOffMs, onAbort, retryForever, waitAtMost, WakeablePause } from '../../../../base/waiting/index.js';
 import { unlessAway } from '../../background.js';
-import { inBackground, retryCall } from '../../waits.js';
+import { inBackground, retryCall, retryWhenLost } from '../../waits.js';
 import { toJson } from '../json.js';
 import { Agenda } from './agenda.js';
 import type { TaskRules } from './rules.js';
@@ -63,7 +63,8 @@ export class TaskWorker {
   async run(): Promise<void> {
     const { table, stop, concurrency, report } = this.#options;
     try {
-      await retryCall(table.store, stop, () => this.#register()); // what is wrong from the beginning is thrown
+      const register = (): Promise<unknown> => retryCall(table.store, stop, () => this.#register());
+      await retryWhenLost(table.store, stop, register); // what is wrong from the beginning is thrown
       void this.#listen();
       for (;;) await retryForever(inBackground(table.store, stop), () => this.#step(), report);
     } catch (error) {
