@@ -33,6 +33,23 @@ export function revisionOf(change: StoreChange): bigint {
   return change.type === 'put' ? change.entry.revision : change.revision;
 }
 
+const followed = /* @__PURE__ */ new WeakSet<WatchEvent>();
+
+/** Whether its watch has the next event at hand. A reader that makes a whole list of them can wait for that one. */
+export function isFollowed(event: WatchEvent): boolean {
+  return followed.has(event);
+}
+
+/** Changes that arrived together. The marked ones are copies, since an engine may give one object to several watches. */
+function together(changes: readonly StoreChange[]): readonly StoreChange[] {
+  return changes.map((change, at) => {
+    if (at === changes.length - 1) return change;
+    const copy = { ...change };
+    followed.add(copy);
+    return copy;
+  });
+}
+
 /** Follows a prefix in the best way that the engine has. */
 export function eventsOf(watch: Watch): Events {
   if (watch.engine.changesAfter !== undefined) return replayed(watch);
@@ -47,7 +64,7 @@ async function* replayed({ store, engine, prefix, signal, report }: Watch): Even
     for (let known = listing.revision; ;) {
       const answer = await retryWatch(store, signal, report, () => engine.changesAfter!(prefix, known, signal));
       if (answer.changes === null) break;
-      yield* answer.changes;
+      yield* together(answer.changes);
       known = answer.revision;
     }
   }
@@ -68,7 +85,7 @@ async function* polled({ store, engine, prefix, signal, report }: Watch): Events
     });
     const isReplaced = cluster !== undefined && cluster !== engine.cluster; // equal revisions say nothing then
     cluster = engine.cluster;
-    yield* isReplaced ? [{ type: 'resync', ...listing } as const] : changesBetween(known, listing);
+    yield* isReplaced ? [{ type: 'resync', ...listing } as const] : together(changesBetween(known, listing));
     known = listing;
   }
 }
@@ -97,7 +114,7 @@ async function* pushed(watch: Watch): Events {
       yield { type: 'resync', ...listing };
       for (let next = await changes.next(signal); next !== null; next = await changes.next(signal)) {
         cuts = 0;
-        for (const change of next) if (revisionOf(change) > listing.revision) yield change;
+        for (const change of together(next.filter((one) => revisionOf(one) > listing.revision))) yield change;
       }
     } finally {
       end();

@@ -378,16 +378,17 @@ export const coordinationMutants: readonly Mutant[] = [
   {
     name: 'a watch keeps instances that left during an outage',
     suite: 'test/services/coordination/recipes/second-times.test.ts',
-    file: 'services/coordination/recipes/registry.ts',
-    find: 'found.clear();',
+    file: 'services/coordination/recipes/instances.ts',
+    find: '[this.#byKey, this.#byAddress] = [new Map(), new Map()];',
     replace: '',
   },
   {
     name: 'each change of a service prolongs the grace of a dead server',
     suite: 'test/services/coordination/recipes/second-times.test.ts',
     file: 'services/coordination/recipes/registry-endpoints.ts',
-    find: 'Math.min(until, graceEnd)',
-    replace: 'graceEnd',
+    find: 'isKnown = !isFollowed(event);',
+    replace:
+      'isKnown = true; for (const [at, one] of missing) missing.set(at, { ...one, until: clock.now() + graceMs });',
   },
   {
     name: 'a key that a transaction writes outlives its session',

@@ -63,8 +63,16 @@ export class Election {
   async *observe(options: CallOptions = {}): AsyncGenerator<Holder | null, never, undefined> {
     const signal = signalOf('observe', options);
     const { store, prefix } = this.#queue;
+    let behind: Holder[] = [];
+    // New candidates stand behind the known ones, so the next of these leads if it is still there.
+    const find = async (): Promise<Holder | null> => {
+      const next = behind.at(-1);
+      const isThere = next !== undefined && (await store.get(next.key, { signal }))?.revision === next.token;
+      if (!isThere) behind = await this.#queue.holders(signal);
+      return behind.pop() ?? null;
+    };
     for (let last: Holder | null | undefined; ;) {
-      const leader = await retryWatch(store, signal, this.#report, () => this.#queue.first(signal));
+      const leader = await retryWatch(store, signal, this.#report, find);
       if (last === undefined || leader?.token !== last?.token) yield leader;
       last = leader;
       if (leader === null) await untilAny(store, prefix, { signal, onError: this.#report });

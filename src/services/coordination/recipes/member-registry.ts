@@ -6,11 +6,11 @@ import type { Membership } from '../../../replication/membership/membership.js';
 import type { Endpoint } from '../../../traffic/health/endpoint.js';
 import { checkName } from '../checks.js';
 import { signalOf } from '../waits.js';
+import { Instances } from './instances.js';
 import type { Registration } from './registration.js';
 import { skippingInvalid, toEndpoint } from './registry-endpoints.js';
 import {
   checkOwnInstance,
-  mergeInstances,
   type RegisteredInstance,
   type ServiceInstance,
   type ServiceRegistration,
@@ -72,27 +72,28 @@ export class MemberRegistry implements ServiceRegistry {
 
   /** Yields all instances of a service, and again when they have changed, until the membership is closed. A slow reader gets the newest list only. */
   watch(service: string, options: CallOptions = {}): AsyncIterableIterator<readonly RegisteredInstance[]> {
-    const prefix = prefixOf(service);
-    return this.#follow(() => this.#instances(prefix), signalOf('watch', options));
+    const [prefix, known] = [prefixOf(service), new Instances()];
+    return this.#follow(() => this.#instances(prefix, known), signalOf('watch', options));
   }
 
   /** The instances of a service as servers for balancers, `balancedFetch` and `rpcClient`. Those that drain have weight 0. */
   endpoints(service: string, options: CallOptions = {}): AsyncIterableIterator<readonly Endpoint[]> {
-    const prefix = prefixOf(service);
-    return skippingInvalid(this.#follow(() => this.#instances(prefix).map(toEndpoint), signalOf('endpoints', options)));
+    const [prefix, known] = [prefixOf(service), new Instances()];
+    const newest = (): Endpoint[] => this.#instances(prefix, known).map(toEndpoint);
+    return skippingInvalid(this.#follow(newest, signalOf('endpoints', options)));
   }
 
-  #instances(prefix: string): readonly RegisteredInstance[] {
+  #instances(prefix: string, known = new Instances()): readonly RegisteredInstance[] {
     this.#membership.ended.throwIfAborted();
     const living = this.#membership.members().filter(({ state }) => state === 'alive' || state === 'suspect');
     // As in a store the newest counts: that of the member that began last, and of its entries the one that it has set last.
     const entries = living.flatMap(({ metadata, run }) =>
       Object.entries(metadata)
         .filter(([key]) => key.startsWith(prefix))
-        .map(([, text]) => ({ text, revision: startOf(run) }))
+        .map(([key, text]) => ({ key: `${run} ${key}`, text, revision: startOf(run) }))
         .reverse(),
     );
-    return mergeInstances(entries);
+    return known.replace(entries).list();
   }
 
   #follow<List>(newest: () => List, signal: AbortSignal | undefined): Feed<List> {

@@ -5,11 +5,13 @@ import { whileHeld, withAnySignal } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import { reporterOf, unlessAway } from '../background.js';
 import { checkName, requireFencing } from '../checks.js';
+import type { Entry } from '../entry.js';
 import { unlessRefused } from '../errors.js';
 import type { Session } from '../session.js';
 import type { CoordinationStore } from '../store.js';
 import { retryCall, retryWhenLost, signalOf } from '../waits.js';
 import { leave, LOCK_FAILED, Place, type Grant } from './grant.js';
+import { takePlace, type QueuePlace } from './queue-place.js';
 import type { OwnerOptions } from './queue.js';
 import { sharedSession } from './shared-session.js';
 
@@ -26,6 +28,9 @@ export interface NodeNumber extends Grant {
 
 /** Attempts get numbers, so that a process recognises a key that it created when the answer was lost. */
 let attempts = 0;
+
+/** What the names of places in line begin with. They lie beside the numbers, so that one listing shows both. */
+const IN_LINE = 'wait-';
 
 /**
  * Gives each process a small number of its own, the lowest that is free: for Snowflake ids, shards or ports.
@@ -58,7 +63,8 @@ export class NodeNumbers {
   }
 
   /**
-   * Takes the lowest number that is free. O(numbers taken).
+   * Takes the lowest number that is free, and that no process before it is about to take. A few requests, also when many processes ask at
+   * once; one or two of them list the numbers that are taken.
    *
    * @throws OverloadedError when all are taken
    * @throws QuorateError with code `unavailable` when the engine cannot be reached
@@ -72,27 +78,51 @@ export class NodeNumbers {
     return whileHeld(this.#store.clock, taking);
   }
 
+  /** Processes that meet stand in line, and each tries the free number of its place: not all the same one. None waits for another. */
   async #takeWith(session: Session, signal: AbortSignal): Promise<NodeNumber> {
-    const store = this.#store;
-    for (;;) {
-      const { entries } = await retryCall(store, signal, () => store.list(this.#prefix, { signal }));
-      const number = this.#lowestFree(new Set(entries.map(({ key }) => key)));
-      const key = this.#prefix + number;
-      const token = await this.#create(key, session, signal);
-      if (token === null) continue;
-      return Object.assign(new Place({ store, session, report: this.#report }, { key, token }), { number });
+    const [store, prefix] = [this.#store, this.#prefix];
+    const owner = { store, session, report: this.#report };
+    const attempt = `${session.id}-${++attempts}`;
+    const value = `${this.#owner} ${attempt}`.trimStart();
+    const kind = { isShared: true, abortsOnRelease: false, waits: true, line: undefined };
+    const inLine = { ...owner, ...kind, prefix, name: `${IN_LINE}${attempt}.`, owner: value };
+    let place: QueuePlace | undefined;
+    try {
+      for (;;) {
+        const { entries } = await retryCall(store, signal, () => store.list(prefix, { signal }));
+        const ahead = this.#countAhead(entries, place);
+        const number = this.#free(entries, ahead);
+        const key = prefix + number;
+        const token = place === undefined && ahead > 0 ? null : await this.#create(key, value, session, signal);
+        if (token !== null) return Object.assign(new Place(owner, { key, token }), { number });
+        place ??= (await takePlace(inLine, signal)).place;
+      }
+    } finally {
+      void place?.release();
     }
   }
 
-  #lowestFree(taken: ReadonlySet<string>): number {
-    for (let number = 0; number < this.#count; number++) if (!taken.has(this.#prefix + number)) return number;
-    throw new OverloadedError(`the numbers of ${this.#prefix}`, this.#count);
+  /** How many stand in line before a place, and have no number yet. A place has the same value as its number. */
+  #countAhead(entries: readonly Entry[], place: QueuePlace | undefined): number {
+    const line = this.#prefix + IN_LINE;
+    const served = new Set(entries.filter(({ key }) => !key.startsWith(line)).map(({ text }) => text));
+    const isAhead = ({ revision, text }: Entry): boolean => revision < (place?.token ?? Infinity) && !served.has(text);
+    return entries.filter(isAhead).length;
+  }
+
+  /** The free number after so many others, or else the last one: those who stand before may be dead. */
+  #free(entries: readonly Entry[], skipped: number): number {
+    const taken = new Set(entries.map(({ key }) => key));
+    const free: number[] = [];
+    for (let number = 0; number < this.#count && free.length <= skipped; number++)
+      if (!taken.has(this.#prefix + number)) free.push(number);
+    if (free.length === 0) throw new OverloadedError(`the numbers of ${this.#prefix}`, this.#count);
+    return free.at(-1)!;
   }
 
   /** Resolves with the revision of the new key, or with null when another process has it. */
-  async #create(key: string, session: Session, signal: AbortSignal): Promise<bigint | null> {
+  async #create(key: string, value: string, session: Session, signal: AbortSignal): Promise<bigint | null> {
     const store = this.#store;
-    const value = `${this.#owner} ${session.id}-${++attempts}`.trimStart();
     try {
       return await retryCall(store, signal, async () => {
         const revision = await unlessRefused('conflict', store.put(key, value, { ifRevision: 0n, session, signal }));

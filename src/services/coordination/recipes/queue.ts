@@ -161,8 +161,13 @@ export class Queue {
 
   /** Who stands first. */
   async first(signal?: AbortSignal): Promise<Holder | null> {
+    return (await this.holders(signal)).at(-1) ?? null;
+  }
+
+  /** Who stands in it, from the last to the first. */
+  async holders(signal?: AbortSignal): Promise<Holder[]> {
     const { entries } = await this.store.list(this.prefix, { signal });
-    const [first] = entries.toSorted((a, b) => (a.revision < b.revision ? -1 : 1));
-    return first === undefined ? null : { key: first.key, token: first.revision, owner: first.text };
+    const holders = entries.map(({ key, revision, text }) => ({ key, token: revision, owner: text }));
+    return holders.sort((a, b) => (a.token > b.token ? -1 : 1));
   }
 }

@@ -3,38 +3,52 @@ import { ClosedError } from '../../../base/core/errors.js';
 import { Feed, onDeadline } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import type { Endpoint } from '../../../traffic/health/endpoint.js';
+import type { WatchEvent } from '../store.js';
+import { isFollowed } from '../watches.js';
+import { byAddress, Instances } from './instances.js';
 import type { RegisteredInstance } from './service-instance.js';
 
-interface Known {
+interface Missing {
   readonly instance: RegisteredInstance;
   /** When it leaves the list. */
   readonly until: number;
 }
 
-/** Gives the lists of instances, until the signal aborts. */
-type Follow = (signal: AbortSignal) => AsyncIterable<readonly RegisteredInstance[]>;
+/** Gives the changes of a service, until the signal aborts. */
+type Follow = (signal: AbortSignal) => AsyncIterable<WatchEvent>;
 
-/** The servers of lists of instances. One that is missing without a word stays for a while. */
+/** The servers of a service. One that is missing without a word stays for a while. A list is made only when it is read. */
 export function endpointsOf(
   follow: Follow,
   { clock, graceMs, signal }: CallOptions & { readonly clock: Clock; readonly graceMs: number },
 ): Feed<readonly Endpoint[]> {
   const over = new AbortController();
-  let known: ReadonlyMap<string, Known> | undefined;
+  const instances = new Instances();
+  /** By address, in the order in which they leave the list. */
+  const missing = new Map<string, Missing>();
+  let isKnown = false;
   let following: Promise<void> | undefined;
   let cancel: Cancel = () => {};
   const dropOld = (): void => {
     cancel();
-    known = new Map(Array.from(known!).filter(([, { until }]) => until > clock.now()));
-    const firstEnd = Array.from(known.values()).reduce((first, { until }) => Math.min(first, until), Infinity);
-    cancel = onDeadline(clock, firstEnd - clock.now(), dropOld);
+    for (const [address, { until }] of missing) {
+      if (until > clock.now()) {
+        cancel = onDeadline(clock, until - clock.now(), dropOld);
+        break;
+      }
+      missing.delete(address);
+    }
     feed.changed();
   };
   const run = async (): Promise<void> => {
     try {
-      for await (const instances of follow(over.signal)) {
-        known = update(known ?? new Map(), instances, clock.now() + graceMs);
-        dropOld();
+      for await (const event of follow(over.signal)) {
+        for (const instance of instances.apply(event)) {
+          missing.delete(instance.address);
+          if (!instance.isDraining) missing.set(instance.address, { instance, until: clock.now() + graceMs });
+        }
+        isKnown = !isFollowed(event);
+        if (isKnown) dropOld();
       }
     } catch (error) {
       feed.fail(error);
@@ -44,23 +58,14 @@ export function endpointsOf(
   };
   const newest = (): readonly Endpoint[] | undefined => {
     following ??= run(); // not before it is read: a watch keeps the process alive
-    return known && Array.from(known.values(), ({ instance }) => toEndpoint(instance));
+    if (!isKnown) return undefined;
+    const stay = Array.from(missing.values(), ({ instance }) => instance).filter(
+      ({ address }) => !instances.has(address),
+    );
+    return [...instances.list(), ...stay].sort(byAddress).map(toEndpoint);
   };
   const feed = new Feed({ newest, signal, stop: () => over.abort(new ClosedError('the list of servers')) });
   return feed;
-}
-
-function update(
-  known: ReadonlyMap<string, Known>,
-  found: readonly RegisteredInstance[],
-  graceEnd: number,
-): ReadonlyMap<string, Known> {
-  const updated = new Map(found.map((instance) => [instance.address, { instance, until: Infinity }]));
-  for (const [address, { instance, until }] of known) {
-    if (updated.has(address) || instance.isDraining) continue;
-    updated.set(address, { instance, until: Math.min(until, graceEnd) });
-  }
-  return updated;
 }
 
 /** Tells `followEndpoints` that each entry is the word of another process: an invalid one must not hide the others. */

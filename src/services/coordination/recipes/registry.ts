@@ -6,17 +6,13 @@ import type { CallOptions } from '../../../io/requests/call-options.js';
 import type { Endpoint } from '../../../traffic/health/endpoint.js';
 import { reporterOf, WATCH_FAILED } from '../background.js';
 import { checkName } from '../checks.js';
-import type { Entry } from '../entry.js';
-import type { CoordinationStore } from '../store.js';
+import type { CoordinationStore, WatchEvent } from '../store.js';
 import { signalOf } from '../waits.js';
+import { isFollowed } from '../watches.js';
+import { Instances } from './instances.js';
 import { Registration } from './registration.js';
 import { endpointsOf, skippingInvalid } from './registry-endpoints.js';
-import {
-  mergeInstances,
-  type RegisteredInstance,
-  type ServiceInstance,
-  type ServiceRegistry,
-} from './service-instance.js';
+import type { RegisteredInstance, ServiceInstance, ServiceRegistry } from './service-instance.js';
 import { stoppable } from './stoppable.js';
 
 /**
@@ -72,10 +68,10 @@ export class Registry implements ServiceRegistry {
   /** The instances of a service, by address. */
   async list(service: string, options?: CallOptions): Promise<readonly RegisteredInstance[]> {
     const { entries } = await this.#store.list(prefixOf(service), { signal: signalOf('list', options) });
-    return mergeInstances(entries);
+    return new Instances().replace(entries).list();
   }
 
-  /** Yields all instances of a service, and again after each change. Each list costs O(instances). */
+  /** Yields all instances of a service, and again after changes. Changes that arrive together give one list. Each list costs O(instances). */
   watch(service: string, options: CallOptions = {}): AsyncIterableIterator<readonly RegisteredInstance[]> {
     const prefix = prefixOf(service);
     return stoppable(signalOf('watch', options), (signal) => this.#follow(prefix, signal));
@@ -92,20 +88,19 @@ export class Registry implements ServiceRegistry {
     checkNumber('graceMs', graceMs, { min: 0, integer: false });
     const prefix = prefixOf(service);
     const settings = { clock: this.#store.clock, graceMs, signal: checkSignal(options.signal) };
-    return skippingInvalid(endpointsOf((signal) => this.#follow(prefix, signal), settings));
+    return skippingInvalid(endpointsOf((signal) => this.#events(prefix, signal), settings));
   }
 
   async *#follow(prefix: string, signal: AbortSignal): AsyncGenerator<readonly RegisteredInstance[], void> {
-    const found = new Map<string, Entry>();
-    for await (const event of this.#store.watch(prefix, { signal, onError: this.#reportWatch })) {
-      if (event.type === 'delete') found.delete(event.key);
-      else if (event.type === 'put') found.set(event.entry.key, event.entry);
-      else {
-        found.clear();
-        for (const entry of event.entries) found.set(entry.key, entry);
-      }
-      yield mergeInstances(found.values());
+    const instances = new Instances();
+    for await (const event of this.#events(prefix, signal)) {
+      instances.apply(event);
+      if (!isFollowed(event)) yield instances.list();
     }
+  }
+
+  #events(prefix: string, signal: AbortSignal): AsyncIterable<WatchEvent> {
+    return this.#store.watch(prefix, { signal, onError: this.#reportWatch });
   }
 }
 

@@ -2,7 +2,6 @@ import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkBoolean, checkNumber, checkOptionKeys, checkOptions, checkRecord } from '../../../base/core/options.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import type { Endpoint } from '../../../traffic/health/endpoint.js';
-import type { Entry } from '../entry.js';
 import { parseObject } from './json.js';
 
 /** A process that offers a service. */
@@ -62,28 +61,12 @@ function checkText(name: string, value: unknown, form: RegExp, allowed: string):
 }
 
 /** What is stored as an instance; `null` for what is none. */
-function parseInstance(text: string): RegisteredInstance | null {
+export function parseInstance(text: string): RegisteredInstance | null {
   try {
     return checkInstance(parseObject(text) as ServiceInstance);
   } catch {
     return null;
   }
-}
-
-/** One instance for each address: a process that was started again may find the registration of the one before. */
-export function mergeInstances(entries: Iterable<Pick<Entry, 'text' | 'revision'>>): readonly RegisteredInstance[] {
-  const found = new Map<string, { readonly instance: RegisteredInstance; readonly revision: bigint }>();
-  for (const { text, revision } of entries) {
-    const instance = parseInstance(text);
-    if (instance === null) continue;
-    const other = found.get(instance.address);
-    const isBetter =
-      other === undefined ||
-      (other.instance.isDraining === instance.isDraining ? revision > other.revision : other.instance.isDraining);
-    if (isBetter) found.set(instance.address, { instance, revision });
-  }
-  const instances = Array.from(found.values(), ({ instance }) => instance);
-  return instances.sort((a, b) => (a.address < b.address ? -1 : 1));
 }
 
 /** What `Registry` and `MemberRegistry` have in common: for programs that work with either. */
@@ -92,7 +75,7 @@ export interface ServiceRegistry {
   register(service: string, instance: ServiceInstance, options?: CallOptions): Promise<ServiceRegistration>;
   /** The instances of a service, by address. */
   list(service: string, options?: CallOptions): Promise<readonly RegisteredInstance[]>;
-  /** Yields all instances of a service, and again after each change. */
+  /** Yields all instances of a service, and again after changes. Changes that arrive together give one list. */
   watch(service: string, options?: CallOptions): AsyncIterableIterator<readonly RegisteredInstance[]>;
   /** The instances of a service as servers for balancers, `balancedFetch` and `rpcClient`. Those that drain have weight 0. */
   endpoints(service: string, options?: CallOptions): AsyncIterableIterator<readonly Endpoint[]>;
