@@ -131,17 +131,19 @@ export const ERRORS = /* @__PURE__ */ tableOf(() => ({
   'journal-corrupt': BROKEN, // Stored bytes are damaged. Replace the member, or restore a backup.
   'journal-damaged': BROKEN, // An encrypted record fails its check. Replace the member, or restore a backup.
   'journal-directory': { ...BROKEN, exit: 2 }, // The directory cannot be used. Check the path.
+  'journal-diverged': BROKEN, // The leader lacks what this member has committed. Keep a copy of its folder, and let it rejoin.
   'journal-failed': unknown(BROKEN), // A write or sync failed. Check the disk, then open the journal again.
   'journal-full': unknown(BROKEN), // The disk is full. Make room, then open the journal again.
   'journal-inconsistent': BROKEN, // The records contradict each other. Replace the member.
   'journal-key': BROKEN, // The key of an encrypted journal is missing or wrong. Pass it in `keys`.
   'journal-locked': OTHER, // Another open journal holds the directory. Close it, or use another directory.
-  'journal-lost': BROKEN, // The others know this member with another journal. Remove it, and add it with a new id.
+  'journal-lost': BROKEN, // The others know this member with another journal. Delete its folder, and let it rejoin.
   'journal-mismatch': { ...BROKEN, exit: 2 }, // The journal is of another member, cluster or version. Check the directory.
   'journal-missing-file': BROKEN, // A file of the journal is gone. Replace the member, or restore a backup.
   'journal-permission': { ...BROKEN, exit: 2 }, // The system forbids the access. Check the owner, the mode and the mount.
   'journal-plain': BROKEN, // An encrypted journal has a record that is not encrypted. See the storage guide.
   'journal-read': BROKEN, // A read failed. Check the disk, then read again.
+  'journal-reverted': BROKEN, // A member came back with less than it had confirmed. Delete its folder, and let it rejoin.
   'journal-stalled': unknown(BROKEN), // The disk did not answer in time. Check it.
 
   // ## Health, balancing and HTTP

@@ -30,9 +30,12 @@ export interface Identities {
   admitted: boolean;
   /** Who answered its introduction: whether they knew no other journal of it. */
   introductions: Record<NodeId, boolean>;
-  /** The identities of the journals of others. Persistent. */
+  /** The identities of the journals of others, and under its own id where it joined. Persistent. */
   acquaintances: Record<NodeId, string>;
 }
+
+/** Of so many ids the journals are noted. Only a cluster whose members keep coming with new ids gets there. */
+export const MAX_ACQUAINTANCES = 1024;
 
 /** By which journal a member is known: the first one that it told, which `note` makes durable. */
 export function knownJournal(
@@ -43,6 +46,7 @@ export function knownJournal(
 ): string {
   const known = acquaintances[member];
   if (known !== undefined) return known;
+  if (Object.keys(acquaintances).length >= MAX_ACQUAINTANCES) return identity;
   acquaintances[member] = identity;
   note();
   return identity;

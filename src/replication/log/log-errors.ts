@@ -68,8 +68,11 @@ export function noLiveMajorityError(silent: readonly NodeId[], moved: readonly N
     ...(silent.length > 0 ? [`${silent.join(', ')} cannot be reached`] : []),
     ...(moved.length > 0 ? [`${moved.join(', ')} may not be reachable at the new address`] : []),
   ].join(', and ');
-  const first = silent.length > 0 ? `start or remove ${silent.join(', ')} first` : 'move fewer voters at a time';
-  const remedy = `${first}, or use force if you accept that the cluster may stop`;
+  const first =
+    silent.length > 0
+      ? `start or remove ${silent.join(', ')} first ("quorate cluster remove ID")`
+      : 'move fewer voters at a time';
+  const remedy = `${first}, or use force (--force) if you accept that the cluster may stop`;
   return new QuorateError('no-live-majority', `the change would leave no live majority of voters: ${found}; ${remedy}`);
 }
 
@@ -124,15 +127,34 @@ export function applyError(cause: unknown, commands: readonly CommittedCommand[]
 export function journalLostError(id: NodeId, by: NodeId): QuorateError {
   const found = `${id} has a new journal, but ${by} knows it by another one`;
   const why = 'that one holds its votes and acknowledgements, and the member must not forget them';
-  const remedy = 'give it that journal back; if it is lost, leave the member down, or replace it by a new member';
+  const remedy = `give it that journal back; if it is lost, ${rejoinRemedy(id, 'lost-disk')}`;
   return new QuorateError('journal-lost', `${found}: ${why}; ${remedy}`);
+}
+
+/** What to do with a member whose journal cannot be trusted. */
+export function rejoinRemedy(id: NodeId, page: 'lost-disk' | 'old-copy'): string {
+  const start = 'start it with "quorate cluster start --rejoin" or the option rejoin: true of openMember';
+  return `stop ${id}, delete its folder, and ${start} ${seePage(page)}`;
+}
+
+/** Names the page of the guide that has the steps for a disaster. */
+export function seePage(page: 'lost-disk' | 'lost-majority' | 'full-disk' | 'old-copy' | 'new-addresses'): string {
+  return `(see docs/guide/disasters/${page}.md)`;
+}
+
+/** The leader's log contradicts what this member has committed. Code `journal-diverged`. */
+export function divergedError(id: NodeId, leader: NodeId, index: number): QuorateError {
+  const found = `${id} has committed entry ${index}, and the log of the leader ${leader} lacks it`;
+  const why = 'a member has run on an old copy of its folder, and acknowledged commands may be lost';
+  const remedy = `keep a copy of the folder of ${id}, which may hold them; then ${rejoinRemedy(id, 'old-copy')}`;
+  return new QuorateError('journal-diverged', `${found}: ${why}; ${remedy}`);
 }
 
 /** A new voter does not answer. Code `timeout`, outcome `unknown`. */
 export function silentError(id: NodeId, timeoutMs: number, problems: readonly MemberProblem[]): QuorateError {
   const problem = problems.find(({ member }) => member === id);
   const why = problem === undefined ? '' : ` (${problem.message})`;
-  const remedy = 'it stays a learner: start it and make the change again, or remove it';
+  const remedy = 'it stays a learner: start it and make the change again, or remove it ("quorate cluster remove ID")';
   const message = `the change of members was given up, since ${id} did not answer for ${timeoutMs} ms${why}; ${remedy}`;
   return new QuorateError('timeout', message, { outcome: 'unknown' });
 }

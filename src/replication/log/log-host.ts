@@ -16,7 +16,7 @@ import { isRoutine, tell } from '../../io/driver/node-events.js';
 import { checkCallOptions } from '../../io/requests/call-options.js';
 import { AppliedLog, type AnyEntry, type AppliedLogOptions } from './applied-log.js';
 import { CommitNotices, type CommitRole } from './commit-notices.js';
-import { journalLostError, lostChangeError, refusedError } from './log-errors.js';
+import { divergedError, journalLostError, lostChangeError, refusedError } from './log-errors.js';
 import type { LogMachineCommand, LogMachineOutput } from './log-machine.js';
 import type { ResolvedLogNodeOptions } from './log-options.js';
 import { MemberChanges, type ProtocolMembers } from './member-changes.js';
@@ -40,6 +40,7 @@ import { RoundTrips, type RoundsOf } from './round-trips.js';
 import { openSnapshot } from './snapshot-header.js';
 import { SnapshotTaking, type SnapshotTakingOptions, type StoredSnapshot } from './snapshot-taking.js';
 import { restoreFrom } from './state-machine.js';
+import { Witness, type Evidence } from './witness.js';
 
 /** Enough microtasks for a new node to reach the program through all async functions that open it. Half of what `VirtualClock.run` waits. */
 const OPENING_MICROTASKS = 16;
@@ -81,6 +82,7 @@ interface Emitter {
 /** What every machine of a replicated log has in its state. */
 interface LogState extends Acquaintance {
   readonly lastApplied: number;
+  readonly round: number;
   readonly log: { readonly snapshotIndex: number };
 }
 
@@ -107,6 +109,12 @@ export interface LogHostOptions<Message, Command, Output, Write, State, Entry, R
   readonly roundsOf: RoundsOf<Message>;
   /** Tells notices of the commit index, and the messages that make them needless. */
   readonly commitRoleOf: (message: Message) => CommitRole;
+  /** Tells what messages prove of journals that have lost entries. */
+  readonly evidence: Evidence<Message>;
+  /** A message came, and goes to the machine. Default: nobody wants to know. */
+  readonly received?: (from: NodeId, message: Message) => void;
+  /** Somebody came or went. Default: nobody wants to know. */
+  readonly peerChanged?: () => void;
   /** Who the members are now. */
   readonly currentMembers: () => readonly Member[];
   /** Whether no command was ever in the log. */
@@ -128,6 +136,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
   readonly log: AppliedLog<Command, Entry, Result>;
   readonly snapshots: SnapshotTaking;
   readonly addresses: MemberAddresses;
+  readonly witness: Witness<Message>;
   #leader: NodeId | null = null;
   #leaderChanges = 0;
   readonly #roundTrips: RoundTrips<Message>;
@@ -181,6 +190,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
     const hurry = (signal: AbortSignal): void => void this.log.reads.read({ signal }).catch(() => undefined);
     this.#rollCalls = new RollCalls({ ...options, hurry });
     this.#changes = this.#openChanges();
+    this.witness = this.#openWitness();
     this.#notices = new CommitNotices({ clock, roleOf, send: (to, notice) => void trySend(channel, to, notice) });
     this.driver = new ChannelDriver({
       ...options,
@@ -189,7 +199,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
       sent: (to, message) => this.#sent(to, message),
       received: (from, message) => this.#received(from, message),
       store: (writes, stored) => appendRecords(journal, encode(group, writes), stored),
-      peerChanged: () => this.#offerFirstCommand(),
+      peerChanged: () => this.#peerChanged(),
       ended: (reason) => this.#ended(reason),
       failed: (error) => tell(() => events.emit('failed', error) || this.unheard(error)),
     });
@@ -214,14 +224,33 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
     });
   }
 
+  #openWitness(): Witness<Message> {
+    const { evidence, machine, currentMembers, transport } = this.#options;
+    return new Witness({
+      evidence,
+      state: machine.state(),
+      isMember: (id) => idsOf(currentMembers()).includes(id),
+      reverted: ({ message, remedy }) => this.#report(new QuorateError('journal-reverted', `${message}; ${remedy}`)),
+      diverged: (leader, index) => this.driver.fail(divergedError(transport.id, leader, index)),
+    });
+  }
+
+  #peerChanged(): void {
+    this.#offerFirstCommand();
+    this.#options.peerChanged?.();
+  }
+
   #sent(to: NodeId, message: Message): void {
     this.#roundTrips.sent(to, message);
     this.#rollCalls.sent(message);
+    this.witness.sent(message);
   }
 
   #received(from: NodeId, message: Message): void {
     this.#roundTrips.received(from, message);
     this.#rollCalls.received(from, message);
+    this.witness.received(from, message);
+    this.#options.received?.(from, message);
   }
 
   /**
@@ -345,6 +374,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
       const { rest } = await openSnapshot(checkpointChunks(journal, group));
       await restoreFrom(stateMachine, rest);
       if (this.driver.over !== null) return;
+      this.witness.keep([]); // the snapshot may hide that a member was removed and added again
       this.snapshots.installed(index);
       this.log.installed(index);
       tell(() => events.emit('installed', index));
@@ -404,7 +434,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
     if (this.driver.failed !== null) return [failureProblem(id, this.driver.failed)];
     if (this.driver.over !== null) return [];
     const { diskSilentMs } = this.driver;
-    return findProblems({
+    const found = findProblems({
       ...standing(electionTimeoutMs),
       id,
       state: machine.state(),
@@ -412,6 +442,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
       diskSilentMs: diskSilentMs >= stalledWriteMs ? diskSilentMs : 0,
       transport: transport.status(),
     });
+    return [...found, ...this.witness.problems];
   }
 
   /** The status of the node, of what its machine does and how much waits there. A node that is over leads nobody. */

@@ -2,6 +2,7 @@ import { isQuorateError } from '../../base/core/errors.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import type { PeerProblemReason, PeerStatus, TransportStatus } from '../../base/core/transport.js';
 import type { Member } from '../../io/driver/members.js';
+import { rejoinRemedy, seePage } from './log-errors.js';
 
 /**
  * Why a node of a replicated log does not do its work, or another member does not. What transports notice, see
@@ -14,6 +15,7 @@ import type { Member } from '../../io/driver/members.js';
  * - `no-leader`: enough are reached, and none of them leads (yet);
  * - `not-a-member`: this node was removed, or waits to be added;
  * - `journal-lost`: the others know this node with another journal;
+ * - `journal-reverted`: the member came back with less than it had confirmed to this node;
  * - `disk-stalled`: the disk of this node finishes no write;
  * - `clock-differs`: its time of day is more than a second from that of this node; only members of a state compare;
  * - `state-differs`: a command had a different effect there while the log of a state held calls;
@@ -30,6 +32,7 @@ export type MemberProblemReason =
   | 'no-leader'
   | 'not-a-member'
   | 'journal-lost'
+  | 'journal-reverted'
   | 'disk-stalled'
   | 'clock-differs'
   | 'state-differs'
@@ -90,7 +93,8 @@ export function findProblems(standing: Standing): MemberProblem[] {
   const problems: MemberProblem[] = [];
   if (diskSilentMs > 0) {
     const message = `the disk of ${id} has finished no write for ${Math.round(diskSilentMs)} ms`;
-    problems.push({ member: id, reason: 'disk-stalled', message, remedy: 'make room on it, or replace it' });
+    const remedy = `make room on it, or replace it ${seePage('full-disk')}`;
+    problems.push({ member: id, reason: 'disk-stalled', message, remedy });
   }
   const others = members.filter((member) => member.id !== id);
   const reached = others.filter((member) => peerOf(standing, member.id)?.connected === true);
@@ -101,10 +105,11 @@ export function findProblems(standing: Standing): MemberProblem[] {
 
 function notAMember(id: NodeId, members: readonly Member[]): MemberProblem {
   const found = members.length === 0 ? `${id} knows no members and waits to be added` : `${id} is not a member`;
+  const add = `add it with changeMembers on the leader, or with "quorate cluster add ${id}=HOST:PORT"`;
   const remedy =
     members.length === 0
-      ? 'add it with changeMembers on the leader; the members of a new cluster need the option members'
-      : 'if it was removed, start a new member under another id; if it is new, add it with changeMembers on the leader';
+      ? `${add}; the members of a new cluster need the option members`
+      : `if it is new, ${add}; if it was removed and is to return, ${rejoinRemedy(id, 'lost-disk')}`;
   return { member: id, reason: 'not-a-member', message: found, remedy };
 }
 
@@ -114,7 +119,8 @@ function clusterProblem(standing: Standing, reached: readonly NodeId[]): MemberP
   if (isFollowing(standing)) return null;
   if (!isQuorum(reached)) {
     const message = `${id} reaches ${reached.length} of ${members.length} members, too few to decide anything`;
-    return { member: id, reason: 'no-majority', message, remedy: 'start or repair those that it cannot reach' };
+    const remedy = `start or repair those that it cannot reach ${seePage('lost-majority')}`;
+    return { member: id, reason: 'no-majority', message, remedy };
   }
   if (state.leader !== null) return null;
   const remedy = 'an election takes a few seconds; if it lasts, look at the status of the other members';
@@ -162,7 +168,8 @@ function addressProblem(
   if (isReachedById || typeof peer?.address === 'string') return null;
   if (address !== null) {
     const message = `this transport cannot use its address, ${JSON.stringify(address)}`;
-    return { reason: 'invalid-address', message, remedy: 'give it another one with changeMembers' };
+    const remedy = `give it another one with changeMembers ${seePage('new-addresses')}`;
+    return { reason: 'invalid-address', message, remedy };
   }
   const remedy = 'give it in the option members or by setAddress, or have the member connect';
   return { reason: 'no-address', message: 'no address is known for it here, and it has not connected', remedy };
@@ -181,10 +188,17 @@ function peerOf({ transport }: Standing, id: NodeId): PeerStatus | undefined {
 
 /** Why a node is over. */
 export function failureProblem(member: NodeId, { message, cause }: Error): MemberProblem {
+  if (isQuorateError(cause, 'journal-diverged')) {
+    return { member, reason: 'failed', message, remedy: rejoinRemedy(member, 'old-copy') };
+  }
+  if (isQuorateError(cause, 'journal-full')) {
+    const remedy = `make room on the disk, then restart this server ${seePage('full-disk')}`;
+    return { member, reason: 'failed', message, remedy };
+  }
   if (!isQuorateError(cause, 'journal-lost')) {
     return { member, reason: 'failed', message, remedy: 'mend what failed, then restart this server' };
   }
   const found = `the others know ${member} with another journal than it has`;
-  const remedy = `give it its own journal back, or remove the member and add a new one; if two processes run as ${member}, stop one`;
+  const remedy = `give it its own journal back, or ${rejoinRemedy(member, 'lost-disk')}; if two processes run as ${member}, stop one`;
   return { member, reason: 'journal-lost', message: found, remedy };
 }

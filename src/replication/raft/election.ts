@@ -1,5 +1,6 @@
 import type { NodeId } from '../../base/core/node-id.js';
 import { tally, type VoteResult } from '../../base/quorum/decide.js';
+import { isBeforeJoining } from '../consensus/joining.js';
 import { emptyBacklog } from './backlog.js';
 import type { Role } from './commands.js';
 import { quorumIn, voterIdsIn } from './configuration.js';
@@ -26,7 +27,7 @@ import { transferTimeout } from './transfer.js';
  * as well, and who may have been removed, though no answer counts: if it was, it hears so.
  */
 export function electionTimeout(raft: Raft): void {
-  if (mayCampaign(raft)) {
+  if (mayCampaign(raft) && !isOfThePast(raft, lastEntry(raft.state))) {
     if (!diskStalled(raft)) return campaign(raft, false);
   } else if (memberIds(raft).includes(raft.options.id) || configurationIndex(raft.state) > raft.state.commitIndex) {
     askVoters(raft, preVote(raft.state));
@@ -50,6 +51,7 @@ export function leadIfAlone(raft: Raft): void {
 function campaign(raft: Raft, transfer: boolean): void {
   drawElectionTimeout(raft);
   if (raft.state.currentTerm >= Number.MAX_SAFE_INTEGER) return; // only forged messages lead there: no term follows
+  if (isOfThePast(raft, lastEntry(raft.state))) return;
   if (raft.options.preVote && !transfer) becomePreCandidate(raft);
   else becomeCandidate(raft, transfer);
 }
@@ -79,7 +81,9 @@ function becomeCandidate(raft: Raft, transfer: boolean): void {
   askForVotes(raft, 'candidate', { type: 'requestVote', term: state.currentTerm, ...lastEntry(state), transfer });
 }
 
-function lastEntry({ log }: RaftState): { readonly lastLogIndex: number; readonly lastLogTerm: number } {
+type LastEntry = Pick<PreVote, 'lastLogIndex' | 'lastLogTerm'>;
+
+function lastEntry({ log }: RaftState): LastEntry {
   return { lastLogIndex: log.lastIndex, lastLogTerm: lastTerm(log) };
 }
 
@@ -127,9 +131,15 @@ function becomeLeader(raft: Raft): void {
   if (state.firstCommand && isNew(state.log)) appendOwn(raft, 'command', state.firstCommand);
 }
 
+/** Whether a log ends before this server joined: a voter with its id there is a former member. */
+function isOfThePast({ state, options }: Raft, { lastLogTerm: term, lastLogIndex: index }: LastEntry): boolean {
+  return isBeforeJoining(state, options.id, { term, index });
+}
+
 /** The candidate's log is at least as up-to-date as this one (section 5.4.1). */
 function isUpToDate(raft: Raft, message: PreVote | RequestVote): boolean {
   const { log } = raft.state;
+  if (isOfThePast(raft, message)) return false;
   if (message.lastLogTerm !== lastTerm(log)) return message.lastLogTerm > lastTerm(log);
   return message.lastLogIndex >= log.lastIndex;
 }

@@ -1,5 +1,6 @@
 import type { NodeId } from '../../base/core/node-id.js';
-import { appendToLog, send, tellConfiguration, type Acknowledgement, type Raft } from './context.js';
+import { noteJoining } from '../consensus/joining.js';
+import { appendToLog, send, tellConfiguration, write, type Acknowledgement, type Raft } from './context.js';
 import { durableAfter, forgetUnstoredFrom } from './durability.js';
 import { firstIndexOfTerm, termAt } from './log.js';
 import type { AppendEntries } from './messages.js';
@@ -13,6 +14,7 @@ export function handleAppendEntries(raft: Raft, from: NodeId, message: AppendEnt
   heardFromLeader(raft, from);
   if (message.round > 0) reads.askAgain(raft, from);
   const { state } = raft;
+  if (state.log.lastIndex === 0) join(raft, message);
   if (state.install?.finishing === true) {
     // The log is about to be replaced, so entries are not taken; a heartbeat is still answered, since this server lives.
     return message.round > 0 ? reject(raft, from, message) : undefined;
@@ -28,6 +30,11 @@ export function handleAppendEntries(raft: Raft, from: NodeId, message: AppendEnt
   // Rule 5: what the leader committed, as far as this log is known to equal the leader's.
   state.commitIndex = Math.max(state.commitIndex, Math.min(message.leaderCommit, lastNew));
   acknowledge(raft, from, message, lastNew);
+}
+
+function join(raft: Raft, { term, leaderCommit: index }: AppendEntries): void {
+  const { id: member } = raft.options;
+  noteJoining(raft.state, member, { term, index }, (identity) => write(raft, { type: 'introduced', member, identity }));
 }
 
 /**

@@ -1,6 +1,7 @@
 import type { NodeId } from '../../base/core/node-id.js';
 import { isQuorum } from '../../base/quorum/decide.js';
 import { idsOf } from '../../io/driver/members.js';
+import { precedesJoining } from '../consensus/joining.js';
 import { isReachable, nextMembers, targetOf, type Membership } from '../log/membership.js';
 import type { MembershipChange } from '../log/replicated-log.js';
 import { configurationOf, isJoint, memberIdsIn, quorumIn } from './configuration.js';
@@ -145,6 +146,7 @@ export function tellRemoved(raft: Raft, to: NodeId): void {
  */
 export function handleRemoved(raft: Raft, from: NodeId, { term, index }: Removed): void {
   const { state } = raft;
+  if (precedesJoining(state, raft.options.id, { term, index })) return;
   const own = configurationIndex(state);
   const ownTerm = own > state.commitIndex ? termAt(state.log, own)! : 0;
   const isNews = index > state.commitIndex && (term > ownTerm || (term === ownTerm && index >= own));

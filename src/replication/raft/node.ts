@@ -6,9 +6,11 @@ import { Emitter, type NodeEmitter } from '../../io/driver/emitter.js';
 import { tell } from '../../io/driver/node-events.js';
 import { checkCallOptions, type CallOptions } from '../../io/requests/call-options.js';
 import { payloadBytes } from '../consensus/entry-size.js';
+import { precedesJoining } from '../consensus/joining.js';
 import { commitRoleOf } from '../log/commit-notices.js';
 import { silentSuccessorError } from '../log/log-errors.js';
 import { LogHost } from '../log/log-host.js';
+import { NewVoters } from '../log/new-voters.js';
 import type { ReadyOptions } from '../log/ready.js';
 import type { ChangeMembersOptions, LogNodeEvents, MembershipRequest, ReplicatedLog } from '../log/replicated-log.js';
 import { roundNumber } from '../log/round-trips.js';
@@ -16,11 +18,12 @@ import type { RaftCommand, RaftOutput, Role } from './commands.js';
 import { memberIdsIn, membersIn } from './configuration.js';
 import type { Configuration, Entry, RaftRecord } from './entry.js';
 import { Forwarding } from './forwarding.js';
-import { isNew } from './log.js';
+import { isNew, termAt } from './log.js';
 import { RaftMachine } from './machine.js';
 import { canReach } from './membership.js';
 import type { RaftMessage } from './messages.js';
 import { DroppedMessages } from './node-drops.js';
+import { evidenceOf } from './node-evidence.js';
 import { HeldCallers } from './node-held-callers.js';
 import { resolveNodeOptions, type RaftNodeOptions, type ResolvedNodeOptions } from './node-options.js';
 import { SnapshotTransfers } from './node-snapshots.js';
@@ -59,6 +62,7 @@ export class RaftNode<Result = unknown> extends Emitter<RaftNodeEvents> implemen
   readonly #host: Host<Result>;
   readonly #transfers: SnapshotTransfers;
   readonly #forwarding: Forwarding | null;
+  readonly #newVoters: NewVoters;
   /** Whoever met with an overload, of this server or of the leader that it forwards to. */
   readonly #held: HeldCallers;
   /** As of the last configuration that was applied, or was in force where the snapshot was taken. */
@@ -90,6 +94,8 @@ export class RaftNode<Result = unknown> extends Emitter<RaftNodeEvents> implemen
     this.#options = options;
     this.#state = state;
     this.#isMember = memberIdsIn(configurationAt(state, state.lastApplied)).includes(options.raft.id);
+    const { voters } = currentConfiguration(state);
+    this.#newVoters = new NewVoters({ id: options.raft.id, channel: options.channel, state, voters });
     const command = (given: RaftCommand): void => this.#host.driver.command(given);
     this.#held = new HeldCallers({
       clock: options.clock,
@@ -134,6 +140,7 @@ export class RaftNode<Result = unknown> extends Emitter<RaftNodeEvents> implemen
         answered: (message) => (message.type === 'appendEntriesReply' ? roundNumber(message.term, message.round) : 0),
       },
       commitRoleOf: (message) => (message.type === 'appendEntries' ? commitRoleOf(message) : null),
+      evidence: evidenceOf(state),
       currentMembers: () => membersIn(currentConfiguration(state)),
       membership: () => currentConfiguration(state),
       canReach: (target, alive) => canReach(currentConfiguration(state), target, alive),
@@ -371,6 +378,7 @@ export class RaftNode<Result = unknown> extends Emitter<RaftNodeEvents> implemen
         return this.#host.log.proposals.accepted(output.id, output.index, output.term);
       case 'configuration':
         this.#host.addresses.add(membersIn(output.configuration));
+        this.#host.witness.keep(memberIdsIn(output.configuration));
         return this.#forgetStrangers(this.#state.configurations); // those of a change that the log lost
       case 'drained':
         return this.#held.drained();
@@ -421,7 +429,17 @@ export class RaftNode<Result = unknown> extends Emitter<RaftNodeEvents> implemen
     this.#isMember = isMember;
     tell(() => this.emit('members', configuration));
     if (isMember) this.#isRemoved = false;
-    if (removed) this.#removed();
+    if (removed && !this.#isAboutFormerMember(index)) this.#removed();
+    this.#newVoters.changed(configuration.voters);
+  }
+
+  /** Whether the configuration at this index was there before this server joined under the id that it lacks. */
+  #isAboutFormerMember(index: number): boolean {
+    const state = this.#state;
+    return precedesJoining(state, this.#options.raft.id, {
+      term: termAt(state.log, index) ?? state.currentTerm,
+      index,
+    });
   }
 
   /** The log says it, and others do, each perhaps more than once. */

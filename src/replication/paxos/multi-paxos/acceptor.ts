@@ -1,6 +1,7 @@
 import type { NodeId } from '../../../base/core/node-id.js';
+import { isBeforeJoining, noteJoining } from '../../consensus/joining.js';
 import { compareBallots, type Ballot } from '../ballot.js';
-import { accept, learn, readVotes, saveChosen, send, type Node } from './context.js';
+import { accept, learn, readVotes, saveChosen, send, write, type Node } from './context.js';
 import { entryBytes, type LogEntry, type Vote } from './entry.js';
 import type { Accept, Prepare, Promised } from './messages.js';
 import { becomeFollower, isVoter, resetElectionTimer } from './roles.js';
@@ -33,6 +34,7 @@ export function handlePrepare(node: Node, from: NodeId, message: Prepare): void 
   const { ballot } = message;
   const { snapshotIndex, firstIndex, memoryFrom } = state.log;
   if (node.quorums === null) return; // never was a member, or has forgotten it, and with it what it promised
+  if (isOfThePast(node, Math.max(state.chosenIndex, message.from - 1))) return;
   if (wasRemoved(node, from, message)) return send(node, from, { type: 'truncated', ballot, snapshotIndex });
   if (refuseLower(node, from, ballot)) return;
   const isNews = compareBallots(ballot, state.promised) > 0;
@@ -44,6 +46,17 @@ export function handlePrepare(node: Node, from: NodeId, message: Prepare): void 
   }
   if (message.from < memoryFrom) return readForCandidate(node, from, message);
   tellVotes(node, from, { type: 'promised', ballot, ...votesFrom(node, message.from) });
+}
+
+/** Whether all that is known to be chosen ends before this node joined: a voter with its id there is a former member. */
+export function isOfThePast({ state, options }: Node, chosenIndex: number): boolean {
+  return isBeforeJoining(state, options.id, { term: 0, index: chosenIndex });
+}
+
+function join(node: Node, { chosenIndex: index }: Accept): void {
+  const { id: member } = node.options;
+  const save = (identity: string): number => write(node, { type: 'acquaintance', member, identity });
+  noteJoining(node.state, member, { term: 0, index }, save);
 }
 
 /**
@@ -135,6 +148,7 @@ export function handleAccept(node: Node, from: NodeId, message: Accept): void {
   becomeFollower(node, from);
   state.leaderContact = node.now;
   resetElectionTimer(node);
+  if (node.quorums === null && lastIndex(state.log) === 0) join(node, message);
   const missing = isBehind(node) ? NO_ENTRIES : missingOf(node, entries);
   if (missing.length > 0) accept(node, missing);
   learn(node, Math.min(message.chosenIndex, state.acceptedIndex));

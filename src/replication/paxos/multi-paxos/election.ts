@@ -1,7 +1,7 @@
 import type { NodeId } from '../../../base/core/node-id.js';
 import { isQuorum } from '../../../base/quorum/decide.js';
 import { ballotAbove, compareBallots, type Ballot } from '../ballot.js';
-import { promise } from './acceptor.js';
+import { isOfThePast, promise } from './acceptor.js';
 import { accept, diskStalled, send, type Node } from './context.js';
 import { entryBytes, type LogEntry, type Vote } from './entry.js';
 import type { Promised, Refused } from './messages.js';
@@ -17,6 +17,7 @@ const MAX_REPORTED = 1 << 20;
 export function campaign(node: Node): void {
   resetElectionTimer(node);
   becomeFollower(node, null);
+  if (isOfThePast(node, node.state.chosenIndex)) return;
   if (node.state.admitted && !node.state.installing && node.quorums !== null) prepare(node);
 }
 

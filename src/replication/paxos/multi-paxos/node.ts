@@ -1,4 +1,5 @@
 import type { NodeId } from '../../../base/core/node-id.js';
+import { trySend } from '../../../base/core/transport.js';
 import { Emitter, type NodeEmitter } from '../../../io/driver/emitter.js';
 import { maxPayloadBytes, requireOwn } from '../../../io/driver/group.js';
 import { idsOf, type Member } from '../../../io/driver/members.js';
@@ -8,6 +9,7 @@ import { payloadBytes } from '../../consensus/entry-size.js';
 import { commitRoleOf } from '../../log/commit-notices.js';
 import { LogHost } from '../../log/log-host.js';
 import type { Membership } from '../../log/membership.js';
+import { NewVoters } from '../../log/new-voters.js';
 import type { ReadyOptions } from '../../log/ready.js';
 import type {
   ChangeMembersOptions,
@@ -24,6 +26,7 @@ import { found, recover } from './journal.js';
 import { MultiPaxosMachine } from './machine.js';
 import { canReach } from './membership.js';
 import type { MultiPaxosMessage } from './messages.js';
+import { evidenceOf, Samples } from './node-evidence.js';
 import { resolveNodeOptions, type MultiPaxosNodeOptions, type ResolvedNodeOptions } from './node-options.js';
 import { machineStatus, standing, type MultiPaxosNodeStatus } from './node-status.js';
 import { parseMultiPaxosMessage } from './parse.js';
@@ -61,6 +64,7 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
   readonly #state: MultiPaxosState;
   readonly #host: Host<Result>;
   readonly #transfers: CheckpointTransfers;
+  readonly #newVoters: NewVoters;
 
   /**
    * Brings the state back from the journal, restores the state machine, and takes part. A node whose journal is blank becomes
@@ -85,6 +89,8 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
     super();
     this.#options = options;
     this.#state = state;
+    const { voters } = currentMembership(state).data;
+    this.#newVoters = new NewVoters({ id: options.paxos.id, channel: options.channel, state, voters });
     this.#transfers = new CheckpointTransfers(options);
     try {
       this.#host = this.#openHost();
@@ -97,6 +103,7 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
   #openHost(): Host<Result> {
     const [options, state] = [this.#options, this.#state];
     const { paxos } = options;
+    const samples = new Samples(state, (to, message) => void trySend(options.channel, to, message));
     return new LogHost({
       ...options,
       ...paxos,
@@ -112,6 +119,9 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
         answered: (message) => (message.type === 'accepted' ? roundNumber(message.ballot.round, message.round) : 0),
       },
       commitRoleOf: (message) => (message.type === 'accept' ? commitRoleOf(message) : null),
+      evidence: evidenceOf(state),
+      received: (from, message) => samples.received(from, message),
+      peerChanged: () => samples.sendAgain(),
       currentMembers: () => membersOf(currentMembership(state).data),
       membership: () => currentMembership(state).data,
       canReach: (target, alive) => canReach(paxos, currentMembership(state).data, target, alive),
@@ -234,6 +244,8 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
     const members = membersOf(membership);
     this.#host.addresses.add(members);
     this.#host.addresses.keep(idsOf(members));
+    this.#host.witness.keep(idsOf(members));
+    this.#newVoters.changed(membership.voters);
     tell(() => this.emit('members', membership));
   }
 

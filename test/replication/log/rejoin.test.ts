@@ -1,0 +1,144 @@
+import { describe, expect, it } from 'vitest';
+import type { LogNodeOptions } from '../../../src/entries/host.js';
+import { MultiPaxosNode } from '../../../src/entries/paxos.js';
+import { RaftNode } from '../../../src/entries/raft.js';
+import { knownJournal, MAX_ACQUAINTANCES } from '../../../src/replication/consensus/admission.js';
+import { many, startLogCluster, write, type LogCluster } from './log-cluster.js';
+
+type Options = LogNodeOptions<string> & { readonly electionTimeoutMs?: number };
+type Node = RaftNode<string> | MultiPaxosNode<string>;
+type Cluster = LogCluster<Node, Options>;
+
+/** One entry in each message, so that catching up takes many steps. */
+const protocols: [string, (options: Options) => Promise<Node>][] = [
+  ['Raft', (options) => RaftNode.open({ ...options, maxAppendBytes: 1 })],
+  ['Multi-Paxos', (options) => MultiPaxosNode.open({ ...options, maxAcceptBytes: 1 })],
+];
+
+const add = (id: string, as: 'voter' | 'learner' = 'voter') =>
+  ({ type: 'add', member: { id, address: null }, as }) as const;
+
+/** The member loses its journal and returns under its id. Resolves with how often it was told that it is removed. */
+async function rejoin(cluster: Cluster, leader: Node, id: string): Promise<() => number> {
+  await cluster.stop(id);
+  cluster.wipe(id);
+  await cluster.settled(leader.changeMembers({ type: 'remove', member: id }));
+  const removals = await join(cluster, id);
+  await cluster.settled(leader.changeMembers(add(id)));
+  return removals;
+}
+
+async function join(cluster: Cluster, id: string): Promise<() => number> {
+  const { node } = await cluster.start(id, { members: {} });
+  let removals = 0;
+  if (node instanceof RaftNode) node.on('removed', () => removals++);
+  return () => removals;
+}
+
+describe.each(protocols)('%s: a member that returns under its id with an empty journal', (_, open) => {
+  async function start(ids: string, options = {}) {
+    const errors: unknown[] = [];
+    const onError = (error: unknown): void => void errors.push(error);
+    const cluster = await startLogCluster<Node, Options>(open, { ...options, ids: [...ids], onError });
+    const leader = await cluster.leader();
+    await write(cluster, leader, 'first');
+    await cluster.run(30);
+    const [one, other] = cluster.others(leader.id) as [string, string];
+    return { cluster, leader, errors, one, other };
+  }
+
+  it.each([
+    ['abc', false],
+    ['abc', true],
+    ['abcde', false],
+    ['abcde', true],
+  ])('takes part again, also a second time (members: %s, snapshots: %s)', async (ids, hasSnapshots) => {
+    const { cluster, leader, errors, one, other } = await start(ids, hasSnapshots ? { trailingEntries: 0 } : {});
+    if (ids.length === 5) await cluster.stop(other);
+    for (const round of ['one', 'two']) {
+      await write(cluster, leader, ...many(5, round));
+      if (hasSnapshots) await cluster.settled(leader.node.snapshot());
+      const removals = await rejoin(cluster, leader.node, one);
+      await cluster.settled(cluster.get(one).node.ready());
+      expect(removals()).toBe(0);
+    }
+    await cluster.stop(one);
+    const removals = await join(cluster, one);
+    if (ids.length === 5) await cluster.start(other);
+    await cluster.run(300);
+    await cluster.stop(leader.id);
+    await write(cluster, await cluster.leader(), 'last');
+    await cluster.run(50);
+    for (const { node, notebook } of cluster.running.values()) {
+      expect(notebook.lines).toEqual([...leader.notebook.lines, 'last']);
+      expect(node.status().members).toEqual([...ids]);
+    }
+    expect([removals(), errors]).toEqual([0, []]);
+  });
+
+  /** Adds it again, and leaves it with a log that ends before its removal. */
+  async function rejoinPartly(cluster: Cluster, leader: Node, id: string, lines: number): Promise<void> {
+    await cluster.stop(id);
+    cluster.wipe(id);
+    await cluster.settled(leader.changeMembers({ type: 'remove', member: id }));
+    const { notebook } = await cluster.start(id, { members: {} });
+    await cluster.settled(leader.changeMembers(add(id, 'learner')));
+    await cluster.until('it has a part of the log', () => notebook.lines.length >= lines);
+    await cluster.stop(id);
+  }
+
+  it.each([1, 5])('forms no majority of the past with a member that is behind (%i lines)', async (lines) => {
+    const { cluster, leader, one, other } = await start('abc');
+    for (const id of 'de') await cluster.start(id, { members: {} });
+    await cluster.settled(leader.node.changeMembers(add('d', 'learner')));
+    await write(cluster, leader, ...many(lines === 1 ? 20 : 2, 'early'));
+    await cluster.run(30);
+    await cluster.stop(other);
+    await write(cluster, leader, ...many(40));
+    for (const id of 'de') await cluster.settled(leader.node.changeMembers(add(id)));
+    await rejoinPartly(cluster, leader.node, one, lines);
+    for (const id of [leader.id, 'd', 'e']) await cluster.stop(id);
+    for (const id of [one, other]) await cluster.start(id);
+    await cluster.run(1500);
+    expect([one, other].map((id) => cluster.get(id).node.status().leader)).toEqual([null, null]);
+    for (const id of [leader.id, 'd', 'e']) await cluster.start(id, { members: {} });
+    await write(cluster, await cluster.leader(), 'last');
+    await cluster.until('all have it', () => cluster.get(one).notebook.lines.at(-1) === 'last');
+    expect(cluster.get(one).notebook.lines).toEqual([...leader.notebook.lines, 'last']);
+  });
+
+  it('does not lead alone as it did when it founded the cluster', async () => {
+    const { cluster, leader: founder } = await start('a');
+    for (const id of 'bc') await cluster.start(id, { members: {} });
+    await cluster.settled(founder.node.changeMembers(add('b', 'learner')));
+    await write(cluster, founder, ...many(40));
+    for (const id of 'bc') await cluster.settled(founder.node.changeMembers(add(id)));
+    await cluster.run(30);
+    await cluster.stop('a');
+    const leader = await cluster.leader();
+    await cluster.start('a');
+    await rejoinPartly(cluster, leader.node, 'a', 2);
+    for (const id of 'bc') await cluster.stop(id);
+    const { node } = await cluster.start('a');
+    await cluster.run(500);
+    expect(node.status().leader).toBeNull();
+  });
+
+  it('is refused as a founder, also when all that knew its first journal have lost theirs', async () => {
+    const { cluster, leader, errors, one, other } = await start('abc');
+    for (const id of [one, other]) await rejoin(cluster, leader.node, id);
+    await cluster.run(30);
+    await cluster.stop(leader.id);
+    cluster.wipe(leader.id);
+    await cluster.start(leader.id);
+    await cluster.run(300);
+    expect(errors).toMatchObject([{ code: 'journal-lost' }]);
+  });
+});
+
+it('notes the journals of a limited number of ids', () => {
+  const state = { identity: null, admitted: true, introductions: {}, acquaintances: {} };
+  let notes = 0;
+  for (let n = 0; n <= MAX_ACQUAINTANCES; n++) expect(knownJournal(state, `m${n}`, 'one', () => notes++)).toBe('one');
+  expect([notes, knownJournal(state, 'm0', 'other', () => notes++)]).toEqual([MAX_ACQUAINTANCES, 'one']);
+});
