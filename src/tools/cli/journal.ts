@@ -1,17 +1,21 @@
-import { mkdir, open, readdir, rename, rm } from 'node:fs/promises';
+import { readdir, rename, rm } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
-import { InvalidOptionError } from '../../base/core/errors.js';
+import { InvalidOptionError, isQuorateError } from '../../base/core/errors.js';
 import { checkNodeId } from '../../base/core/node-id.js';
 import { decryptReplay } from '../../io/storage/encrypted/decrypt.js';
 import { EncryptedJournal } from '../../io/storage/encrypted/encrypted-journal.js';
 import type { EncryptionOptions } from '../../io/storage/encrypted/keyring.js';
 import { backupFileJournal, openJournalBackup, type JournalBackup } from '../../io/storage/file/backup.js';
 import { inspectFileJournal, type JournalReport } from '../../io/storage/file/inspect.js';
+import type { FileLayer } from '../../io/storage/file/file-layer.js';
+import { nodeFileLayer } from '../../io/storage/file/node-file-layer.js';
 import { openFileJournal } from '../../io/storage/file/open.js';
 import { backUpRegularly } from '../../io/storage/file/regular-backups.js';
+import { copyFailure } from '../../io/storage/file/system-failure.js';
 import { checkSeed, seedNewCluster, type SeededGroup } from '../../replication/raft/new-cluster.js';
 import { doubtsAbout, type Command, type RestoreCommand } from './arguments.js';
 import { readJournalKeys } from './journal-keys.js';
+import { afterBackupText, afterRestoreText } from './journal-next.js';
 import { untilSignal, type Streams } from './shell.js';
 import { asText } from './terminal.js';
 import { reportText, restoreText } from './text.js';
@@ -23,12 +27,16 @@ type Tell = (data: object, text: string) => void;
 export async function runJournalCommand(
   command: Exclude<Command, { readonly type: 'help' | 'version' }>,
   { out, error }: Streams,
+  layer: FileLayer = nodeFileLayer,
 ): Promise<void> {
   const tell: Tell = (data, text) => out(command.json ? `${JSON.stringify({ ok: true, ...data })}\n` : text);
-  const tellReport = (report: JournalReport): void => tell(report, reportText(report));
+  const tellReport = async (report: JournalReport): Promise<void> => {
+    tell(report, reportText(report));
+    if (!command.json && report.takenAt !== null) out(await afterBackupText(report));
+  };
   if (command.type === 'restore') {
     for (const doubt of doubtsAbout(command)) error(`quorate: WARNING: ${doubt}\n`);
-    return restore(command, tell);
+    return restore(command, tell, layer);
   }
   if (command.type === 'check') return tellReport(await inspectFileJournal(command.directory));
   const { directory, target, regularly } = command;
@@ -45,30 +53,32 @@ export async function runJournalCommand(
 }
 
 /** Makes the journals of a new cluster from a backup. */
-async function restore(command: RestoreCommand, tell: Tell): Promise<void> {
+async function restore(command: RestoreCommand, tell: Tell, layer: FileLayer): Promise<void> {
   await using backup = await openJournalBackup(command.backup);
   checkRestore(command, backup);
   const encryption = command.keys === null ? null : await readJournalKeys(command.keys);
   const target = resolve(command.target);
-  await makeEmpty(target);
+  await makeEmpty(target, layer);
   let groups: readonly SeededGroup[] = [];
   const directories: string[] = [];
   try {
     for (const node of Object.keys(command.members)) {
       const directory = join(target, directoryOf(node));
-      groups = await seed(backup, `${directory}.unfinished`, node, command, encryption);
+      groups = await seed(backup, `${directory}.unfinished`, node, command, { encryption, layer });
       directories.push(directory);
     }
     // All or none: members from two runs must not be mixed.
     for (const directory of directories) await rename(`${directory}.unfinished`, directory);
-    for (const directory of [target, dirname(target)]) await syncDirectory(directory);
+    for (const directory of [target, dirname(target)]) await layer.syncDirectory(directory, 'journal-parent');
   } catch (error) {
     for (const name of await readdir(target)) await rm(join(target, name), { recursive: true, force: true });
-    throw error;
+    throw copyFailure('The new cluster', target, error);
   }
   const { cluster, node, takenAt } = backup;
   const from = { cluster, node, takenAt };
-  tell({ cluster: command.cluster, directories, groups, from }, restoreText(command, directories, groups, from));
+  const names = groups.map(({ group }) => group);
+  const text = restoreText(command, directories, groups, from) + afterRestoreText(command, directories, names);
+  tell({ cluster: command.cluster, directories, groups, from }, text);
 }
 
 function checkRestore({ cluster, members }: RestoreCommand, backup: JournalBackup): void {
@@ -84,9 +94,9 @@ async function seed(
   directory: string,
   node: string,
   { cluster, members }: RestoreCommand,
-  encryption: EncryptionOptions | null,
+  { encryption, layer }: { readonly encryption: EncryptionOptions | null; readonly layer: FileLayer },
 ): Promise<SeededGroup[]> {
-  await using journal = await openFileJournal({ directory, cluster, node });
+  await using journal = await openFileJournal({ directory, cluster, node, fileLayer: layer });
   if (encryption === null) return await seedNewCluster(backup, journal, { node, members });
   return await seedNewCluster(decryptReplay(backup, encryption), new EncryptedJournal(journal, encryption), {
     node,
@@ -94,20 +104,16 @@ async function seed(
   });
 }
 
-async function syncDirectory(path: string): Promise<void> {
-  await using directory = await open(path, 'r');
-  await directory.sync();
-}
-
 /** A node id as one name of a path. */
 function directoryOf(node: string): string {
   return encodeURIComponent(node).replace(/^\.+$/, (dots) => '%2E'.repeat(dots.length));
 }
 
-async function makeEmpty(directory: string): Promise<void> {
-  await mkdir(directory).catch((error: NodeJS.ErrnoException) => {
-    if (error.code !== 'EEXIST')
-      throw new InvalidOptionError('TARGET', directory, `one that can be made (${error.message})`);
+async function makeEmpty(directory: string, layer: FileLayer): Promise<void> {
+  await layer.makeDirectory(directory).catch((error: Error) => {
+    const failure = copyFailure('The new cluster', directory, error);
+    if (isQuorateError(failure, 'journal-full')) throw failure;
+    throw new InvalidOptionError('TARGET', directory, `one that can be made (${error.message})`);
   });
   const names = await readdir(directory).catch(() => ['']);
   if (names.length > 0) throw new InvalidOptionError('TARGET', directory, 'a new or empty directory');

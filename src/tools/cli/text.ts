@@ -27,7 +27,7 @@ function groupRow({ group, firstIndex, lastIndex, checkpoint, otherRecords }: Jo
   return [group, entries, stored, String(otherRecords)];
 }
 
-/** What was restored and what comes next, for people. */
+/** What was restored, for people. */
 export function restoreText(
   { cluster, members }: RestoreCommand,
   directories: readonly string[],
@@ -45,8 +45,8 @@ export function restoreText(
     `${table(logs)}\n${table([['member', 'address', 'journal'], ...rows])}\n` +
     `WARNING: commands may be lost although they were acknowledged: those that ${from.node} had not received by then. And ` +
     'commands may come true that were never acknowledged. Tell the clients of the old cluster.\n\n' +
-    `Move each journal to its server, start all of them as cluster ${cluster}, and delete nothing of the old cluster ` +
-    'until they serve. No server of the old cluster may run again.\n'
+    `When ${Object.keys(members).sort()[0]} first starts, the numbers of a store or a state jump far ahead, by its clock: fencing tokens, ` +
+    'revisions, ids and context.index. So they are above all that the old cluster gave out. Watches list again.\n\n'
   );
 }
 

@@ -1,4 +1,4 @@
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdtemp, readdir, rm, stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
@@ -30,4 +30,11 @@ export async function withJournal<T>(
 ): Promise<T> {
   await using journal = await openFileJournal(options);
   return await use(journal);
+}
+
+/** What others than the owner may use, below a directory. */
+export async function sharedIn(directory: string): Promise<string[]> {
+  const names = await readdir(directory, { recursive: true });
+  const modes = await Promise.all(names.map(async (name) => (await stat(join(directory, name))).mode));
+  return names.filter((_, at) => (modes[at]! & 0o077) !== 0);
 }

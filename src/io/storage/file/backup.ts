@@ -10,7 +10,7 @@ import { nodeFileLayer } from './node-file-layer.js';
 import { checkDirectory } from './options.js';
 import { replay } from './replay.js';
 import type { Store } from './store.js';
-import { openFailure } from './system-failure.js';
+import { copyFailure } from './system-failure.js';
 
 const COPY_BYTES = 1024 * 1024;
 
@@ -87,7 +87,7 @@ export async function writeBackup(
     throw corruption(to, 0, 'reading it back gives something other than what was copied');
   } catch (error) {
     await removeCopy(to, created);
-    throw openFailure(to, error);
+    throw copyFailure('The backup', to, error);
   }
 }
 
@@ -117,7 +117,10 @@ export async function openJournalBackup(directory: string): Promise<JournalBacku
   const close = (): Promise<void> => files.close();
   if (takenAt === undefined) {
     await close();
-    throw unusableDirectory(path, 'it is a journal, not a backup; take one by quorate journal backup');
+    throw unusableDirectory(
+      path,
+      'it is a journal, not a backup; take one by quorate journal backup DIRECTORY TARGET, and restore that',
+    );
   }
   return { cluster, node, takenAt, close, replay: () => replay(store), [Symbol.asyncDispose]: close };
 }
@@ -131,7 +134,7 @@ async function makeEmpty(directory: string): Promise<boolean> {
     }
     return created;
   } catch (error) {
-    throw openFailure(directory, error);
+    throw copyFailure('The backup', directory, error);
   }
 }
 

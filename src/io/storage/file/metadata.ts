@@ -50,6 +50,9 @@ export async function writeMetadata(layer: FileLayer, path: string, metadata: Me
     const content = { ...metadata, checksum: checksumOf(metadata) };
     await file.write(Buffer.from(`${JSON.stringify(content, null, 2)}\n`), 0);
     await file.sync('metadata-file');
+  } catch (error) {
+    await Promise.allSettled([layer.remove(path + TEMPORARY_SUFFIX)]);
+    throw error;
   } finally {
     await file.close();
   }
@@ -98,9 +101,10 @@ function isMetadata(value: unknown): value is Metadata & { readonly checksum?: u
   return typeof salt === 'number' && typeof checkpoints === 'object' && checkpoints !== null;
 }
 
-function mismatch(path: string, what: string, stored: unknown, given: unknown): JournalError {
+function mismatch(path: string, what: keyof JournalIdentity, stored: unknown, given: unknown): JournalError {
+  const option = `${what === 'cluster' ? '--cluster' : '--id'} ${JSON.stringify(stored)}`;
   const message =
     `The journal belongs to ${what} ${JSON.stringify(stored)}, but was opened for ${JSON.stringify(given)} (${path}). ` +
-    'Look at the mounts and the configuration: open it with what it was made for, or use the directory of this member';
+    `Look at the mounts and the configuration: open it with what it was made for (on the command line ${option}), or use the directory of this member`;
   return new JournalError('journal-mismatch', message, { path });
 }

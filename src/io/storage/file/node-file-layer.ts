@@ -17,11 +17,18 @@ const FLAGS: Readonly<Record<OpenMode, number>> = {
  */
 const SYNC_FLAG = process.platform === 'linux' ? O_DSYNC : 0;
 
-/** The file system of the machine, through `node:fs`. POSIX only: Windows cannot sync a directory. */
+/** Journals hold all values of their users. */
+const PRIVATE_FILE = 0o600;
+const PRIVATE_DIRECTORY = 0o700;
+
+/**
+ * The file system of the machine, through `node:fs`. What it creates is for its owner alone. POSIX only: Windows cannot sync a
+ * directory.
+ */
 export const nodeFileLayer: FileLayer = {
   async makeDirectory(path) {
     try {
-      await mkdir(path);
+      await mkdir(path, PRIVATE_DIRECTORY);
       return true;
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code === 'EEXIST') return false;
@@ -31,7 +38,7 @@ export const nodeFileLayer: FileLayer = {
   list: (directory) => readdir(directory),
   async open(path, mode, writesSync = false) {
     const flag = writesSync ? SYNC_FLAG : 0;
-    return new NodeFile(await open(path, FLAGS[mode] | flag), flag !== 0);
+    return new NodeFile(await open(path, FLAGS[mode] | flag, PRIVATE_FILE), flag !== 0);
   },
   rename: (from, to) => rename(from, to),
   remove: (path) => rm(path, { force: true }),

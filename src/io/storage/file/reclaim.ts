@@ -37,9 +37,14 @@ async function replaceByStub(store: Store, run: readonly Segment[]): Promise<voi
   const [first, last] = [run[0]!, run.at(-1)!];
   const file = await layer.open(first.path + TEMPORARY_SUFFIX, 'create');
   const stub = new Segment(first.path, { base: first.base, end: last.end, stub: true }, file);
-  await file.write(encodeSegmentHeader(store.metadata.format, first.base, last.end), 0);
-  await file.sync('stub-file');
-  await layer.rename(first.path + TEMPORARY_SUFFIX, first.path);
+  try {
+    await file.write(encodeSegmentHeader(store.metadata.format, first.base, last.end), 0);
+    await file.sync('stub-file');
+    await layer.rename(first.path + TEMPORARY_SUFFIX, first.path);
+  } catch (error) {
+    await Promise.allSettled([stub.release(), layer.remove(first.path + TEMPORARY_SUFFIX)]);
+    throw error;
+  }
   if (run.length > 1) await layer.syncDirectory(directory, 'stub-directory');
   for (const segment of run.slice(1)) await layer.remove(segment.path);
   store.segments.splice(store.segments.indexOf(first), run.length, stub);

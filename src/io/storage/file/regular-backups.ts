@@ -10,7 +10,7 @@ import type { JournalReport } from './inspect.js';
 import { BACKUP_NAME } from './metadata.js';
 import { nodeFileLayer } from './node-file-layer.js';
 import { checkDirectory } from './options.js';
-import { openFailure } from './system-failure.js';
+import { copyFailure } from './system-failure.js';
 
 /** Options of {@link backUpRegularly}. */
 export interface RegularBackupsOptions extends ReportOptions {
@@ -109,7 +109,7 @@ async function backupsIn(target: string): Promise<string[]> {
     const marks = await Promise.allSettled(names.map((name) => stat(join(target, name, BACKUP_NAME))));
     return names.filter((_, i) => marks[i]!.status === 'fulfilled'); // an interrupted backup lacks that file
   } catch (error) {
-    throw openFailure(target, error);
+    throw copyFailure('The backup', target, error);
   }
 }
 

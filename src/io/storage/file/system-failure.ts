@@ -78,7 +78,7 @@ export function writeFailure(path: string, cause: unknown): JournalError {
   const explained = code === 'ENOENT' ? NOW_GONE : (EXPLANATIONS[code] ?? UNEXPLAINED);
   const message =
     `Writing to the journal failed at ${path}: ${explained.reason} (${reasonOf(cause)}). What was under way may be ` +
-    `stored or not, and the journal takes nothing more: ${explained.remedy}, then close it and open it again`;
+    `stored or not, and the journal takes nothing more: ${explained.remedy}, then close it and open it again, as a restart does`;
   return new JournalError(explained.code, message, { path, cause, outcome: 'unknown' });
 }
 
@@ -96,6 +96,21 @@ export function openFailure(directory: string, cause: unknown): Error {
   }
   const { code, reason, remedy } = explained;
   const message = `The journal in ${directory} cannot be opened: ${reason} (${reasonOf(cause)}); ${remedy}`;
+  return new JournalError(code, message, { path: directory, cause });
+}
+
+/**
+ * The error for what the system says while a backup is written or restored, of which nothing is kept. Other errors pass through.
+ *
+ * @param what - what could not be made
+ */
+export function copyFailure(what: string, directory: string, error: unknown): Error {
+  const cause = error instanceof JournalError && error.code !== 'journal-read' ? error.cause : error;
+  const explained = EXPLANATIONS[codeOf(cause)];
+  if (explained === undefined) return openFailure(directory, error);
+  const { code, reason, remedy } = explained;
+  const found = `${what} cannot be written to ${directory}: ${reason} (${reasonOf(cause)})`;
+  const message = `${found}. Nothing of it was kept: ${remedy}, or choose another directory, and try again`;
   return new JournalError(code, message, { path: directory, cause });
 }
 

@@ -1,0 +1,77 @@
+import type { Journal } from '../../base/core/journal.js';
+import type { Member } from '../../io/driver/members.js';
+import { openJournalBackup } from '../../io/storage/file/backup.js';
+import type { JournalReport } from '../../io/storage/file/inspect.js';
+import { decodeRecord, snapshotHeader } from '../../replication/raft/record-codec.js';
+import { GROUP } from '../../services/coordination/embedded/replica.js';
+import type { RestoreCommand } from './arguments.js';
+import { asText } from './terminal.js';
+
+const NO_ADDRESS = 'HOST:PORT';
+
+/** How to restore a backup, for people. */
+export async function afterBackupText({ directory, cluster }: JournalReport): Promise<string> {
+  await using backup = await openJournalBackup(directory);
+  const voters = await lastVoters(backup).catch(() => []); // encrypted, or of another protocol
+  const members = voters.length === 0 ? [{ id: 'ID', address: NO_ADDRESS }] : voters;
+  const name = nextName(cluster);
+  const restore = line('journal', 'restore', directory, name, '--as-new-cluster', name, ...memberOptions(members));
+  const keys = voters.length === 0 ? ' Add --key-file if it is encrypted.' : '';
+  const how =
+    'stop all its members, and found a new cluster on this backup. Members may get other names and addresses.';
+  return `\nIf the majority is lost for good, ${how}${keys}\n\n${restore}`;
+}
+
+/** `shop-2` after `shop`, and `shop-3` after that. */
+function nextName(cluster: string): string {
+  const [, stem = cluster, count = 1] = /^(.+)-(\d{1,6})$/.exec(cluster) ?? [];
+  return `${stem}-${Number(count) + 1}`;
+}
+
+/** Who voted in the log that was written last. */
+async function lastVoters(backup: Pick<Journal, 'replay'>): Promise<readonly Member[]> {
+  let voters: readonly Member[] = [];
+  for await (const item of backup.replay()) {
+    if (item.type === 'checkpoint') {
+      voters = (await snapshotHeader.open(item.chunks)).header.configuration.voters;
+      continue;
+    }
+    const record = decodeRecord(item.record);
+    if (record.type === 'configuration') voters = record.data.voters;
+  }
+  return voters;
+}
+
+/** How to start a cluster that was restored, for people. */
+export function afterRestoreText(
+  { cluster, members, keys }: RestoreCommand,
+  directories: readonly string[],
+  groups: readonly string[],
+): string {
+  const end =
+    'Delete nothing of the old cluster until the new one serves. No server of the old cluster may run again.\n';
+  if (!groups.includes(GROUP)) {
+    const how = `start your program there with the option cluster: ${asText(JSON.stringify(cluster))}`;
+    return `Move each journal to its server, and ${how}. Clients need that option too. The cluster serves once all members have started.\n${end}`;
+  }
+  const all = Object.entries(members).map(([id, address]) => ({ id, address: address ?? NO_ADDRESS }));
+  const store = ['--cluster', cluster, ...memberOptions(all)];
+  const keyFile = keys === null ? [] : ['--key-file', keys.file];
+  const starts = all.map(({ id }, at) => {
+    return line('cluster', 'start', '--id', id, '--directory', directories[at]!, ...store, ...keyFile);
+  });
+  return (
+    `Move each journal to its server, and start its member there. Add --secret-file if you use a secret.\n\n${starts.join('')}\n` +
+    `The cluster serves once all members have started. Clients need its new name too:\n\n${line('cluster', 'status', ...store)}\n${end}`
+  );
+}
+
+function memberOptions(members: readonly Member[]): string[] {
+  return members.flatMap(({ id, address }) => ['--member', address === null ? id : `${id}=${address}`]);
+}
+
+/** A command that can be pasted into a shell. */
+function line(...words: readonly string[]): string {
+  const quoted = words.map((word) => (/^[\w%+,./:=@-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`));
+  return `  quorate ${quoted.map((word) => asText(word)).join(' ')}\n`;
+}

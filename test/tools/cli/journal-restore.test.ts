@@ -1,0 +1,129 @@
+import { readdir } from 'node:fs/promises';
+import { join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { configurationOf, type RaftRecord } from '../../../src/entries/raft.js';
+import { backupFileJournal, openFileJournal, type FileLayer } from '../../../src/entries/storage/file.js';
+import { backUp } from '../../../src/io/storage/file/backup.js';
+import { nodeFileLayer } from '../../../src/io/storage/file/node-file-layer.js';
+import { withHeader } from '../../../src/replication/raft/checkpoints.js';
+import { encodeRecords } from '../../../src/replication/raft/record-codec.js';
+import type { RestoreCommand } from '../../../src/tools/cli/arguments.js';
+import { runJournalCommand } from '../../../src/tools/cli/journal.js';
+import { runCommand } from '../../../src/tools/cli/run.js';
+import { faultyLayer, notingLayer, systemError } from '../../io/storage/faulty-layer.js';
+import { journalOptions, sharedIn, temporaryDirectory, withJournal } from '../../io/storage/temporary-place.js';
+
+async function quorate(...args: readonly string[]): Promise<string[]> {
+  let out = '';
+  expect(await runCommand(args, { out: (text) => void (out += text), error() {} })).toBe(0);
+  return out.split('\n').flatMap((line) => (line.startsWith('  quorate ') ? line.trim() : []));
+}
+
+const voters = (...ids: string[]) => configurationOf(ids.map((id) => ({ id, address: `${id}.example:4100` })));
+
+/** A journal with a snapshot, and a change of members behind it. */
+function fill(directory: string, group = 'store', options = {}): Promise<void> {
+  return withJournal(
+    journalOptions(directory, { cluster: 'shop-2', segmentBytes: 4096, ...options }),
+    async (journal) => {
+      const command = (index: number): RaftRecord => ({ type: 'command', index, term: 1, data: new Uint8Array(5000) });
+      for (const index of [1, 2]) await journal.append(encodeRecords(group, [command(index)]));
+      const header = { index: 2, term: 1, configuration: voters('a') };
+      await journal.checkpoint(group, withHeader(header, [Uint8Array.of(1)]), { keepFrom: 3, carry: [] });
+      await journal.append(
+        encodeRecords(group, [{ type: 'configuration', index: 3, term: 1, data: voters('a', 'b') }]),
+      );
+    },
+  );
+}
+
+describe('the next command', () => {
+  const members = '--member a=a.example:4100 --member b=b.example:4100';
+
+  it('after a backup restores it for the last members, under a new name', async () => {
+    const root = await temporaryDirectory();
+    await fill(join(root, 'journal'));
+    const expected = [`quorate journal restore '${root}/a b'\\''s' shop-3 --as-new-cluster shop-3 ${members}`];
+    expect(await quorate('journal', 'backup', join(root, 'journal'), join(root, "a b's"))).toEqual(expected);
+    expect(await quorate('journal', 'check', join(root, "a b's"))).toEqual(expected);
+    expect(await quorate('journal', 'check', join(root, 'journal'))).toEqual([]);
+  });
+
+  it.each(['store', 'raft'])('after a restore of group %s starts each member of a store', async (group) => {
+    const root = await temporaryDirectory();
+    await fill(join(root, 'journal'), group);
+    await backupFileJournal(join(root, 'journal'), join(root, 'backup'));
+    const paths = [join(root, 'backup'), join(root, 'new')];
+    const lines = await quorate('journal', 'restore', ...paths, '--as-new-cluster', 'next', ...members.split(' '));
+    const start = (id: string) =>
+      `quorate cluster start --id ${id} --directory ${root}/new/${id} --cluster next ${members}`;
+    const expected = [start('a'), start('b'), `quorate cluster status --cluster next ${members}`];
+    expect(lines).toEqual(group === 'store' ? expected : []);
+    expect(await sharedIn(root)).toEqual([]);
+  });
+});
+
+describe('a disk that is full from any write on', () => {
+  /** Runs an action with room for no write, then for one, and so on until it succeeds. */
+  async function withEachRoom(
+    action: (layer: FileLayer, room: number) => Promise<unknown>,
+    check: (error: Error, room: number) => Promise<void>,
+  ): Promise<void> {
+    for (let room = 0; ; room++) {
+      let left = room;
+      const held: string[] = [];
+      const use = async (): Promise<void> => {
+        if (left-- <= 0) throw systemError('ENOSPC');
+      };
+      const faulty = faultyLayer(notingLayer(held), { write: (bytes, put) => use().then(() => put(bytes)) });
+      const layer = { ...faulty, makeDirectory: (path: string) => use().then(() => nodeFileLayer.makeDirectory(path)) };
+      const error = await action(layer, room).then(
+        () => null,
+        (reason: Error) => reason,
+      );
+      if (error === null) return expect(room).toBeGreaterThan(2);
+      expect(error).toMatchObject({ code: 'journal-full', message: expect.stringMatching(/disk is full.*make room/) });
+      expect(held).toEqual([]);
+      await check(error, room);
+    }
+  }
+
+  it('leaves a journal without unfinished files, which opens when there is room', async () => {
+    const root = await temporaryDirectory();
+    await withEachRoom(
+      (fileLayer, room) => fill(join(root, `${room}`), 'store', { fileLayer }),
+      async (_, room) => {
+        expect((await readdir(root, { recursive: true })).filter((name) => name.endsWith('.temporary'))).toEqual([]);
+        await (await openFileJournal(journalOptions(join(root, `${room}`), { cluster: 'shop-2' }))).close();
+      },
+    );
+  });
+
+  it('leaves nothing of a backup', async () => {
+    const root = await temporaryDirectory();
+    await fill(join(root, 'journal'));
+    await withEachRoom(
+      (layer) => backUp(join(root, 'journal'), join(root, 'backup'), layer),
+      async ({ message }) => {
+        expect(message).toContain(`The backup cannot be written to ${root}/backup:`);
+        expect(await readdir(root)).toEqual(['journal']);
+      },
+    );
+  });
+
+  it('leaves nothing of a restore', async () => {
+    const root = await temporaryDirectory();
+    const [backup, target] = [join(root, 'backup'), join(root, 'new')];
+    await fill(join(root, 'journal'));
+    await backupFileJournal(join(root, 'journal'), backup);
+    const members = { x: null, y: null };
+    const command: RestoreCommand = { type: 'restore', backup, target, cluster: 'c', members, keys: null, json: true };
+    await withEachRoom(
+      (layer) => runJournalCommand(command, { out() {}, error() {} }, layer),
+      async ({ message }) => {
+        expect(message).toContain(`The new cluster cannot be written to ${target}:`);
+        expect(await readdir(target).catch(() => [])).toEqual([]);
+      },
+    );
+  });
+});
