@@ -20,6 +20,6 @@ export type {
 export type { CommandRecord } from '../tools/inspect/commands.js';
 export { balancerPart } from '../tools/inspect/kinds/balancer.js';
 export { coordinationPart } from '../tools/inspect/kinds/coordination.js';
-export type { ClusterView, MemberView } from '../tools/inspect/cluster.js';
+export type { ClusterView, MemberView, StoreView } from '../tools/inspect/cluster.js';
 export type { InspectedEvent, MemberEvent } from '../tools/inspect/events.js';
 export type { Json } from '../tools/inspect/to-json.js';

@@ -125,13 +125,14 @@ export class Api {
 
   async #describe(named: NamedPart): Promise<Json> {
     try {
-      const { kind, commands, verdict } = named.require();
+      const { kind, commands, verdict, details } = named.require();
       const status = await this.#statusOf(named);
       const said = verdict?.() ?? null;
       return {
         kind,
         ...(said && { verdict: toJson(said) }),
         status,
+        ...(details && (toJson(details()) as object)),
         ...(this.#given.tokens.exist && { commands: describe(commands) }),
       };
     } catch (error) {

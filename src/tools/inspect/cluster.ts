@@ -11,6 +11,12 @@ export interface MemberView {
   readonly role: 'leader' | 'follower' | 'learner';
   /** `well`: it takes part. `behind`: it is being sent a snapshot. `away`: it does not answer, or cannot work. */
   readonly state: 'well' | 'behind' | 'away';
+  /** Since when it is `away`, as in ISO 8601: the earliest time that another member has noted. @defaultValue not known, or it is not away */
+  readonly awaySince?: string;
+  /** Set when it is `away` only because no member that could know has answered: it may be well. @defaultValue `false` */
+  readonly isUnknown?: boolean;
+  /** Its version of this library. @defaultValue it did not answer, or has 0.1 */
+  readonly version?: string;
   /** How many entries of the log it lacks; `null` when that is not known. */
   readonly lag: number | null;
   /** What is wrong with it, and what to do; `null` when all is well. */
@@ -22,6 +28,15 @@ export interface MemberView {
   readonly parts: Json;
 }
 
+/** How much a store holds. */
+export interface StoreView {
+  readonly keys: number;
+  /** Bytes of keys and values. */
+  readonly bytes: number;
+  /** Above this, writes are refused; `null` when that is not known. */
+  readonly maxBytes: number | null;
+}
+
 /** How a cluster is, as one of its members finds out. */
 export interface ClusterView extends Verdict {
   /** The part that belongs to it. */
@@ -30,6 +45,8 @@ export interface ClusterView extends Verdict {
   readonly mayFail: number;
   readonly leader: NodeId | null;
   readonly members: readonly MemberView[];
+  /** What it holds, as the leader says if that answers. @defaultValue it is not a store */
+  readonly store?: StoreView;
   /**
    * The last 20 events of each other member that answered.
    *
@@ -50,6 +67,10 @@ export interface LogStatus {
   readonly isChanging: boolean;
   /** On leaders: how many entries each other one lacks, and whether it is sent a snapshot. */
   readonly peers: ReadonlyMap<NodeId, { readonly lag: number; readonly getsSnapshot: boolean }>;
+  readonly version: string | null;
+  /** Since when it misses other members, in milliseconds since the Unix epoch. */
+  readonly awaySince: ReadonlyMap<NodeId, number>;
+  readonly store: StoreView | null;
   /** All parts of that member. */
   readonly parts: Json;
 }
@@ -67,19 +88,48 @@ export function howManyMayFail(well: number, voters: number): number {
  */
 export function viewOf(part: string, own: LogStatus, others: readonly LogStatus[]): ClusterView {
   const all = [own, ...others];
+  const seeing = all.filter((status) => !isBlind(status));
   const leader = leaderOf(all);
-  const seen = all.find(({ id }) => id === leader) ?? own; // the leader hears of all members, a follower only of the leader
+  // The leader hears of all members, a follower only of the leader.
+  const seen = seeing.find(({ id }) => id === leader) ?? seeing[0] ?? own;
   const ids = [...new Set([...Object.keys(seen.addresses), ...seen.voters, ...seen.learners])].sort();
-  const members = ids.map((id) => memberOf(id, leader, seen, all.find((status) => status.id === id) ?? null));
+  const members = ids.map((id) => memberOf(id, leader, seen, all));
   const well = members.filter(({ id, state }) => seen.voters.includes(id) && state === 'well').length;
   const mayFail = leader === null || seen.isChanging ? 0 : howManyMayFail(well, seen.voters.length);
-  return { part, leader, mayFail, members, ...judge({ leader, seen, well, mayFail, members }) };
+  const store = seen.store ?? own.store;
+  const verdict = isBlind(seen) ? cannotSee(own) : judge({ leader, seen, well, mayFail, members, store });
+  const isOutside = !isBlind(seen) && !ids.includes(own.id);
+  return {
+    part,
+    leader,
+    mayFail,
+    members,
+    ...(store && { store }),
+    ...(isOutside ? fromOutside(own, verdict) : verdict),
+  };
+}
+
+/** Whether a node has stopped looking at the others: it is not a member, or is over. Then its silence about them means nothing. */
+export function isBlind({ id, problems }: Pick<LogStatus, 'id' | 'problems'>): boolean {
+  return problems.some(({ member, reason }) => member === id && blinding.includes(reason));
+}
+
+const blinding: readonly string[] = ['not-a-member', 'failed', 'journal-lost'];
+
+function cannotSee({ id, problems }: LogStatus): Verdict {
+  const is = problems.some(({ reason }) => reason === 'not-a-member') ? 'is not a member' : 'has failed';
+  return { level: 'down', verdict: `${id} ${is} and cannot see the cluster. Open the page of a member that runs.` };
+}
+
+function fromOutside({ id }: LogStatus, { level, verdict }: Verdict): Verdict {
+  return { level: level === 'well' ? 'warning' : level, verdict: `${id} is not a member. ${verdict}` };
 }
 
 /** Whom most of them follow; nobody, if that one says that it does not lead. */
 function leaderOf(all: readonly LogStatus[]): NodeId | null {
   const named = new Map<NodeId, number>();
-  for (const { leader } of all) if (leader !== null) named.set(leader, (named.get(leader) ?? 0) + 1);
+  for (const { leader } of all.filter((status) => !isBlind(status)))
+    if (leader !== null) named.set(leader, (named.get(leader) ?? 0) + 1);
   const [first] = [...named].sort(([, a], [, b]) => b - a);
   const leader = first?.[0] ?? null;
   const itself = all.find(({ id }) => id === leader);
@@ -92,17 +142,29 @@ const ofAll: readonly string[] = ['no-majority', 'no-leader'];
 /** A member with these problems takes part all the same. */
 const differences: readonly string[] = ['clock-differs', 'state-differs', 'version-differs'];
 
-function memberOf(id: NodeId, leader: NodeId | null, seen: LogStatus, own: LogStatus | null): MemberView {
+/** Whether a problem keeps its member from taking part. */
+export function stopsMember({ reason }: MemberProblem): boolean {
+  return !ofAll.includes(reason) && !differences.includes(reason);
+}
+
+function memberOf(id: NodeId, leader: NodeId | null, seen: LogStatus, all: readonly LogStatus[]): MemberView {
+  const own = all.find((status) => status.id === id);
   const peer = seen.peers.get(id);
   const problems = [...(own?.problems ?? []), ...seen.problems];
   const its = problems.filter(({ member, reason }) => member === id && !ofAll.includes(reason));
-  const stopping = its.find(({ reason }) => !differences.includes(reason));
+  const stopping = its.find(stopsMember);
+  const isUnknown = stopping === undefined && isBlind(seen);
+  const since =
+    stopping === undefined ? Infinity : Math.min(...all.map(({ awaySince }) => awaySince.get(id) ?? Infinity));
   const problem = stopping ?? its[0] ?? null;
   return {
     id,
     address: seen.addresses[id] ?? null,
     role: id === leader ? 'leader' : seen.learners.includes(id) ? 'learner' : 'follower',
-    state: stopping !== undefined ? 'away' : peer?.getsSnapshot === true ? 'behind' : 'well',
+    state: stopping !== undefined || isUnknown ? 'away' : peer?.getsSnapshot === true ? 'behind' : 'well',
+    ...(since < Infinity && { awaySince: new Date(since).toISOString() }),
+    ...(isUnknown && { isUnknown }),
+    ...(typeof own?.version === 'string' && { version: own.version }),
     lag: id === leader ? 0 : (peer?.lag ?? null),
     problem: problem && { message: problem.message, remedy: problem.remedy },
     parts: own?.parts ?? null,
@@ -111,11 +173,15 @@ function memberOf(id: NodeId, leader: NodeId | null, seen: LogStatus, own: LogSt
 
 interface Findings extends Pick<ClusterView, 'leader' | 'mayFail' | 'members'> {
   readonly seen: LogStatus;
+  readonly store: StoreView | null;
   /** How many voters are well. */
   readonly well: number;
 }
 
-function judge({ leader, seen, well, mayFail, members }: Findings): Verdict {
+/** From this share of its limit on, a store is worth a warning: as in the alert `QuorateStoreNearlyFull`. */
+const NEARLY_FULL = 0.8;
+
+function judge({ leader, seen, well, mayFail, members, store }: Findings): Verdict {
   const total = seen.voters.length;
   if (well < Math.floor(total / 2) + 1) {
     const are = well === 1 ? 'is' : 'are';
@@ -129,6 +195,11 @@ function judge({ leader, seen, well, mayFail, members }: Findings): Verdict {
     const names = others.map(({ id }) => id).join(', ');
     const rest = mayFail === 0 ? 'but stands still if one more fails' : `and ${left}`;
     return { level: 'warning', verdict: `The cluster works without ${names}, ${rest}.` };
+  }
+  const used = store?.maxBytes ? store.bytes / store.maxBytes : 0;
+  if (used >= NEARLY_FULL) {
+    const percent = Math.min(Math.floor(used * 100), 100);
+    return { level: 'warning', verdict: `The store is ${percent} % full: delete keys, or raise its limit.` };
   }
   if (members.some(({ problem }) => problem !== null))
     return { level: 'warning', verdict: 'The cluster works, but its members differ.' };

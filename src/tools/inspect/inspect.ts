@@ -24,7 +24,7 @@ export interface Inspection extends AsyncDisposable {
  * Shows whether a cluster is well, to people as a page and to programs as JSON; answers the probes of orchestrators; and lets operators give
  * commands. `inspect({ member })` is enough. For Node.js see `openInspection` of `quorate/inspect/node`.
  *
- * It costs nothing between requests but the last 200 events.
+ * Between requests it keeps the last 200 events, and asks each member of a cluster once a second who is away.
  *
  * @param parts - what is shown, by name
  * @throws InvalidOptionError
@@ -59,7 +59,7 @@ export function inspect(parts: Parts, options: InspectOptions = {}): Inspection 
   };
   try {
     meet(settings.transport);
-    openParts(parts, named, { events, opened: (given) => meet(transportOf(given)), failed });
+    openParts(parts, named, { clock, events, opened: (given) => meet(transportOf(given)), failed });
   } catch (error) {
     void close();
     throw error;

@@ -15,7 +15,7 @@ const idsOf = (value: unknown): NodeId[] => listOf(value).filter(isNodeId);
  * @param parts - all parts of the member by name
  */
 export function readLogStatus(parts: Json, part: string): LogStatus | null {
-  const { status } = fieldsOf(fieldsOf(parts)[part]);
+  const { status, version, awaySince, contents } = fieldsOf(fieldsOf(parts)[part]);
   const { id, leader, members, learners, addresses, problems, joint, peers } = fieldsOf(status);
   if (!isNodeId(id) || !Array.isArray(members)) return null;
   return {
@@ -30,9 +30,23 @@ export function readLogStatus(parts: Json, part: string): LogStatus | null {
       ),
     ),
     problems: listOf(problems).flatMap(readProblem),
+    version: textOr(version, null),
+    awaySince: new Map(Object.entries(fieldsOf(awaySince)).flatMap(readTime)),
+    store: readStore(contents),
     isChanging: joint === true,
     peers: new Map(listOf(peers).flatMap(readPeer)),
   };
+}
+
+function readTime([member, time]: [string, unknown]): [NodeId, number][] {
+  const ms = Date.parse(textOr(time, ''));
+  return Number.isNaN(ms) ? [] : [[member, ms]];
+}
+
+function readStore(contents: unknown): LogStatus['store'] {
+  const { keys, bytes, maxBytes } = fieldsOf(contents);
+  if (typeof keys !== 'number' || typeof bytes !== 'number') return null;
+  return { keys, bytes, maxBytes: typeof maxBytes === 'number' ? maxBytes : null };
 }
 
 function readProblem(value: unknown): LogStatus['problems'] {

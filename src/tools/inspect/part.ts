@@ -72,6 +72,13 @@ export interface PartArgument {
   readonly optional?: boolean;
   /** The values that are allowed, as of now. @defaultValue all of the type */
   readonly choices?: () => readonly string[];
+  /**
+   * For a `boolean` that skips a safety check: the code of the error with which that check refuses. The page offers it only after
+   * that refusal.
+   *
+   * @defaultValue it is always offered
+   */
+  readonly overrides?: string;
   /** The smallest number. @defaultValue any */
   readonly min?: number;
   /** The largest number. @defaultValue any */

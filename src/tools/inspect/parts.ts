@@ -1,10 +1,11 @@
+import type { Clock } from '../../base/core/clock.js';
 import { InvalidOptionError, isQuorateError, QuorateError } from '../../base/core/errors.js';
 import { checkRecord } from '../../base/core/options.js';
 import { reasonOf } from '../../base/core/reason.js';
 import type { Report } from '../../base/core/report.js';
 import type { EventLog } from './events.js';
 import { serversKind } from './kinds/balancer.js';
-import { hasMethods, type Kind } from './kinds/kind.js';
+import { hasMethods, type Additions, type Kind } from './kinds/kind.js';
 import { logKind } from './kinds/log.js';
 import { membershipKind } from './kinds/membership.js';
 import { supervisorKind } from './kinds/supervisor.js';
@@ -18,7 +19,7 @@ import type { Part } from './part.js';
 export type Parts = Readonly<Record<string, Part | Promise<Part>>>;
 
 /** A {@link Part} with all that the library has for its kind. */
-export interface CompletePart extends Part {
+export interface CompletePart extends Part, Pick<Additions, 'details'> {
   readonly kind: string;
   readonly commands: NonNullable<Part['commands']>;
   readonly checks: NonNullable<Part['checks']>;
@@ -27,21 +28,29 @@ export interface CompletePart extends Part {
 const kinds: readonly Kind[] = [logKind, membershipKind, serversKind, transactionsKind, commitKind, supervisorKind];
 
 /** Adds to a part what the library has for its kind, where it has nothing of its own. @throws InvalidOptionError */
-function complete(name: string, part: Part): CompletePart {
+function complete(name: string, part: Part, clock: Clock): CompletePart {
   if (!hasMethods<Part>(part, 'status')) {
     throw new InvalidOptionError(`parts.${name}`, part, 'something that has status(), or a promise of that');
   }
   for (const kind of kinds) {
-    const found = kind.complete(part);
+    const found = kind.complete(part, clock);
     if (found !== null) return completed(part, { kind: kind.kind, ...found });
   }
   return completed(part, {});
 }
 
-function completed(part: Part, found: Partial<Part>): CompletePart {
-  const { kind = 'other', commands = {}, checks = {}, events, verdict } = { ...found, ...ownOf(part) };
+function completed(part: Part, found: Partial<CompletePart>): CompletePart {
+  const { kind = 'other', commands = {}, checks = {}, events, verdict, details } = { ...found, ...ownOf(part) };
   const status = found.status ?? (() => part.status());
-  return { kind, commands, checks, ...(events && { events }), ...(verdict && { verdict }), status };
+  return {
+    kind,
+    commands,
+    checks,
+    ...(events && { events }),
+    ...(verdict && { verdict }),
+    ...(details && { details }),
+    status,
+  };
 }
 
 /** What a part says of itself. */
@@ -52,6 +61,7 @@ function ownOf({ kind, commands, checks, events, verdict }: Part): Omit<Part, 's
 
 /** Whom a {@link NamedPart} tells what becomes of it. */
 interface PartListeners {
+  readonly clock: Clock;
   readonly events: EventLog;
   readonly opened: (part: object) => void;
   readonly failed: Report<[part: string]>;
@@ -67,11 +77,11 @@ export class NamedPart {
   #unfollow = (): void => {};
   #isClosed = false;
 
-  constructor(name: string, given: Part | Promise<Part>, { events, opened, failed }: PartListeners) {
+  constructor(name: string, given: Part | Promise<Part>, { clock, events, opened, failed }: PartListeners) {
     this.name = name;
     const open = (part: Part): void => {
       if (this.#isClosed) return;
-      this.part = complete(name, part);
+      this.part = complete(name, part, clock);
       this.#unfollow = this.part.events?.((event) => events.add(name, event)) ?? this.#unfollow;
       opened(part);
     };

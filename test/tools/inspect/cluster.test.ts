@@ -101,3 +101,43 @@ it('does not stumble over what another member or version sends', () => {
   const odd = { id: 'b', members: [1, 'b'], problems: [null, { member: 'b' }], peers: 'x', addresses: { b: 7 } };
   expect(read(odd)).toMatchObject({ voters: ['b'], learners: [], addresses: { b: null } });
 });
+
+it('says since when a member is away, by the earliest time that is known, and only while it is away', () => {
+  const noting = (id: string, since: string, more: object): LogStatus => ({
+    ...says(id, 'b', more),
+    awaySince: new Map([['c', Date.parse(since)]]),
+  });
+  const [first, later] = ['2026-01-01T10:00:00.000Z', '2026-01-01T11:00:00.000Z'];
+  const sinceOf = (more: object): unknown =>
+    viewOf('log', noting('a', first, {}), [noting('b', later, more)]).members[2]!.awaySince;
+  expect([sinceOf(away('c')), sinceOf({})]).toEqual([first, undefined]);
+});
+
+it.each([
+  ['not-a-member', 'is not a member'],
+  ['failed', 'has failed'],
+])('takes no member for well when the only one that answers says %s', (reason, is) => {
+  const view = viewOf('log', says('a', 'b', { problems: [{ member: 'a', reason }] }), []);
+  expect(view).toMatchObject({ level: 'down', leader: null, mayFail: 0 });
+  expect(view.verdict).toContain(`a ${is} and cannot see the cluster.`);
+  expect(view.members.slice(1)).toMatchObject([
+    { state: 'away', isUnknown: true },
+    { state: 'away', isUnknown: true },
+  ]);
+});
+
+it('shows on the page of a removed member what a member sees', () => {
+  const removed = says('d', null, { problems: [{ member: 'd', reason: 'not-a-member' }] });
+  const view = viewOf('log', removed, [says('a', null, away('c')), says('b', null, away('c'))]);
+  expect(view.members.map(({ state }) => state)).toEqual(['well', 'well', 'away']);
+  expect(view.verdict).toBe('d is not a member. The cluster stands still: no member leads.');
+});
+
+it.each([
+  [799, 1000, 'All is well, and 1 more member may fail.'],
+  [800, 1000, 'The store is 80 % full: delete keys, or raise its limit.'],
+  [800, null, 'All is well, and 1 more member may fail.'],
+])('judges a store that holds %i of %s bytes', (bytes, maxBytes, verdict) => {
+  const store = { keys: 3, bytes, maxBytes };
+  expect(viewOf('log', says('a', 'b'), [{ ...says('b', 'b'), store }])).toMatchObject({ store, verdict });
+});

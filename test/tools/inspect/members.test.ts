@@ -1,8 +1,16 @@
+import { readFileSync } from 'node:fs';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { inspect, type ClusterView, type Inspection } from '../../../src/entries/inspect.js';
+import {
+  inspect,
+  type ClusterView,
+  type Inspection,
+  type MemberView,
+  type PartEvent,
+} from '../../../src/entries/inspect.js';
 import { defineState, map } from '../../../src/entries/state.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
 import { readEvents, SHARED_EVENTS } from '../../../src/tools/inspect/events.js';
+import { logKind } from '../../../src/tools/inspect/kinds/log.js';
 import { toJson } from '../../../src/tools/inspect/to-json.js';
 import { StateCluster } from '../../replication/state/cluster.js';
 import { ask } from './ask.js';
@@ -53,6 +61,53 @@ it('names the new leader as soon as there is one, since it reads the machine and
   expect(leader).not.toBe(old);
   const [view] = (await cluster.settled(ask(inspections.get(other!)!, '/cluster'))).json;
   expect(view).toMatchObject({ leader, mayFail: 0 });
+});
+
+it('says since when a member is away, and makes events of its going and its return', async () => {
+  const { cluster, inspections } = await start();
+  const leader = cluster.leader!.transport.id;
+  const gone = [...inspections.keys()].find((id) => id !== leader)!;
+  const asked = async <Json>(path: string): Promise<Json> =>
+    (await cluster.settled(ask(inspections.get(leader)!, path))).json as Json;
+  const told = async (): Promise<string[]> =>
+    (await asked<PartEvent[]>('/events'))
+      .filter(({ name }) => name.startsWith('member-'))
+      .map(({ name, message }) => `${name} ${message.split(' ')[0]}`);
+  const member = async (): Promise<MemberView> =>
+    (await asked<ClusterView[]>('/cluster'))[0]!.members.find(({ id }) => id === gone)!;
+  await inspections.get(gone)!.close();
+  const crashedAt = cluster.clock.wall();
+  await cluster.crash(gone);
+  await cluster.clock.run(60_000); // nobody looks at the page
+  expect(await told()).toEqual([`member-away ${gone}`]);
+  expect(Math.abs(Date.parse((await member()).awaySince!) - crashedAt)).toBeLessThan(1000);
+  await cluster.open(gone, state);
+  await cluster.clock.run(5000);
+  expect(await told()).toEqual([`member-away ${gone}`, `member-back ${gone}`]);
+  expect(await member()).not.toHaveProperty('awaySince');
+});
+
+it('says the version of the package that each member runs', async () => {
+  const { cluster, inspections } = await start();
+  const { version } = JSON.parse(readFileSync('package.json', 'utf8')) as { readonly version: string };
+  const [view] = (await cluster.settled(ask(inspections.get('a')!, '/cluster'))).json as ClusterView[];
+  expect(
+    view!.members.map((member) => member.version),
+    'see src/tools/inspect/version.ts',
+  ).toEqual([version, version, version]);
+});
+
+it('removes a member that the majority needs only by force', async () => {
+  const cluster = await StateCluster.start(state);
+  const member = cluster.leader!;
+  const command = logKind.complete(member, cluster.clock)!.commands!['remove-member']!;
+  const [dead, id] = [...cluster.replicas.keys()].filter((other) => other !== member.transport.id);
+  await cluster.crash(dead!);
+  const remove = (more: object): Promise<unknown> =>
+    cluster.rejection(Promise.resolve(command.run({ id, ...more }, new AbortController().signal)));
+  for (const more of [{}, { force: false }]) expect(await remove(more)).toMatchObject({ code: 'no-live-majority' });
+  expect(await remove({ force: true })).toMatchObject({ outcome: 'unknown' });
+  expect(member.status().members).not.toContain(id);
 });
 
 it('passes requests on to another member, which checks them itself', async () => {

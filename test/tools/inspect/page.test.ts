@@ -5,6 +5,7 @@ import { openInspection, type OpenInspection } from '../../../src/entries/inspec
 import { defineState, map, openReplica, type Replica } from '../../../src/entries/state.js';
 import { MemoryJournal } from '../../../src/entries/storage/memory.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
+import { VERSION } from '../../../src/tools/inspect/version.js';
 import { findProgram, isInstalled } from '../../engines/installed.js';
 import { TOKEN } from './ask.js';
 import { serve } from './serve.js';
@@ -83,7 +84,9 @@ describe.runIf(isInstalled('chromium'))('the page', () => {
     const says = (id: string): string => (id === leader ? 'Away' : id === next ? 'Well, leads' : 'Well, follows');
     expect(await shown()).toEqual(ids.map((id) => `${id} ${says(id)}`));
     expect(await page.textContent('.voters')).toContain(`${next} leads`);
-    expect(await page.textContent('.events li span')).toContain(`${next} leads`);
+    await page.waitForSelector(`.events li span:has-text("${next} leads")`);
+    await page.waitForSelector(`[data-member="${leader}"] .state time:has-text("since")`);
+    expect(await page.textContent(`[data-member="${leader}"] .version`)).toBe(VERSION); // as it last said
 
     await inspections.get(other)!.close();
     await members.get(other)!.close();
@@ -110,6 +113,28 @@ describe.runIf(isInstalled('chromium'))('the page', () => {
     expect(members.get(watched!)!.status().leader).toBe(watched);
     await page.keyboard.press('Escape');
     await page.waitForSelector(`.voters:has-text("${watched} leads")`);
+  });
+
+  it('offers force only after a refusal, and only for the member that it was about', async () => {
+    const members = await startMembers();
+    const leader = members.get('a')!.status().leader!;
+    const [dead, needed] = ids.filter((id) => id !== leader) as [string, string];
+    await members.get(dead)!.close();
+    await members.get(dead)!.transport.close();
+    const page = await visit(`${(await open({ member: members.get(leader)! }, { token: TOKEN })).url}#token=${TOKEN}`);
+    await page.click(`[data-steer="${leader}"]`);
+    await page.click('dialog button:text-is("Remove member")');
+    expect([await page.inputValue('dialog select'), await page.isVisible('[name="force"]')]).toEqual(['', false]);
+    await page.selectOption('dialog select', needed);
+    await page.click('dialog button.go');
+    await page.waitForSelector(`dialog [data-outcome="failed"]:has-text("${dead} cannot be reached")`);
+    await page.check('[name="force"]');
+    expect(await page.textContent('dialog button.go')).toBe('Remove member by force');
+    await page.selectOption('dialog select', dead);
+    expect([await page.textContent('dialog button.go'), await page.isVisible('[name="force"]')]).toEqual([
+      'Remove member',
+      false,
+    ]);
   });
 
   it('shows the events of all members, in one line where they report the same', async () => {

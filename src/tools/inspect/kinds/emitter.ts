@@ -13,7 +13,8 @@ export interface Emits {
 /** For each event of a node the words for people; `null` for what is not worth telling. */
 export type Words = Readonly<Record<string, (...values: never[]) => PartEvent | null>>;
 
-type Events = NonNullable<Part['events']>;
+/** Calls a listener for each event. Returns a function that ends it. */
+export type Events = NonNullable<Part['events']>;
 
 /** Follows a node. */
 export function eventsOf(node: Emits, words: Words): Events {

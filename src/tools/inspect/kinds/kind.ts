@@ -1,10 +1,17 @@
+import type { Clock } from '../../../base/core/clock.js';
 import type { Part } from '../part.js';
+
+/** What a {@link Kind} adds to a part. */
+export interface Additions extends Partial<Omit<Part, 'kind'>> {
+  /** What `/status` has beside the status of the part. */
+  readonly details?: () => object;
+}
 
 /** What the library has for parts of one kind, found by what they can do: a program may have two copies of the package. */
 export interface Kind {
   readonly kind: string;
   /** What is added to the part; `null` when it is of another kind. */
-  complete(part: object): Partial<Omit<Part, 'kind'>> | null;
+  complete(part: object, clock: Clock): Additions | null;
 }
 
 /** Whether an object has all these methods. */

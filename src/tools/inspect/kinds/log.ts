@@ -1,9 +1,13 @@
 import { QuorateError } from '../../../base/core/errors.js';
 import type { NodeId } from '../../../base/core/node-id.js';
+import type { Transport } from '../../../base/core/transport.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import type { MembershipChange, ReplicatedLog, ReplicatedLogStatus } from '../../../replication/log/replicated-log.js';
-import type { CommandArguments, PartChecks, PartCommand } from '../part.js';
-import { eventsOf, failuresOf, joined, type Emits, type Words } from './emitter.js';
+import type { StoreMember } from '../../../services/coordination/embedded/replica.js';
+import { Absences } from '../absences.js';
+import type { CommandArguments, PartArgument, PartChecks, PartCommand } from '../part.js';
+import { VERSION } from '../version.js';
+import { eventsOf, failuresOf, joined, type Emits, type Events, type Words } from './emitter.js';
 import { hasMethods, liveUnlessFailed, type Kind } from './kind.js';
 
 /** A node of a replicated log; `RaftNode` can hand over, too. */
@@ -14,27 +18,43 @@ interface LogNode extends ReplicatedLog {
 /** A member of a cluster: `RaftNode`, `MultiPaxosNode`, a replica of a state, a member of a store, or a log of your own. */
 export const logKind: Kind = {
   kind: 'log',
-  complete(part) {
-    const node = (part as { readonly node?: unknown }).node ?? part;
+  complete(part, clock) {
+    const { node: its, transport } = part as { readonly node?: unknown; readonly transport?: unknown };
+    const node = its ?? part;
     if (!hasMethods<LogNode>(node, 'propose', 'read', 'changeMembers', 'snapshot', 'status')) return null;
+    const absences = new Absences({
+      node,
+      clock,
+      transport: hasMethods<Transport>(transport, 'status') ? transport : null,
+    });
     return {
       checks: checksOf(node),
       commands: commandsOf(node),
-      ...(hasMethods<Emits>(node, 'on', 'off', 'listenerCount') && {
-        events: joined(
-          eventsOf(node, words),
-          failuresOf(node, 'failed', (reason) => ({ name: 'failed', message: `this node has failed: ${reason}` })),
-          failuresOf(
-            node,
-            'snapshotFailed',
-            (reason) => ({ name: 'snapshot-failed', message: `a snapshot failed: ${reason}` }),
-            false,
-          ),
-        ),
+      events: joined(
+        (listener) => absences.follow(listener),
+        ...(hasMethods<Emits>(node, 'on', 'off', 'listenerCount') ? emitted(node) : []),
+      ),
+      details: () => ({
+        version: VERSION,
+        awaySince: absences.since(),
+        ...(hasMethods<StoreMember>(part, 'contents', 'watch') && { contents: part.contents() }),
       }),
     };
   },
 };
+
+function emitted(node: Emits): Events[] {
+  return [
+    eventsOf(node, words),
+    failuresOf(node, 'failed', (reason) => ({ name: 'failed', message: `this node has failed: ${reason}` })),
+    failuresOf(
+      node,
+      'snapshotFailed',
+      (reason) => ({ name: 'snapshot-failed', message: `a snapshot failed: ${reason}` }),
+      false,
+    ),
+  ];
+}
 
 const words: Words = {
   leader: (leader: NodeId | null, term?: number) => {
@@ -70,6 +90,13 @@ function checksOf(node: LogNode): PartChecks {
   };
 }
 
+const FORCE: PartArgument = {
+  type: 'boolean',
+  description: 'do it although the cluster may stop until the missing members are back',
+  optional: true,
+  overrides: 'no-live-majority',
+};
+
 function commandsOf(node: LogNode): Readonly<Record<string, PartCommand>> {
   const status = (): ReplicatedLogStatus => node.status();
   const others = (ids: readonly NodeId[]): NodeId[] => ids.filter((id) => id !== status().id);
@@ -103,8 +130,9 @@ function commandsOf(node: LogNode): Readonly<Record<string, PartCommand>> {
         id: { type: 'text', description: 'its id, which no member has had before' },
         address: { type: 'text', description: 'where the others reach it, such as 10.0.0.4:4100', optional: true },
         role: { type: 'text', description: 'voter, or learner', optional: true, choices: () => ['voter', 'learner'] },
+        force: FORCE,
       },
-      run: (args, signal) => node.changeMembers(addition(args), { signal }),
+      run: (args, signal) => node.changeMembers(addition(args), { signal, force: args['force'] === true }),
     },
     'remove-member': {
       description: 'Removes a member. Stop it afterwards. To come back it needs another id and an empty directory.',
@@ -115,8 +143,10 @@ function commandsOf(node: LogNode): Readonly<Record<string, PartCommand>> {
           description: 'the member',
           choices: () => [...status().members, ...status().learners],
         },
+        force: FORCE,
       },
-      run: ({ id }, signal) => node.changeMembers({ type: 'remove', member: id as NodeId }, { signal }),
+      run: ({ id, force }, signal) =>
+        node.changeMembers({ type: 'remove', member: id as NodeId }, { signal, force: force === true }),
     },
   };
 }

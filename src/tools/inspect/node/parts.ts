@@ -1,4 +1,5 @@
 import { statfs } from 'node:fs/promises';
+import { getHeapStatistics } from 'node:v8';
 import type { Parts } from '../parts.js';
 import type { Part } from '../part.js';
 
@@ -9,12 +10,15 @@ export function processPart(): Part {
     status() {
       const { rss, heapUsed } = process.memoryUsage();
       const { user, system } = process.cpuUsage();
+      const programVersion = process.env['QUORATE_VERSION']; // the supervisor sets it
       return {
         pid: process.pid,
         version: process.version,
+        ...(programVersion !== undefined && { programVersion }),
         uptimeSeconds: Math.round(process.uptime()),
         memoryBytes: rss,
         heapBytes: heapUsed,
+        heapLimitBytes: getHeapStatistics().heap_size_limit,
         cpuSeconds: Math.round((user + system) / 1e5) / 10,
       };
     },

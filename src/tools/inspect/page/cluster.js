@@ -1,13 +1,16 @@
 import { element } from './dom.js';
 import { steerButton } from './steer.js';
-import { bytes, duration, round } from './words.js';
+import { bytes, duration, moment, round } from './words.js';
 
 /** @typedef {import('../cluster.js').ClusterView} ClusterView */
 /** @typedef {import('../cluster.js').MemberView} MemberView */
 
 const roles = { leader: 'leads', follower: 'follows', learner: 'learns' };
 const states = { behind: 'Catching up', away: 'Away' };
-const columns = ['Member', 'State', 'Behind', 'Waiting writes', 'Disk', 'Memory', 'Running for', ''];
+const columns = ['Member', 'State', 'Version', 'Behind', 'Waiting writes', 'Disk', 'Heap', ''];
+
+/** What each member ran when it last answered. @type {Map<string, readonly string[]>} */
+const versions = new Map();
 
 /**
  * Who leads, and how many members are needed: one dot for each voter.
@@ -15,6 +18,7 @@ const columns = ['Member', 'State', 'Behind', 'Waiting writes', 'Disk', 'Memory'
  * @param {ClusterView} cluster
  */
 export function votersOf({ members, leader, mayFail }) {
+  if (members.length === 0 || members.some(({ isUnknown }) => isUnknown)) return null;
   const voters = members.filter(({ role }) => role !== 'learner');
   const well = voters.filter(({ state }) => state === 'well').length;
   const needed = Math.floor(voters.length / 2) + 1;
@@ -33,6 +37,23 @@ export function votersOf({ members, leader, mayFail }) {
       dots.map((dot) => element('i', { class: dot })),
     ),
     parts.filter((part) => part !== false).join(' · '),
+  );
+}
+
+/**
+ * How much a store holds, beside its limit.
+ *
+ * @param {ClusterView} cluster
+ */
+export function storeOf({ store }) {
+  if (store === undefined) return null;
+  const { keys, bytes: size, maxBytes } = store;
+  const used = maxBytes === null ? bytes(size) : `${bytes(size)} of ${bytes(maxBytes)}`;
+  return element(
+    'p',
+    { class: 'store' },
+    maxBytes !== null && meter(size, maxBytes, 'of the store is full'),
+    `The store holds ${used} in ${round(keys)} ${keys === 1 ? 'key' : 'keys'}`,
   );
 }
 
@@ -60,39 +81,60 @@ export function membersOf(cluster) {
  * @param {MemberView} member
  */
 function memberRow({ part, leader }, member) {
-  const { id, role, state, problem, address } = member;
+  const { id, state, isUnknown, address } = member;
   const parts = /** @type {Record<string, any>} */ (member.parts ?? {});
   const { queues = {}, limits = {} } = parts[part]?.status ?? {};
   const statusOf = (/** @type {string} */ kind) => Object.values(parts).find((one) => one.kind === kind)?.status;
-  const { memoryBytes, uptimeSeconds } = statusOf('process') ?? {};
+  const { heapBytes, heapLimitBytes, uptimeSeconds, programVersion } = statusOf('process') ?? {};
   const [disk] = statusOf('disks') ?? [];
   const cells = [
     element('th', { scope: 'row', role: 'rowheader' }, element('b', {}, id), ' ', element('small', {}, address)),
-    stateCell(
-      state === 'well' ? (leader === null ? 'Waits for a leader' : `Well, ${roles[role]}`) : states[state],
-      problem,
-    ),
+    stateCell(member, leader, uptimeSeconds),
+    cell('Version', versionOf(member, programVersion)),
     cell('Behind', lagOf(member)),
     cell('Waiting writes', bar(queues.uncommittedBytes ?? queues.openBytes, limits.proposedBytes, 'waiting writes')),
     cell('Disk', disk && bar(disk.bytes - disk.freeBytes, disk.bytes, 'of the disk is full')),
-    cell('Memory', memoryBytes && bytes(memoryBytes)),
-    cell('Running for', uptimeSeconds && duration(uptimeSeconds * 1000)),
+    cell('Heap', bar(heapBytes, heapLimitBytes, 'of the heap is full') ?? (heapBytes && bytes(heapBytes))),
     element(
       'td',
       { role: 'cell', class: 'steer' },
       steerButton(id, { [part]: parts[part] }, `members/${encodeURIComponent(id)}/`),
     ),
   ];
-  return element('tr', { role: 'row', 'data-state': state, 'data-member': id }, cells);
+  const shown = isUnknown ? 'unknown' : state === 'well' && leader === null ? 'waiting' : state;
+  return element('tr', { role: 'row', 'data-state': shown, 'data-member': id }, cells);
 }
 
 /**
- * @param {string} does
- * @param {MemberView['problem']} problem
+ * @param {MemberView} member
+ * @param {string | null} leader
+ * @param {number | undefined} uptimeSeconds
  */
-function stateCell(does, problem) {
+function stateCell({ state, role, problem, awaySince, isUnknown }, leader, uptimeSeconds) {
+  const does = state === 'well' ? (leader === null ? 'Waits for a leader' : `Well, ${roles[role]}`) : states[state];
+  const since = awaySince && element('time', { datetime: awaySince }, ` since ${moment(awaySince)}`);
+  const running = state !== 'away' && uptimeSeconds ? `running for ${duration(uptimeSeconds * 1000)}` : null;
   const why = problem && element('small', {}, `${problem.message}. To do: ${problem.remedy}.`);
-  return element('td', { role: 'cell', class: 'state', 'data-label': 'State' }, element('span', {}, does), why);
+  return element(
+    'td',
+    { role: 'cell', class: 'state', 'data-label': 'State' },
+    element('span', {}, isUnknown ? 'Not known' : does),
+    since,
+    running && element('small', {}, running),
+    why,
+  );
+}
+
+/**
+ * That of the program, if a supervisor runs it, and that of the library. Of a member that does not answer, the last ones.
+ *
+ * @param {MemberView} member
+ * @param {string | undefined} program
+ */
+function versionOf({ id, parts, version = '0.1' }, program) {
+  if (parts !== null) versions.set(id, program === undefined ? [version] : [program, `quorate ${version}`]);
+  const [first, second] = versions.get(id) ?? [];
+  return first && element('span', { class: 'version' }, first, second && element('small', {}, second));
 }
 
 /** @param {MemberView} member */
@@ -122,13 +164,14 @@ function cell(label, value) {
 function bar(value, limit, label) {
   if (value === undefined || limit === undefined) return null;
   const text = `${bytes(value)} of ${bytes(limit)}`;
-  const meter = element('meter', {
-    value,
-    max: limit,
-    low: limit * 0.8,
-    high: limit * 0.9,
-    optimum: 0,
-    'aria-label': label,
-  });
-  return element('span', { class: 'bar', title: text }, meter, element('small', {}, text));
+  return element('span', { class: 'bar', title: text }, meter(value, limit, label), element('small', {}, text));
+}
+
+/**
+ * @param {number} value
+ * @param {number} max
+ * @param {string} label
+ */
+function meter(value, max, label) {
+  return element('meter', { value, max, low: max * 0.8, high: max * 0.9, optimum: 0, 'aria-label': label });
 }

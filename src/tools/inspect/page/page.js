@@ -1,10 +1,10 @@
-import { membersOf, votersOf } from './cluster.js';
+import { membersOf, storeOf, votersOf } from './cluster.js';
 import { element, show } from './dom.js';
 import { joined, KEPT, remember } from './events.js';
 import { follow, read, setToken, takeToken, Unauthorized } from './source.js';
 import { steerButton, steerByButtons } from './steer.js';
-import { valueOf } from './values.js';
-import { time } from './words.js';
+import { headingOf, statusOf } from './values.js';
+import { moment, time } from './words.js';
 
 /** @typedef {import('../cluster.js').ClusterView} ClusterView */
 /** @typedef {import('../events.js').InspectedEvent} InspectedEvent */
@@ -98,7 +98,13 @@ function announce(level, verdicts, more) {
 
 /** @param {ClusterView} cluster */
 function clusterOf(cluster) {
-  return element('section', { class: 'cluster', 'aria-label': cluster.part }, votersOf(cluster), membersOf(cluster));
+  return element(
+    'section',
+    { class: 'cluster', 'aria-label': cluster.part },
+    votersOf(cluster),
+    storeOf(cluster),
+    membersOf(cluster),
+  );
 }
 
 /** Whether an event is of something else than the only cluster. @param {string} part */
@@ -115,7 +121,7 @@ function eventList() {
     return element(
       'li',
       {},
-      element('time', { datetime: at }, time(at)),
+      element('time', { datetime: at }, moment(at)),
       element('span', {}, message),
       where !== '' && element('small', {}, where),
     );
@@ -151,8 +157,8 @@ function others({ parts }, clusters) {
   return Object.entries(parts)
     .filter(([name, part]) => isShown(name, part))
     .map(([name, part]) => {
-      const shown = part.error ? element('p', { class: 'error' }, part.error.message) : valueOf(part.status);
-      const head = element('h2', {}, name, ' ', steerButton(name, { [name]: part }, ''));
+      const shown = part.error ? element('p', { class: 'error' }, part.error.message) : statusOf(name, part);
+      const head = element('h2', {}, headingOf(name, part, parts), ' ', steerButton(name, { [name]: part }, ''));
       const hasWideTable = [...shown.querySelectorAll('tr')].some((row) => row.children.length > 4);
       return element('section', { class: hasWideTable ? 'wide-part' : null }, head, shown);
     });

@@ -44,7 +44,7 @@ export async function read(path) {
  *
  * @param {string} path
  * @param {object} args
- * @returns {Promise<{ outcome: 'done' | 'failed' | 'unknown', result?: unknown, error?: { message: string } }>}
+ * @returns {Promise<{ outcome: 'done' | 'failed' | 'unknown', result?: unknown, error?: { code?: string, message: string } }>}
  */
 export async function give(path, args) {
   const headers = { ...authorization(), 'content-type': 'application/json' };

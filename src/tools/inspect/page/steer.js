@@ -10,7 +10,7 @@ import { capital, inWords } from './words.js';
  * @property {Record<string, Argument>} args
  */
 
-/** @typedef {{ type: string, description: string, optional?: boolean, choices?: string[], min?: number, max?: number }} Argument */
+/** @typedef {{ type: string, description: string, optional?: boolean, choices?: string[], min?: number, max?: number, overrides?: string }} Argument */
 
 /** What can be steered, by the name that its button has; found again at each look at the cluster.
  * @type {Map<string, { parts: Record<string, any>, path: string }>} */
@@ -89,6 +89,7 @@ function ask(dialog, name, command, { description, args }, path) {
   const go = element('button', { type: 'submit', class: 'go' }, does);
   const result = element('p', { role: 'status' });
   const form = element('form', {}, Object.entries(args).map(field), result, element('p', { class: 'end' }, back, go));
+  const offerOverrides = overridesOf(form, args, go);
   form.addEventListener('submit', async (event) => {
     event.preventDefault();
     const values = valuesOf(form, args);
@@ -97,6 +98,7 @@ function ask(dialog, name, command, { description, args }, path) {
     const { outcome, error } = await give(path, values);
     result.dataset['outcome'] = outcome;
     show(result, `${outcomes[outcome]} ${error?.message ?? ''}`);
+    offerOverrides(error?.code);
     go.disabled = outcome === 'done';
     if (outcome === 'done') back.focus();
   });
@@ -109,22 +111,64 @@ function ask(dialog, name, command, { description, args }, path) {
   first.focus();
 }
 
+/**
+ * Hides the arguments that skip a safety check. Each is offered only after that check has refused, and only for the values that it refused.
+ *
+ * @param {HTMLFormElement} form
+ * @param {Record<string, Argument>} args
+ * @param {HTMLButtonElement} go
+ * @returns {(code: string | undefined) => void} to be called with the code of each answer
+ */
+function overridesOf(form, args, go) {
+  const does = go.textContent;
+  const boxes = Object.entries(args)
+    .filter(([, { overrides }]) => overrides !== undefined)
+    .map(([name, { overrides }]) => ({
+      overrides,
+      box: /** @type {HTMLInputElement} */ (form.elements.namedItem(name)),
+    }));
+  const nameButton = () => {
+    const isForced = boxes.some(({ box }) => box.checked);
+    go.classList.toggle('forced', isForced);
+    go.textContent = isForced ? `${does} by force` : does;
+  };
+  const offer = (/** @type {string | undefined} */ code) => {
+    for (const { overrides, box } of boxes) {
+      box.checked = false;
+      box.disabled = overrides !== code;
+      box.closest('label')?.toggleAttribute('hidden', box.disabled);
+    }
+    nameButton();
+  };
+  for (const { box } of boxes) {
+    const label = /** @type {HTMLElement} */ (box.closest('label'));
+    label.classList.add('override');
+    go.parentElement?.before(label); // below the refusal
+  }
+  form.addEventListener('input', ({ target }) =>
+    boxes.some(({ box }) => box === target) ? nameButton() : offer(undefined),
+  );
+  offer(undefined);
+  return offer;
+}
+
 /** @param {string} text */
 function title(text) {
   return element('h2', { id: 'steer-title' }, text);
 }
 
 /** @param {[string, Argument]} argument */
-function field([name, { type, description, optional = false, choices, min, max }]) {
+function field([name, { type, description, optional = false, choices, min, max, overrides }]) {
   const label = element(
     'span',
     {},
     capital(inWords(name)),
-    element('small', {}, optional ? `${description} (optional)` : description),
+    element('small', {}, optional && !overrides ? `${description} (optional)` : description),
   );
   if (choices !== undefined) {
-    const options = (optional ? [''] : []).concat(choices).map((choice) => element('option', {}, choice));
-    return element('label', {}, label, element('select', { name }, options));
+    const isChosen = !optional && choices.length === 1; // else a click too many would hit the first one
+    const options = (isChosen ? choices : ['', ...choices]).map((choice) => element('option', {}, choice));
+    return element('label', {}, label, element('select', { name, required: !optional }, options));
   }
   const types = { number: 'number', boolean: 'checkbox' };
   const input = {
@@ -144,6 +188,7 @@ function field([name, { type, description, optional = false, choices, min, max }
 function valuesOf(form, args) {
   const entries = Object.entries(args).map(([name, { type }]) => {
     const input = /** @type {HTMLInputElement} */ (form.elements.namedItem(name));
+    if (input.disabled) return [name, undefined];
     if (type === 'boolean') return [name, input.checked];
     if (input.value === '') return [name, undefined];
     return [name, type === 'number' ? Number(input.value) : input.value];

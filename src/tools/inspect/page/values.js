@@ -1,5 +1,5 @@
 import { element } from './dom.js';
-import { named, round, time } from './words.js';
+import { capital, inWords, named, round, time } from './words.js';
 
 /** How many rows of a list are shown: the others are at `/status`. */
 const MAX_ROWS = 50;
@@ -8,13 +8,42 @@ const MAX_ROWS = 50;
 const BY_ID = ['addresses', 'roundTripSeconds', 'perMember', 'from', 'targets', 'errors'];
 
 /**
- * Shows the status of any part: a list of objects as a table, an object as names and values.
+ * The heading of a part: a name that is made of words is written as such, and others are ids.
+ *
+ * @param {string} name
+ * @param {{ kind: string }} part
+ * @param {Record<string, { kind: string }>} all
+ */
+export function headingOf(name, { kind }, all) {
+  const isOnlyOne = Object.values(all).filter((other) => other.kind === kind).length === 1;
+  if (kind === 'coordination' && isOnlyOne) return 'Locks, elections and services';
+  return /^[a-z]{2,}([A-Z][a-z]+)*$/.test(name) ? capital(inWords(name)) : name;
+}
+
+/**
+ * The status of a part, below its heading.
+ *
+ * @param {string} name
+ * @param {{ kind: string, status: any }} part
+ */
+export function statusOf(name, { kind, status }) {
+  if (kind === 'coordination' && Array.isArray(status?.locks) && Array.isArray(status.services)) {
+    const tables = [status.locks, status.services].filter((rows) => rows.length > 0).map(tableOf);
+    return tables.length > 0 ? element('div', {}, tables) : element('p', { class: 'none' }, 'There are none.');
+  }
+  if (!isObject(status) || !Array.isArray(status[name]) || !status[name].some(isObject)) return valueOf(status);
+  const { [name]: rows, ...rest } = status; // the heading has said what they are
+  return element('div', {}, valueOf(rows), valueOf(rest));
+}
+
+/**
+ * Shows any value: a list of objects as a table, an object as names and values.
  *
  * @param {unknown} value
  * @param {string} [name] - what it is called in the object around it
  * @returns {HTMLElement}
  */
-export function valueOf(value, name = '') {
+function valueOf(value, name = '') {
   if (Array.isArray(value) && value.length > 0 && value.every(isObject)) return tableOf(value);
   if (isObject(value)) return listOf(value, name);
   return element('p', {}, text('', value));

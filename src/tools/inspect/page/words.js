@@ -67,3 +67,14 @@ export function capital(text) {
 export function time(at) {
   return new Date(at).toLocaleTimeString('en-GB');
 }
+
+/**
+ * A time, with its day unless that is today.
+ *
+ * @param {string} at
+ */
+export function moment(at) {
+  const date = new Date(at);
+  if (date.toDateString() === new Date().toDateString()) return time(at);
+  return `${date.toLocaleDateString('en-GB', { day: 'numeric', month: 'short' })}, ${time(at)}`;
+}

@@ -1,0 +1,64 @@
+import { expect, it, onTestFinished } from 'vitest';
+import { Absences } from '../../../src/tools/inspect/absences.js';
+import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
+
+/** The node `a`, whose status a test sets for some seconds at a time. */
+function watch() {
+  const clock = new VirtualClock();
+  let changed = (): object => ({});
+  const status = () => ({ id: 'a', leader: 'a', addresses: { a: null, b: null, c: null }, ...changed() }) as never;
+  const absences = new Absences({ node: { status }, transport: null, clock });
+  const events: string[] = [];
+  const stop = absences.follow(({ name }) => events.push(name));
+  onTestFinished(stop);
+  const during = (ms: number, more: () => object): Promise<unknown> => {
+    changed = more;
+    return clock.run(ms);
+  };
+  return { clock, absences, events, during, stop };
+}
+
+const silent = (reason = 'not-answering') => ({ problems: [{ member: 'c', reason, message: 'c is silent' }] });
+
+it('makes no event of an absence that is as short as an election', async () => {
+  const { during, events } = watch();
+  await during(1500, () => ({ leader: null, ...silent() }));
+  await during(5000, () => ({ leader: 'c' }));
+  expect(events).toEqual([]);
+});
+
+it('takes a member for back when a new leader hears it, and not while it only gives it time', async () => {
+  const { clock, absences, during, events } = watch();
+  await during(3500, () => ({ leader: null, ...silent() }));
+  const [since, electedAt] = [absences.since(), clock.now()];
+  await during(3000, () => ({ peers: [{ id: 'c', silentMs: clock.now() - electedAt }] }));
+  expect([events, absences.since()]).toEqual([['member-away'], since]);
+  await during(1000, () => ({ peers: [{ id: 'c', silentMs: 20 }] }));
+  expect([events, absences.since()]).toEqual([['member-away', 'member-back'], {}]);
+});
+
+it.each([
+  ['another member leads', { leader: 'b' }],
+  ['it was removed', { addresses: { a: null, b: null } }],
+  ['this node was removed', { problems: [{ member: 'a', reason: 'not-a-member' }] }],
+])('does not say that a silent member is back when %s', async (_, next) => {
+  const { absences, during, events } = watch();
+  await during(3000, silent);
+  await during(3000, () => next);
+  expect([events, absences.since()]).toEqual([['member-away'], {}]);
+});
+
+it.each(['never-up', 'clock-differs'])('takes %s for no absence', async (reason) => {
+  const { during, events } = watch();
+  await during(3000, () => silent(reason));
+  expect(events).toEqual([]);
+});
+
+it('outlasts a status that throws, and looks no more once it is stopped', async () => {
+  const { during, events, stop } = watch();
+  await during(3000, () => JSON.parse('{') as object);
+  await during(3000, silent);
+  stop();
+  await during(3000, () => ({}));
+  expect(events).toEqual(['member-away']);
+});
