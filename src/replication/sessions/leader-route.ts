@@ -4,7 +4,7 @@ import { meaningOf } from '../../base/core/error-meaning.js';
 import { InvalidOptionError, isQuorateError, QuorateError } from '../../base/core/errors.js';
 import { checkNodeId, type NodeId } from '../../base/core/node-id.js';
 import { checkList, checkOptionKeys } from '../../base/core/options.js';
-import type { Transport } from '../../base/core/transport.js';
+import type { PeerStatus, Transport } from '../../base/core/transport.js';
 import { unlessAborted, withAnySignal } from '../../base/waiting/index.js';
 import { checkCallOptions, type CallOptions } from '../../io/requests/call-options.js';
 import { RequestError, type RequestOptions, type Requests } from '../../io/requests/request.js';
@@ -110,6 +110,8 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
   #sentToOthers = 0;
   /** By member: aborts when another one is found to lead. */
   readonly #replaced = new Map<NodeId, AbortController>();
+  /** By member that the user gave: that address, and the one that members tell. */
+  readonly #addresses = new Map<NodeId, { readonly given: string; learned: string }>();
 
   /** @throws InvalidOptionError */
   constructor(options: LeaderRouteOptions) {
@@ -119,6 +121,10 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
     this.#options = options;
     this.#members = new Set(members);
     this.#leader = members[0]!;
+    for (const { id, address } of options.transport.status().peers) {
+      if (typeof address === 'string' && this.#members.has(id))
+        this.#addresses.set(id, { given: address, learned: address });
+    }
   }
 
   /** The member that is asked next. It may be a follower: see {@link LeaderRoute.knownLeader}. */
@@ -217,6 +223,7 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
     const isKnown = (): boolean => typeof leader === 'string' && this.#members.has(leader) && leader !== asked;
     if (!isKnown() && error instanceof RequestError) await this.#learnFrom(asked).catch(() => {}); // it answers, so it can tell
     if (asked !== this.#leader) return; // others have turned meanwhile
+    this.#tryOtherAddress(asked);
     this.#turnTo(isKnown() ? (leader as NodeId) : this.#after(asked));
     if (leader === this.#leader && leader !== asked) this.#foundLeader();
   }
@@ -278,9 +285,29 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
     if (id === transport.id) return;
     const addresses: unknown = await requests.request(id, 'members', { timeoutMs: MEMBERS_TIMEOUT_MS });
     for (const [member, address] of Object.entries(Object(addresses) as Record<NodeId, unknown>)) {
-      if (typeof address === 'string' && member !== transport.id) transport.setAddress(member, address);
+      if (typeof address === 'string' && member !== transport.id) this.#learnAddress(member, address);
       if (this.#members.size < MOST_MEMBERS) this.#members.add(member);
     }
+  }
+
+  /** An address that the user gave stays in use while it works: it may be a forwarded port. */
+  #learnAddress(id: NodeId, address: string): void {
+    const known = this.#addresses.get(id);
+    if (known !== undefined) known.learned = address;
+    if (known === undefined || this.#peer(id)?.connected !== true) this.#options.transport.setAddress(id, address);
+  }
+
+  /** While a member is not reached, the given address and the learned one take turns. */
+  #tryOtherAddress(id: NodeId): void {
+    const known = this.#addresses.get(id);
+    if (known === undefined || known.given === known.learned) return;
+    const peer = this.#peer(id);
+    if (peer?.connected !== false) return;
+    this.#options.transport.setAddress(id, peer.address === known.given ? known.learned : known.given);
+  }
+
+  #peer(id: NodeId): PeerStatus | undefined {
+    return this.#options.transport.status().peers.find((peer) => peer.id === id);
   }
 
   #after(id: NodeId): NodeId {
