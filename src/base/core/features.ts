@@ -4,5 +4,6 @@
  * one at a time. A transport of your own that has a greeting announces these, too.
  *
  * `first-command`: knows commands with which new logs begin. `state-updates`: knows logs of states that hold what commands did.
+ * `leader-news`: tells clients of a new leader.
  */
-export const FEATURES: readonly string[] = ['first-command', 'state-updates'];
+export const FEATURES: readonly string[] = ['first-command', 'state-updates', 'leader-news'];

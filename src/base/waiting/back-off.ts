@@ -3,7 +3,8 @@ import { isTemporary } from '../core/error-meaning.js';
 import { isQuorateError } from '../core/errors.js';
 import { systemRandom } from '../core/system.js';
 import { pause, pauseInBackground } from './pause.js';
-import { noteError } from './signals.js';
+import { whileHeld } from './process-hold.js';
+import { noteError, withAnySignal } from './signals.js';
 
 /** The pauses between attempts, in milliseconds. */
 export interface BackOff {
@@ -19,6 +20,11 @@ export interface RetryOptions extends BackOff {
   readonly signal?: AbortSignal | undefined;
   /** Uniform in [0, 1). @defaultValue `Math.random` */
   readonly random?: (() => number) | undefined;
+  /**
+   * For `retryTemporary`: gives a signal that aborts when an attempt has a new chance, as after an election. That ends the pause, and
+   * pauses are short again.
+   */
+  readonly news?: (() => AbortSignal) | undefined;
 }
 
 /** More doublings than any limit needs, and few enough for a finite result. */
@@ -40,6 +46,20 @@ export function backOffMs(backOff: BackOff, failures: number, random: () => numb
 }
 
 /**
+ * The pause after a failure, which news cut short. Also ends when the signal aborts, and does not keep the process alive.
+ *
+ * @param news - what `options.news` gave before the attempt
+ * @returns how many failures count from now on
+ */
+export async function pauseUntilNews(options: RetryOptions, failures: number, news: AbortSignal): Promise<number> {
+  const { clock, signal, random } = options;
+  if (news.aborted) await pauseInBackground(clock, backOffMs(options, 1, random), signal);
+  else
+    await withAnySignal([signal, news], (end) => pauseInBackground(clock, backOffMs(options, failures, random), end));
+  return news.aborted ? 0 : failures;
+}
+
+/**
  * Repeats an awaited call while it fails with a temporary error. Keeps the process alive. A `withLimit` around it names the last error.
  *
  * @param mayRetry - whether to repeat after this error
@@ -51,7 +71,8 @@ export async function retryTemporary<Result>(
   mayRetry: (error: unknown, failures: number) => boolean = isTemporary,
 ): Promise<Result> {
   const { clock, signal, random } = options;
-  for (let failures = 1; ; failures++) {
+  for (let failures = 1, counted = 1; ; failures++, counted++) {
+    const news = options.news?.();
     try {
       const result = await attempt();
       noteError(signal);
@@ -60,7 +81,9 @@ export async function retryTemporary<Result>(
       signal?.throwIfAborted();
       if (!mayRetry(error, failures)) throw error;
       noteError(signal, error);
-      await pause(clock, backOffMs(options, failures, random), signal);
+      if (news === undefined) await pause(clock, backOffMs(options, failures, random), signal);
+      else counted = await whileHeld(clock, pauseUntilNews(options, counted, news));
+      signal?.throwIfAborted();
     }
   }
 }

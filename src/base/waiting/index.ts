@@ -2,7 +2,7 @@
  * The one way to wait. A wait has three duties: it keeps the process alive, it follows its signal, and it counts an answer that came in
  * time. Background work opts out of the first by name.
  */
-export { backOffMs, doubled, retryForever, retryTemporary } from './back-off.js';
+export { backOffMs, doubled, pauseUntilNews, retryForever, retryTemporary } from './back-off.js';
 export type { BackOff, RetryOptions } from './back-off.js';
 export { Deadlines } from './deadlines.js';
 export { Feed } from './feed.js';

@@ -162,6 +162,10 @@ interface Pending {
 
 /** What {@link openRequests} makes. */
 export class ChannelRequests implements Requests {
+  /** Told when a peer has connected. */
+  readonly onPeerUp = new Set<(id: NodeId) => void>();
+  /** Told when this closes. */
+  readonly onClose = new Set<() => void>();
   readonly #channel: Channel;
   readonly #clock: Clock;
   readonly #timeoutMs: number;
@@ -210,6 +214,11 @@ export class ChannelRequests implements Requests {
       message: (from, message) => this.#receive(from, message),
       peer: (id, up) => this.#notice(id, up),
     });
+  }
+
+  /** What times the requests. */
+  get clock(): Clock {
+    return this.#clock;
   }
 
   request(to: NodeId, body: unknown, options: RequestOptions = NO_OPTIONS): Promise<unknown> {
@@ -271,6 +280,7 @@ export class ChannelRequests implements Requests {
     this.#closed = true;
     this.#stopListening();
     this.#deadlines.close();
+    for (const listener of this.onClose) listener();
     this.#rejectAll(this.#pending.values(), () => new ClosedError('the channel for requests', { outcome: 'unknown' }));
   }
 
@@ -332,7 +342,7 @@ export class ChannelRequests implements Requests {
   }
 
   #notice(id: NodeId, up: boolean): void {
-    if (up) return;
+    if (up) return this.onPeerUp.forEach((listener) => listener(id));
     this.#server.gone(id);
     this.#rejectAll(
       this.#pending.values().filter(({ to }) => to === id),

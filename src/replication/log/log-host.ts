@@ -20,6 +20,7 @@ import { divergedError, journalLostError, lostChangeError, refusedError } from '
 import type { LogMachineCommand, LogMachineOutput } from './log-machine.js';
 import type { ResolvedLogNodeOptions } from './log-options.js';
 import { MemberChanges, type ProtocolMembers } from './member-changes.js';
+import { tellNodeFailure } from './node-failure.js';
 import {
   failureProblem,
   findProblems,
@@ -488,5 +489,6 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
     this.snapshots.close(reason);
     this.addresses.close();
     this.#options.ended?.(reason);
+    if (this.driver.failed !== null) tellNodeFailure(this.#options.events);
   }
 }

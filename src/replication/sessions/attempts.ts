@@ -2,7 +2,7 @@ import type { Cancel, Clock } from '../../base/core/clock.js';
 import { isTemporary } from '../../base/core/error-meaning.js';
 import { isQuorateError, QuorateError, TimeoutError, type Outcome } from '../../base/core/errors.js';
 import { causesOf } from '../../base/core/reason.js';
-import { backOffMs, Deadlines, holdProcess } from '../../base/waiting/index.js';
+import { backOffMs, Deadlines, holdProcess, onAbort } from '../../base/waiting/index.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
 import { RequestError } from '../../io/requests/request.js';
 import { currentTrace } from '../../io/requests/traced.js';
@@ -18,6 +18,11 @@ export interface Proposer<Result = unknown> {
    * may still be applied.
    */
   propose(command: Uint8Array, options?: CallOptions): Promise<SessionAnswer<Result>>;
+  /**
+   * Gives a signal that aborts when a command that has failed has a new chance, as after an election. The session then repeats it
+   * without the rest of its pause. May be left out.
+   */
+  readonly news?: (() => AbortSignal) | undefined;
 }
 
 /** How commands are repeated. */
@@ -99,7 +104,9 @@ export class Attempts<Call, Result> {
   readonly deadline: number;
   /** Whether `cancel` was called. */
   isEnded = false;
+  /** Since the last news of the proposer. */
   #attempts = 0;
+  #news: AbortSignal | undefined;
   /** An attempt had an unknown outcome: from then on the command may have been applied. */
   #unknown = false;
   #isUnderWay = false;
@@ -139,6 +146,7 @@ export class Attempts<Call, Result> {
     this.#attempts++;
     this.#isUnderWay = true;
     try {
+      this.#news = this.#owner.proposer.news?.();
       const answer = this.#owner.proposer.propose(this.#owner.encode(this.#call), this.#options);
       Promise.resolve(answer).then(
         (value) => this.#resolved(value),
@@ -176,12 +184,26 @@ export class Attempts<Call, Result> {
   }
 
   #failed(error: unknown): void {
-    const { repeat, clock, random, minPauseMs, maxPauseMs } = this.#owner.rules;
+    const { repeat } = this.#owner.rules;
     if (!repeat(error)) return this.#fail(this.#unknown ? asUnknown(error) : error);
     this.#lastFailure = error;
     this.#unknown ||= !isQuorateError(error) || error.outcome === 'unknown';
+    this.#pause();
+  }
+
+  #pause(): void {
+    const { clock, random, minPauseMs, maxPauseMs } = this.#owner.rules;
+    const news = this.#news;
+    if (news?.aborted === true) this.#attempts = 1;
     const pauseMs = backOffMs({ backoffMs: minPauseMs, maxBackoffMs: maxPauseMs }, this.#attempts, random);
-    this.#cancelPause = clock.after(pauseMs, () => this.#attempt());
+    const cancel = clock.after(pauseMs, () => (unwatch?.(), this.#attempt()));
+    const hurry = (): void => {
+      cancel();
+      this.#attempts = 0;
+      this.start();
+    };
+    const unwatch = news && onAbort(news, hurry);
+    this.#cancelPause = () => (cancel(), unwatch?.());
   }
 
   /** The time is up. */

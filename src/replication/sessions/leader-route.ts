@@ -4,20 +4,18 @@ import { meaningOf } from '../../base/core/error-meaning.js';
 import { InvalidOptionError, isQuorateError, QuorateError } from '../../base/core/errors.js';
 import { checkNodeId, type NodeId } from '../../base/core/node-id.js';
 import { checkList, checkOptionKeys } from '../../base/core/options.js';
-import type { PeerStatus, Transport } from '../../base/core/transport.js';
+import { systemClock } from '../../base/core/system.js';
+import type { Transport } from '../../base/core/transport.js';
 import { unlessAborted, withAnySignal } from '../../base/waiting/index.js';
 import { checkCallOptions, type CallOptions } from '../../io/requests/call-options.js';
-import { RequestError, type RequestOptions, type Requests } from '../../io/requests/request.js';
+import { ChannelRequests, RequestError, type RequestOptions, type Requests } from '../../io/requests/request.js';
 import { NotLeaderError } from '../log/log-errors.js';
 import type { ReplicatedLog } from '../log/replicated-log.js';
 import type { SessionAnswer } from './answer.js';
 import type { Proposer } from './attempts.js';
-
-/**
- * How long a member may take to say who the members are, in milliseconds: others can say it, too. This is also how long calls wait for a
- * member that accepts messages and answers none, such as one that is being opened.
- */
-const MEMBERS_TIMEOUT_MS = 1000;
+import { isLeaderQuestion, LEADER_NEWS, LeaderNews } from './leader-news.js';
+import { LeaderSearch, MEMBERS_TIMEOUT_MS } from './leader-search.js';
+import { RouteAddresses } from './route-addresses.js';
 
 /** How many members are remembered, former ones too: far more than a cluster has. */
 const MOST_MEMBERS = 256;
@@ -25,11 +23,17 @@ const MOST_MEMBERS = 256;
 /** More commands than a client of version 0.1 sends in one request. */
 const MOST_COMMANDS = 2048;
 
+/** How often in a row the own member is believed after a failure. One that was removed hears of no new leader. */
+const MOST_OWN_TURNS = 3;
+
+/** A quarter of the requests that are served at a time by default. */
+const MOST_QUESTIONS = 1024;
+
 /** Options of a request to the leader. */
 export interface AskOptions extends RequestOptions {
   /**
-   * Whether the request may be handled twice. Then it stops waiting for a silent member as soon as another call finds a new leader, and
-   * goes there.
+   * Whether the request may be handled twice. Then it stops waiting for a silent member as soon as a new leader is known, and goes
+   * there.
    *
    * @defaultValue false
    */
@@ -50,17 +54,33 @@ export interface LeaderRouteOptions {
    * @defaultValue none: this process has no member
    */
   readonly self?: (body: unknown, signal: AbortSignal | undefined, timeoutMs?: number) => Promise<unknown>;
+  /**
+   * Who leads, as far as the member of this process knows. After a failure the route turns there. Call {@link LeaderRoute.follow} when
+   * that changes: the route then does not ask other members who leads.
+   *
+   * @defaultValue none
+   */
+  readonly leader?: () => NodeId | null;
 }
 
 /**
- * Serves clients of a log: proposes what they send, and tells them who the members are. Open the channel as soon as there is a
+ * Serves clients of a log: proposes what they send, and tells them who the members are and who leads. Open the channel as soon as there is a
  * transport, and call this once the node is open: until then clients are told to ask another member.
  */
 export function serveClients(requests: Requests, log: ReplicatedLog): void {
-  requests.serve((body) => {
+  const news = new LeaderNews(log, clockOf(requests), MOST_QUESTIONS);
+  const { on } = log as { readonly on?: (event: 'leader', listener: () => void) => unknown };
+  on?.call(log, 'leader', () => news.leaderChanged());
+  requests.serve((body, context) => {
+    if (isBytes(body)) return log.propose(body);
+    if (isLeaderQuestion(body)) return news.answer(body, context.signal);
     if (body === 'members') return log.status().addresses;
     return Array.isArray(body) ? proposeEach(log, body) : log.propose(body as Uint8Array);
   });
+}
+
+function clockOf(requests: Requests): Clock {
+  return requests instanceof ChannelRequests ? requests.clock : systemClock;
 }
 
 /** Answers a client of version 0.1 that uses `inBatches`. It sends a command again alone when the answer says so. */
@@ -95,7 +115,8 @@ export function inBatches<Result>(route: LeaderRoute<Result>, _options: InBatche
 
 /**
  * Takes commands to the member that leads, and follows it and the members as they change: what a session of a process that is no member
- * stands on. It asks once for each call, and once more where a member says that another one leads; the session repeats.
+ * stands on. It asks once for each call, and once more where a member says that another one leads; the session repeats. While an
+ * answer is late it asks the other members who leads, so that it leaves a frozen leader as soon as another one is elected.
  */
 export class LeaderRoute<Result = unknown> implements Proposer<Result> {
   readonly #options: LeaderRouteOptions;
@@ -103,28 +124,65 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
   readonly #members: Set<NodeId>;
   #leader: NodeId;
   #isLeaderKnown = false;
+  /** Whether it has shown that it leads. A refusal may name a former leader. */
+  #isConfirmed = false;
   /** The first question to that member. Calls wait for the answer. */
   #meeting: Promise<void> | null = null;
   /** Whether it was answered. */
   #hasMet = false;
   #sentToOthers = 0;
+  /** How often it has turned to the leader of the own member, since a leader was confirmed. */
+  #ownTurns = 0;
   /** By member: aborts when another one is found to lead. */
   readonly #replaced = new Map<NodeId, AbortController>();
-  /** By member that the user gave: that address, and the one that members tell. */
-  readonly #addresses = new Map<NodeId, { readonly given: string; learned: string }>();
+  readonly #addresses: RouteAddresses;
+  /** `null` where the member of this process tells who leads, and on requests of your own. */
+  readonly #search: LeaderSearch | null = null;
+  #news: AbortController | null = null;
 
   /** @throws InvalidOptionError */
   constructor(options: LeaderRouteOptions) {
-    checkOptionKeys('LeaderRoute', options, 'transport requests members self');
+    checkOptionKeys('LeaderRoute', options, 'transport requests members self leader');
     const members = checkList('members', options.members, 'ids').map((id) => checkNodeId('members', id));
     if (members.length === 0) throw new InvalidOptionError('members', 'empty', 'a list with at least one member');
     this.#options = options;
     this.#members = new Set(members);
     this.#leader = members[0]!;
-    for (const { id, address } of options.transport.status().peers) {
-      if (typeof address === 'string' && this.#members.has(id))
-        this.#addresses.set(id, { given: address, learned: address });
-    }
+    const { transport, requests } = options;
+    this.#addresses = new RouteAddresses(transport, clockOf(requests));
+    if (!(requests instanceof ChannelRequests)) return;
+    requests.onPeerUp.add((id) => this.#members.has(id) && this.#tellNews());
+    if (options.leader === undefined) this.#search = this.#openSearch(requests);
+  }
+
+  #openSearch(requests: ChannelRequests): LeaderSearch {
+    const { transport } = this.#options;
+    const featuresOf = (id: NodeId) => transport.status().peers.find((peer) => peer.id === id)?.features;
+    return new LeaderSearch(
+      {
+        members: () => this.members.filter((id) => id !== transport.id),
+        asked: () => this.#leader,
+        isConfirmed: (id) => id === this.#leader && this.#isConfirmed,
+        hasNews: (id) => featuresOf(id)?.includes(LEADER_NEWS) !== false,
+        news: this.news,
+        learn: (addresses) => this.#learn(addresses),
+        // It goes only to a leader that has answered itself: this process may reach nobody but a follower.
+        told: (by, leader) => (by === leader || leader === transport.id ? this.follow(leader) : this.#tellNews()),
+        missed: (id) => this.#addresses.missed(id),
+        silent: (id, cause) =>
+          this.#leave(id, new QuorateError('unavailable', `${id} does not answer`, { cause, outcome: 'unknown' })),
+      },
+      requests,
+    );
+  }
+
+  /** Gives a signal that aborts when requests that have failed have a new chance: a leader is found, or a member has connected. */
+  readonly news = (): AbortSignal => (this.#news ??= new AbortController()).signal;
+
+  #tellNews(): void {
+    const news = this.#news;
+    this.#news = null;
+    news?.abort();
   }
 
   /** The member that is asked next. It may be a follower: see {@link LeaderRoute.knownLeader}. */
@@ -132,7 +190,7 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
     return this.#leader;
   }
 
-  /** The member that answered the last proposal, or that a refusal named as leader; `null` before that, and after it fails to answer. */
+  /** The member that answered the last proposal, or that a member named as leader; `null` before that, and after it fails to answer. */
   get knownLeader(): NodeId | null {
     return this.#isLeaderKnown ? this.#leader : null;
   }
@@ -153,8 +211,9 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
   /** What keeps this process from members, as far as the transport knows; empty when nothing does. */
   get problems(): string[] {
     const { peers } = this.#options.transport.status();
-    return peers.flatMap(({ id, problem }) => {
-      return problem === undefined || !this.#members.has(id) ? [] : `${id}: ${problem.message}; ${problem.remedy}`;
+    const members = peers.filter(({ id }) => this.#members.has(id));
+    return members.flatMap((peer) => {
+      return this.#addresses.problemsOf(peer).map(({ message, remedy }) => `${peer.id}: ${message}; ${remedy}`);
     });
   }
 
@@ -176,18 +235,18 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
   /** @param follows - whether a refusal that names the leader takes the request there */
   #ask(body: unknown, options: RequestOptions, idempotent = false, follows = true): Promise<unknown> {
     const asked = this.#leader;
-    const answered = (answer: unknown): unknown => {
-      if (asked === this.#leader && isBytes(body)) this.#foundLeader(); // followers answer other requests, too
-      return answer;
+    const answer = this.#askMember(asked, body, options, idempotent);
+    const search = this.#search;
+    const look = search?.began() ?? 0;
+    const answered = (value: unknown): unknown => {
+      search?.ended(look, 'answered');
+      if (asked === this.#leader && isBytes(body)) this.#confirm(); // followers answer other requests, too
+      return value;
     };
-    const answer =
-      idempotent && asked !== this.#options.transport.id
-        ? withAnySignal([options.signal, this.#untilReplaced(asked)], (signal) =>
-            this.#askMember(asked, body, { ...options, signal }),
-          )
-        : this.#askMember(asked, body, options);
     return answer.then(answered, async (error: unknown) => {
-      if (!isQuorateError(error) || !sendsElsewhere(error)) throw error;
+      const isMissed = isQuorateError(error) && sendsElsewhere(error);
+      search?.ended(look, isMissed ? 'missed' : 'other');
+      if (!isMissed) throw error;
       if (asked === this.#leader) await unlessAborted(this.#turnFrom(asked, error), options.signal);
       const mayRepeat = error.outcome === 'failed' || (idempotent && !isBytes(body)); // a session must hear of an unknown outcome
       const isSentOn = error.code === 'not-leader' && mayRepeat && leaderIn(error) === this.#leader;
@@ -197,20 +256,35 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
     });
   }
 
-  #askMember(id: NodeId, body: unknown, options: RequestOptions): Promise<unknown> {
-    const { transport, requests, self } = this.#options;
-    if (id === transport.id && self !== undefined) return self(body, options.signal, options.timeoutMs);
+  #askMember(id: NodeId, body: unknown, options: RequestOptions, idempotent: boolean): Promise<unknown> {
+    const { transport, self } = this.#options;
+    if (id === transport.id && self !== undefined) {
+      const answer = self(body, options.signal, options.timeoutMs);
+      // A former leader learns only from a later entry what became of its proposals.
+      return isBytes(body) ? unlessAborted(answer, this.#untilReplaced(id)) : answer;
+    }
     this.#sentToOthers++;
-    if (this.#hasMet) return requests.request(id, body, options);
+    if (this.#hasMet) return this.#send(id, body, options, idempotent);
     this.#meeting ??= this.#meet(id);
-    return unlessAborted(this.#meeting, options.signal).then(() => requests.request(id, body, options));
+    return unlessAborted(this.#meeting, options.signal).then(() => {
+      if (this.#isLeaderKnown && id !== this.#leader) throw new NotLeaderError(this.#leader);
+      return this.#send(id, body, options, idempotent);
+    });
+  }
+
+  #send(id: NodeId, body: unknown, options: RequestOptions, idempotent: boolean): Promise<unknown> {
+    const { requests } = this.#options;
+    if (!idempotent) return requests.request(id, body, options);
+    const signals = [options.signal, this.#untilReplaced(id)];
+    return withAnySignal(signals, (signal) => requests.request(id, body, { ...options, signal }));
   }
 
   /** Resolves when a member answers, if only by a refusal. What waits for it has not been sent. */
   async #meet(id: NodeId): Promise<void> {
     try {
-      await this.#learnFrom(id);
+      await this.#learnFrom(id, this.#untilReplaced(id));
     } catch (error) {
+      if (error instanceof NotLeaderError) throw new NotLeaderError(error.leader);
       const isSilent = meaningOf(error).kind === 'no-answer';
       if (isSilent) throw new QuorateError('unreachable', `${id} does not answer`, { cause: error });
       if (!(error instanceof RequestError)) throw error;
@@ -221,16 +295,17 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
   async #turnFrom(asked: NodeId, error: unknown): Promise<void> {
     const leader = leaderIn(error);
     const isKnown = (): boolean => typeof leader === 'string' && this.#members.has(leader) && leader !== asked;
-    if (!isKnown() && error instanceof RequestError) await this.#learnFrom(asked).catch(() => {}); // it answers, so it can tell
+    const mayLearn = !isKnown() && error instanceof RequestError; // it answers, so it can tell
+    if (mayLearn) await this.#learnFrom(asked, this.#untilReplaced(asked)).catch(() => {});
     if (asked !== this.#leader) return; // others have turned meanwhile
-    this.#tryOtherAddress(asked);
+    this.#addresses.missed(asked);
     this.#turnTo(isKnown() ? (leader as NodeId) : this.#after(asked));
     if (leader === this.#leader && leader !== asked) this.#foundLeader();
   }
 
   #turnTo(id: NodeId): void {
     this.#leader = id;
-    this.#isLeaderKnown = false;
+    this.#isLeaderKnown = this.#isConfirmed = false;
     this.#meeting = null;
     this.#hasMet = false;
   }
@@ -239,7 +314,16 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
   follow(leader: NodeId): void {
     if (!this.#members.has(leader)) return;
     if (leader !== this.#leader) this.#turnTo(leader);
+    this.#isConfirmed = false; // it is news even so
+    this.#confirm();
+  }
+
+  #confirm(): void {
+    if (this.#isConfirmed) return;
+    this.#isConfirmed = true;
+    this.#ownTurns = 0;
     this.#foundLeader();
+    this.#tellNews();
   }
 
   #untilReplaced(id: NodeId): AbortSignal {
@@ -250,11 +334,16 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
   #foundLeader(): void {
     if (this.#isLeaderKnown) return;
     this.#isLeaderKnown = true;
-    for (const [id, replaced] of this.#replaced) {
-      if (id === this.#leader) continue;
-      this.#replaced.delete(id);
-      replaced.abort(new NotLeaderError(this.#leader, { outcome: 'unknown' }));
+    for (const id of [...this.#replaced.keys()]) {
+      if (id !== this.#leader) this.#leave(id, new NotLeaderError(this.#leader, { outcome: 'unknown' }));
     }
+  }
+
+  /** Ends the requests to a member that may be handled twice. */
+  #leave(id: NodeId, reason: QuorateError): void {
+    const replaced = this.#replaced.get(id);
+    this.#replaced.delete(id);
+    replaced?.abort(reason);
   }
 
   /**
@@ -280,37 +369,25 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
     await Promise.allSettled(this.members.map((id) => this.#learnFrom(id)));
   }
 
-  async #learnFrom(id: NodeId): Promise<void> {
+  async #learnFrom(id: NodeId, signal?: AbortSignal): Promise<void> {
     const { transport, requests } = this.#options;
     if (id === transport.id) return;
-    const addresses: unknown = await requests.request(id, 'members', { timeoutMs: MEMBERS_TIMEOUT_MS });
+    this.#learn(await requests.request(id, 'members', { timeoutMs: MEMBERS_TIMEOUT_MS, signal }));
+  }
+
+  #learn(addresses: unknown): void {
+    const { transport } = this.#options;
     for (const [member, address] of Object.entries(Object(addresses) as Record<NodeId, unknown>)) {
-      if (typeof address === 'string' && member !== transport.id) this.#learnAddress(member, address);
       if (this.#members.size < MOST_MEMBERS) this.#members.add(member);
+      if (typeof address === 'string' && member !== transport.id && this.#members.has(member))
+        this.#addresses.learn(member, address);
     }
   }
 
-  /** An address that the user gave stays in use while it works: it may be a forwarded port. */
-  #learnAddress(id: NodeId, address: string): void {
-    const known = this.#addresses.get(id);
-    if (known !== undefined) known.learned = address;
-    if (known === undefined || this.#peer(id)?.connected !== true) this.#options.transport.setAddress(id, address);
-  }
-
-  /** While a member is not reached, the given address and the learned one take turns. */
-  #tryOtherAddress(id: NodeId): void {
-    const known = this.#addresses.get(id);
-    if (known === undefined || known.given === known.learned) return;
-    const peer = this.#peer(id);
-    if (peer?.connected !== false) return;
-    this.#options.transport.setAddress(id, peer.address === known.given ? known.learned : known.given);
-  }
-
-  #peer(id: NodeId): PeerStatus | undefined {
-    return this.#options.transport.status().peers.find((peer) => peer.id === id);
-  }
-
+  /** The member to ask when one has failed and named no leader. */
   #after(id: NodeId): NodeId {
+    const own = this.#options.leader?.() ?? null;
+    if (own !== null && this.#members.has(own) && this.#ownTurns++ < MOST_OWN_TURNS) return own;
     const { members } = this;
     return members[(members.indexOf(id) + 1) % members.length]!;
   }

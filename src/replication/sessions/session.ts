@@ -87,7 +87,10 @@ export async function openSession<Result>(
   checkMethods('proposer', proposer, ['propose'], 'a replicated log, such as a RaftNode, or an object with propose');
   const resolved = resolveOptions(options);
   let last: Promise<SessionAnswer> | undefined;
-  const watched: Proposer = { propose: (command, call) => (last = proposer.propose(command, call)) };
+  const watched: Proposer = {
+    propose: (command, call) => (last = proposer.propose(command, call)),
+    news: proposer.news?.bind(proposer),
+  };
   try {
     return new ClientSession(proposer, resolved, await open(watched, resolved, resolved.signal));
   } catch (error) {

@@ -3,11 +3,10 @@ import { ClosedError, InvalidOptionError, isQuorateError, QuorateError, TimeoutE
 import { checkOptions } from '../../base/core/options.js';
 import type { ReportOptions } from '../../base/core/report.js';
 import {
-  backOffMs,
   checkSignal,
   Deadlines,
   deferred,
-  pauseInBackground,
+  pauseUntilNews,
   unlessAborted,
   waitAtMost,
   type Deferred,
@@ -209,11 +208,14 @@ export class Caller {
   }
 
   async #query(call: StateCall, local: boolean, signal: AbortSignal | undefined): Promise<unknown> {
-    const { route, ask = (...given) => route.ask(...given) } = this.#options;
+    const { route, ask } = this.#options;
     const request = { query: encodeCall(call), local };
+    // A query that blocks its member causes an election, and must not follow one new leader after another.
+    const attempt = (last?: QuorateError): Promise<unknown> =>
+      ask?.(request, signal) ?? route.ask(request, signal, undefined, !hasLeftTwice(last));
     let result: unknown;
     try {
-      result = await this.repeated(call.name, () => ask(request, signal), signal);
+      result = await this.repeated(call.name, attempt, signal);
     } catch (error) {
       throw error === signal?.reason ? error : traced(error);
     }
@@ -225,7 +227,7 @@ export class Caller {
    *
    * @param name - what errors call it
    */
-  repeated<Value>(name: string, ask: () => Promise<Value>, signal?: AbortSignal): Promise<Value> {
+  repeated<Value>(name: string, ask: (last?: QuorateError) => Promise<Value>, signal?: AbortSignal): Promise<Value> {
     const { clock, callTimeoutMs } = this.#options;
     const begin = ({ resolve, reject, deadline }: OpenCall<Value>): void => {
       if (this.#over.signal.aborted) throw new ClosedError('the client of the state');
@@ -238,17 +240,23 @@ export class Caller {
   }
 
   /** Makes attempts while the question is open. Nobody waits for the one that is under way when it is given up. */
-  async #repeat<Value>(question: Question, ask: () => Promise<Value>, signal: AbortSignal | undefined): Promise<Value> {
-    const { clock, random } = this.#options;
+  async #repeat<Value>(
+    question: Question,
+    ask: (last?: QuorateError) => Promise<Value>,
+    signal: AbortSignal | undefined,
+  ): Promise<Value> {
+    const { clock, random, route } = this.#options;
     try {
       for (let failures = 1; ; failures++) {
+        const news = route.news();
         try {
-          return await ask();
+          return await ask(question.lastFailure);
         } catch (error) {
           if (!isQuorateError(error) || !isWorthRepeating(error)) throw error;
           question.lastFailure = error;
         }
-        await pauseInBackground(clock, backOffMs(BACK_OFF, failures, random), signal ?? this.#over.signal);
+        const pauses = { ...BACK_OFF, clock, random, signal: signal ?? this.#over.signal };
+        failures = await pauseUntilNews(pauses, failures, news);
         signal?.throwIfAborted();
         if (!this.#questions.has(question)) throw question.lastFailure;
       }
@@ -283,6 +291,11 @@ export class Caller {
     this.#deadlines.close();
     if (this.#opening !== null) await this.#giveUp(this.#opening);
   }
+}
+
+/** Whether the route took a request from one member to a new leader, and then gave it up there for the next. */
+function hasLeftTwice(failure: QuorateError | undefined): boolean {
+  return failure?.code === 'not-leader' && failure.outcome === 'unknown';
 }
 
 /** An error that came in a message has the stack of the transport. Where the engine can, it gets that of the call. */

@@ -74,11 +74,17 @@ export interface StateClient<State extends AnyState = AnyState> extends ClusterC
   ask(body: unknown, options?: AskOptions): Promise<unknown>;
   /**
    * The members, as far as this client knows them. `knownLeader` is the last leader that it knows of, or `null`: a command finds the
-   * leader, but a query does not. `leader` is the member that it asks next, which is a guess while it knows no leader.
+   * leader, and so does any answer that is late, but a quick query does not. `leader` is the member that it asks next, which is a guess while it knows no leader.
    */
   status(): { readonly members: readonly NodeId[]; readonly leader: NodeId; readonly knownLeader: NodeId | null };
   /** Ends it; calls under way reject. Closing twice is harmless. */
   close(): Promise<void>;
+}
+
+/** What the clients and members of this package have besides, for loops that repeat `ask`. */
+export interface WithNews {
+  /** See `LeaderRoute.news`. */
+  readonly news?: (() => AbortSignal) | undefined;
 }
 
 /** How often a client that meets with no refusal asks who the members are, in milliseconds. */
@@ -138,10 +144,11 @@ export function openClientWith<State extends AnyState, More extends object>(
     ...settings,
     definition,
     ask(request, { signal, timeoutMs }) {
-      const ask = (): Promise<unknown> => route.ask(request, signal, timeoutMs);
+      const ask = (): Promise<unknown> => route.ask(request, signal, timeoutMs, true);
       return request === READ ? requests.inBackground(ask) : ask();
     },
     asked: () => route.leader,
+    news: route.news,
     repeated: (name, ask, signal) => caller.repeated(name, ask, signal),
   });
   const stopLearning = every(clock, LEARN_EVERY_MS, () => requests.inBackground(() => route.learnMembers()));
@@ -159,6 +166,7 @@ export function openClientWith<State extends AnyState, More extends object>(
     watch: watches.open.bind(watches) as WatchQuery<State>,
     ask: (body, given) => caller.ask(body, given),
     status: () => ({ members: route.members, leader: route.leader, knownLeader: route.knownLeader }),
+    ...({ news: route.news } satisfies WithNews),
     close,
     [Symbol.asyncDispose]: close,
   };

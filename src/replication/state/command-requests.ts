@@ -16,11 +16,13 @@ const SINGLY_MS = 10_000;
 
 /** Sends commands that a program makes together as one request, which becomes one entry of the log. */
 export class CommandRequests implements Proposer<CallResult> {
+  readonly news: Proposer['news'];
   readonly #clock: Clock;
   readonly #batcher: Batcher<Answer>;
   #singlyUntil: number | null = null;
 
   constructor(route: Proposer<CallResult>, clock: Clock) {
+    this.news = route.news;
     this.#clock = clock;
     const answered = (answers: unknown): Answer[] => {
       if (Array.isArray(answers)) return answers as Answer[];

@@ -6,6 +6,7 @@ import { WakeablePause, whileHeld, withLimit } from '../../base/waiting/index.js
 import { isPromise } from '../../io/driver/check-methods.js';
 import type { ChannelRequests, Requests } from '../../io/requests/request.js';
 import { NotReadyError, READY_TIMEOUT_MS, type ReadyOptions } from '../log/ready.js';
+import { LeaderNews } from '../sessions/leader-news.js';
 import { LeaderRoute, type AskOptions } from '../sessions/leader-route.js';
 import { valueOf, type CallResult } from './call-result.js';
 import { Caller, type CallSettings } from './caller.js';
@@ -42,6 +43,9 @@ const READY_LOOK_MS = 100;
 /** How long `stop` waits for the member's own commands: long enough for an election. */
 const DRAIN_MS = 3000;
 
+/** How many clients may wait to hear of a new leader: a quarter of the requests that a member serves at a time. */
+const MOST_QUESTIONS = 32_768;
+
 /** A {@link Replica} on any log. */
 export class LogReplica<State extends AnyState, Node extends ReplicaNode> implements Replica<State, Node> {
   readonly state: Calls<State>;
@@ -53,6 +57,8 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
   readonly node: Node;
   readonly transport: Transport;
   readonly journal: Journal;
+  /** See `WithNews`. */
+  readonly news: () => AbortSignal;
   readonly #settings: CheckedSettings;
   readonly #parts: ReplicaParts<Node>;
   readonly #upkeep: Upkeep;
@@ -83,6 +89,7 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
       (machine.observer =
       this.#hub =
         new WatchHub({ ...settings, id, machine, serves: () => versions.refusal() === null }));
+    const leaderNews = new LeaderNews(node, clock, MOST_QUESTIONS);
     const service = (this.#service = new StateService({
       log: node,
       machine,
@@ -92,13 +99,21 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
       peers,
       hub,
       cluster: { node, status: () => this.status(), serveBackup: parts.serveBackup },
+      leaderNews,
       onRequest,
     }));
     const self = async (body: unknown, signal?: AbortSignal, timeoutMs?: number): Promise<unknown> => {
       if (isBytes(body)) return commands.propose(body, signal && { signal });
       return withLimit({ clock, signal, timeoutMs, what: 'onRequest' }, (end) => service.answerOther(body, end));
     };
-    const route = (this.#route = new LeaderRoute<CallResult>({ transport, requests, members: [id], self }));
+    const route = (this.#route = new LeaderRoute<CallResult>({
+      transport,
+      requests,
+      members: [id],
+      self,
+      leader: () => node.status().leader,
+    }));
+    this.news = route.news;
     const caller = (this.#caller = new Caller({
       ...settings,
       definition,
@@ -111,6 +126,7 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
       definition,
       ask: (request, { signal }) => service.ask(request, signal),
       asked: () => id,
+      news: route.news,
       repeated: (name, ask, signal) => caller.repeated(name, ask, signal),
     });
     this.state = caller.calls();
@@ -123,7 +139,7 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
     this.#serve(requests, true);
     parts.listeners.add(() => upkeep.applied());
     node.on('members', () => this.#clusterChanged());
-    node.on('leader', () => this.#clusterChanged());
+    node.on('leader', () => (this.#clusterChanged(), leaderNews.leaderChanged()));
     this.#clusterChanged();
     upkeep.applied();
   }

@@ -5,6 +5,7 @@ import type { Transport } from '../../base/core/transport.js';
 import { ChannelRequests, type RequestsOptions } from '../../io/requests/request.js';
 import type { RequestContext } from '../../io/requests/serve.js';
 import type { ReplicatedLog } from '../log/replicated-log.js';
+import { isLeaderQuestion, type LeaderNews } from '../sessions/leader-news.js';
 import type { Answer } from './call-result.js';
 import { answerOperator, isClusterRequest, notAnOperatorError, type ClusterParts } from './cluster/service.js';
 import { decodeCall } from './command.js';
@@ -38,6 +39,7 @@ export interface ServiceOptions {
   readonly peers: Peers;
   readonly hub: WatchHub;
   readonly cluster: ClusterParts;
+  readonly leaderNews: LeaderNews;
   /** Answers requests that are none of a state. Default: they are refused */
   readonly onRequest: OnRequest | undefined;
 }
@@ -78,6 +80,7 @@ export class StateService {
     const question = parseQuestion(body);
     if (question !== null) return this.ask(question, context.signal, isInside && peers.all.includes(context.from));
     if (!isInside && isClusterRequest(body)) throw notAnOperatorError();
+    if (isLeaderQuestion(body)) return this.#options.leaderNews.answer(body, context.signal);
     const request = isInside ? parseMemberRequest(body) : null;
     if (request === null) return this.answerOther(body, context.signal);
     if (!peers.all.includes(context.from)) peers.refresh();

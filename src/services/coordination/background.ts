@@ -14,6 +14,7 @@ export interface StoreOptions extends ReportOptions {
 interface Background extends StoreOptions {
   /** By event. Shared, so that a thousand locks do not print a thousand warnings. */
   readonly reporters: Map<string, Report<never>>;
+  news?: (() => AbortSignal) | undefined;
 }
 
 const backgrounds = new WeakMap<CoordinationStore, Background>();
@@ -34,6 +35,16 @@ export const WATCH_FAILED = 'a watch of the store failed, and goes on trying';
 /** The `random` that a store was made with. */
 export function randomOf(store: CoordinationStore): (() => number) | undefined {
   return backgrounds.get(store)?.random;
+}
+
+/** Has news end the pauses of the calls of a store: see `RetryOptions.news`. */
+export function keepNews(store: CoordinationStore, news: (() => AbortSignal) | undefined): void {
+  backgrounds.get(store)!.news = news;
+}
+
+/** What {@link keepNews} got. */
+export function newsOf(store: CoordinationStore): (() => AbortSignal) | undefined {
+  return backgrounds.get(store)?.news;
 }
 
 /** Reports to `onError` or `log` of a recipe or call, else to those of its store. @throws InvalidOptionError */

@@ -12,7 +12,7 @@ import {
   type RetryOptions,
 } from '../../base/waiting/index.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
-import { randomOf, whenLasting } from './background.js';
+import { newsOf, randomOf, whenLasting } from './background.js';
 import type { CoordinationStore } from './store.js';
 
 /** Options of calls that wait for others. */
@@ -76,7 +76,7 @@ export function retryCall<Result>(
   mayRetry?: (error: unknown) => boolean,
 ): Promise<Result> {
   const { backoffMs, maxBackoffMs } = IN_CALLS;
-  const options = { backoffMs, maxBackoffMs, clock: store.clock, signal, random: randomOf(store) };
+  const options = { backoffMs, maxBackoffMs, clock: store.clock, signal, random: randomOf(store), news: newsOf(store) };
   return retryTemporary(options, attempt, mayRetry);
 }
 

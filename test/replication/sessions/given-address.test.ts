@@ -1,24 +1,72 @@
-import { expect, it } from 'vitest';
-import { QuorateError } from '../../../src/base/core/errors.js';
-import type { Transport } from '../../../src/base/core/transport.js';
-import type { Requests } from '../../../src/io/requests/request.js';
-import { LeaderRoute } from '../../../src/replication/sessions/leader-route.js';
+import { describe, expect, it } from 'vitest';
+import type { PeerProblem, Transport } from '../../../src/entries/core.js';
+import { VirtualClock } from '../../../src/entries/testing.js';
+import { RouteAddresses } from '../../../src/replication/sessions/route-addresses.js';
 
-it('tries the given address of a member and the one of the log in turns', async () => {
-  const peer = { id: 'a', address: 'given', connected: true };
-  let reachedAt = 'given';
-  const setAddress = (_: string, address: string): void => void (peer.address = address);
-  const transport = { id: 'client', status: () => ({ peers: [peer] }), setAddress } as unknown as Transport;
-  const request = (_: string, body: unknown): Promise<unknown> => {
-    peer.connected = peer.address === reachedAt;
-    if (!peer.connected) return Promise.reject(new QuorateError('unreachable', 'a is away'));
-    return Promise.resolve(body === 'members' ? { a: 'logged' } : 'answer');
+/** A transport whose one peer `a` was given an address, or none. */
+function start(address: string | null) {
+  const clock = new VirtualClock();
+  const peer = { id: 'a', address, connected: true, problem: undefined as PeerProblem | undefined };
+  const setAddress = (_: string, to: string): void => void Object.assign(peer, { address: to, problem: undefined });
+  const transport = { status: () => ({ peers: [peer] }), setAddress } as unknown as Transport;
+  const addresses = new RouteAddresses(transport, clock);
+  /** The dial fails, and after a while the route notices. */
+  const failDial = async (ms = 250): Promise<string | null> => {
+    Object.assign(peer, { connected: false, problem: { message: `nothing listens at ${peer.address}` } });
+    await clock.run(ms);
+    addresses.missed('a');
+    return peer.address;
   };
-  const route = new LeaderRoute({ transport, requests: { request } as unknown as Requests, members: ['a'] });
-  expect(await route.ask('question')).toBe('answer');
-  expect(peer.address).toBe('given');
-  for (reachedAt of ['logged', 'given']) {
-    await expect(route.ask('question')).rejects.toMatchObject({ code: 'unreachable' });
-    expect(await route.ask('question')).toBe('answer');
-  }
+  return { clock, peer, addresses, failDial };
+}
+
+describe('the address of a member', () => {
+  it('stays the given one while that works, or is being dialled', () => {
+    for (const connected of [true, false]) {
+      const { peer, addresses } = start('given');
+      peer.connected = connected;
+      addresses.learn('a', 'logged');
+      addresses.missed('a');
+      expect(peer.address).toBe('given');
+    }
+  });
+
+  it('is the given one and that of the log in turns while neither works, 250 ms each at least', async () => {
+    const { addresses, failDial } = start('given');
+    addresses.learn('a', 'logged');
+    expect([await failDial(), await failDial(249), await failDial(1)]).toEqual(['logged', 'logged', 'given']);
+  });
+
+  it('changes after 5 s where the transport does not say that a dial has failed', async () => {
+    const { clock, peer, addresses, failDial } = start('given');
+    addresses.learn('a', 'logged');
+    await failDial();
+    await clock.run(4999);
+    addresses.missed('a');
+    expect(peer.address).toBe('logged');
+    await clock.run(1);
+    addresses.missed('a');
+    expect(peer.address).toBe('given');
+  });
+
+  it('follows the log where none was given, until the user gives one', async () => {
+    const { peer, addresses, failDial } = start(null);
+    addresses.learn('a', 'first');
+    addresses.learn('a', 'second');
+    expect(await failDial()).toBe('second');
+    peer.address = 'given';
+    addresses.learn('a', 'third');
+    expect([peer.address, await failDial(), await failDial()]).toEqual(['given', 'third', 'given']);
+  });
+
+  it('is named in problems as it was given, also while that of the log is tried', async () => {
+    const { peer, addresses, failDial } = start('given');
+    addresses.learn('a', 'logged');
+    await failDial();
+    await failDial(0);
+    expect(addresses.problemsOf(peer as never).map(({ message }) => message)).toEqual([
+      'nothing listens at given',
+      'nothing listens at logged',
+    ]);
+  });
 });

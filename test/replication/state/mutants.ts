@@ -232,8 +232,8 @@ export const stateMutants: readonly Mutant[] = [
     name: 'does not tell a caller what keeps it from the members',
     suite: 'test/replication/state/member.test.ts',
     file: 'replication/sessions/leader-route.ts',
-    find: 'return problem === undefined || !this.#members.has(id)',
-    replace: 'return problem !== undefined || !this.#members.has(id)',
+    find: 'peers.filter(({ id }) => this.#members.has(id))',
+    replace: 'peers.filter(({ id }) => !this.#members.has(id))',
   },
   {
     name: 'opens a port without a secret when the option is misspelt',

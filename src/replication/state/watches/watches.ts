@@ -66,6 +66,8 @@ export interface WatchesOptions {
   readonly ask: (request: WatchRequest | typeof READ, options: RequestOptions) => Promise<unknown>;
   /** The member that is asked now. */
   readonly asked: () => string;
+  /** Ends pauses: see `LeaderRoute.news`. */
+  readonly news: () => AbortSignal;
   /** Asks until there is an answer, within the time of a call. */
   readonly repeated: <Value>(name: string, ask: () => Promise<Value>, signal: AbortSignal) => Promise<Value>;
 }
@@ -116,11 +118,11 @@ export class Watches {
   }
 
   #answer(name: string, request: WatchRequest, signal: AbortSignal): Promise<WatchAnswer> {
-    const { clock, random, repeated, callTimeoutMs } = this.#options;
+    const { clock, random, repeated, callTimeoutMs, news } = this.#options;
     const ask = (): Promise<WatchAnswer> => this.#ask(request, signal);
     if (request.digest === null) return repeated(name, ask, signal);
     let failingSince: number | undefined;
-    return retryTemporary({ ...BACK_OFF, clock, random, signal }, ask, (error) => {
+    return retryTemporary({ ...BACK_OFF, clock, random, signal, news }, ask, (error) => {
       if (!isQuorateError(error) || !isWorthRepeating(error)) return false;
       const now = clock.now();
       if (now - Math.max((failingSince ??= now), this.#quietSince) < callTimeoutMs) return true;

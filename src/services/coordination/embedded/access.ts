@@ -5,8 +5,9 @@ import { pickOptions } from '../../../base/core/options.js';
 import { systemRandom } from '../../../base/core/system.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import type { CallSettings } from '../../../replication/state/caller.js';
+import type { WithNews } from '../../../replication/state/client.js';
 import type { Calls } from '../../../replication/state/define.js';
-import type { StoreOptions } from '../background.js';
+import { keepNews, type StoreOptions } from '../background.js';
 import { createStore, STORE_KEYS } from '../create-store.js';
 import { unlessRefused } from '../errors.js';
 import type { CoordinationStore } from '../store.js';
@@ -17,7 +18,7 @@ import type { storeState } from './state.js';
 import type { WatchAnswer, WatchRequest } from './watch-hub.js';
 
 /** The way of a member or of a client to an embedded store. */
-export interface StoreAccess {
+export interface StoreAccess extends WithNews {
   readonly clock: Clock;
   with(settings: CallSettings): Calls<typeof storeState>;
   watch(request: WatchRequest, signal?: AbortSignal): Promise<WatchAnswer>;
@@ -55,6 +56,7 @@ const accesses = new WeakMap<CoordinationStore, StoreAccess>();
 export function createEmbeddedStore(access: StoreAccess, options: StoreOptions = {}): CoordinationStore {
   const store = createStore(new EmbeddedEngine(access), pickOptions(options, STORE_KEYS));
   accesses.set(store, access);
+  keepNews(store, access.news);
   return store;
 }
 

@@ -7,6 +7,7 @@ import {
   type ClientOptions,
   type ClientSettings,
   type StateClient,
+  type WithNews,
 } from '../../../replication/state/client.js';
 import { clusterCallsOf, type ClusterCalls } from '../../../replication/state/cluster/calls.js';
 import type { CoordinationStore } from '../store.js';
@@ -45,6 +46,7 @@ export function storeOf(
   const { clock, random } = options;
   const access: StoreAccess = {
     clock: checkClock(clock),
+    news: (client as WithNews).news,
     with: (settings) => client.with(settings),
     watch: async (watch, signal) => {
       const limit = { timeoutMs: WATCH_MS + GRACE_MS, signal, idempotent: true };
@@ -52,9 +54,9 @@ export function storeOf(
     },
     grant: granting(client, random),
     renew: async (renew, signal) => (await client.ask({ renew }, { signal, idempotent: true })) as readonly number[],
-    left: async (left) => (await client.ask({ left })) as readonly number[],
+    left: async (left) => (await client.ask({ left }, { idempotent: true })) as readonly number[],
     revoke: (id) => client.state.revoke(id),
-    status: async (signal) => (await client.ask('status', { signal })) as StoreStatus,
+    status: async (signal) => (await client.ask('status', { signal, idempotent: true })) as StoreStatus,
     close: () => client.close(),
   };
   return Object.assign(createEmbeddedStore(access, options), clusterCallsOf(client));

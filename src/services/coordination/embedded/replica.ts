@@ -4,6 +4,7 @@ import { checkClock } from '../../../base/core/system.js';
 import { withLimit } from '../../../base/waiting/index.js';
 import { NotLeaderError } from '../../../replication/log/log-errors.js';
 import { clusterCallsOf, type ClusterCalls } from '../../../replication/state/cluster/calls.js';
+import type { WithNews } from '../../../replication/state/client.js';
 import {
   LOG_REPLICA_KEYS,
   openReplica,
@@ -105,16 +106,17 @@ export async function openMemberBy<Node extends ReplicaNode>(
   const opened = (service = new StoreService(replica, { clock, random, report }));
   const access: StoreAccess = {
     clock,
+    news: (replica as WithNews).news,
     with: (settings) => replica.with(settings),
     watch: (request, signal) => opened.watch(request, signal),
     grant: granting(replica, random),
     renew: (renew, signal) => replica.ask({ renew }, { signal, idempotent: true }) as Promise<readonly number[]>,
-    left: (left) => replica.ask({ left }) as Promise<readonly number[]>,
+    left: (left) => replica.ask({ left }, { idempotent: true }) as Promise<readonly number[]>,
     revoke: (id) => {
       const limit = { clock, timeoutMs: REVOKE_WITHIN_MS, what: 'the end of a session' };
       return withLimit(limit, (signal) => replica.with({ signal }).revoke(id));
     },
-    status: (signal) => replica.ask('status', { signal }) as Promise<StoreStatus>,
+    status: (signal) => replica.ask('status', { signal, idempotent: true }) as Promise<StoreStatus>,
     async close() {
       opened.close();
       await replica.stop();

@@ -2,6 +2,7 @@ import { MalformedError } from '../../../base/core/errors.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { NotLeaderError } from '../../../replication/log/log-errors.js';
 import { clusterStatusOf, type MemberStatus } from '../../../replication/state/cluster/status.js';
+import { onNodeFailure } from '../../../replication/log/node-failure.js';
 import type { Replica, ReplicaNode } from '../../../replication/state/replica.js';
 import { LeaseKeeper, type LeaseKeeperOptions } from './lease-keeper.js';
 import type { storeState } from './state.js';
@@ -44,6 +45,7 @@ export class StoreService {
   readonly #hub: WatchHub;
   readonly #keeper: LeaseKeeper;
   readonly #unsubscribe: () => void;
+  #hasFailed = false;
 
   constructor(replica: Replica<typeof storeState, ReplicaNode>, options: Omit<LeaseKeeperOptions, 'replica'>) {
     this.#replica = replica;
@@ -54,6 +56,10 @@ export class StoreService {
       this.#keeper.applied();
     });
     replica.node.on('leader', () => this.#hub.release());
+    onNodeFailure(replica.node, () => {
+      this.#hasFailed = true;
+      this.#hub.release();
+    });
   }
 
   /** Answers a {@link StoreRequest} from outside. */
@@ -86,6 +92,7 @@ export class StoreService {
 
   /** Waits for changes that this member applies. */
   async watch(request: WatchRequest, signal?: AbortSignal): Promise<WatchAnswer> {
+    if (this.#hasFailed) await this.#replica.node.read(); // it throws: this member will hear of no change
     // A watch that has seen more than this member waits for it. If it still has, the store has lost data.
     if (request.after > this.#replica.local.head().revision) await this.#replica.node.read({ signal });
     return this.#hub.changes(request, signal);

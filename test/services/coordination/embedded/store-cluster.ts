@@ -3,9 +3,9 @@ import { openStoreClient, openStoreReplica, type StoreMember } from '../../../..
 import { seededRandom, type NodeId, type Transport } from '../../../../src/entries/core.js';
 import { seedNewCluster } from '../../../../src/entries/raft.js';
 import { MemoryJournal } from '../../../../src/entries/storage/memory.js';
-import { MemoryNetwork } from '../../../../src/entries/transport/memory.js';
 import { accessOf } from '../../../../src/services/coordination/embedded/access.js';
 import { copyOf } from '../../../io/storage/copy.js';
+import { SilentNetwork } from '../../../replication/state/silent-network.js';
 import { VirtualTime } from '../../../virtual-time.js';
 
 export const ids: readonly NodeId[] = ['a', 'b', 'c'];
@@ -15,7 +15,7 @@ const onError = (): void => {};
 
 /** Members that keep a store, and their clients, on one virtual clock. */
 export class StoreCluster extends VirtualTime {
-  readonly network = new MemoryNetwork({ clock: this.clock });
+  readonly network = new SilentNetwork({ clock: this.clock });
   readonly members = new Map<NodeId, StoreMember>();
   readonly random: () => number;
   readonly #journals = new Map<NodeId, MemoryJournal>();

@@ -1,0 +1,106 @@
+import { describe, expect, it } from 'vitest';
+import { openRequests, type ReplicatedLog } from '../../../src/entries/host.js';
+import { LeaderRoute, serveClients } from '../../../src/entries/host/sessions.js';
+import { NotLeaderError } from '../../../src/entries/raft.js';
+import { VirtualClock } from '../../../src/entries/testing.js';
+import { LeaderNews, QUESTION_MS } from '../../../src/replication/sessions/leader-news.js';
+import { SilentNetwork } from '../state/silent-network.js';
+
+/** A log whose leader the test sets. */
+function fakeLog(id: string, leader: string | null) {
+  const listeners: (() => void)[] = [];
+  const log = {
+    leader,
+    reads: 0,
+    read: async (): Promise<void> => void log.reads++,
+    status: () => ({ leader: log.leader, addresses: { a: null, b: null, c: null } }),
+    propose: async (): Promise<string> => (log.leader === id ? id : Promise.reject(new NotLeaderError(log.leader))),
+    on: (_: string, listener: () => void) => listeners.push(listener),
+    elect(next: string | null): void {
+      log.leader = next;
+      for (const listener of listeners) listener();
+    },
+  };
+  return log;
+}
+
+describe('a member that is asked who leads', () => {
+  function start(leader: string | null) {
+    const [clock, log] = [new VirtualClock(), fakeLog('a', leader)];
+    const news = new LeaderNews(log as unknown as ReplicatedLog, clock, 2);
+    log.on('leader', () => news.leaderChanged());
+    return { clock, log, news };
+  }
+
+  it('answers all questions after one read, when another leader is elected', async () => {
+    const { log, news } = start('a');
+    const answers = Promise.all([news.answer({ $leader: 'a' }), news.answer({ $leader: 'a' })]);
+    log.elect(null);
+    log.elect('b');
+    expect([await answers, log.reads]).toEqual([[{ leader: 'b' }, { leader: 'b' }], 1]);
+  });
+
+  it('does not name a leader that it cannot read from', async () => {
+    const { log, news } = start('a');
+    log.read = () => Promise.reject(new NotLeaderError(null));
+    await expect(news.answer({ $leader: null })).rejects.toMatchObject({ code: 'not-leader' });
+  });
+
+  it('refuses more questions than its limit, and ends those that have waited for 30 s', async () => {
+    const { clock, news } = start(null);
+    const waiting = Promise.all([news.answer({ $leader: null }), news.answer({ $leader: null })]);
+    await expect(news.answer({ $leader: null })).rejects.toMatchObject({ code: 'overloaded' });
+    await clock.run(QUESTION_MS);
+    expect(await waiting).toEqual([{ leader: null }, { leader: null }]);
+  });
+});
+
+describe('a route whose answer is late', () => {
+  function start() {
+    const clock = new VirtualClock();
+    const network = new SilentNetwork({ clock });
+    const logs = ['a', 'b', 'c'].map((id) => {
+      const log = fakeLog(id, 'a');
+      serveClients(openRequests(network.transport(id).channel('clients'), { clock }), log as unknown as ReplicatedLog);
+      return log;
+    });
+    const transport = network.transport('client');
+    const requests = openRequests(transport.channel('clients'), { clock });
+    return { clock, network, logs, route: new LeaderRoute({ transport, requests, members: ['a', 'b'] }) };
+  }
+
+  /** Makes a proposal, and keeps how it has ended. */
+  function proposing(route: LeaderRoute): { end?: unknown } {
+    const seen: { end?: unknown } = {};
+    const note = (end: unknown): void => void (seen.end = end);
+    route.propose(Uint8Array.of(1)).then(note, note);
+    return seen;
+  }
+
+  it('gives a command up with an unknown outcome when another member is elected, and not before', async () => {
+    const { clock, network, logs, route } = start();
+    await route.propose(Uint8Array.of(1));
+    network.silent.add('a');
+    const seen = proposing(route);
+    await clock.run(1000);
+    expect(seen).toEqual({});
+    for (const log of logs.slice(1)) log.elect('c');
+    await clock.run(1);
+    expect([seen.end, route.knownLeader]).toMatchObject([{ code: 'not-leader', outcome: 'unknown' }, 'c']);
+  });
+
+  it('takes a command that was not sent yet to the leader, also to one that it did not know', async () => {
+    const { clock, network, logs, route } = start();
+    network.silent.add('a');
+    for (const log of logs) log.elect('c');
+    const seen = proposing(route);
+    await clock.run(100);
+    expect(seen.end).toBe('c');
+  });
+
+  it('sends nothing but its commands while they are answered in time', async () => {
+    const { clock, network, route } = start();
+    for (let count = 0; count < 100; count++, await clock.run(10)) await route.propose(Uint8Array.of(1));
+    expect(network.sent.get('client')).toBe(101);
+  });
+});
