@@ -1,4 +1,5 @@
 import { HybridClock } from '../../base/clock/hybrid.js';
+import { JUMP_MS } from '../../base/clock/steady.js';
 import type { Clock } from '../../base/core/clock.js';
 import { InvalidOptionError } from '../../base/core/errors.js';
 import { checkKey } from '../../base/core/key.js';
@@ -59,13 +60,14 @@ export class MergeState<Shape extends MergeShape> {
     const { id, clock, random = systemRandom } = checkOptions('options', options, 'an object with an id');
     checkOptionKeys('MergeState', options, 'id clock random maxValueBytes');
     this.actor = newActor(id, checkFunction('random', random));
-    const currentClock = registerClock(checkClock(clock));
+    const currentClock = registerClock(checkClock(clock), (ms) => this.replica.clockWentBack?.(ms));
     this.replica = {
       store: this.store,
       actor: this.actor,
       get clock() {
         return currentClock();
       },
+      checkClock: currentClock,
       maxValueBytes: checkNumber('maxValueBytes', options.maxValueBytes ?? 1024 * 1024, { min: 1 }),
       past: { inherits: () => false, isKnown: () => true, allHave: () => false },
     };
@@ -108,10 +110,17 @@ const MAX_OFFSET_MS = 500;
  * A hybrid clock never goes back, so after one reading far ahead this replica would win against all others until that time comes. Registers
  * need the time only to choose between concurrent writes: they start a new clock when the machine's clock was set back.
  */
-function registerClock(clock: Clock): () => HybridClock {
+function registerClock(clock: Clock, wentBack: (ms: number) => void): () => HybridClock {
   const start = (): HybridClock => new HybridClock({ clock, maxOffsetMs: MAX_OFFSET_MS });
   let hybrid = start();
-  return () => (hybrid.aheadMs > MAX_OFFSET_MS ? (hybrid = start()) : hybrid);
+  return () => {
+    const { aheadMs } = hybrid;
+    if (aheadMs <= MAX_OFFSET_MS) return hybrid;
+    const hasWritten = hybrid.last.ms > 0;
+    hybrid = start();
+    if (hasWritten && aheadMs > JUMP_MS) wentBack(aheadMs);
+    return hybrid;
+  };
 }
 
 const KIND = 'a kind of value, such as counter()';

@@ -40,7 +40,7 @@ export interface MergeReplicaEvents {
   change: [];
   /**
    * The replica dropped a transfer at `maxIncomingBytes` (code `too-large`). It goes on, without the values of that
-   * transfer. Without a listener, `onError` gets the error.
+   * transfer. Or its clock went back behind its last write to a register (code `clock-offset`). Without a listener, `onError` gets the error.
    */
   problem: [error: QuorateError];
   /** The journal failed, and the replica has stopped: open a new one. Without a listener or `onError`, it is uncaught. */
@@ -81,6 +81,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
   readonly #driver: ChannelDriver<MergeMessage, MergeCommand, MergeOutput, Uint8Array, MergeMachineState>;
   readonly #addresses: MemberAddresses;
   readonly #forgotten: ForgottenRuns;
+  readonly #checkClock: () => unknown;
   readonly #listeners = new Set<() => void>();
   #peers: readonly NodeId[] = [];
   #flushes: Deferred[] = [];
@@ -99,6 +100,8 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
     const state = initialMergeState(replica.actor, seedRandom(Math.floor(random() * 0x1_0000_0000)));
     const machine = new MergeMachine({ ...options, store, forgetAfterMs: FORGET_AFTER_MS }, state);
     replica.past = machine.past;
+    replica.clockWentBack = (ms) => queueMicrotask(() => this.#report(wentBackError(transport.id, ms))); // not inside a write
+    this.#checkClock = replica.checkClock;
     store.remover = replica.actor;
     store.listen({ ...machine.indexed, written: () => this.#written() });
     this.#driver = new ChannelDriver({
@@ -228,6 +231,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
       case 'outdated':
         return this.#driver.fail(outdatedError(this.#options.transport.id));
       case 'changed':
+        this.#checkClock(); // a write of another replica may have lost against one with a wrong time
         this.#changed();
         tell(() => this.emit('change'));
     }
@@ -257,6 +261,11 @@ function droppedError(peer: NodeId, maxBytes: number): QuorateError {
   const problem = `dropped the transfer from replica ${JSON.stringify(peer)}: maxIncomingBytes is ${maxBytes}, and unfinished transfers took more`;
   const remedy = 'raise maxIncomingBytes if the values are that large; otherwise restart or remove that replica';
   return new QuorateError('too-large', `${problem}; ${remedy}`);
+}
+
+function wentBackError(id: NodeId, ms: number): QuorateError {
+  const problem = `the clock of replica ${JSON.stringify(id)} went back by ${Math.round(ms)} ms, so its last writes to registers may win against later ones`;
+  return new QuorateError('clock-offset', `${problem}; keep the clock right by NTP, and set those registers again`);
 }
 
 function outdatedError(id: NodeId): QuorateError {

@@ -16,6 +16,10 @@ export interface Replica {
   readonly maxValueBytes: number;
   /** What it knows of earlier runs of programs. */
   past: Past;
+  /** Told when the wall clock is found to be far behind the last write to a register, by how many milliseconds. */
+  clockWentBack?: (ms: number) => void;
+  /** Compares the wall clock with the last write to a register. */
+  readonly checkClock: () => unknown;
 }
 
 /** What a replica knows of runs of programs that have ended. */

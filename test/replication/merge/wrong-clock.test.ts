@@ -1,0 +1,25 @@
+import { expect, it } from 'vitest';
+import type { QuorateError } from '../../../src/entries/core.js';
+import { wrongWall, YEAR_MS } from '../../wrong-wall.js';
+import { Group } from './group.js';
+
+it.each([
+  [YEAR_MS, ['clock-offset']],
+  [1000, []],
+])('a replica that wrote a register %d ms ahead reports %j once its clock is right', async (aheadMs, codes) => {
+  const group = new Group();
+  const clock = wrongWall(group.clock);
+  const [a, b] = [await group.open('a', ['a', 'b'], { clock }), await group.open('b', ['a', 'b'])];
+  const problems: QuorateError[] = [];
+  a.on('problem', (problem) => problems.push(problem));
+  clock.aheadMs = aheadMs;
+  a.data.title.set('earlier');
+  clock.aheadMs = 0;
+  b.data.title.set('later');
+  await group.clock.run(100);
+  expect(b.data.title.get()).toBe('earlier');
+  b.data.title.set('again');
+  await group.clock.run(100);
+  expect(a.data.title.get()).toBe('again');
+  expect(problems.map(({ code }) => code)).toEqual(codes);
+});
