@@ -1,6 +1,7 @@
 import { InvalidOptionError } from '../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions, checkRecord } from '../../base/core/options.js';
 import { reporter, type Report, type ReportOptions } from '../../base/core/report.js';
+import { shareSeries } from './fair-share.js';
 import { readFamily, type Labels, type MetricFamily } from './family.js';
 import { counter, gauge, type Metric } from './metric.js';
 import { renderMetrics, type RenderedMetrics } from './render.js';
@@ -27,7 +28,8 @@ export interface MetricsOptions extends ReportOptions {
   /** Labels of all metrics, such as the number of a worker. @defaultValue none: Prometheus adds the address that it asked */
   readonly labels?: Labels;
   /**
-   * How many series to show. `quorate_metrics_missing_series` says how many were left out.
+   * How many series to show. Beyond it the largest collectors and metrics are cut.
+   * `quorate_metrics_missing_series` says how many were left out.
    *
    * @defaultValue 10000: far more than all parts of this library have, and little for Prometheus
    */
@@ -110,16 +112,24 @@ export class Metrics {
 
   /** All values now, those of each collector by themselves. Does not throw: errors of collectors go to `onError`. */
   collect(): MetricFamily[] {
-    const families: MetricFamily[] = [];
-    let [room, missing] = [this.#maxSeries, 0];
-    for (const { collector, labels } of this.#entries) {
-      for (const family of this.#read(collector, labels)) {
-        const samples = family.samples.slice(0, room);
-        families.push({ ...family, samples });
-        room -= samples.length;
-        missing += family.samples.length - samples.length;
-      }
+    const read = Array.from(this.#entries, ({ collector, labels }) => ({
+      kind: collector.metrics[0]?.name,
+      families: this.#read(collector, labels),
+    }));
+    const kinds = new Map<string | undefined, MetricFamily[]>(); // a thousand caches count as one collector
+    for (const { kind, families } of read) {
+      if (!kinds.has(kind)) kinds.set(kind, []);
+      for (const family of families) kinds.get(kind)!.push(family);
     }
+    const shares = shareSeries([...kinds.values()], this.#maxSeries);
+    let missing = 0;
+    const families = read
+      .flatMap(({ families }) => families)
+      .map((family) => {
+        const samples = family.samples.slice(0, shares.get(family));
+        missing += family.samples.length - samples.length;
+        return { ...family, samples };
+      });
     const health = { errors: this.#errors, missing };
     return [...families, ...ownMetrics.map((metric) => readFamily(metric, health, this.#labels))];
   }

@@ -67,10 +67,45 @@ describe('Metrics', () => {
     metrics.add(jobs(1));
     expect(linesOf(metrics.render().body)).toEqual([
       'a{p="x"} 1',
-      'a{p="y"} 1',
+      expect.stringMatching(/^jobs/),
       'quorate_metrics_errors_total 0',
       'quorate_metrics_missing_series 2',
     ]);
+  });
+
+  const range = (length: number): string[] => Array.from({ length }, (_, i) => String(i));
+  const wide = (name: string) => gauge(name, 'Wide.', ['p'], () => range(100).map((p) => [p, 1] as const));
+  const one = (name: string) => gauge(name, 'One.', () => 1);
+
+  it.each<[string, (metrics: Metrics) => unknown]>([
+    ['many labels', (metrics) => metrics.add(collector(() => 0, [wide('a')]))],
+    [
+      'many metrics',
+      (metrics) =>
+        metrics.add(
+          collector(
+            () => 0,
+            range(100).map((i) => one(`a${i}`)),
+          ),
+        ),
+    ],
+    [
+      'many of its kind',
+      (metrics) =>
+        range(100).map((i) =>
+          metrics.add(
+            collector(() => 0, [one('a')]),
+            { i },
+          ),
+        ),
+    ],
+  ])('lets no collector with %s use up maxSeries for a later one', (_, flood) => {
+    const metrics = new Metrics({ maxSeries: 10 });
+    flood(metrics);
+    metrics.add(collector(() => 0, [wide('lag'), one('has_leader')]));
+    const lines = linesOf(metrics.render().body);
+    expect(lines).toHaveLength(10 + 2);
+    expect(lines).toEqual(expect.arrayContaining(['has_leader 1', 'quorate_metrics_missing_series 191']));
   });
 
   it('shows a series once that comes twice', () => {
