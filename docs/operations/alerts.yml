@@ -4,7 +4,10 @@ groups:
     rules:
       - alert: QuorateInsufficientMembers
         expr: |
-          sum by (job) (up == bool 1)
+          (
+            sum by (job) (up == bool 1)
+              or 0 * max by (job) (last_over_time(quorate_raft_members{role="voter"}[7d]))
+          )
             < (
               max by (job) (quorate_raft_members{role="voter"})
                 or max by (job) (last_over_time(quorate_raft_members{role="voter"}[7d]))

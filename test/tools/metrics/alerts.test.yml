@@ -96,6 +96,22 @@ tests:
               summary: a of shop cannot be reached.
               description: Start it, or remove it from the members. The cluster survives fewer failures until then.
 
+  - name: all members vanish from service discovery
+    interval: 1m
+    input_series:
+      - { series: 'up{job="shop", instance="a"}', values: '1x9 stale' }
+      - { series: 'up{job="other", instance="x"}', values: '1x9 stale' }
+      - { series: 'quorate_raft_members{job="shop", instance="a", role="voter"}', values: '1x9 stale' }
+    alert_rule_test:
+      - { alertname: QuorateInsufficientMembers, eval_time: 12m }
+      - alertname: QuorateInsufficientMembers
+        eval_time: 300m
+        exp_alerts:
+          - exp_labels: { job: shop, severity: critical }
+            exp_annotations:
+              summary: Only 0 members of shop are up, which is no majority.
+              description: Nothing can be written. Start the members that are down.
+
   - name: one of three members is down after two others were removed
     interval: 1m
     input_series:
