@@ -140,7 +140,7 @@ function leaderOf(all: readonly LogStatus[]): NodeId | null {
 const ofAll: readonly string[] = ['no-majority', 'no-leader'];
 
 /** A member with these problems takes part all the same. */
-const differences: readonly string[] = ['clock-differs', 'state-differs', 'version-differs'];
+const differences: readonly string[] = ['clock-differs', 'state-differs', 'version-differs', 'journal-reverted'];
 
 /** Whether a problem keeps its member from taking part. */
 export function stopsMember({ reason }: MemberProblem): boolean {

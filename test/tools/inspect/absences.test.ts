@@ -48,7 +48,7 @@ it.each([
   expect([events, absences.since()]).toEqual([['member-away'], {}]);
 });
 
-it.each(['never-up', 'clock-differs'])('takes %s for no absence', async (reason) => {
+it.each(['never-up', 'clock-differs', 'journal-reverted'])('takes %s for no absence', async (reason) => {
   const { during, events } = watch();
   await during(3000, () => silent(reason));
   expect(events).toEqual([]);

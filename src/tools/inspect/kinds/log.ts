@@ -135,7 +135,7 @@ function commandsOf(node: LogNode): Readonly<Record<string, PartCommand>> {
       run: (args, signal) => node.changeMembers(addition(args), { signal, force: args['force'] === true }),
     },
     'remove-member': {
-      description: 'Removes a member. Stop it afterwards. To come back it needs another id and an empty directory.',
+      description: 'Removes a member. Stop it afterwards. To come back it needs an empty directory.',
       isAvailable,
       args: {
         id: {
