@@ -28,6 +28,7 @@ export interface MemberChangesOptions extends ProtocolMembers {
   readonly clock: Clock;
   readonly transport: Transport;
   readonly callTimeoutMs: number;
+  readonly electionTimeoutMs: number;
   readonly leader: () => NodeId | null;
   readonly problems: () => readonly MemberProblem[];
   /** Who is alive now, this node included. */
@@ -60,7 +61,7 @@ export class MemberChanges {
     const unlink = linkAbort(end, [signal]);
     this.#open = end.signal;
     try {
-      const isChecked = !force && leader() === transport.id && !this.#isSafe(change, [transport.id]);
+      const isChecked = !force && leader() === transport.id && !this.#isSure(change, [transport.id]);
       if (isChecked) await whileHeld(clock, this.#requireLiveMajority(change, end.signal));
       await this.#make(change, end);
     } finally {
@@ -88,7 +89,10 @@ export class MemberChanges {
 
   async #requireLiveMajority(change: MembershipChange, signal: AbortSignal): Promise<void> {
     const { transport, leader, rollCall, membership, standing } = this.#options;
-    const alive = await rollCall((answered) => this.#isSafe(change, answered), signal);
+    const call = (): Promise<NodeId[]> => rollCall((answered) => this.#isSure(change, answered), signal);
+    let alive = await call();
+    // A learner was heard just after the call began, and not since: after another one it is known to be silent.
+    if (this.#isSafe(change, alive) && !this.#isSure(change, alive)) alive = await call();
     if (this.#isSafe(change, alive)) return;
     if (leader() !== transport.id) throw new NotLeaderError(leader());
     const silent = standing(0).voters.filter((id) => !alive.includes(id));
@@ -96,14 +100,22 @@ export class MemberChanges {
     throw noLiveMajorityError(silent, moved);
   }
 
+  /** Safe also without learners that may have just died: the machine takes them for caught up until it knows them to be silent. */
+  #isSure(change: MembershipChange, alive: readonly NodeId[]): boolean {
+    const { membership, standing, electionTimeoutMs } = this.#options;
+    const { silent } = standing(electionTimeoutMs);
+    const doubtful = idsOf(membership().learners).filter((id) => !alive.includes(id) && !silent.includes(id));
+    return this.#isSafe(change, alive, doubtful);
+  }
+
   /** A new voter counts as alive, since it gets its vote only once it has caught up. An invalid change is the machine's to refuse. */
-  #isSafe(change: MembershipChange, alive: readonly NodeId[]): boolean {
+  #isSafe(change: MembershipChange, alive: readonly NodeId[], doubtful: readonly NodeId[] = []): boolean {
     const { membership, canReach, standing } = this.#options;
     const current = membership();
     const target = targetOf(current, change);
     if (!isReachable(idsOf(current.voters, current.learners), target)) return true;
     const [{ voters }, moved] = [standing(0), this.#moved(target)];
-    const added = idsOf(target.voters).filter((id) => !voters.includes(id));
+    const added = idsOf(target.voters).filter((id) => !voters.includes(id) && !doubtful.includes(id));
     return canReach(target, [...alive.filter((id) => !moved.includes(id) && !added.includes(id)), ...added]);
   }
 

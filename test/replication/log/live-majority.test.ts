@@ -70,6 +70,20 @@ describe.each(protocols)('%s: a change of members just after one of three has di
     expect(leader.node.status().members).toContain('d');
   });
 
+  it('gives no vote to a learner that has just died too, and waits for it', async () => {
+    const { cluster, leader } = await start();
+    await cluster.start('d', { members: {} });
+    await cluster.settled(leader.node.changeMembers({ type: 'add', member: member('d'), as: 'learner' }));
+    await cluster.run(50);
+    await cluster.stop('d');
+    const change = leader.node.changeMembers({ type: 'add', member: member('d'), as: 'voter' });
+    await cluster.run(500);
+    expect(leader.node.status().learners).toEqual(['d']);
+    await write(cluster, leader, 'after');
+    await cluster.start('d', { members: {} });
+    await cluster.settled(change);
+  });
+
   it('ends with the reason of its signal while answers are waited for', async () => {
     const { cluster, leader, healthy } = await start();
     const end = new AbortController();

@@ -6,7 +6,7 @@ import { RaftNode } from '../../../src/entries/raft.js';
 import { MemoryJournal } from '../../../src/entries/storage/memory.js';
 import { many, startLogCluster, write, type LogCluster } from './log-cluster.js';
 
-type Options = LogNodeOptions<string> & { readonly electionTimeoutMs?: number; readonly trailingEntries?: number };
+type Options = LogNodeOptions<string> & { readonly electionTimeoutMs?: number; readonly trailingEntries?: number; readonly logMemoryBytes?: number };
 type Node = RaftNode<string> | MultiPaxosNode<string>;
 type Cluster = LogCluster<Node, Options>;
 
@@ -32,11 +32,11 @@ async function rejoin(cluster: Cluster, leader: Node, id: string): Promise<void>
 }
 
 describe.each(protocols)('%s', (_, open) => {
-  async function start(ids = ['a', 'b', 'c']) {
+  async function start(options: Partial<Options> = {}) {
     const errors: unknown[] = [];
     const cluster = await startLogCluster<Node, Options>(open, {
-      ids,
       trailingEntries: 2,
+      ...options,
       onError: (error) => errors.push(error),
     });
     const leader = await cluster.leader();
@@ -75,6 +75,63 @@ describe.each(protocols)('%s', (_, open) => {
     await cluster.run(count === 0 ? 30 : 300);
     expect(await cluster.failure(leader.node.read())).toBeInstanceOf(Error);
     expect(leader.node.status().failed?.cause).toMatchObject({ code: 'journal-diverged' });
+  });
+
+  /** The leader stops with 20 commands that the two others go on without. */
+  async function lose(count: number, hasSnapshot: boolean, options?: Partial<Options>) {
+    const { cluster, leader, one, other, copy, errors } = await start(options);
+    await cluster.stop(other);
+    await write(cluster, leader, ...many(20, 'lost'));
+    if (hasSnapshot) await cluster.settled(leader.node.snapshot());
+    await cluster.run(30);
+    await cluster.stop(leader.id);
+    await revert(cluster, one, copy);
+    for (const id of [one, other]) await cluster.start(id);
+    await write(cluster, await cluster.leader(), ...many(count, 'new'));
+    await cluster.run(30);
+    return { cluster, errors, former: leader.id };
+  }
+
+  /** What the members show that answer a read. */
+  async function answers(cluster: Cluster): Promise<Set<string>> {
+    const shown = new Set<string>();
+    for (const { node, notebook } of cluster.running.values()) {
+      const read = node.read().then(() => void shown.add(notebook.lines.join()));
+      await cluster.failure(read);
+    }
+    return shown;
+  }
+
+  describe.each([
+    ['in memory', {}],
+    ['in the journal only', { logMemoryBytes: 1 }],
+  ])('with the log %s', (_, options) => {
+    it.each([
+      [2, false],
+      [2, true],
+      [40, false],
+      [40, true],
+    ])('lets no member differ that restarts after %i other commands (snapshot: %s)', async (count, hasSnapshot) => {
+      const { cluster, former } = await lose(count, hasSnapshot, options);
+      for (let restart = 0; restart < 2; restart++) {
+        await cluster.start(former);
+        await cluster.run(100);
+        expect((await answers(cluster)).size).toBe(1);
+        await cluster.stop(former);
+      }
+    });
+  });
+
+  it('lets no member differ from one that has lost commands and leads again', async () => {
+    const { cluster, former } = await lose(40, false);
+    const others = cluster.others(former);
+    for (const id of others) await cluster.stop(id);
+    await cluster.start(former, { electionTimeoutMs: 50 });
+    await cluster.start(others[0]!);
+    await cluster.run(400);
+    await cluster.start(others[1]!);
+    await cluster.run(400);
+    expect((await answers(cluster)).size).toBeLessThan(2);
   });
 
   it('reports nothing of members that restart, take snapshots and are cut off', async () => {

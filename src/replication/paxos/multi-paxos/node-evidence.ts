@@ -1,9 +1,10 @@
 import type { NodeId } from '../../../base/core/node-id.js';
 import type { Evidence } from '../../log/witness.js';
 import { compareBallots } from '../ballot.js';
+import type { LogEntry } from './entry.js';
 import type { Accept, Accepted, MultiPaxosMessage } from './messages.js';
 import type { MultiPaxosState } from './state.js';
-import { entryAt } from './vote-log.js';
+import { entryAt, storedBallotAt, votesFrom } from './vote-log.js';
 
 function isAnswer({ role, ballot }: MultiPaxosState, message: MultiPaxosMessage): message is Accepted {
   return message.type === 'accepted' && role === 'leader' && compareBallots(message.ballot, ballot) === 0;
@@ -26,61 +27,89 @@ export function evidenceOf(state: MultiPaxosState): Evidence<MultiPaxosMessage> 
   };
 }
 
-/** One value is chosen for a place, and it carries the ballot in which it was first proposed. */
-function contradicts({ log, chosenIndex }: MultiPaxosState, message: Accept): number {
+/** One value is chosen for a place. It carries the ballot in which it was first proposed, so no vote for it has a lower one. */
+function contradicts({ log, chosenIndex, role, peers }: MultiPaxosState, message: Accept): number {
+  // A founder that leads alone has lost its journal, and the machine says so.
+  if (role === 'leader' && peers.length === 0) return 0;
   const chosen = Math.min(chosenIndex, message.chosenIndex);
   for (const { index, ballot } of message.entries) {
     if (index > chosen) break;
     const own = entryAt(log, index);
     if (own !== null && compareBallots(own.ballot, ballot) !== 0) return index;
+    if (compareBallots(storedBallotAt(log, index) ?? ballot, ballot) < 0) return index;
   }
   return 0;
 }
 
+/** What {@link Samples} are made with. */
+export interface SamplesOptions {
+  readonly state: MultiPaxosState;
+  readonly send: (to: NodeId, message: Accept) => void;
+  /** Hands over the entry of the vote with this number, if the journal still has it. */
+  readonly read: (number: number, take: (entry: LogEntry) => void) => void;
+}
+
+/** What a leader has compared with a member. */
+interface Compared {
+  /** What the member had when it first answered in this ballot. */
+  readonly brought: number;
+  /** The place that it was last sent; 0 when that may be lost. */
+  sent: number;
+  /** The last heartbeat that it answered. */
+  round: number;
+}
+
 /**
  * Leaders never send what a member says it has, so it would not notice that its entries are others. This sends each member the
- * last entry that it brought into the ballot, to compare. To the protocol that is an accept that comes twice.
+ * last entry that it brought into the ballot, and the last that the leader brought, to compare. To the protocol these are accepts
+ * that come twice.
  */
 export class Samples {
-  readonly #state: MultiPaxosState;
-  readonly #send: (to: NodeId, message: Accept) => void;
-  /** For each member: what it had when it first answered in this ballot, and the place that it was last sent. */
-  readonly #members = new Map<NodeId, { readonly brought: number; sent: number }>();
-  #round = 0;
+  readonly #options: SamplesOptions;
+  readonly #members = new Map<NodeId, Compared>();
+  /** The round of the ballot that this is about, and what was chosen here when the first member answered in it. */
+  #reign = { round: 0, brought: 0 };
 
-  constructor(state: MultiPaxosState, send: (to: NodeId, message: Accept) => void) {
-    this.#state = state;
-    this.#send = send;
+  constructor(options: SamplesOptions) {
+    this.#options = options;
   }
 
   received(from: NodeId, message: MultiPaxosMessage): void {
-    if (!isAnswer(this.#state, message)) return;
-    if (this.#round !== message.ballot.round) this.#members.clear();
-    this.#round = message.ballot.round;
-    if (!this.#members.has(from)) {
-      if (!this.#state.peers.some(({ id }) => id === from)) return;
-      this.#members.set(from, { brought: message.acceptedIndex, sent: 0 });
+    const { state } = this.#options;
+    if (!isAnswer(state, message)) return;
+    if (this.#reign.round !== message.ballot.round) {
+      this.#reign = { round: message.ballot.round, brought: state.chosenIndex };
+      this.#members.clear();
     }
-    this.#offer(from);
-  }
-
-  /** A connection came or went: a sample may be lost, or its member was started again. */
-  sendAgain(): void {
-    if (this.#state.role !== 'leader' || this.#state.ballot!.round !== this.#round) return;
-    for (const [id, member] of this.#members) {
-      member.sent = 0;
-      this.#offer(id);
+    let member = this.#members.get(from);
+    if (member === undefined) {
+      if (!state.peers.some(({ id }) => id === from)) return;
+      this.#members.set(from, (member = { brought: message.acceptedIndex, sent: 0, round: message.round }));
     }
-  }
-
-  #offer(to: NodeId): void {
-    const { log, ballot, chosenIndex } = this.#state;
-    const member = this.#members.get(to)!;
-    const index = Math.min(member.brought, chosenIndex);
+    if (message.round > member.round + 1) member.sent = 0; // it was away
+    member.round = Math.max(member.round, message.round);
+    const index = Math.min(member.brought, state.chosenIndex);
     if (index <= member.sent) return;
+    if (member.sent === 0 && this.#reign.brought < index) this.#send(from, this.#reign.brought);
     member.sent = index;
+    this.#send(from, index);
+  }
+
+  /** A connection came or went: a sample may be lost, or its member was started again. It gets another when it answers. */
+  sendAgain(): void {
+    for (const member of this.#members.values()) member.sent = 0;
+  }
+
+  #send(to: NodeId, index: number): void {
+    const { state, send, read } = this.#options;
+    const { log, ballot } = state;
+    if (index < log.firstIndex) return;
+    const take = (entry: LogEntry): void => {
+      if (entry.index !== index || state.role !== 'leader' || state.ballot !== ballot) return;
+      send(to, { type: 'accept', ballot: ballot!, entries: [entry], chosenIndex: index, round: 0 });
+    };
     const entry = entryAt(log, index);
-    if (entry !== null)
-      this.#send(to, { type: 'accept', ballot: ballot!, entries: [entry], chosenIndex: index, round: 0 });
+    if (entry === null) read(votesFrom(log, index).number, take);
+    else take(entry);
   }
 }

@@ -103,7 +103,11 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
   #openHost(): Host<Result> {
     const [options, state] = [this.#options, this.#state];
     const { paxos } = options;
-    const samples = new Samples(state, (to, message) => void trySend(options.channel, to, message));
+    const samples = new Samples({
+      state,
+      send: (to, message) => void trySend(options.channel, to, message),
+      read: (number, take) => this.#readVote(number, take),
+    });
     return new LogHost({
       ...options,
       ...paxos,
@@ -232,6 +236,14 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
       default:
         return this.#host.deliver(output);
     }
+  }
+
+  #readVote(number: number, take: (entry: LogEntry) => void): void {
+    const { journal, group } = this.#options;
+    journal
+      .read(group, number, number)
+      .then(([record]) => record !== undefined && this.#host.driver.over === null && take(decodeEntry(record)))
+      .catch((error: unknown) => this.#host.driver.fail(error));
   }
 
   /** It may have been too large: then it is sent again as the other member takes it. */

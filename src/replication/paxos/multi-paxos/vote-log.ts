@@ -59,6 +59,11 @@ export function ballotAt(log: VoteLog, index: number): Ballot | null {
   return entryAt(log, index) === null ? null : log.runs[runAt(log.runs, index)]!.ballot;
 }
 
+/** As {@link ballotAt}, for a chosen place, also when only the journal has it. */
+export function storedBallotAt({ runs, firstIndex }: VoteLog, index: number): Ballot | null {
+  return index < firstIndex ? null : (runs[runAt(runs, index)]?.ballot ?? null);
+}
+
 /** Casts a vote, which takes the place of an earlier one. Returns its number. */
 export function vote(log: VoteLog, ballot: Ballot, entry: LogEntry, number = log.voteCount + 1): number {
   log.voteCount = number;
