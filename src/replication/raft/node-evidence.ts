@@ -2,7 +2,7 @@ import type { Confirmed, Evidence } from '../log/witness.js';
 import { memberIdsIn } from './configuration.js';
 import { termAt } from './log.js';
 import type { RaftMessage } from './messages.js';
-import { currentConfiguration, type RaftState } from './state.js';
+import { configurationIndex, currentConfiguration, type RaftState } from './state.js';
 
 /** What the messages of Raft prove of journals that have lost entries. */
 export function evidenceOf(state: RaftState): Evidence<RaftMessage> {
@@ -11,7 +11,9 @@ export function evidenceOf(state: RaftState): Evidence<RaftMessage> {
     committed: () => state.commitIndex,
     confirms: (message) => {
       if (message.type !== 'appendEntriesReply' || !message.success || message.term !== state.currentTerm) return 0;
-      return message.matchIndex <= state.log.lastIndex ? message.matchIndex : 0;
+      // What ends before the last change of members may be a late answer of a former member with this id.
+      const { matchIndex } = message;
+      return matchIndex >= configurationIndex(state) && matchIndex <= state.log.lastIndex ? matchIndex : 0;
     },
     lacks: (message, confirmed) => lacks(state, message, confirmed),
     contradicts: (message) => contradicts(state, message),

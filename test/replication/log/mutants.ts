@@ -373,4 +373,32 @@ export const hostMutants: readonly Mutant[] = [
     find: '() => this.#snapshotCalls--',
     replace: '() => {}',
   },
+  {
+    name: 'a member that joins votes for a log from before it joined',
+    suite: 'test/replication/log/rejoin.test.ts',
+    file: 'replication/raft/election.ts',
+    find: '  if (isOfThePast(raft, message)) return false;\n',
+    replace: '',
+  },
+  {
+    name: 'a member that joins campaigns with a log from before it joined',
+    suite: 'test/replication/log/rejoin.test.ts',
+    file: 'replication/raft/election.ts',
+    find: '  if (isOfThePast(raft, lastEntry(raft.state))) return;\n',
+    replace: '',
+  },
+  {
+    name: 'an acceptor that joins promises to a candidate from before it joined',
+    suite: 'test/replication/log/rejoin.test.ts',
+    file: 'replication/paxos/multi-paxos/acceptor.ts',
+    find: '  if (isOfThePast(node, Math.max(state.chosenIndex, message.from - 1))) return;\n',
+    replace: '',
+  },
+  {
+    name: 'an acceptor that joins wants to lead with members from before it joined',
+    suite: 'test/replication/log/rejoin.test.ts',
+    file: 'replication/paxos/multi-paxos/election.ts',
+    find: '  if (isOfThePast(node, node.state.chosenIndex)) return;\n',
+    replace: '',
+  },
 ];

@@ -14,6 +14,8 @@ it('takes only the answer to a later heartbeat of the same term for proof that a
   const witness = new Witness({ evidence, state, isMember: () => true, reverted: ignore, diverged: ignore });
   const reply = { type: 'appendEntriesReply', term: 2 } as const;
   const refusal = { ...reply, success: false, prevLogIndex: 9, conflictTerm: 0, conflictIndex: 9 } as const;
+  witness.received('c', { ...reply, success: true, matchIndex: 8, round: 0 }); // of a former member, perhaps
+  witness.received('c', { ...refusal, round: 6, conflictIndex: 1 });
   witness.received('b', { ...reply, success: true, matchIndex: 9, round: 0 });
   witness.received('b', { ...refusal, round: 0 });
   witness.received('b', { ...refusal, round: 5 });
