@@ -84,7 +84,12 @@ describe.each(protocols)('%s', (_, open) => {
     const change = async (wanted: Parameters<Node['changeMembers']>[0]): Promise<void> => {
       for (let isDone = false; !isDone;) {
         const { node } = await cluster.leader(wanted.type === 'add' ? [wanted.member.id] : []);
-        isDone = await cluster.settled(node.changeMembers(wanted).then(() => true, () => false));
+        isDone = await cluster.settled(
+          node.changeMembers(wanted).then(
+            () => true,
+            () => false,
+          ),
+        );
         await work(15);
       }
     };

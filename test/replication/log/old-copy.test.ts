@@ -6,7 +6,11 @@ import { RaftNode } from '../../../src/entries/raft.js';
 import { MemoryJournal } from '../../../src/entries/storage/memory.js';
 import { many, startLogCluster, write, type LogCluster } from './log-cluster.js';
 
-type Options = LogNodeOptions<string> & { readonly electionTimeoutMs?: number; readonly trailingEntries?: number; readonly logMemoryBytes?: number };
+type Options = LogNodeOptions<string> & {
+  readonly electionTimeoutMs?: number;
+  readonly trailingEntries?: number;
+  readonly logMemoryBytes?: number;
+};
 type Node = RaftNode<string> | MultiPaxosNode<string>;
 type Cluster = LogCluster<Node, Options>;
 
