@@ -132,7 +132,7 @@ export class Api {
         kind,
         ...(said && { verdict: toJson(said) }),
         status,
-        ...(details && (toJson(details()) as object)),
+        ...details?.(),
         ...(this.#given.tokens.exist && { commands: describe(commands) }),
       };
     } catch (error) {

@@ -1,10 +1,11 @@
 import type { Clock } from '../../../base/core/clock.js';
 import type { Part } from '../part.js';
+import type { Json } from '../to-json.js';
 
 /** What a {@link Kind} adds to a part. */
 export interface Additions extends Partial<Omit<Part, 'kind'>> {
   /** What `/status` has beside the status of the part. */
-  readonly details?: () => object;
+  readonly details?: () => Readonly<Record<string, Json>>;
 }
 
 /** What the library has for parts of one kind, found by what they can do: a program may have two copies of the package. */

@@ -6,6 +6,7 @@ import type { MembershipChange, ReplicatedLog, ReplicatedLogStatus } from '../..
 import type { StoreMember } from '../../../services/coordination/embedded/replica.js';
 import { Absences } from '../absences.js';
 import type { CommandArguments, PartArgument, PartChecks, PartCommand } from '../part.js';
+import { toJson } from '../to-json.js';
 import { VERSION } from '../version.js';
 import { eventsOf, failuresOf, joined, type Emits, type Events, type Words } from './emitter.js';
 import { hasMethods, liveUnlessFailed, type Kind } from './kind.js';
@@ -37,7 +38,7 @@ export const logKind: Kind = {
       details: () => ({
         version: VERSION,
         awaySince: absences.since(),
-        ...(hasMethods<StoreMember>(part, 'contents', 'watch') && { contents: part.contents() }),
+        ...(hasMethods<StoreMember>(part, 'contents', 'watch') && { contents: toJson(part.contents()) }),
       }),
     };
   },
