@@ -102,6 +102,24 @@ groups:
           summary: '{{ $labels.instance }} of {{ $labels.job }} cannot take snapshots, so its log grows.'
           description: Its status().snapshotFailure says why.
 
+      - alert: QuorateStoreNearlyFull
+        expr: max by (job) (quorate_store_bytes / quorate_store_max_bytes) >= 0.8
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The store of {{ $labels.job }} is {{ $value | humanizePercentage }} full.
+          description: At its limit it refuses writes. Delete keys, or raise maxBytes and the heap on all members.
+
+      - alert: QuorateStoreNearlyFull
+        expr: max by (job) (quorate_store_bytes / quorate_store_max_bytes) >= 0.95
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: The store of {{ $labels.job }} is {{ $value | humanizePercentage }} full.
+          description: At its limit it refuses writes. Delete keys, or raise maxBytes and the heap on all members.
+
       - alert: QuorateMetricsMissing
         expr: quorate_metrics_missing_series > 0 or increase(quorate_metrics_errors_total[15m]) > 0
         for: 15m

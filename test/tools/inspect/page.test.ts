@@ -115,6 +115,15 @@ describe.runIf(isInstalled('chromium'))('the page', () => {
     await page.waitForSelector(`.voters:has-text("${watched} leads")`);
   });
 
+  it('shows the size of a store beside its limit', async () => {
+    const { node } = (await startMembers()).get('a')!;
+    const contents = () => ({ keys: 1200, bytes: 9 << 20, maxBytes: 10 << 20 });
+    const store = { node, status: () => node.status(), contents, watch() {} };
+    const page = await visit((await open({ store })).url);
+    await heading(page, 'The store is 90 % full: delete keys, or raise its limit.');
+    expect(await page.textContent('.store:has(meter)')).toBe('The store holds 9 MiB of 10 MiB in 1,200 keys');
+  });
+
   it('offers force only after a refusal, and only for the member that it was about', async () => {
     const members = await startMembers();
     const leader = members.get('a')!.status().leader!;

@@ -123,6 +123,27 @@ tests:
     alert_rule_test:
       - { alertname: QuorateInsufficientMembers, eval_time: 40m }
 
+  - name: a store fills, and the member with the lowest limit counts
+    interval: 1m
+    input_series:
+      - { series: 'quorate_store_bytes{job="shop", instance="a"}', values: '799x9 800x9 950x9' }
+      - { series: 'quorate_store_bytes{job="shop", instance="b"}', values: '799x9 800x9 950x9' }
+      - { series: 'quorate_store_max_bytes{job="shop", instance="a"}', values: '1000x29' }
+      - { series: 'quorate_store_max_bytes{job="shop", instance="b"}', values: '4000x29' }
+    alert_rule_test:
+      - { alertname: QuorateStoreNearlyFull, eval_time: 14m }
+      - alertname: QuorateStoreNearlyFull
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: { job: shop, severity: warning }
+            exp_annotations:
+              summary: The store of shop is 80% full.
+              description: At its limit it refuses writes. Delete keys, or raise maxBytes and the heap on all members.
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing", severity="critical"})
+        eval_time: 21m
+        exp_samples: [{ labels: '{alertname="QuorateStoreNearlyFull"}', value: 1 }]
+
   - name: rates
     interval: 1m
     input_series:

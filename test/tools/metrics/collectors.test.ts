@@ -109,6 +109,12 @@ it('storeMetrics and sessionMetrics say what a store keeps', async () => {
   expect(valuesOf(storeMetrics(store))).toMatchObject({ quorate_store_leased_keys: 0 });
 });
 
+it('storeMetrics have the size of a store beside its limit', () => {
+  const contents = { revision: 1, keys: 1, leases: 0, leasedKeys: 0, watches: 0, bytes: 80, maxBytes: 100 };
+  const values = valuesOf(storeMetrics({ contents: () => contents }));
+  expect(values).toMatchObject({ quorate_store_bytes: 80, quorate_store_max_bytes: 100 });
+});
+
 it('membershipMetrics count members by state', async () => {
   const [a] = await groupOf('a', 'b', 'c');
   expect(valuesOf(membershipMetrics(a!))).toMatchObject({
