@@ -1,7 +1,6 @@
 import type { NodeId } from '../../base/core/node-id.js';
 import { trySend, type Channel } from '../../base/core/transport.js';
 import { idsOf, type Member } from '../../io/driver/members.js';
-import type { Introduction } from '../consensus/admission.js';
 
 /** Stands for the journal of a member that joined: no founder draws this identity. */
 const JOINED = 'joined';
@@ -34,7 +33,7 @@ export class NewVoters {
     const added = idsOf(voters).filter((voter) => voter !== id && !this.#known.includes(voter));
     this.#known = idsOf(voters);
     if (!state.introduced) return; // it still introduces itself to all
-    const message: Introduction = { type: 'introduction', identity: state.identity ?? JOINED };
+    const message = { type: 'introduction', identity: state.identity ?? JOINED };
     for (const voter of added) trySend(channel, voter, message);
   }
 }
