@@ -35,8 +35,13 @@ const MOST_BATCH_BYTES = 65_536;
 /** For the batch of a client, which must not become part of another one. */
 const ALONE: CallOptions = {};
 
+/** Decides on a command or a batch before it gets into the log: calls `propose`, or rejects. */
+export type Gate = (command: Uint8Array, propose: () => Promise<Answer>) => Promise<Answer>;
+
 /** Takes the commands of sessions into the log: as updates, and as calls while some member cannot do otherwise. */
 export class CommandService {
+  /** For a state of this package that has limits of its own. */
+  gate: Gate | null = null;
   readonly #options: CommandServiceOptions;
   readonly #batcher: Batcher<Answer>;
   #changingOver: Promise<void> | null = null;
@@ -52,6 +57,10 @@ export class CommandService {
   /** Proposes a command, or a batch of them, which is answered with a list. */
   propose(command: Uint8Array, options?: CallOptions): Promise<Answer> {
     if (isBatch(command) && command.length > MOST_BATCH_BYTES) return Promise.reject(noBatches());
+    return this.gate === null ? this.#take(command, options) : this.gate(command, () => this.#take(command, options));
+  }
+
+  #take(command: Uint8Array, options: CallOptions | undefined): Promise<Answer> {
     const { kind } = this.#options;
     // Commands wait only in a new log. An old one may have to wait for a member, and housekeeping sees to that.
     if (!kind.isChangeoverDue || kind.announced.length > 0) return this.#propose(command, options);

@@ -13,6 +13,8 @@ import { Caller, type CallSettings } from './caller.js';
 import type { CheckedSettings } from './client.js';
 import { clusterCalls, type ClusterCalls } from './cluster/calls.js';
 import type { ServeBackup } from './cluster/service.js';
+import type { StateCall } from './command.js';
+import type { Gate } from './command-service.js';
 import type { AnyState, Calls, LocalQueries } from './define.js';
 import type { CollectionMachine } from './machine.js';
 import type { LogReplicaOptions, Replica, ReplicaNode, StateStatus } from './replica.js';
@@ -166,6 +168,16 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
   #serve(requests: Requests, isInside: boolean): void {
     requests.serve((body, context) => this.#service.answer(body, isInside, context));
     this.#served.push(requests);
+  }
+
+  /** Has a gate decide on all commands that this member would propose for callers. Not public. */
+  guard(gate: Gate): void {
+    this.#upkeep.commands.gate = gate;
+  }
+
+  /** As of `CollectionMachine`: for a gate. */
+  newCallsIn(command: Uint8Array): StateCall[] {
+    return this.#parts.machine.newCallsIn(command);
   }
 
   with(settings: CallSettings): Calls<State> {

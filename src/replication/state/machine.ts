@@ -13,7 +13,7 @@ import { CallLog } from './calls/call-log.js';
 import type { Effects } from './calls/comparison.js';
 import { stamped, startOfCommand } from './calls/stamp.js';
 import type { ChangeVisitor, Reads } from './change-log.js';
-import { nameOfCall, unknownFunction, type StateCall } from './command.js';
+import { nameOfCall, readCall, unknownFunction, type StateCall } from './command.js';
 import { Contents } from './contents.js';
 import type { AnyState } from './define.js';
 import { ANNOUNCEMENT, BATCHES, UPDATES, type Programs } from './programs.js';
@@ -197,6 +197,16 @@ export class CollectionMachine implements StateMachine<Answer> {
     if (store.hasCommand(name)) return true;
     if (name === ANNOUNCEMENT || name === BATCHES || (name === UPDATES && store.canRedo)) return false;
     throw unknownFunction(name);
+  }
+
+  /** The calls in a command or a batch of a client, without those that cannot be read, or whose answers are remembered. */
+  newCallsIn(data: Uint8Array): StateCall[] {
+    return commandsIn(data).flatMap((bytes) => {
+      const command = parseSessionCommand(bytes);
+      if (command === null || !('payload' in command) || command.payload === null) return [];
+      const call = this.#sessions.recall(command) === null ? readCall(command.payload) : null;
+      return call === null || 'error' in call ? [] : [call];
+    });
   }
 
   firstCommand(): Uint8Array {

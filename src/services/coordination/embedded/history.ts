@@ -11,6 +11,8 @@ export interface HistoryReader {
   readonly size: number;
   /** The changes of a revision; `undefined` for one that it has not. */
   get(revision: number): Changes | undefined;
+  /** How many bytes a revision takes that it has. */
+  bytesOf(revision: number): number;
 }
 
 /** The changes of the last revisions. */
@@ -72,6 +74,10 @@ class RecentChanges implements History, Collection {
 
   get(revision: number): Changes | undefined {
     return this.#revisions.get(revision)?.changes;
+  }
+
+  bytesOf(revision: number): number {
+    return this.#revisions.get(revision)!.bytes;
   }
 
   add(revision: number, changes: Changes): number {

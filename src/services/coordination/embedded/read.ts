@@ -66,6 +66,16 @@ export function changesAfter(state: ReadableStore, revision: number, range: KeyR
   return found.reverse();
 }
 
+/** Up to which revision changes must go for the history to take half of so many bytes; `null` while it has no more. The last one stays. */
+export function excessOf(state: ReadableStore, mostBytes: number): number | null {
+  let left = state.historyBytes.value;
+  if (left <= mostBytes || state.history.size <= 1) return null;
+  const { revision: last, compacted } = headOf(state);
+  let revision = compacted;
+  while (left > mostBytes / 2 && revision < last - 1) left -= state.history.bytesOf(++revision);
+  return revision;
+}
+
 /** What a listing is sorted by, and what limits it. */
 type RowNumber = 'version' | 'created' | 'modified';
 

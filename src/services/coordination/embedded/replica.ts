@@ -19,6 +19,7 @@ import {
 import type { CoordinationStore } from '../store.js';
 import { createEmbeddedStore, granting, type StoreAccess } from './access.js';
 import { skipToRevision } from './restored.js';
+import { checkMaxBytes, shareOf, type StoreLimits } from './room.js';
 import { StoreService, type StoreContents, type StoreStatus } from './service.js';
 import { storeState } from './state.js';
 
@@ -36,7 +37,7 @@ export type WithoutState<Options> = Omit<
 >;
 
 /** Options of {@link openStoreReplica}: those of `openReplica`, without a state. */
-export type StoreReplicaOptions = WithoutState<ReplicaOptions<typeof storeState>>;
+export type StoreReplicaOptions = WithoutState<ReplicaOptions<typeof storeState>> & StoreLimits;
 
 /** A member of a cluster that keeps a store: the store as its process sees it, and the member. */
 export interface StoreMember<Node extends ReplicaNode = Replica['node']>
@@ -64,7 +65,8 @@ const REVOKE_WITHIN_MS = 1000;
  * @throws whatever `openReplica` throws
  */
 export async function openStoreReplica(options: StoreReplicaOptions): Promise<StoreMember> {
-  const known = pickOptions(checkOptionKeys('openStoreReplica', options, REPLICA_KEYS), REPLICA_KEYS);
+  checkOptionKeys('openStoreReplica', options, `${REPLICA_KEYS} maxBytes`);
+  const known = { ...pickOptions(options, REPLICA_KEYS), ...logLimits(options) };
   return openMemberBy(options, (settings) => openReplica({ ...known, ...settings }));
 }
 
@@ -75,11 +77,21 @@ export async function openStoreReplica(options: StoreReplicaOptions): Promise<St
  * @param openNode - opens the node with the parts that it gets
  */
 export async function openStoreReplicaOn<Node extends ReplicaNode>(
-  options: WithoutState<LogReplicaOptions<typeof storeState>>,
+  options: WithoutState<LogReplicaOptions<typeof storeState>> & StoreLimits,
   openNode: (parts: NodeParts) => Promise<Node>,
 ): Promise<StoreMember<Node>> {
-  const known = pickOptions(checkOptionKeys('openStoreReplicaOn', options, LOG_REPLICA_KEYS), LOG_REPLICA_KEYS);
+  checkOptionKeys('openStoreReplicaOn', options, `${LOG_REPLICA_KEYS} maxBytes`);
+  const known = pickOptions(options, LOG_REPLICA_KEYS);
   return openMemberBy(options, (settings) => openReplicaOn({ ...known, ...settings }, openNode));
+}
+
+/** A small store keeps less of its log in memory for members that are behind. @throws InvalidOptionError */
+export function logLimits(options: Pick<StoreReplicaOptions, 'maxBytes' | 'logMemoryBytes'>): {
+  logMemoryBytes: number;
+} {
+  return {
+    logMemoryBytes: options.logMemoryBytes ?? Math.min(shareOf(checkMaxBytes(options)) / 4, 64 * 1024 ** 2) >>> 0,
+  };
 }
 
 /** What a store adds to the options of its replica. */
@@ -91,19 +103,20 @@ export interface StoreSettings {
 
 /** Opens a member whose replica is opened by a function. */
 export async function openMemberBy<Node extends ReplicaNode>(
-  options: Pick<StoreReplicaOptions, 'clock' | 'random' | 'group'> & ReportOptions,
+  options: Pick<StoreReplicaOptions, 'clock' | 'random' | 'group' | 'maxBytes'> & ReportOptions,
   open: (settings: StoreSettings) => Promise<StoreReplica<Node>>,
 ): Promise<StoreMember<Node>> {
   const { random, group = GROUP } = options;
   const clock = checkClock(options.clock);
-  const report = reporter(options, 'the leader of the store cannot end leases');
+  const maxBytes = checkMaxBytes(options);
+  const report = reporter(options, 'the leader of the store cannot end leases, or compact its history');
   let service: StoreService | null = null;
   const onRequest = (body: unknown, signal?: AbortSignal): unknown => {
     if (service === null) throw new NotLeaderError(null); // it is being opened
     return service.answer(body, signal);
   };
   const replica = await open({ state: { ...storeState, restoredFromBackup: skipToRevision }, group, onRequest });
-  const opened = (service = new StoreService(replica, { clock, random, report }));
+  const opened = (service = new StoreService(replica, { clock, random, report, maxBytes }));
   const access: StoreAccess = {
     clock,
     news: (replica as WithNews).news,

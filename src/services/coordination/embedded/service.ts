@@ -1,11 +1,17 @@
 import { MalformedError } from '../../../base/core/errors.js';
 import type { NodeId } from '../../../base/core/node-id.js';
+import type { Report } from '../../../base/core/report.js';
+import { isRoutine } from '../../../io/driver/node-events.js';
 import { NotLeaderError } from '../../../replication/log/log-errors.js';
 import { clusterStatusOf, type MemberStatus } from '../../../replication/state/cluster/status.js';
 import { onNodeFailure } from '../../../replication/log/node-failure.js';
+import type { LogReplica } from '../../../replication/state/log-replica.js';
 import type { Replica, ReplicaNode } from '../../../replication/state/replica.js';
+import { unlessRefused } from '../errors.js';
 import { LeaseKeeper, type LeaseKeeperOptions } from './lease-keeper.js';
+import { Room, shareOf } from './room.js';
 import type { storeState } from './state.js';
+import { upkeepCalls, type UpkeepCalls } from './upkeep.js';
 import { WatchHub, type WatchAnswer, type WatchRequest } from './watch-hub.js';
 
 /** What clients ask the leader for besides the calls of the state. */
@@ -26,32 +32,53 @@ export interface StoreStatus {
   readonly leases: number;
   /** What keys and values take. */
   readonly bytes: number;
+  /** The limit of `bytes`: the option `maxBytes` of the member that answers. Left out by members of former versions. */
+  readonly maxBytes?: number;
   readonly members: readonly MemberStatus[];
   /** What keeps members from their work, in words. */
   readonly problems: readonly string[];
 }
 
 /** What a member has of a store, and does for it. */
-export interface StoreContents extends Pick<StoreStatus, 'revision' | 'keys' | 'leases' | 'bytes'> {
+export interface StoreContents extends Pick<StoreStatus, 'revision' | 'keys' | 'leases' | 'bytes' | 'maxBytes'> {
   /** Keys that end with their lease: locks that are held or waited for, leaders, registered services. */
   readonly leasedKeys: number;
   /** Watches that wait for a change on this member. */
   readonly watches: number;
 }
 
-/** What a member does for a store besides its state: watches and leases. */
+/** What a {@link StoreService} needs besides its replica. */
+export interface StoreServiceOptions extends Pick<LeaseKeeperOptions, 'clock' | 'random' | 'report'> {
+  readonly maxBytes: number;
+}
+
+/** What a member does for a store besides its state: watches, leases and its limit. */
 export class StoreService {
   readonly #replica: Replica<typeof storeState, ReplicaNode>;
   readonly #hub: WatchHub;
   readonly #keeper: LeaseKeeper;
+  readonly #maxBytes: number;
+  readonly #upkeep: UpkeepCalls;
+  readonly #report: Report;
   readonly #unsubscribe: () => void;
   #hasFailed = false;
+  #isCompacting = false;
 
-  constructor(replica: Replica<typeof storeState, ReplicaNode>, options: Omit<LeaseKeeperOptions, 'replica'>) {
+  constructor(replica: Replica<typeof storeState, ReplicaNode>, options: StoreServiceOptions) {
+    const { maxBytes } = options;
     this.#replica = replica;
+    this.#maxBytes = maxBytes;
+    this.#report = options.report;
+    this.#upkeep = upkeepCalls(replica.node);
     this.#hub = new WatchHub(replica.local, options.clock);
     this.#keeper = new LeaseKeeper({ ...options, replica });
+    const inside = replica as LogReplica<typeof storeState, ReplicaNode>;
+    const callsIn = inside.newCallsIn.bind(inside);
+    const room = new Room({ local: replica.local, maxBytes, leads: () => this.#leads, callsIn });
+    inside.guard((command, propose) => room.admit(command, propose));
     this.#unsubscribe = replica.onApplied(() => {
+      room.applied();
+      this.#compact();
       this.#hub.applied();
       this.#keeper.applied();
     });
@@ -72,6 +99,26 @@ export class StoreService {
     return this.watch(request.watch, signal);
   }
 
+  get #leads(): boolean {
+    const { id, leader } = this.#replica.node.status();
+    return leader === id;
+  }
+
+  /** The state forgets former values only beyond 64 MiB. In a small store the leader has all members forget them sooner. */
+  #compact(): void {
+    const revision = this.#isCompacting ? null : this.#replica.local.excess(shareOf(this.#maxBytes));
+    if (revision === null || !this.#leads) return;
+    this.#isCompacting = true;
+    const compacting = Promise.resolve().then(() => unlessRefused('compacted', this.#upkeep.compact(revision)));
+    compacting.then(
+      () => ((this.#isCompacting = false), this.#compact()),
+      (error: unknown) => {
+        this.#isCompacting = false; // the next write tries again
+        if (!isRoutine(error)) this.#report(error);
+      },
+    );
+  }
+
   #requireLeading(): void {
     const { id, leader } = this.#replica.node.status();
     if (leader !== id) throw new NotLeaderError(leader);
@@ -81,13 +128,13 @@ export class StoreService {
     this.#requireLeading();
     const { leader, members, problems } = clusterStatusOf(this.#replica.status());
     const texts = problems.map(({ member, message, remedy }) => `${member}: ${message}; ${remedy}`);
-    return { leader, ...this.#replica.local.size(), members, problems: texts };
+    return { leader, ...this.#replica.local.size(), maxBytes: this.#maxBytes, members, problems: texts };
   }
 
   /** What this member has now. */
   contents(): StoreContents {
     const { local } = this.#replica;
-    return { ...local.size(), leasedKeys: local.leased(), watches: this.#hub.waiting };
+    return { ...local.size(), maxBytes: this.#maxBytes, leasedKeys: local.leased(), watches: this.#hub.waiting };
   }
 
   /** Waits for changes that this member applies. */

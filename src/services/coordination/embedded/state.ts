@@ -1,6 +1,7 @@
 import { defineState } from '../../../replication/state/define.js';
 import {
   changesAfter,
+  excessOf,
   readRange,
   type Change,
   type KeyRange,
@@ -80,6 +81,8 @@ export const storeState = defineState(
       const { rows, leases, bytes } = state;
       return { revision: headOf(state).revision, keys: rows.size, leases: leases.size, bytes: bytes.value };
     },
+    /** The revision up to which changes must be forgotten for the history to take half of so many bytes; `null` while it has no more than those. */
+    excess: (state, mostBytes: number): number | null => excessOf(state, mostBytes),
     /** How many keys end with their lease. */
     leased: ({ leased }): number => leased.size,
     get: ({ rows }, key: string): Row | null => rows.get(key) ?? null,

@@ -1,8 +1,8 @@
 import { ROW_BYTES } from './history.js';
 import { FIRST_REVISION, headOf, rangeOf, type Row, type WritableStore } from './rows.js';
 
-/** As much as etcd has in its first two gigabytes: more than fits well into the memory of small machines. */
-const MAX_BYTES = 2 * 1024 ** 3;
+/** What no store exceeds, whatever its `maxBytes` is. Logs are replayed with it. */
+export const MAX_BYTES = 2 * 1024 ** 3;
 
 /** Changes that are forgotten sooner: watches that were away for longer begin again. */
 const MAX_REVISIONS = 10_000;

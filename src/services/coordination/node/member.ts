@@ -4,11 +4,13 @@ import type { BackupCall } from '../../../replication/state/node/backup.js';
 import { connect, CONNECT_KEYS, type ConnectOptions } from '../../../replication/state/node/connect.js';
 import { MEMBER_KEYS, openMember, type MemberOptions } from '../../../replication/state/node/member.js';
 import { storeOf, type StoreClient } from '../embedded/client.js';
-import { GROUP, openMemberBy, type StoreMember, type WithoutState } from '../embedded/replica.js';
+import { GROUP, logLimits, openMemberBy, type StoreMember, type WithoutState } from '../embedded/replica.js';
+import type { StoreLimits } from '../embedded/room.js';
 import { storeState } from '../embedded/state.js';
+import { defaultMaxBytes } from './heap.js';
 
 /** Options of {@link openStore}: those of `openMember`, without a state. */
-export type OpenStoreOptions = WithoutState<MemberOptions<typeof storeState>>;
+export type OpenStoreOptions = WithoutState<MemberOptions<typeof storeState>> & StoreLimits;
 
 /**
  * Opens a member that keeps a replicated store: listens on TCP, keeps its journal in files, and serves clients. With itself as the only
@@ -17,9 +19,12 @@ export type OpenStoreOptions = WithoutState<MemberOptions<typeof storeState>>;
  * @throws whatever `openMember` of `quorate/state/node` throws
  */
 export async function openStore(options: OpenStoreOptions): Promise<StoreMember> {
-  checkOptionKeys('openStore', options, MEMBER_KEYS);
+  checkOptionKeys('openStore', options, `${MEMBER_KEYS} maxBytes`);
+  const limited = { ...options, maxBytes: options.maxBytes ?? defaultMaxBytes() };
   const { stopOnSignals: stops, ...others } = pickOptions(options, MEMBER_KEYS);
-  const store = await openMemberBy(options, (settings) => openMember({ ...others, ...settings }));
+  const store = await openMemberBy(limited, (settings) =>
+    openMember({ ...others, ...logLimits(limited), ...settings }),
+  );
   if (stops !== true) return store;
   const release = stopOnSignals(() => store.close(), pickOptions(options, 'onError log'));
   const close = store.close.bind(store);

@@ -165,7 +165,7 @@ export function storeMetrics(store: { contents(): StoreContents }): Collector<St
       gauge(
         'quorate_store_max_bytes',
         'The limit of quorate_store_bytes: the option maxBytes.',
-        ({ maxBytes }: StoreContents & { readonly maxBytes?: number }) => maxBytes,
+        ({ maxBytes }) => maxBytes,
       ),
       counter('quorate_store_writes_total', 'Writes so far.', ({ revision }) => revision),
       gauge('quorate_store_leases', 'Leases that have not ended.', ({ leases }) => leases),

@@ -1,5 +1,10 @@
 import type { CoordinationStore } from '../../../../src/entries/coordination.js';
-import { openStoreClient, openStoreReplica, type StoreMember } from '../../../../src/entries/coordination/embedded.js';
+import {
+  openStoreClient,
+  openStoreReplica,
+  type StoreMember,
+  type StoreReplicaOptions,
+} from '../../../../src/entries/coordination/embedded.js';
 import { seededRandom, type NodeId, type Transport } from '../../../../src/entries/core.js';
 import { seedNewCluster } from '../../../../src/entries/raft.js';
 import { MemoryJournal } from '../../../../src/entries/storage/memory.js';
@@ -22,14 +27,18 @@ export class StoreCluster extends VirtualTime {
   readonly #transports = new Map<NodeId, Transport>();
   #clients = 0;
 
+  /** Further options of each member that is opened from now on. */
+  optionsOf: (id: NodeId) => Partial<StoreReplicaOptions> = () => ({});
+
   constructor(seed = 1) {
     super();
     this.random = seededRandom(seed);
   }
 
   /** Starts three members. */
-  static async start(seed?: number): Promise<StoreCluster> {
+  static async start(seed?: number, optionsOf?: StoreCluster['optionsOf']): Promise<StoreCluster> {
     const cluster = new StoreCluster(seed);
+    cluster.optionsOf = optionsOf ?? cluster.optionsOf;
     for (const id of ids) await cluster.open(id);
     await cluster.until(() => cluster.leader !== undefined);
     return cluster;
@@ -49,7 +58,7 @@ export class StoreCluster extends VirtualTime {
     const transport = this.network.transport(id);
     this.#transports.set(id, transport);
     if (openingMs > 0) await clock.run(openingMs);
-    const given = { transport, journal, clock, random, seed, members, onError };
+    const given = { transport, journal, clock, random, seed, members, onError, ...this.optionsOf(id) };
     this.members.set(id, await this.settled(openStoreReplica(given)));
   }
 

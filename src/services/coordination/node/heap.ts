@@ -1,0 +1,39 @@
+import { getHeapStatistics } from 'node:v8';
+import { resourceLimits } from 'node:worker_threads';
+import { MAX_BYTES } from '../embedded/write.js';
+
+const MIB = 1024 ** 2;
+
+/** The limit of the heap includes the space for new objects, which holds no data: 48 MiB in Node.js 20, and up to 192 later. */
+const YOUNG_BYTES = 192 * MIB;
+
+/** What a member takes without any data. */
+const PROGRAM_BYTES = 16 * MIB;
+
+/** What says how large the heap of a process is. */
+export interface Heap {
+  /** `heap_size_limit` of V8. */
+  readonly limitBytes: number;
+  /** The options of Node.js; of two the later one holds. */
+  readonly flags: string;
+  /** `maxOldGenerationSizeMb` of a worker thread. */
+  readonly workerMb: number | undefined;
+}
+
+function ownHeap(): Heap {
+  return {
+    limitBytes: getHeapStatistics().heap_size_limit,
+    flags: `${process.env['NODE_OPTIONS'] ?? ''} ${process.execArgv.join(' ')}`,
+    workerMb: resourceLimits.maxOldGenerationSizeMb,
+  };
+}
+
+/** The default of `maxBytes`: a quarter of what a heap has for data. */
+export function defaultMaxBytes({ limitBytes, flags, workerMb }: Heap = ownHeap()): number {
+  const flag = [...flags.matchAll(/--max[-_]old[-_]space[-_]size=([1-9]\d*)/g)].at(-1)?.[1];
+  const givenMb = flag === undefined ? workerMb : Number(flag);
+  // Where V8 chooses the sizes, a small heap has a small space for new objects.
+  const oldBytes = givenMb === undefined ? limitBytes - Math.min(YOUNG_BYTES, limitBytes / 4) : givenMb * MIB;
+  const quarter = Math.floor((Math.min(oldBytes, limitBytes) - PROGRAM_BYTES) / 4 / MIB) * MIB;
+  return Math.min(Math.max(quarter, MIB), MAX_BYTES);
+}
