@@ -265,8 +265,8 @@ export const hostMutants: readonly Mutant[] = [
     name: 'rejects what is on its way to a peer that comes into reach',
     suite: 'test/io/requests/request-drops.test.ts',
     file: 'io/requests/request.ts',
-    find: '    if (up) return;\n',
-    replace: '',
+    find: '    if (up) return this.onPeerUp',
+    replace: '    if (up) this.onPeerUp',
   },
   {
     name: 'cancels requests that were answered',
