@@ -1,0 +1,55 @@
+import { describe, expect, it } from 'vitest';
+import { anomaliesOf } from './check.js';
+import type { Contents, Input, Operation, SoakHistory } from './history.js';
+
+/** A call that begins at a time, and ends before the next. */
+function call(at: number, input: Input, outcome: Operation['outcome'] = 'ok', value?: string): Operation {
+  const output = input.op === 'get' ? { found: value !== undefined, value } : undefined;
+  return { process: 'm1', input, calledAt: at, returnedAt: at + 0.5, outcome, output };
+}
+
+const end: Contents = { text: 'a;b;', kept: 'added', visits: '1' };
+const honest: SoakHistory = {
+  operations: [
+    call(1, { op: 'append', key: 'text', value: 'a;' }),
+    call(2, { op: 'append', key: 'text', value: 'b;' }, 'unknown'),
+    call(3, { op: 'append', key: 'text', value: 'c;' }, 'failed'),
+    call(4, { op: 'get', key: 'text' }, 'ok', 'a;'),
+    call(5, { op: 'add', key: 'kept' }),
+    call(6, { op: 'add', key: 'gone' }),
+    call(7, { op: 'remove', key: 'gone' }),
+    call(8, { op: 'count', key: 'visits' }),
+    call(9, { op: 'count', key: 'visits' }, 'unknown'),
+  ],
+  holds: [{ process: 'm1', token: 5, from: 10, until: 20 }],
+  ends: { m1: end, m2: end },
+};
+
+const endingWith = (changes: Contents): Partial<SoakHistory> => ({ ends: { m1: { ...end, ...changes } } });
+const calling = (more: Operation): Partial<SoakHistory> => ({ operations: [...honest.operations, more] });
+const holding = (token: number, from: number): Partial<SoakHistory> => ({
+  holds: [...honest.holds, { process: 'm2', token, from, until: 30 }],
+});
+
+describe('the check of a soak', () => {
+  it('passes an honest history', () => {
+    expect(anomaliesOf({ ...honest, ...holding(6, 20) })).toEqual([]);
+  });
+
+  it.each<[string, Partial<SoakHistory>, string]>([
+    ['a lost command', endingWith({ text: 'b;' }), 'not linearizable'],
+    ['a doubled command', endingWith({ text: 'a;b;b;' }), 'not linearizable'],
+    ['a failed command that was applied', endingWith({ text: 'a;c;' }), 'not linearizable'],
+    ['a stale read', calling(call(10, { op: 'get', key: 'text' })), 'not linearizable'],
+    ['a lost key', calling(call(10, { op: 'add', key: 'other' })), 'lost'],
+    ['a removed key that is there', endingWith({ gone: 'added' }), 'back'],
+    ['a key that no process added', endingWith({ other: 'added' }), 'made up'],
+    ['a count that is too low', endingWith({ visits: '0' }), 'miscounted'],
+    ['a count that is too high', endingWith({ visits: '3' }), 'miscounted'],
+    ['members that differ', { ends: { m1: end, m2: { ...end, visits: '2' } } }, 'differ'],
+    ['holders at the same time', holding(6, 19), 'two holders'],
+    ['a token that goes back', holding(4, 20), 'two holders'],
+  ])('finds %s', (_, falsified, kind) => {
+    expect(anomaliesOf({ ...honest, ...falsified }).map((text) => text.split(':')[0])).toEqual([kind]);
+  });
+});
