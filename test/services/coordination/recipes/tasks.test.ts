@@ -500,6 +500,21 @@ describe('tasks on a store with trouble', () => {
     }
   });
 
+  it('are begun in their order and without long pauses, though a request of each batch is lost', async () => {
+    const owners = new Owners();
+    const good = owners.open();
+    const ids = Array.from({ length: 100 }, (_, id) => id);
+    for (const id of ids) await open(good).add(`${id}`, id);
+    let reads = 0;
+    const store = owners.open({
+      get: (key) => (++reads % 10 === 0 ? Promise.reject(unavailableError('memory', 'it was lost')) : good.get(key)),
+    });
+    const begun: unknown[] = [];
+    work(store, ({ input }) => (begun.push(input), forever()), { concurrency: 200 });
+    await owners.run(500);
+    expect(begun).toEqual(ids);
+  });
+
   it('are done though there are things in the queue that are not tasks', async () => {
     const owners = new Owners();
     const store = owners.open();

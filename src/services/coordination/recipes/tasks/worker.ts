@@ -90,23 +90,29 @@ export class TaskWorker {
   }
 
   async #step(): Promise<void> {
-    const { stop } = this.#options;
+    const { stop, report } = this.#options;
     while (this.#free === 0 && !stop.aborted) await this.#room.wait(Infinity, stop);
     stop.throwIfAborted();
     const identity = await this.#register();
     if (this.#agenda.isSpent && !(await this.#read())) return;
     try {
       const reminders = this.#agenda.take(this.#free);
-      const found = await Promise.all(reminders.map((reminder) => this.#look(reminder)));
-      const ready = found.filter((one) => one !== null);
+      const looks = await Promise.allSettled(reminders.map((reminder) => this.#look(reminder)));
+      // Tasks keep their order: none begins behind one that could not be read.
+      const gap = looks.findIndex(({ status }, at) => status === 'rejected' && reminders[at]!.isStart);
+      const ready = looks
+        .slice(0, gap < 0 ? undefined : gap)
+        .flatMap((look) => (look.status === 'fulfilled' && look.value !== null ? [look.value] : []));
       const chosen = ready.filter(
         (one, at) => at === ready.findIndex(({ reminder }) => reminder.name === one.reminder.name),
       );
       if (chosen.length > this.#free) this.#agenda.drop(); // the others come first at the next reading
       await this.#begin(chosen.slice(0, this.#free), identity);
+      for (const look of looks) if (look.status === 'rejected') throw look.reason;
     } catch (error) {
       this.#agenda.drop();
-      throw error;
+      if (this.#idleReadings > 0 || stop.aborted || !isTemporary(error)) throw error;
+      report(error); // it gets on with its work, so the store is not away and needs no pause
     }
   }
 
