@@ -182,9 +182,9 @@ export const coordinationMutants: readonly Mutant[] = [
     name: 'takes later changes back in the order in which they were made',
     suite: history,
     file: 'services/coordination/embedded/read.ts',
-    find: 'for (let at = last; at > revision; at--) {\n    for (const [key, before] of lastFirst(state.history.get(at)!)) {\n      if (!isIn(range, key)) continue;\n      if (before === null) rows.delete(key);',
+    find: 'for (let at = last; at > revision; at--) {\n    for (const [key, before] of lastFirst(state.history.get(at)!)) {\n      if (isIn(range, key)) former',
     replace:
-      'for (let at = revision + 1; at <= last; at++) {\n    for (const [key, before] of lastFirst(state.history.get(at)!)) {\n      if (!isIn(range, key)) continue;\n      if (before === null) rows.delete(key);',
+      'for (let at = revision + 1; at <= last; at++) {\n    for (const [key, before] of lastFirst(state.history.get(at)!)) {\n      if (isIn(range, key)) former',
   },
   {
     name: 'answers watches on a member that is cut off',

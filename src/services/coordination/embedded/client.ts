@@ -12,10 +12,11 @@ import {
 import { clusterCallsOf, type ClusterCalls } from '../../../replication/state/cluster/calls.js';
 import type { CoordinationStore } from '../store.js';
 import { createEmbeddedStore, granting, type StoreAccess } from './access.js';
+import { changesInPages, type ChangesPage } from './pages.js';
 import { GROUP } from './replica.js';
 import type { StoreStatus } from './service.js';
 import { storeState } from './state.js';
-import { WATCH_MS, type WatchAnswer } from './watch-hub.js';
+import { WATCH_MS } from './watch-hub.js';
 
 /** Options of {@link openStoreClient}: those of `openClient`, without a state. */
 export type StoreClientOptions = Omit<ClientOptions<typeof storeState>, 'state'>;
@@ -48,9 +49,9 @@ export function storeOf(
     clock: checkClock(clock),
     news: (client as WithNews).news,
     with: (settings) => client.with(settings),
-    watch: async (watch, signal) => {
+    watch: (watch, signal) => {
       const limit = { timeoutMs: WATCH_MS + GRACE_MS, signal, idempotent: true };
-      return (await client.ask({ watch }, limit)) as WatchAnswer;
+      return changesInPages(async (skip) => (await client.ask({ watch, skip }, limit)) as ChangesPage);
     },
     grant: granting(client, random),
     renew: async (renew, signal) => (await client.ask({ renew }, { signal, idempotent: true })) as readonly number[],

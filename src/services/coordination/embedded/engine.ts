@@ -8,6 +8,7 @@ import { conflictError, notHeldError, SessionLostError } from '../errors.js';
 import { USUAL_CAPS, type Enqueued, type Listing, type StoreCapabilities } from '../store.js';
 import type { ChangesAfter, StoreChange } from '../watches.js';
 import type { StoreAccess } from './access.js';
+import { rowsInPages } from './pages.js';
 import type { Change, KeyRow } from './read.js';
 import { rangeOf } from './rows.js';
 import type { storeState } from './state.js';
@@ -95,7 +96,9 @@ export class EmbeddedEngine implements StoreEngine {
 
   async list(prefix: string, signal?: AbortSignal, limit?: number): Promise<Listing> {
     const range = rangeOf(toBinary(prefix));
-    const listing = this.#with(signal).range({ ...range, ...(limit !== undefined && { limit }) });
+    const listing = rowsInPages({ ...range, ...(limit !== undefined && { limit }) }, (page) =>
+      this.#with(signal).range(page),
+    );
     const { rows, revision } = this.#answered(await answerTo('list', 'reads', listing));
     return { entries: rows.map(toEntry), revision: BigInt(revision) };
   }

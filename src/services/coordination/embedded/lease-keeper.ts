@@ -5,10 +5,12 @@ import { NotLeaderError } from '../../../replication/log/log-errors.js';
 import type { Replica, ReplicaNode } from '../../../replication/state/replica.js';
 import { whenLasting } from '../background.js';
 import type { storeState } from './state.js';
+import type { UpkeepCalls } from './upkeep.js';
 
 /** What a {@link LeaseKeeper} needs. */
 export interface LeaseKeeperOptions {
-  readonly replica: Pick<Replica<typeof storeState, ReplicaNode>, 'state' | 'local' | 'node'>;
+  readonly replica: Pick<Replica<typeof storeState, ReplicaNode>, 'local' | 'node'>;
+  readonly upkeep: Pick<UpkeepCalls, 'keep' | 'expire'>;
   readonly clock: Clock;
   readonly random: (() => number) | undefined;
   /** Gets commands that keep failing. */
@@ -71,7 +73,7 @@ export class LeaseKeeper {
     this.#forget();
     await this.#retry(async () => {
       if (!this.#leads || run !== this.#run) return;
-      const number = await this.#replica.state.keep();
+      const number = await this.#options.upkeep.keep();
       if (run !== this.#run) return;
       this.#number = number;
       this.applied();
@@ -88,6 +90,7 @@ export class LeaseKeeper {
   #forget(): void {
     this.#number = null;
     this.#lastLease = 0;
+    this.#isEnding = false;
     this.#ends.clear();
     this.#due.clear();
     this.#deadlines.close();
@@ -158,17 +161,20 @@ export class LeaseKeeper {
   }
 
   async #endDue(): Promise<void> {
+    const number = this.#number;
+    const run = this.#run;
+    const reigns = (): boolean => run === this.#run && this.#number !== null;
     this.#isEnding = true;
     await Promise.resolve(); // more may be due now
-    while (this.#number !== null && this.#due.size > 0) {
+    while (reigns() && this.#due.size > 0) {
       await this.#retry(async () => {
-        if (this.#number === null) return;
+        if (!reigns()) return;
         const ids = [...this.#due].slice(0, MOST_AT_ONCE);
-        await this.#replica.state.expire(this.#number, ids);
-        for (const id of ids) this.#due.delete(id);
+        await this.#options.upkeep.expire(number!, ids);
+        if (reigns()) for (const id of ids) this.#due.delete(id);
       });
     }
-    this.#isEnding = false;
+    if (reigns()) this.#isEnding = false;
   }
 
   /** Ends it: the next leader takes over. */

@@ -20,22 +20,31 @@ export type Change = readonly [key: string, revision: number, row: Row | null];
  *
  * @throws refusal with code `compacted`, or `future-revision`
  */
-function rowsAt(state: ReadableStore, range: KeyRange, revision: number): Iterable<KeyRow> {
+export function rowsAt(state: ReadableStore, range: KeyRange, revision: number): Iterable<KeyRow> {
   const { revision: last, compacted } = headOf(state);
   if (revision === last) return state.rows.entries(boundsOf(range));
   if (revision > last) throw refusal('future-revision', `the last revision is ${last}, and ${revision} is asked for`);
   if (revision < compacted) {
     throw refusal('compacted', `revision ${revision} is forgotten; ${compacted} is the first that can be read`);
   }
-  const rows = new Map(state.rows.entries(boundsOf(range)));
+  const former = new Map<string, Row | null>();
   for (let at = last; at > revision; at--) {
     for (const [key, before] of lastFirst(state.history.get(at)!)) {
-      if (!isIn(range, key)) continue;
-      if (before === null) rows.delete(key);
-      else rows.set(key, before);
+      if (isIn(range, key)) former.set(key, before);
     }
   }
-  return [...rows].sort(([a], [b]) => (a < b ? -1 : 1));
+  return takenBack(state.rows.entries(boundsOf(range)), former);
+}
+
+/** Rows in the order of their keys, with the former ones in place of those that have changed; `null` where there was none. */
+function* takenBack(rows: Iterable<KeyRow>, former: ReadonlyMap<string, Row | null>): Generator<KeyRow> {
+  const back = [...former].filter((one): one is [string, Row] => one[1] !== null);
+  back.sort(([a], [b]) => (a < b ? 1 : -1));
+  for (const keyRow of rows) {
+    while (back.length > 0 && back.at(-1)![0] <= keyRow[0]) yield back.pop()!;
+    if (!former.has(keyRow[0])) yield keyRow;
+  }
+  yield* back.reverse();
 }
 
 /** What a revision changed, with the last change first: each key, and the row that was there before. */

@@ -9,6 +9,7 @@ import type { LogReplica } from '../../../replication/state/log-replica.js';
 import type { Replica, ReplicaNode } from '../../../replication/state/replica.js';
 import { unlessRefused } from '../errors.js';
 import { LeaseKeeper, type LeaseKeeperOptions } from './lease-keeper.js';
+import { pageOfChanges } from './pages.js';
 import { Room, shareOf } from './room.js';
 import type { storeState } from './state.js';
 import { upkeepCalls, type UpkeepCalls } from './upkeep.js';
@@ -16,7 +17,7 @@ import { WatchHub, type WatchAnswer, type WatchRequest } from './watch-hub.js';
 
 /** What clients ask the leader for besides the calls of the state. */
 export type StoreRequest =
-  | { readonly watch: WatchRequest }
+  | { readonly watch: WatchRequest; readonly skip?: number }
   /** Leases that live on. */
   | { readonly renew: readonly string[] }
   /** Leases whose time that is left is asked for. */
@@ -71,7 +72,7 @@ export class StoreService {
     this.#report = options.report;
     this.#upkeep = upkeepCalls(replica.node);
     this.#hub = new WatchHub(replica.local, options.clock);
-    this.#keeper = new LeaseKeeper({ ...options, replica });
+    this.#keeper = new LeaseKeeper({ ...options, replica, upkeep: this.#upkeep });
     const inside = replica as LogReplica<typeof storeState, ReplicaNode>;
     const callsIn = inside.newCallsIn.bind(inside);
     const room = new Room({ local: replica.local, maxBytes, leads: () => this.#leads, callsIn });
@@ -96,7 +97,7 @@ export class StoreService {
     if ('renew' in request) return this.#keeper.renew(request.renew);
     if ('left' in request) return this.#keeper.left(request.left);
     this.#requireLeading(); // a member that is cut off would know of no change
-    return this.watch(request.watch, signal);
+    return this.watch(request.watch, signal).then((answer) => pageOfChanges(answer, request.skip));
   }
 
   get #leads(): boolean {
@@ -155,13 +156,14 @@ export class StoreService {
 /** @throws MalformedError */
 function parse(body: unknown): StoreRequest {
   if (body === 'status') return body;
-  const { watch, renew, left } = Object(body) as Readonly<Record<string, unknown>>;
+  const { watch, skip, renew, left } = Object(body) as Readonly<Record<string, unknown>>;
   if (isTexts(renew)) return { renew };
   if (isTexts(left)) return { left };
   const { from, to, after } = Object(watch) as Partial<Record<keyof WatchRequest, unknown>>;
   const isRange = typeof from === 'string' && (to === undefined || typeof to === 'string');
+  const skips = typeof skip === 'number' && Number.isInteger(skip) && skip >= 0 && { skip };
   if (isRange && typeof after === 'number' && after >= 0)
-    return { watch: { from, after, ...(to !== undefined && { to }) } };
+    return { watch: { from, after, ...(to !== undefined && { to }) }, ...skips };
   throw new MalformedError(
     'members do not know such a request; the client may have a newer version: upgrade them first',
   );

@@ -1,4 +1,5 @@
 import { defineState } from '../../../replication/state/define.js';
+import { readPage, type PageRequest } from './pages.js';
 import {
   changesAfter,
   excessOf,
@@ -86,7 +87,12 @@ export const storeState = defineState(
     /** How many keys end with their lease. */
     leased: ({ leased }): number => leased.size,
     get: ({ rows }, key: string): Row | null => rows.get(key) ?? null,
-    range: (state, request: RangeRequest): RangeResult => readRange(state, request),
+    /** Pages are asked for under this name, since members of former versions know no other. Their `count` is that of the page. */
+    range: (state, request: RangeRequest | PageRequest): RangeResult => {
+      if (!('paged' in request)) return readRange(state, request);
+      const page = readPage(state, request);
+      return { ...page, count: page.rows.length };
+    },
     /** The row of a prefix that was written last before a revision. */
     previous: ({ rows }, prefix: string, revision: number): KeyRow | null => lastBefore(rows, prefix, revision),
     changesAfter: (state, revision: number, range?: KeyRange): Change[] | null => changesAfter(state, revision, range),

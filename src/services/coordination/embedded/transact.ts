@@ -9,6 +9,7 @@ import type { CoordinationStore, Listing } from '../store.js';
 import { signalOf } from '../waits.js';
 import { accessOf } from './access.js';
 import { answerTo, toEntry } from './engine.js';
+import { rowsInPages } from './pages.js';
 import { rangeOf } from './rows.js';
 import type { Comparison, Operation } from './transaction.js';
 
@@ -103,9 +104,8 @@ export async function listAt(
 ): Promise<Listing> {
   const range = rangeOf(toBinary(checkPrefix(store, prefix)));
   const at = Number(checkRevision('revision', revision));
-  const listing = accessOf(store)
-    .with({ signal: signalOf('listAt', options) })
-    .range({ ...range, revision: at });
+  const calls = accessOf(store).with({ signal: signalOf('listAt', options) });
+  const listing = rowsInPages({ ...range, revision: at }, (page) => calls.range(page));
   const { rows } = await answerTo('listAt', 'reads', listing);
   return { entries: rows.map(toEntry), revision };
 }

@@ -3,7 +3,7 @@ import { deferred } from '../../../../src/base/waiting/index.js';
 import type { CoordinationStore, Session } from '../../../../src/entries/coordination.js';
 import { QuorateError, type NodeId } from '../../../../src/entries/core.js';
 import { accessOf } from '../../../../src/services/coordination/embedded/access.js';
-import { LeaseKeeper } from '../../../../src/services/coordination/embedded/lease-keeper.js';
+import { LeaseKeeper, type LeaseKeeperOptions } from '../../../../src/services/coordination/embedded/lease-keeper.js';
 import { storeState } from '../../../../src/services/coordination/embedded/state.js';
 import { budget } from '../../../budget.js';
 import { StateLog } from '../../../replication/state/state-log.js';
@@ -35,14 +35,20 @@ async function openKeeper(others = 0) {
   const id = log.call('grant', 1000) as string;
   for (let count = 0; count < others; count++) log.call('grant', 1000);
   const expire = vi.fn(async (...args: unknown[]) => log.call('expire', ...args));
+  const upkeep = { keep: async () => log.call('keep'), expire };
+  const on = vi.fn<(event: string, listener: () => void) => void>();
   const replica = {
-    state: { keep: async () => log.call('keep'), expire },
     local: new Proxy({}, { get: (_, name: string) => log.query.bind(log, name) }),
-    node: { on() {}, status: () => ({ id: 'a', leader: 'a' }), read: async () => {} },
+    node: { on, status: () => ({ id: 'a', leader: 'a' }), read: async () => {} },
   };
-  const keeper = new LeaseKeeper({ replica: replica as never, clock: time.clock, random: undefined, report });
+  const keeper = new LeaseKeeper({
+    ...({ replica, upkeep } as unknown as LeaseKeeperOptions),
+    clock: time.clock,
+    random: undefined,
+    report,
+  });
   await time.clock.run(0);
-  return { time, log, keeper, expire, report, id };
+  return { time, log, keeper, expire, report, id, leadAgain: on.mock.calls[0]![1] };
 }
 
 describe('the leases of an embedded store', () => {
@@ -191,6 +197,27 @@ describe('the leases of an embedded store', () => {
     expect(await keeper.renew([id])).toEqual([0]);
     await time.clock.run(15_000);
     expect(report.mock.calls).toEqual([[error]]);
+    expect(log.query('ttls', [id])).toEqual([0]);
+  });
+
+  it('end in a second reign, while a command of the first still waits', async () => {
+    const { time, log, expire, id, leadAgain } = await openKeeper();
+    expire.mockReturnValueOnce(deferred<number>().promise);
+    await time.clock.run(1100);
+    leadAgain();
+    await time.clock.run(1100);
+    expect(log.query('ttls', [id])).toEqual([0]);
+  });
+
+  it('stay due when a command of a former reign returns', async () => {
+    const { time, log, expire, id, leadAgain } = await openKeeper();
+    const former = deferred<number>();
+    expire.mockReturnValueOnce(former.promise).mockRejectedValueOnce(new QuorateError('timeout', 'no majority'));
+    await time.clock.run(1100);
+    leadAgain();
+    await time.clock.run(1001);
+    former.resolve(0);
+    await time.clock.run(2000);
     expect(log.query('ttls', [id])).toEqual([0]);
   });
 

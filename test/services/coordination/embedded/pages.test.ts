@@ -1,0 +1,110 @@
+import { expect, test } from 'vitest';
+import { listAt, transact } from '../../../../src/entries/coordination/embedded.js';
+import { QuorateError } from '../../../../src/entries/core.js';
+import { accessOf } from '../../../../src/services/coordination/embedded/access.js';
+import {
+  changesInPages,
+  PAGE_BYTES,
+  pageOfChanges,
+  rowsInPages,
+  type Page,
+  type PageRequest,
+} from '../../../../src/services/coordination/embedded/pages.js';
+import type { Change } from '../../../../src/services/coordination/embedded/read.js';
+import { storeState } from '../../../../src/services/coordination/embedded/state.js';
+import type { WatchAnswer } from '../../../../src/services/coordination/embedded/watch-hub.js';
+import { StateLog } from '../../../replication/state/state-log.js';
+import { StoreCluster } from './store-cluster.js';
+
+/** With a key of one letter, two of these fill a page. */
+const HALF = 'x'.repeat(PAGE_BYTES / 2 - 101);
+
+function storeWith(keys: string) {
+  const log = new StateLog(storeState);
+  for (const key of keys) log.call('put', key, HALF);
+  const read = (request: PageRequest): Page => log.query('range', request) as Page;
+  return { log, read };
+}
+
+const keysOf = ({ rows }: Pick<Page, 'rows'>): string => rows.map(([key]) => key).join('');
+
+test('a page has rows up to its bytes, and one at least', () => {
+  const { log, read } = storeWith('abc');
+  expect(keysOf(read({ from: '', paged: true }))).toBe('ab');
+  log.call('put', 'b', `${HALF}x`);
+  expect(keysOf(read({ from: '', paged: true }))).toBe('a');
+  log.call('put', 'c', HALF.repeat(3));
+  expect(read({ from: 'c', paged: true })).toMatchObject({ rows: { length: 1 }, more: false });
+});
+
+test('all pages show the revision of the first, whatever is written between them', async () => {
+  const { log, read } = storeWith('abcdeg');
+  const writes = [
+    ['remove', 'c'],
+    ['put', 'd', 'new'],
+    ['put', 'f', 'new'],
+    ['remove', 'g'],
+  ] as const;
+  const before = log.query('range', { from: '' }) as Page;
+  const listing = await rowsInPages({ from: '' }, async (request) => {
+    const page = read(request);
+    for (const [name, ...args] of writes) log.call(name, ...args);
+    return page;
+  });
+  expect(listing).toEqual({ rows: before.rows, revision: before.revision });
+});
+
+test.each([0, 1, 2, 3, 5, 6])('a limit of %d holds across pages, and with former members', async (limit) => {
+  const { read } = storeWith('abcde');
+  const former = async ({ paged: _, ...request }: PageRequest): Promise<Page> => read(request as PageRequest);
+  for (const ask of [async (request: PageRequest) => read(request), former])
+    expect(keysOf(await rowsInPages({ from: '', limit }, ask))).toBe('abcde'.slice(0, limit));
+});
+
+test('a listing begins again when its revision is forgotten, five times at most', async () => {
+  const { read } = storeWith('abc');
+  const failing = (times: number) => async (request: PageRequest) => {
+    if (request.revision !== undefined && times-- > 0) throw new QuorateError('compacted', 'it is forgotten');
+    return read(request);
+  };
+  expect(keysOf(await rowsInPages({ from: '' }, failing(4)))).toBe('abc');
+  await expect(rowsInPages({ from: '' }, failing(5))).rejects.toMatchObject({ code: 'unavailable' });
+  await expect(rowsInPages({ from: '', revision: 2 }, failing(1))).rejects.toMatchObject({ code: 'compacted' });
+});
+
+const change = (key: string, revision: number): Change => [key, revision, [HALF, revision, revision, 1, '']];
+const backlog = { changes: [change('a', 2), change('b', 3), change('c', 3), change('d', 3)], revision: 9 };
+
+test('a client of a former version gets whole revisions', () => {
+  expect(pageOfChanges(backlog, undefined)).toEqual({ changes: backlog.changes.slice(0, 1), revision: 2 });
+  const rest = { changes: backlog.changes.slice(1), revision: 9 };
+  expect(pageOfChanges(rest, undefined)).toEqual(rest);
+});
+
+test('a revision that is larger than a page comes in parts, or whole from a former member', async () => {
+  const whole: WatchAnswer = { changes: backlog.changes.slice(1), revision: 9 };
+  expect(pageOfChanges(whole, 0).changes).toHaveLength(2);
+  expect(await changesInPages(async (skip) => pageOfChanges(whole, skip))).toEqual(whole);
+  expect(await changesInPages(async (skip) => (skip === 0 ? pageOfChanges(whole, skip) : whole))).toEqual(whole);
+});
+
+test('a client lists and watches more than a page', async () => {
+  const cluster = await StoreCluster.start();
+  const { store } = cluster.client();
+  for (const key of 'abc') await cluster.settled(store.put(key, HALF));
+  const { entries, revision } = await cluster.settled(store.list(''));
+  expect(entries.map(({ key }) => key)).toEqual(['a', 'b', 'c']);
+  await cluster.settled(store.delete('c'));
+  expect((await cluster.settled(listAt(store, '', revision))).entries).toHaveLength(3);
+  await cluster.settled(store.put('d', HALF));
+  const answer = await cluster.settled(accessOf(store).watch({ from: '', after: 1 }));
+  expect(answer).toMatchObject({ changes: { length: 2 }, revision: 3 });
+});
+
+test('a client gets a revision whole that is larger than a page', async () => {
+  const cluster = await StoreCluster.start();
+  const { store } = cluster.client();
+  await cluster.settled(transact(store, { then: [...'abc'].map((put) => ({ put, value: HALF })) }));
+  const { changes, revision } = await cluster.settled(accessOf(store).watch({ from: '', after: 1 }));
+  expect([changes!.map(([key]) => key), revision]).toEqual([['a', 'b', 'c'], 2]);
+});
