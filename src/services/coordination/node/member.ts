@@ -45,5 +45,5 @@ export interface ConnectedStore extends StoreClient, BackupCall {}
 export async function connectStore(options: ConnectStoreOptions): Promise<ConnectedStore> {
   checkOptionKeys('connectStore', options, CONNECT_KEYS);
   const client = await connect({ group: GROUP, ...pickOptions(options, CONNECT_KEYS), state: storeState });
-  return Object.assign(storeOf(client, options), { backUp: client.backUp });
+  return Object.assign(storeOf(client, options), { backUp: client.backUp.bind(client) });
 }
