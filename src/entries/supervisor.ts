@@ -3,7 +3,8 @@
  *
  * @module supervisor
  */
-export { openAgent, type Agent, type AgentEvent } from '../tools/supervisor/agent/agent.js';
+export { openAgent, type Agent } from '../tools/supervisor/agent/agent.js';
+export type { AgentEvent } from '../tools/supervisor/agent/events.js';
 export type { AgentOptions, ProgramOptions } from '../tools/supervisor/agent/options.js';
 export { AgentClient, type FoundStatus } from '../tools/supervisor/agent/agent-client.js';
 export type { AgentStatus, ProgramStatus } from '../tools/supervisor/agent/status.js';

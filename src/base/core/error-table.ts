@@ -295,6 +295,7 @@ export const ERRORS = /* @__PURE__ */ tableOf(() => ({
   // ## Inspection and supervisor
   'agent-running': OTHER, // Another agent uses the directory. Stop it, or use another directory.
   'cannot-start': BROKEN, // The program cannot be started. Check its command and folder.
+  'change-undone': BROKEN, // New options of programs were rolled back. Correct them, and reload.
   'cross-site': { ...WRONG_CALL, inspection: 403 }, // A page of another site sent a command. Use the server's own page.
   'in-fleet': REFUSED, // The agent follows a fleet. Deploy through the fleet.
   learner: OTHER, // The member is a learner, so it is not ready. Promote it.
@@ -308,7 +309,7 @@ export const ERRORS = /* @__PURE__ */ tableOf(() => ({
   'gate-failed': BROKEN, // The gate of an upgrade gave no verdict. Look at `cause`.
   'program-failed': BROKEN, // The program ended too often. Read its output.
   'rollout-running': OTHER, // Another upgrade is under way. Wait for it, or roll it back.
-  'state-damaged': BROKEN, // A file of the agent is damaged. Remove the file that the message names.
+  'state-damaged': BROKEN, // A file of the agent or a key of its fleet is damaged. Remove the one that the message names.
   'unknown-request': REFUSED, // The agent is older than this command. Upgrade it.
   'unsupported-platform': REFUSED, // The agent needs Linux.
   'wrong-host': { ...WRONG_CALL, inspection: 403 }, // The server does not answer to this name. Add it to `hosts`.

@@ -36,6 +36,10 @@ describe('the configuration of an agent', () => {
     ['or else fleet', '{ "programs": {}, "fleet": {} }'],
     ['set, or else fleet', '{ "directory": "state" }'],
     ['fleet.secret is not an option; did you mean secretFile?', '{ "fleet": { "secret": "x" } }'],
+    ['gate is a text;', '{ "programs": {}, "gate": "curl -u me:hunter2" }'],
+    ['fleet is a text;', '{ "fleet": "etcd://me:hunter2@store" }'],
+    ['fleet.members is a text;', '{ "fleet": { "members": "etcd://me:hunter2@store" } }'],
+    ['not set with fleet.store', '{ "fleet": { "store": "etcd://store", "cluster": "shop" } }'],
   ])('is refused: %s', async (message, content) => {
     await expect(read(content)).rejects.toThrow(message);
   });

@@ -1,11 +1,13 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { EventEmitter, once } from 'node:events';
-import { chmodSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { chmodSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { afterEach, describe, expect, it } from 'vitest';
 import { openStore } from '../../../src/entries/coordination/node.js';
+import { AgentClient } from '../../../src/entries/supervisor.js';
 import { runCommand } from '../../../src/tools/cli/run.js';
+import { readProcess } from '../../../src/tools/supervisor/run/processes.js';
 import { bundledForTests } from '../../process/bundle.js';
 import { freePorts } from '../../process/free-ports.js';
 import { Agents } from '../supervisor/agents.js';
@@ -149,6 +151,15 @@ describe('quorate supervise', () => {
       ]);
   });
 
+  it('stops the programs that it has started when its fleet is wrong', async () => {
+    const fleet = { name: 'shop', host: 'h1', members: { s: '127.0.0.1:1' }, secretFile: '/none' };
+    const { folder, config } = configure({ programs: undefined, fleet });
+    mkdirSync(join(folder, 'state'));
+    writeFileSync(join(folder, 'state/programs.json'), JSON.stringify({ web: { command: ['sleep', '1000'] } }));
+    expect(await once(supervise(config).child, 'exit')).toEqual([1, null]);
+    expect((await quorate('deploy', 'status', '--config', config)).out).toMatch(/^NO AGENT RUNS/);
+  });
+
   it('has help', async () => {
     expect((await quorate('supervise', '--help')).out).toContain('quorate deploy VERSION');
   });
@@ -185,6 +196,52 @@ describe('quorate deploy', () => {
     expect(code).toBe(1);
     expect(out).toMatch(/the upgrade to 2 is undone: the gate says that it is bad\n$/);
     expect((await quorate('deploy', 'status', '--config', config)).out).toMatch(/^a +ready +1 /m);
+  });
+
+  it('says why the gate cannot run', async () => {
+    const { folder, config } = configure({ gate: ['./gate.sh', '--password=hunter2'] });
+    writeFileSync(join(folder, 'gate.sh'), '#!/bin/sh\n', { mode: 0o644 });
+    await supervise(config).said('b is ready');
+    const { out } = await quorate('deploy', '2', '--config', config);
+    expect(out).toMatch(/is undone: the gate failed 5 times in a row: .*gate.sh may not be executed \(EACCES\)/);
+    expect(out).not.toContain('hunter2');
+  });
+
+  it.each(['SIGTERM', 'SIGKILL', 'its answer'] as const)('leaves nothing of a gate after %s', async (end) => {
+    const check = `sh -c 'trap "" TERM; echo $$ >>pids; exec sleep 1000' &`;
+    const wait = end === 'its answer' ? 'until [ -e go ]; do sleep 0.05; done; exit 75' : 'wait';
+    const gate = ['sh', '-c', `env -i ${check} setsid ${check} ${wait}`];
+    const { folder, config } = configure({ gate, gateMs: 600_000 });
+    const { child, said } = supervise(config);
+    await said('b is ready');
+    await new AgentClient(join(folder, 'state')).deploy('2');
+    const file = join(folder, 'pids');
+    const pids = (): number[] => (existsSync(file) ? readFileSync(file, 'utf8').trim().split('\n').map(Number) : []);
+    await expect.poll(pids).toHaveLength(2);
+    if (end === 'its answer') writeFileSync(join(folder, 'go'), '');
+    else child.kill(end);
+    await expect.poll(() => pids().filter((pid) => (readProcess(pid)?.state ?? 'Z') !== 'Z')).toEqual([]);
+    if (end === 'SIGKILL') await supervise(config).said('b is ready'); // which stops the programs
+  });
+
+  it('shows a change of options, and aborts it', async () => {
+    const { config } = configure({ gate: ['sh', '-c', 'exit 75'] });
+    const { child, said } = supervise(config);
+    await said('b is ready');
+    writeFileSync(config, readFileSync(config, 'utf8').replaceAll('"1000"', '"2000"'));
+    child.kill('SIGHUP');
+    await said('change 1 of the options is under way');
+    const status = async (): Promise<string> => (await quorate('deploy', 'status', '--config', config)).out;
+    await expect.poll(status).toContain('change 1 of the options is under way; waits for the gate');
+    const out = expect.stringContaining('change 1 of the options is undone: an operator aborted it');
+    expect(await quorate('deploy', 'abort', '--config', config)).toMatchObject({ code: 0, out });
+  });
+
+  it('shows what a program says as text', async () => {
+    const script = String.raw`printf 'READY=1\nSTATUS=\033[2J\r\n' >"$QUORATE_NOTIFY"; exec sleep 1000`;
+    const { config } = configure({ programs: { a: { command: ['sh', '-c', script], ready: 'message' } } });
+    await supervise(config).said('a is ready');
+    expect((await quorate('deploy', 'status', '--config', config)).out).toContain(String.raw`\u001b[2J\r`);
   });
 
   it('abort undoes an upgrade, here one whose gate cannot say anything', async () => {
@@ -260,8 +317,11 @@ describe('quorate deploy of a fleet', () => {
   it('says what runs where, and upgrades it', async () => {
     const [port] = await freePorts(1);
     const members = { s: `127.0.0.1:${port}` };
-    const { folder, config } = configure({ programs: undefined, fleet: { name: 'shop', host: 'h1', members } });
-    await using store = await openStore({ id: 's', members, directory: join(folder, 'store') });
+    const { folder, config } = configure({
+      programs: undefined,
+      fleet: { name: 'shop', host: 'h1', members, cluster: 'restored' },
+    });
+    await using store = await openStore({ id: 's', members, cluster: 'restored', directory: join(folder, 'store') });
     await store.ready();
     const plan = join(folder, 'plan.json');
     writeFileSync(

@@ -1,4 +1,4 @@
-import { existsSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { once } from 'node:events';
 import type { AddressInfo } from 'node:net';
@@ -46,6 +46,23 @@ describe('an agent', () => {
     expect(outputOf(run!).length).toBeLessThan(1000);
     const before = outputOf(run!);
     await expect.poll(() => outputOf(run!)).not.toBe(before);
+  });
+
+  it('loses no line of a program that writes without a pause', async () => {
+    const cwd = agents.folder();
+    // It writes until its output was moved once, and a little longer.
+    const script = `const fs = require('fs'); let i = 0; const write = () => fs.writeSync(1, i++ + '\\n');
+      const old = process.env.QUORATE_RUN + '/output.old';
+      while (!fs.existsSync(old)) write();
+      for (let more = 0; more < 20000; more++) write();
+      fs.writeFileSync('count.new', String(i)); fs.renameSync('count.new', 'count'); setInterval(() => {}, 1000);`;
+    const programs = { a: { command: [process.execPath, '-e', script], cwd } };
+    const agent = await agents.open({ outputBytes: 1_000_000, programs });
+    await expect.poll(() => existsSync(join(cwd, 'count'))).toBe(true);
+    const { run } = statusOf(agent, 'a');
+    const lines = (readFileSync(join(run!, 'output.old'), 'utf8') + outputOf(run!)).trimEnd().split('\n');
+    expect(lines.findIndex((line, i) => line !== String(i))).toBe(-1);
+    expect(String(lines.length)).toBe(readFileSync(join(cwd, 'count'), 'utf8'));
   });
 
   it('takes a program for ready when it says so, and not when it runs', async () => {
@@ -124,6 +141,8 @@ describe('an agent', () => {
     const agent = await agents.open({ programs: { a: { command, ready: 'message', stopMs: 45_000 } } });
     await agent.ready();
     agent.setPrograms({ a: { command, ready: 'message', stopMs: 0 } });
+    expect(statusOf(agent, 'a').state).toBe('ready');
+    agent.restart('a');
     await expect.poll(() => statusOf(agent, 'a').lastEnd?.signal).toBe('SIGKILL');
   });
 
@@ -292,7 +311,7 @@ describe('an agent', () => {
     [{ programs: { a: { command: [] } } }, 'programs.a.command'],
     [{ programs: { a: { command: 'node server.js' } } }, 'programs.a.command'],
     [{ programs: { a: { command: ['x'], ready: 'soon' } } }, 'programs.a.ready is "soon"'],
-    [{ programs: { a: { command: ['x'], env: { X: 1 } } } }, 'programs.a.env.X is 1'],
+    [{ programs: { a: { command: ['x'], env: { X: 1 } } } }, 'programs.a.env.X is a number'],
     [{ programs: {}, versions: '/srv' }, 'version is undefined; it must be the name of a folder in /srv'],
     [{ programs: {}, versions: '/srv', version: '../x' }, 'version is "../x"'],
     [{ programs: {}, strategy: 'some' }, 'strategy is "some"'],

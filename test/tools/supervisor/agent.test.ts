@@ -1,5 +1,6 @@
 import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { inspect } from 'node:util';
 import { describe, expect, it, vi } from 'vitest';
 import { AgentClient, type AgentOptions } from '../../../src/entries/supervisor.js';
 import { writeJson } from '../../../src/tools/supervisor/agent/state-files.js';
@@ -151,6 +152,33 @@ describe('an agent that starts no process', () => {
       code: 'invalid-option',
       message: expect.stringContaining(name),
     });
+  });
+
+  it.each<[string, unknown]>([
+    ['programs is a text', 'web --password=hunter2'],
+    ['programs.a is a text', { a: 'web --password=hunter2' }],
+    ['a.command is a text', { a: { command: 'web --password=hunter2' } }],
+    ['a.env is a text', { a: { ...missing, env: 'PASSWORD=hunter2' } }],
+    ['a.env.PIN is a number', { a: { ...missing, env: { PIN: 987_654 } } }],
+    ['a.env.PASSWORD is a text', { a: { ...missing, env: { PASSWORD: 'hunter2\0' } } }],
+    ['a.ready is a text', { a: { ...missing, ready: 'htp://web/?token=hunter2' } }],
+  ])('shows no secret: %s', async (message, programs) => {
+    const error = inspect(await agents.open({ programs: programs as never }).catch((error: unknown) => error));
+    expect(error).toContain(message);
+    expect(error).not.toMatch(/hunter2|987654/);
+  });
+
+  it.each(['./web --password hunter2', 'PASSWORD=hunter2'])('shows no secret of the program %s', async (name) => {
+    const agent = await agents.open({ programs: { a: { command: [name] } } });
+    const { message } = await next(agent, 'program-exited');
+    expect([message.includes('hunter2'), message]).toEqual([false, expect.stringContaining('a word of its own')]);
+  });
+
+  it('takes no programs once it is closed', async () => {
+    const agent = await agents.open({});
+    await agent.close();
+    agent.setPrograms({ missing });
+    expect(agent.status().programs).toEqual([]);
   });
 
   it('has nothing to deploy without versions, and is not ready once closed', async () => {

@@ -1,5 +1,6 @@
-import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { appendFileSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { inspect } from 'node:util';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { Mailbox, readJson } from '../../../src/tools/supervisor/agent/state-files.js';
 import { NOTIFY_VARIABLE, notifySupervisor, parseNotice } from '../../../src/tools/supervisor/notify.js';
@@ -75,13 +76,29 @@ it('a state that cannot be read does not count as none', () => {
   expect(() => readJson(agents.folder())).toThrow('EISDIR');
 });
 
+it('a damaged state is not quoted', () => {
+  const path = join(agents.folder(), 'programs.json');
+  writeFileSync(path, '{"PASSWORD":hunter2}');
+  expect(() => readJson(path)).toThrow(expect.toSatisfy((error) => !inspect(error).includes('hunter2')));
+});
+
 it('output is limited each time that it gets too long', () => {
   const run = agents.folder();
   for (const text of ['first', 'second']) {
     writeFileSync(join(run, 'output'), text);
-    limitOutput(run, 4);
+    limitOutput(run, 4, (action) => action());
   }
   expect(['output', 'output.old'].map((name) => readFileSync(join(run, name), 'utf8'))).toEqual(['', 'second']);
+});
+
+it('what a program writes while its output is copied is kept', () => {
+  const run = agents.folder();
+  writeFileSync(join(run, 'output'), 'first');
+  limitOutput(run, 4, (action) => {
+    appendFileSync(join(run, 'output'), 'x'.repeat(3_000_000));
+    action();
+  });
+  expect(['output', 'output.old'].map((name) => readFileSync(join(run, name)).length)).toEqual([0, 3_000_005]);
 });
 
 it('what others put among the runs is no run', () => {

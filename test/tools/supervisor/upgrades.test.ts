@@ -80,13 +80,14 @@ describe('the answer of a gate', () => {
   });
 
   it('is reported with its reason when the gate throws, and the fifth time undoes the upgrade', async () => {
-    const { look, answer, errors } = begin();
+    const { look, answer, errors, upgrades } = begin();
     await look();
     for (let i = 0; i < 5; i++) {
       expect(await look()).toBe('211');
       await answer(Promise.reject(new Error('EACCES')));
     }
     expect(await look()).toBe('111');
+    expect(upgrades.status?.reason).toBe('the gate failed 5 times in a row: EACCES');
     expect(errors).toMatchObject(Array(5).fill({ code: 'gate-failed', message: expect.stringContaining('EACCES') }));
   });
 

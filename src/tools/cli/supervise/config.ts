@@ -1,19 +1,24 @@
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { dirname, resolve } from 'node:path';
 import { parseJson } from '../../../base/config/node/json.js';
 import { LineError } from '../../../base/config/node/lines.js';
 import { readTextFile } from '../../../base/config/node/text-file.js';
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import { isPlain } from '../../../base/core/is-plain.js';
-import { checkList, checkRecord, nearest, pickOptions } from '../../../base/core/options.js';
+import { nearest, pickOptions } from '../../../base/core/options.js';
 import { reasonOf } from '../../../base/core/reason.js';
-import { AGENT_KEYS, PROGRAM_KEYS, type AgentOptions, type ProgramOptions } from '../../supervisor/agent/options.js';
+import {
+  AGENT_KEYS,
+  invalidSecret,
+  PROGRAM_KEYS,
+  programsOf,
+  type AgentOptions,
+  type ProgramOptions,
+} from '../../supervisor/agent/options.js';
 import { WAITS_KEYS } from '../../supervisor/restarts/growing-waits.js';
 import { GIVE_UP_KEYS } from '../../supervisor/restarts/intensity.js';
 import { ROLLOUT_KEYS } from '../../supervisor/rollout/rollout.js';
-import type { Gate } from '../../supervisor/rollout/upgrades.js';
-import type { FleetChoice } from './fleet.js';
+import { checkFleet, type FleetChoice } from './fleet.js';
+import { commandGate } from './gate.js';
 
 /** The file that `quorate supervise` reads: options of `openAgent`, with paths from the folder of the file, a command as gate, and a fleet. */
 interface ConfigFile extends Omit<AgentOptions, 'gate'> {
@@ -28,16 +33,13 @@ export interface Configuration {
   readonly fleet: FleetChoice | null;
 }
 
-/** As `EX_TEMPFAIL`. */
-const UNKNOWN_CODE = 75;
-
 /** The keys of each part of a configuration. */
 const TOP_KEYS = `${AGENT_KEYS} fleet`;
 const PARTS = {
   rollout: ROLLOUT_KEYS,
   waits: WAITS_KEYS,
   giveUp: GIVE_UP_KEYS,
-  fleet: 'name host store members secretFile',
+  fleet: 'name host store members cluster secretFile',
 };
 
 /** Where an option belongs that stands elsewhere. */
@@ -65,15 +67,15 @@ export async function readConfig(path: string, warn: Warn): Promise<Configuratio
   const config = withKnownKeys(file, warn);
   const { gate, fleet = null, programs, versions, directory, ...others } = config;
   if ((programs === undefined) === (fleet === null))
-    throw new InvalidOptionError('programs', programs, 'set, or else fleet, which gives the agent its programs');
+    throw invalidSecret('programs', programs, 'set, or else fleet, which gives the agent its programs');
   const options = {
     ...others,
     directory: typeof directory === 'string' ? resolve(folder, directory) : directory,
     ...(programs !== undefined && { programs: programsIn(programs, versions === undefined ? folder : null, folder) }),
     ...(versions !== undefined && { versions: typeof versions === 'string' ? resolve(folder, versions) : versions }),
-    ...(gate !== undefined && { gate: commandGate(checkList('gate', gate, 'words'), folder) }),
+    ...(gate !== undefined && { gate: commandGate(gate, folder) }),
   };
-  return { options, fleet };
+  return { options, fleet: fleet === null ? null : checkFleet(fleet) };
 }
 
 /** @param home - where programs run that do not say it; `null`: in the folder of their version */
@@ -82,8 +84,7 @@ function programsIn(
   home: string | null,
   folder: string,
 ): Readonly<Record<string, ProgramOptions>> {
-  const entries = checkRecord('programs', programs, 'an object with a program for each name');
-  const placed = entries.map(([name, program]): [string, ProgramOptions] => {
+  const placed = programsOf(programs).map(([name, program]): [string, ProgramOptions] => {
     if (!isObject(program)) return [name, program];
     const cwd = typeof program.cwd === 'string' ? resolve(folder, program.cwd) : (program.cwd ?? home);
     return [name, cwd === null ? program : { ...program, cwd }];
@@ -137,17 +138,4 @@ function ignoredText(path: string, name: string, names: readonly string[], part:
 
 function isObject(value: unknown): value is object {
   return typeof value === 'object' && value !== null && isPlain(value);
-}
-
-/** A command that says with its exit code how a version is: 0 good, 1 bad, 75 unknown; anything else is a failure of the command. */
-function commandGate([file = '', ...args]: readonly string[], cwd: string): Gate {
-  return async (version, signal) => {
-    const env = { ...process.env, QUORATE_VERSION: version };
-    const child = spawn(file, args, { cwd, env, signal, stdio: ['ignore', 'ignore', 'inherit'] });
-    const [code] = (await once(child, 'exit')) as [number | null];
-    if (code === 0 || code === 1 || code === UNKNOWN_CODE) return code === 0 ? 'good' : code === 1 ? 'bad' : 'unknown';
-    throw new Error(
-      `${file} ended with ${code === null ? 'a signal' : `code ${code}`}, not with 0, 1 or ${UNKNOWN_CODE}`,
-    );
-  };
 }

@@ -1,10 +1,11 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
-import { checkOptions } from '../../../base/core/options.js';
+import { checkOptions, checkRecord } from '../../../base/core/options.js';
 import type { CoordinationStore } from '../../../services/coordination/store.js';
-import type { AgentOptions } from '../../supervisor/agent/options.js';
+import { invalidSecret, withoutValue, type AgentOptions } from '../../supervisor/agent/options.js';
 import { Fleet } from '../../supervisor/fleet/fleet.js';
 import type { FleetStatus } from '../../supervisor/fleet/view.js';
 import { connectTo } from '../store/connect.js';
+import { asText } from '../terminal.js';
 import { table } from '../text.js';
 
 /** Which fleet an agent belongs to, as its configuration says it. */
@@ -15,6 +16,8 @@ export interface FleetChoice {
   /** The store: its address as for `--store`, or the members of an embedded one. */
   readonly store?: string;
   readonly members?: Readonly<Record<string, string>>;
+  /** The name of the cluster of these members, where it is not the usual one. */
+  readonly cluster?: string;
   readonly secretFile?: string;
 }
 
@@ -24,12 +27,28 @@ export interface OpenFleet {
   readonly store: CoordinationStore;
 }
 
+/** Checks what says where the store is. An address may have a password, so errors do not show it. @throws InvalidOptionError */
+export function checkFleet(choice: FleetChoice): FleetChoice {
+  const allowed = 'an object with name, host, and store or members';
+  const { store = null, members = {}, cluster } = withoutValue(choice, () => checkOptions('fleet', choice, allowed));
+  const named = withoutValue(members, () =>
+    checkRecord('fleet.members', members, 'an object with an address for each member'),
+  );
+  if (store === null ? named.length === 0 : typeof store !== 'string')
+    throw invalidSecret('fleet.store', store, 'an address such as etcd://10.0.0.1:2379; or set fleet.members');
+  if (cluster !== undefined && (store !== null || typeof cluster !== 'string' || cluster === ''))
+    throw new InvalidOptionError(
+      'fleet.cluster',
+      cluster,
+      'the name of the cluster of fleet.members, and not set with fleet.store',
+    );
+  return choice;
+}
+
 /** Connects to the store of a fleet. @throws InvalidOptionError */
 export async function openFleet(choice: FleetChoice, options: AgentOptions): Promise<OpenFleet> {
-  const { name, store: url = null, members = {}, secretFile = null } = checkOptions('fleet', choice);
-  if (url === null && Object.keys(members).length === 0)
-    throw new InvalidOptionError('fleet.store', url, 'an address such as etcd://10.0.0.1:2379; or set fleet.members');
-  const store = await connectTo({ url, members, secretFile });
+  const { name, store: url = null, members = {}, cluster, secretFile = null } = choice;
+  const store = await connectTo({ url, members, cluster, secretFile });
   const { rollout, gate, gateMs } = options;
   const rules = { ...(rollout && { rollout }), ...(gate && { gate }), ...(gateMs !== undefined && { gateMs }) };
   try {
@@ -46,5 +65,6 @@ export function fleetText({ hosts, missing, controller }: FleetStatus): string {
     programs.map(({ name, state, version }) => [host, name, state, version ?? '']),
   );
   const lacks = missing.length === 0 ? [] : [`NOT READY: ${missing.join(', ')}`];
-  return [table(rows).trimEnd(), `the agent of ${controller ?? 'NO HOST'} carries out upgrades`, ...lacks].join('\n');
+  const lines = [`the agent of ${controller ?? 'NO HOST'} carries out upgrades`, ...lacks];
+  return [table(rows).trimEnd(), ...lines.map(asText)].join('\n');
 }

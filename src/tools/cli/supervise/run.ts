@@ -1,4 +1,5 @@
 import { execFile } from 'node:child_process';
+import { isTemporary } from '../../../base/core/error-meaning.js';
 import { QuorateError } from '../../../base/core/errors.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import { warn as warnOnce } from '../../../base/core/report.js';
@@ -6,16 +7,17 @@ import { systemClock } from '../../../base/core/system.js';
 import { pause, pauseInBackground } from '../../../base/waiting/index.js';
 import { AgentClient, type FoundStatus } from '../../supervisor/agent/agent-client.js';
 import { openAgent, type Agent } from '../../supervisor/agent/agent.js';
+import { changeText } from '../../supervisor/agent/events.js';
 import type { ProgramStatus } from '../../supervisor/agent/status.js';
-import type { FleetMember } from '../../supervisor/fleet/fleet-member.js';
 import type { FleetPlan } from '../../supervisor/fleet/view.js';
-import type { RolloutStatus } from '../../supervisor/rollout/upgrades.js';
+import { isUnderWay, type RolloutStatus } from '../../supervisor/rollout/upgrades.js';
 import { helpOf } from '../help.js';
 import type { Streams } from '../shell.js';
+import { asText } from '../terminal.js';
 import { table } from '../text.js';
 import type { SuperviseCommand } from './arguments.js';
 import { readConfig, readJsonFile, type Configuration } from './config.js';
-import { fleetText, openFleet, type OpenFleet } from './fleet.js';
+import { fleetText, openFleet } from './fleet.js';
 
 /** How often to look how an upgrade is, in milliseconds. */
 const LOOK_MS = 200;
@@ -33,6 +35,7 @@ interface Deployer {
     readonly text: string;
     readonly running: boolean;
     readonly rollout: RolloutStatus | null;
+    readonly change?: RolloutStatus | null;
   }>;
 }
 
@@ -43,7 +46,7 @@ export async function runSuperviseCommand(command: SuperviseCommand, { out, erro
     return 0;
   }
   const say = (data: object, text: string): void => out(command.json ? `${JSON.stringify(data)}\n` : `${text}\n`);
-  const warn = (text: string): void => error(`quorate: WARNING: ${text}\n`);
+  const warn = (text: string): void => error(`quorate: WARNING: ${asText(text)}\n`);
   const config = await readConfig(command.config, command.type === 'supervise' ? warn : () => {});
   if (command.type === 'supervise') return supervise(command.config, config, say, error);
   if (config.fleet === null) return deploy(command, agentDeployer(config), say);
@@ -51,11 +54,13 @@ export async function runSuperviseCommand(command: SuperviseCommand, { out, erro
   try {
     if (command.type === 'plan') {
       await fleet.set((await readJsonFile('FILE', command.file, warn)) as FleetPlan);
+      const { change } = await fleet.status();
+      if (change?.phase === 'forward') say(change, `${changeText(change)}; see quorate deploy status`);
       return 0;
     }
     const look: Deployer['look'] = async () => {
       const status = await fleet.status();
-      return { status, text: fleetText(status), running: status.controller !== null, rollout: status.rollout };
+      return { ...status, status, text: fleetText(status), running: status.controller !== null };
     };
     return await deploy(command, { deploy: (version) => fleet.deploy(version), abort: () => fleet.abort(), look }, say);
   } finally {
@@ -70,7 +75,7 @@ function agentDeployer({ options }: Configuration): Deployer {
     abort: () => client.abort(),
     look: async () => {
       const status = client.status();
-      return { status, text: agentText(status), running: status.running, rollout: status.rollout };
+      return { ...status, status, text: agentText(status) };
     },
   };
 }
@@ -78,56 +83,71 @@ function agentDeployer({ options }: Configuration): Deployer {
 async function deploy(command: DeployCommand, deployer: Deployer, say: Say): Promise<number> {
   switch (command.type) {
     case 'status': {
-      const { status, text, running, rollout } = await deployer.look();
-      say(status, rollout === null ? text : `${text}\n${rolloutText(rollout, running)}`);
+      const { status, text, running, rollout, change } = await deployer.look();
+      const lines = [text, rollout && rolloutText(rollout, running), change && changeLine(change, running)];
+      say(status, lines.filter(Boolean).join('\n'));
       return running ? 0 : 1;
     }
     case 'plan':
       throw new QuorateError('no-fleet', 'this command needs `fleet` in the configuration file');
-    case 'abort':
+    case 'abort': {
+      const { rollout } = await deployer.look();
       await deployer.abort();
-      return follow(deployer, 'reverted', say);
+      return follow(deployer, isUnderWay(rollout) ? 'rollout' : 'change', 'reverted', say);
+    }
     case 'deploy':
       await deployer.deploy(command.version);
-      return follow(deployer, 'done', say);
+      return follow(deployer, 'rollout', 'done', say);
   }
 }
 
 /** Runs an agent until a signal ends it. SIGHUP reads the programs again, SIGUSR2 ends the agent without them. */
 async function supervise(path: string, config: Configuration, say: Say, error: Streams['error']): Promise<number> {
   const agent = await openAgent(config.options);
-  agent.events((event) => say({ event: event.name, message: event.message }, event.message));
-  const reload = (): void => void reloadPrograms(agent, path, error);
+  agent.events((event) => say({ event: event.name, message: event.message }, asText(event.message)));
+  const hasAdopted = agent.status().programs.some(({ pid }) => pid !== null);
+  let reloads = Promise.resolve();
+  const reload = (): void => void (reloads = reloads.then(() => reloadPrograms(agent, path, error)));
   process.on('SIGHUP', reload);
   const systemd = new AbortController();
-  let opened: OpenFleet | null = null;
-  let member: FleetMember | undefined;
-  let keepsPrograms = true; // a start that fails leaves them to the next agent
+  let keepsPrograms = true;
   try {
-    opened = config.fleet && (await openFleet(config.fleet, config.options));
-    member = opened?.fleet.join(agent, config.fleet!.host);
-    void keepWatchdog(systemd.signal);
-    notifySystemd('READY=1');
-    keepsPrograms = (await nextSignal('SIGTERM', 'SIGINT', 'SIGUSR2')) === 'SIGUSR2';
-    notifySystemd('STOPPING=1');
+    keepsPrograms = (await untilSignal(agent, config, systemd.signal)) === 'SIGUSR2';
+  } catch (cause) {
+    // Programs outlive a store that is away, and an agent that fails to replace another. A wrong first start leaves nothing.
+    keepsPrograms = hasAdopted || isTemporary(cause);
+    throw cause;
   } finally {
-    process.off('SIGHUP', reload);
-    await member?.close();
-    await opened?.store.close();
-    await (keepsPrograms ? agent.leave() : agent.close());
-    systemd.abort();
+    await (keepsPrograms ? agent.leave() : agent.close()).finally(() => systemd.abort());
+    process.off('SIGHUP', reload); // only now: without a handler it would kill the agent
   }
   const message = keepsPrograms ? 'the agent has ended, and its programs go on' : 'all programs have stopped';
   say({ event: 'agent-ended', message }, message);
   return 0;
 }
 
+/** Follows the fleet, if there is one, until a signal comes that ends the agent. */
+async function untilSignal(agent: Agent, config: Configuration, watchdog: AbortSignal): Promise<NodeJS.Signals> {
+  const opened = config.fleet && (await openFleet(config.fleet, config.options));
+  try {
+    const member = opened?.fleet.join(agent, config.fleet!.host);
+    void keepWatchdog(watchdog);
+    notifySystemd('READY=1');
+    const signal = await nextSignal('SIGTERM', 'SIGINT', 'SIGUSR2');
+    notifySystemd('STOPPING=1');
+    await member?.close();
+    return signal;
+  } finally {
+    await opened?.store.close().catch((cause: unknown) => warnOnce({}, 'not-closed', reasonOf(cause)));
+  }
+}
+
 async function reloadPrograms(agent: Agent, path: string, error: Streams['error']): Promise<void> {
   try {
-    const { options } = await readConfig(path, (text) => error(`quorate: WARNING: ${text}\n`));
+    const { options } = await readConfig(path, (text) => error(`quorate: WARNING: ${asText(text)}\n`));
     if (options.programs !== undefined) agent.setPrograms(options.programs);
   } catch (cause) {
-    error(`quorate: the programs stay as they are: ${reasonOf(cause)}\n`);
+    error(`quorate: the programs stay as they are: ${asText(reasonOf(cause))}\n`);
   }
 }
 
@@ -158,12 +178,17 @@ async function keepWatchdog(signal: AbortSignal): Promise<void> {
   }
 }
 
-/** Shows how an upgrade goes until it is over. Ending this does not end the upgrade. */
-async function follow(deployer: Deployer, wanted: RolloutStatus['phase'], say: Say): Promise<number> {
+/** Shows how an upgrade or a change goes until it is over. Ending this does not end that. */
+async function follow(
+  deployer: Deployer,
+  what: 'rollout' | 'change',
+  wanted: RolloutStatus['phase'],
+  say: Say,
+): Promise<number> {
   for (let last = ''; ;) {
-    const { rollout, running } = await deployer.look();
+    const { [what]: rollout = null, running } = await deployer.look();
     if (rollout === null) throw new QuorateError('no-rollout', 'the agent knows of no upgrade');
-    const text = rolloutText(rollout, running);
+    const text = (what === 'rollout' ? rolloutText : changeLine)(rollout, running);
     if (text !== last) say({ running, ...rollout }, text);
     last = text;
     if (rollout.phase === 'done' || rollout.phase === 'reverted') return rollout.phase === wanted ? 0 : 1;
@@ -173,19 +198,26 @@ async function follow(deployer: Deployer, wanted: RolloutStatus['phase'], say: S
 
 /** How an upgrade is, in a line. */
 function rolloutText(rollout: RolloutStatus, running: boolean): string {
-  const { to, phase, reason, waitsFor, stuck } = rollout;
-  const waits = waitsFor === null ? '' : `; ${stuck ? 'STUCK, ' : ''}waits for ${waitsFor}`;
-  const stands = running ? waits : '; it stands still, since no agent runs';
-  switch (phase) {
-    case 'forward':
-      return `upgrade to ${to}${stands}`;
-    case 'back':
-      return `upgrade to ${to} goes back: ${reason}${stands}`;
-    case 'done':
-      return `all programs run ${to}`;
-    case 'reverted':
-      return `the upgrade to ${to} is undone: ${reason}`;
-  }
+  const { to, phase, reason } = rollout;
+  const texts = {
+    forward: `upgrade to ${to}`,
+    back: `upgrade to ${to} goes back: ${reason}`,
+    done: `all programs run ${to}`,
+    reverted: `the upgrade to ${to} is undone: ${reason}`,
+  };
+  return asText(texts[phase] + progressText(rollout, running));
+}
+
+/** How a change of options is, in a line. */
+function changeLine(change: RolloutStatus, running: boolean): string {
+  return asText(changeText(change) + progressText(change, running));
+}
+
+function progressText(rollout: RolloutStatus, running: boolean): string {
+  const { waitsFor, stuck } = rollout;
+  if (!isUnderWay(rollout)) return '';
+  if (!running) return '; it stands still, since no agent runs';
+  return waitsFor === null ? '' : `; ${stuck ? 'STUCK, ' : ''}waits for ${waitsFor}`;
 }
 
 /** How an agent and its programs are. */
@@ -202,7 +234,7 @@ function agentText({ running, pid, programs, problem }: FoundStatus): string {
   return [
     ...(rows.length === 0 ? [] : [table(rows).trimEnd()]),
     agent,
-    ...(problem === null ? [] : [`PROBLEM ${problem}`]),
+    ...(problem === null ? [] : [`PROBLEM ${asText(problem)}`]),
   ].join('\n');
 }
 

@@ -9,6 +9,8 @@ interface SupervisorStatus {
   /** Of a fleet: members that are not ready. */
   readonly missing?: readonly string[];
   readonly rollout: { readonly to: string; readonly phase: string; readonly reason: string | null } | null;
+  /** The last change of the options of programs. */
+  readonly change?: { readonly phase: string } | null;
 }
 
 interface Supervisor {
@@ -31,12 +33,14 @@ const fine = ['ready', 'stopped', 'exited'];
 
 function judge(status: SupervisorStatus | null): Verdict | null {
   if (status === null) return null;
-  const { problem, programs = [], rollout } = status;
+  const { problem, programs = [], rollout, change } = status;
   const missing = status.missing ?? programs.filter(({ state }) => !fine.includes(state)).map(({ name }) => name);
   const warning = (verdict: string): Verdict => ({ level: 'warning', verdict });
   if (problem !== null) return warning(`The supervisor cannot do its work: ${problem}.`);
   if (rollout?.phase === 'back') return warning(`Version ${rollout.to} is being taken back.`);
   if (rollout?.phase === 'forward') return { level: 'well', verdict: `Version ${rollout.to} is being deployed.` };
+  if (change?.phase === 'back') return warning('New options of the programs are being taken back.');
+  if (change?.phase === 'reverted') return warning('New options of the programs were taken back: correct them.');
   if (missing.length > 0) return warning(`Not ready: ${missing.join(', ')}.`);
   const reverted = rollout?.phase === 'reverted' ? ` Version ${rollout.to} was taken back.` : '';
   return { level: 'well', verdict: `All programs are ready.${reverted}` };

@@ -12,9 +12,11 @@ import type { CallOptions } from '../../../io/requests/call-options.js';
 import { lockDirectory } from '../../../io/storage/file/lock.js';
 import type { PartCommand } from '../../inspect/part.js';
 import { Supervision, type Exit } from '../restarts/supervision.js';
-import type { RolloutMember } from '../rollout/rollout.js';
+import type { ChangeMember } from '../rollout/changes.js';
 import { processIdOf } from '../run/processes.js';
+import { Assignments } from './assignments.js';
 import { agentCommands } from './commands.js';
+import { changeText, exitText, rolloutText, type AgentEvent } from './events.js';
 import {
   AGENT_PROBLEM,
   checkAgent,
@@ -25,10 +27,9 @@ import {
   type Program,
   type ProgramOptions,
 } from './options.js';
-import { Mailbox, readJson, writeJson } from './state-files.js';
+import { Mailbox, PRIVATE, readJson, writeJson } from './state-files.js';
 import { hasFinished, STATUS_FILE, type AgentStatus, type ProgramStatus, type PublishedStatus } from './status.js';
 import { SupervisedProgram } from './supervised-program.js';
-import { Versions } from './versions.js';
 
 /** How often an agent looks at its programs, in milliseconds. */
 const LOOK_MS = 100;
@@ -41,14 +42,6 @@ const SESSION_FILE = 'session.json';
 
 /** The file with the programs that a fleet gave the agent: it goes on with them when the store is away. */
 const GIVEN_FILE = 'programs.json';
-
-/** Something that happened to the programs of an {@link Agent}. */
-export interface AgentEvent {
-  /** `program-started`, `program-ready`, `program-exited`, `program-failed`, `rollout-changed`, `problem`. */
-  readonly name: string;
-  /** What happened, in a few words for people. */
-  readonly message: string;
-}
 
 /**
  * Starts, watches and restarts programs on this machine, and upgrades them. It keeps its state in a folder: an agent that was killed is replaced by
@@ -104,11 +97,11 @@ export class Agent implements AsyncDisposable {
   readonly #release: Cancel;
   readonly #id = processIdOf(process.pid)!;
   readonly #supervision: Supervision;
-  readonly #versions: Versions;
+  readonly #isResumed: boolean;
+  readonly #assignments: Assignments;
   readonly #mailbox: Mailbox;
   readonly #programs = new Map<string, SupervisedProgram>();
   readonly #listeners = new Set<(event: AgentEvent) => void>();
-  #wanted: readonly Program[];
   #cancel: Cancel = () => {};
   #isLeaving = false;
   /** Set before `#closing`, which the first look of `close` would not see yet. */
@@ -126,43 +119,41 @@ export class Agent implements AsyncDisposable {
     this.#settings = settings;
     this.#unlock = unlock;
     this.#supervision = new Supervision(settings.rules);
-    this.#versions = new Versions(
-      directory,
-      settings,
-      this.#clock,
-      (name) => this.#restart(name),
-      (error) => this.#fail('problem', error),
-    );
+    this.#isResumed = readJson(join(this.#directory, SESSION_FILE)) === this.#id.boot;
+    const report = (error: unknown): void => this.#fail('problem', error);
+    this.#assignments = new Assignments(directory, settings, this.#isResumed, this.#clock, report);
     this.#mailbox = new Mailbox(directory);
-    this.#wanted = settings.programs;
     this.#release = holdProcess(this.#clock);
     this.commands = agentCommands(this, settings.versions);
   }
 
   /** @internal Takes over what runs already, also programs that were taken off the list: those are stopped. */
   async adopt(): Promise<void> {
-    const listed = new Set(this.#wanted.map(({ name }) => name));
+    const { wanted } = this.#assignments;
+    const listed = new Set(wanted.map(({ name }) => name));
     const others = readdirSync(join(this.#directory, 'programs')).filter((name) => !listed.has(name));
     const gone =
       others.length === 0 ? [] : checkPrograms(Object.fromEntries(others.map((name) => [name, { command: ['gone'] }])));
     const now = this.#clock.now();
-    const all = [...this.#wanted, ...gone];
+    const all = [...wanted, ...gone];
     this.#supervision.set(all, now);
-    const isResumed = readJson(join(this.#directory, SESSION_FILE)) === this.#id.boot;
     const outdated: string[] = [];
     for (const program of all) {
       const { name } = program;
-      const supervised = this.#add(program);
-      const found = await supervised.adopt(this.#versions.of(name));
+      const assigned = this.#assignments.of(program);
+      const supervised = this.#add(assigned.program);
+      const found = await supervised.adopt(assigned.version);
       const { lastEnd } = supervised;
       if (found === 'running' || found === 'outdated') this.#supervision.adopted(name, now);
-      if (found === 'outdated') outdated.push(name);
-      const isOver = found === 'ended' && isResumed && supervised.version === this.#versions.of(name);
+      if (found === 'outdated' && listed.has(name) && this.#assignments.foundOutdated(program, supervised.version))
+        outdated.push(name);
+      supervised.assign(this.#assignments.of(program));
+      const isOver = found === 'ended' && this.#isResumed && supervised.version === assigned.version;
       if (isOver && lastEnd?.stopped === false) this.#supervision.endedBefore(name, lastEnd);
     }
     for (const name of outdated) this.#supervision.restart(name, now); // once it is known which others run
     writeJson(join(this.#directory, SESSION_FILE), this.#id.boot);
-    this.#setWanted(this.#wanted);
+    this.#setWanted(wanted);
     for (const [name, { run }] of this.#programs) if (run !== null) void this.#follow(name);
     this.#cancel = this.#clock.after(0, () => this.#look()); // who opened it can listen to the first events
   }
@@ -187,6 +178,7 @@ export class Agent implements AsyncDisposable {
       ...errorsOf(() => this.#mailbox.answer((request) => this.#handle(request))),
       ...errorsOf(() => this.#lookAtPrograms()),
       ...errorsOf(() => this.#upgrade()),
+      ...errorsOf(() => this.#change()),
       ...errorsOf(() => this.#act()),
     ];
     this.#problem = problem === undefined ? null : reasonOf(problem);
@@ -208,25 +200,38 @@ export class Agent implements AsyncDisposable {
   }
 
   #upgrade(): void {
-    if (!this.#isClosing) this.#versions.next(this.#members());
+    if (this.#isClosing) return;
+    this.#assignments.upgrade(this.#members());
+    this.#assign();
   }
 
-  /** On purpose, if it is still there. */
-  #restart(name: string): void {
-    if (this.#supervision.names.includes(name)) this.#supervision.restart(name, this.#clock.now());
+  #change(): void {
+    // A program that seems not to be ready would be restarted without regard to the majority.
+    if (this.#isClosing || [...this.#programs.values()].some(({ isUnasked }) => isUnasked)) return;
+    this.#assignments.change(this.#members());
+    this.#assign();
   }
 
-  #members(): readonly RolloutMember[] {
-    return this.#wanted.map(({ name }) => {
+  /** Gives each program what it should run as now, and restarts it if that needs it. */
+  #assign(): void {
+    for (const program of this.#assignments.wanted) {
+      const assignment = this.#assignments.of(program);
+      const supervised = this.#programs.get(program.name) ?? this.#add(program);
+      if (supervised.assign(assignment)) this.#supervision.restart(program.name, this.#clock.now());
+    }
+  }
+
+  #members(): readonly ChangeMember[] {
+    return this.#assignments.wanted.map(({ name }) => {
       const program = this.#programs.get(name);
-      const version = this.#versions.of(name)!;
       const state = this.#supervision.stateOf(name);
-      const isRight = program?.version === version;
-      const isFinished = isRight && hasFinished(state, program.lastEnd);
+      const isFinished = hasFinished(state, program?.lastEnd ?? null);
       return {
         name,
-        version,
-        isReady: (isRight && state === 'ready') || isFinished,
+        program: name,
+        version: program?.assignedVersion ?? '',
+        isReady: state === 'ready' || isFinished,
+        hasEnded: state === 'exited' || state === 'stopped',
         isFinished,
         isLeader: program?.notice.leader === true,
         ends: this.#supervision.endsOf(name),
@@ -246,7 +251,7 @@ export class Agent implements AsyncDisposable {
   #start(name: string): void {
     const program = this.#programs.get(name)!;
     try {
-      const version = this.#versions.of(name);
+      const version = program.assignedVersion;
       program.start(version, this.#settings.versions, this.#settings.keepRuns);
       this.#tell('program-started', `${name} starts${version === null ? '' : ` with version ${version}`}`);
       void this.#follow(name);
@@ -297,15 +302,20 @@ export class Agent implements AsyncDisposable {
     this.#tellChanges(published.status);
   }
 
-  #tellChanges({ programs, rollout }: AgentStatus): void {
+  #tellChanges({ programs, rollout, change }: AgentStatus): void {
     const states = new Map(programs.map(({ name, state }) => [name, state as string]));
     if (rollout !== null) states.set(' rollout', `${rollout.phase} ${rollout.to}`);
+    if (change) states.set(' change', `${change.phase} ${change.to}`);
     for (const [name, state] of states) {
       if (this.#lastStates.get(name) === state) continue;
       if (state === 'ready') this.#tell('program-ready', `${name} is ready`);
       if (state === 'failed')
         this.#fail('program-failed', new QuorateError('program-failed', `${name} ended too often, and is given up`));
       if (name === ' rollout') this.#tell('rollout-changed', rolloutText(rollout!));
+      if (name !== ' change') continue;
+      if (change!.phase === 'reverted')
+        this.#fail('options-changed', new QuorateError('change-undone', changeText(change!)));
+      else this.#tell('options-changed', changeText(change!));
     }
     this.#lastStates = states;
   }
@@ -337,7 +347,7 @@ export class Agent implements AsyncDisposable {
       return {
         name,
         state: this.#supervision.stateOf(name),
-        version: program.version ?? this.#versions.of(name),
+        version: program.version ?? program.assignedVersion,
         pid: program.run?.id?.pid ?? null,
         leader: program.notice.leader,
         says: program.says,
@@ -346,7 +356,7 @@ export class Agent implements AsyncDisposable {
         run: program.run?.directory ?? null,
       };
     });
-    return { pid: process.pid, programs, rollout: this.#versions.status, problem: this.#problem };
+    return { pid: process.pid, programs, ...this.#assignments.status, problem: this.#problem };
   }
 
   /**
@@ -374,43 +384,39 @@ export class Agent implements AsyncDisposable {
    * @throws QuorateError with code `no-versions`, `no-such-version` or `rollout-running`
    */
   deploy(version: string): void {
-    this.#versions.deploy(
-      version,
-      this.#wanted.map(({ name }) => name),
-    );
+    this.#assignments.deploy(version, this.#members());
   }
 
-  /** Undoes the upgrade that is under way. @throws QuorateError with code `no-rollout` */
+  /** Undoes the upgrade that is under way, or else the change of options. @throws QuorateError with code `no-rollout` */
   abort(): void {
-    this.#versions.abort();
+    this.#assignments.abort();
   }
 
   /** Restarts a program now. @throws InvalidOptionError for an unknown one */
   restart(program: string): void {
-    if (!this.#wanted.some(({ name }) => name === program))
-      throw new InvalidOptionError('program', program, `one of ${this.#wanted.map(({ name }) => name).join(', ')}`);
+    const names = this.#assignments.wanted.map(({ name }) => name);
+    if (!names.includes(program)) throw new InvalidOptionError('program', program, `one of ${names.join(', ')}`);
     this.#supervision.restart(program, this.#clock.now());
     this.#look();
   }
 
   /**
-   * Takes over another list of programs: starts new ones, stops those that it lacks, and restarts those that have changed.
+   * Takes over another list of programs: starts new ones, and stops those that it lacks. Those with another `command`, `cwd` or `env` restart one
+   * after the other, by the rules of an upgrade, and go back if that fails: see `change` in {@link Agent.status}. Other options need no restart.
    *
-   * @param versions - the version of each program, when others decide on it; the agent does not upgrade them by itself then
+   * @param versions - the version of each program, when others decide on it; then they also decide on the order, and all holds at once
+   * @throws InvalidOptionError
    */
   setPrograms(programs: Readonly<Record<string, ProgramOptions>>, versions?: Readonly<Record<string, string>>): void {
-    const before = new Map(this.#wanted.map((program) => [program.name, JSON.stringify(program)]));
-    this.#wanted = checkPrograms(programs);
-    this.#setWanted(this.#wanted);
-    for (const program of this.#wanted) {
-      const { name } = program;
-      (this.#programs.get(name) ?? this.#add(program)).set(program);
-      if (before.has(name) && before.get(name) !== JSON.stringify(program)) this.#restart(name);
+    const wanted = checkPrograms(programs);
+    if (this.#isClosing || this.#isLeaving) return;
+    if (versions === undefined) this.#assignments.set(wanted);
+    else {
+      writeJson(join(this.#directory, GIVEN_FILE), programs, PRIVATE);
+      this.#assignments.give(wanted, versions);
     }
-    if (versions !== undefined) {
-      writeJson(join(this.#directory, GIVEN_FILE), programs);
-      this.#versions.set(versions);
-    }
+    this.#setWanted(wanted);
+    this.#assign();
     this.#look();
   }
 
@@ -426,6 +432,7 @@ export class Agent implements AsyncDisposable {
     this.#look();
     while (this.#supervision.names.length > 0) await pause(this.#clock, LOOK_MS / 4);
     rmSync(join(this.#directory, SESSION_FILE), { force: true });
+    this.#assignments.forget();
     await this.leave();
   }
 
@@ -434,7 +441,7 @@ export class Agent implements AsyncDisposable {
     if (this.#isLeaving) return;
     this.#isLeaving = true;
     this.#cancel();
-    this.#versions.close();
+    this.#assignments.close();
     await this.#unlock();
     this.#release();
   }
@@ -452,25 +459,5 @@ function errorsOf(action: () => void): unknown[] {
     return [];
   } catch (error) {
     return [error];
-  }
-}
-
-function exitText({ code, signal, error }: Exit): string {
-  if (error !== undefined) return error;
-  if (signal !== null) return `was ended by ${signal}`;
-  return code === null ? 'has ended' : `ended with code ${code}`;
-}
-
-/** An upgrade in a few words. */
-function rolloutText({ phase, to, reason }: NonNullable<AgentStatus['rollout']>): string {
-  switch (phase) {
-    case 'forward':
-      return `the upgrade to ${to} has begun`;
-    case 'back':
-      return `the upgrade to ${to} goes back: ${reason}`;
-    case 'done':
-      return `all programs run ${to}`;
-    case 'reverted':
-      return `the upgrade to ${to} is undone: ${reason}`;
   }
 }

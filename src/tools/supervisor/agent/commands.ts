@@ -10,7 +10,11 @@ export function agentCommands(agent: Agent, versions: string | null): Readonly<R
     args: { program: { type: 'text', description: 'its name', choices: programs } },
     run: ({ program }) => agent.restart(String(program)),
   };
-  if (versions === null) return { restart };
+  const abort: PartCommand = {
+    description: 'Undoes the upgrade that is under way, or else the change of options.',
+    run: () => agent.abort(),
+  };
+  if (versions === null) return { restart, abort };
   return {
     restart,
     deploy: {
@@ -18,9 +22,6 @@ export function agentCommands(agent: Agent, versions: string | null): Readonly<R
       args: { version: { type: 'text', description: 'the new version', choices: () => readdirSync(versions).sort() } },
       run: ({ version }) => agent.deploy(String(version)),
     },
-    abort: {
-      description: 'Undoes the upgrade that is under way.',
-      run: () => agent.abort(),
-    },
+    abort,
   };
 }

@@ -1,5 +1,5 @@
 import { isAbsolute, resolve } from 'node:path';
-import { InvalidOptionError } from '../../../base/core/errors.js';
+import { describeValue, InvalidOptionError } from '../../../base/core/errors.js';
 import {
   checkFunction,
   checkList,
@@ -54,9 +54,9 @@ export interface AgentOptions extends ReportOptions {
   readonly versions?: string;
   /** The version that runs until the first `deploy`. Needed with `versions`. */
   readonly version?: string;
-  /** How careful upgrades are. */
+  /** How careful upgrades are, and changes of the options of programs. */
   readonly rollout?: RolloutOptions;
-  /** Asked during upgrades whether the new version is good. @defaultValue none: it is good when its programs are ready */
+  /** Asked whether a new version, or new options of programs, are good. @defaultValue none: it is good when its programs are ready */
   readonly gate?: Gate;
   /** How often to ask it, in milliseconds. @defaultValue 5000 */
   readonly gateMs?: number;
@@ -122,7 +122,7 @@ export function checkAgent(options: AgentOptions, given: Readonly<Record<string,
     versions: versions === undefined ? null : resolve(checkText('versions', versions, 'a folder')),
     version: version === undefined ? null : checkVersion(version),
     rollout: checkRollout(options.rollout),
-    gate: gate === undefined ? null : checkFunction('gate', gate),
+    gate: gate === undefined ? null : withoutValue(gate, () => checkFunction('gate', gate)),
     gateMs: checkNumber('gateMs', gateMs, { min: 1 }),
     outputBytes: checkNumber('outputBytes', outputBytes, { min: 1 }),
     keepRuns: checkNumber('keepRuns', keepRuns, { min: 1, max: 1000 }),
@@ -137,24 +137,48 @@ export function checkDirectory(directory: string): string {
 
 /** @throws InvalidOptionError */
 export function checkPrograms(programs: Readonly<Record<string, ProgramOptions>>): readonly Program[] {
+  return programsOf(programs).map(([name, program]) => checkProgram(name, `programs.${name}`, program));
+}
+
+/** The programs of a list, each of which has a valid name and is an object. @throws InvalidOptionError */
+export function programsOf<Options extends object>(programs: Readonly<Record<string, Options>>): [string, Options][] {
   const allowed = 'an object with a program for each name';
-  return checkRecord('programs', programs, allowed).map(([name, program]) => {
-    const option = `programs.${name}`;
+  return withoutValue(programs, () => checkRecord('programs', programs, allowed)).map(([name, program]) => {
     if (!NAME.test(name))
       throw new InvalidOptionError(
         'programs',
         name,
         'names of letters, digits, dots, dashes and underscores, 64 at most',
       );
-    return checkProgram(name, option, checkOptions(option, program, 'an object with a command'));
+    return [name, withoutValue(program, () => checkOptions(`programs.${name}`, program, 'an object with a command'))];
   });
+}
+
+/** The error for a value that may have a secret: it names only the type of a text or a number. */
+export function invalidSecret(option: string, value: unknown, allowed: string): InvalidOptionError {
+  const type =
+    typeof value === 'string' ? 'a text' : typeof value === 'number' || typeof value === 'bigint' ? 'a number' : null;
+  const error = new InvalidOptionError(option, type ?? value, allowed);
+  if (type === null) return error;
+  error.message = error.message.replace(describeValue(type), type);
+  error.stack = error.stack?.replace(describeValue(type), type) ?? '';
+  return error;
+}
+
+/** Runs the check of a value that may have a secret. @throws InvalidOptionError as {@link invalidSecret} makes it */
+export function withoutValue<Checked>(value: unknown, check: () => Checked): Checked {
+  try {
+    return check();
+  } catch (error) {
+    throw error instanceof InvalidOptionError ? invalidSecret(error.option, value, error.allowed) : error;
+  }
 }
 
 function checkProgram(name: string, option: string, program: ProgramOptions): Program {
   const { command, cwd, env = {}, restart = 'permanent', ready = 'started', stopMs = 10_000 } = program;
   checkOptionKeys(option, program, PROGRAM_KEYS);
-  const words = checkList(`${option}.command`, command, 'words');
-  if (words.length === 0 || !words.every((word) => typeof word === 'string' && !word.includes('\0')) || words[0] === '')
+  const words = withoutValue(command, () => checkList(`${option}.command`, command, 'words'));
+  if (words.length === 0 || !words.every(isPassable) || words[0] === '')
     throw new InvalidOptionError(
       `${option}.command`,
       command,
@@ -162,20 +186,30 @@ function checkProgram(name: string, option: string, program: ProgramOptions): Pr
     );
   if (!['permanent', 'transient', 'temporary'].includes(restart))
     throw new InvalidOptionError(`${option}.restart`, restart, 'permanent, transient or temporary');
-  if (ready !== 'started' && ready !== 'message' && !/^https?:\/\//.test(ready))
-    throw new InvalidOptionError(`${option}.ready`, ready, 'started, message, or an address that begins with http://');
-  const variables = checkRecord(`${option}.env`, env, 'an object with a text for each variable');
-  const wrong = variables.find(([, value]) => typeof value !== 'string');
-  if (wrong !== undefined) throw new InvalidOptionError(`${option}.env.${wrong[0]}`, wrong[1], 'a text');
+  if (ready !== 'started' && ready !== 'message' && !/^https?:\/\//.test(ready)) {
+    const wrong = [`${option}.ready`, ready, 'started, message, or an address that begins with http://'] as const;
+    throw /^\w*$/.test(ready) ? new InvalidOptionError(...wrong) : invalidSecret(...wrong);
+  }
+  const variables = withoutValue(env, () =>
+    checkRecord(`${option}.env`, env, 'an object with a text for each variable'),
+  );
+  const wrong = variables.find(([key, value]) => !isPassable(key) || !isPassable(value));
+  if (wrong !== undefined)
+    throw invalidSecret(`${option}.env.${wrong[0].split('=')[0]}`, wrong[1], 'a text, without the character NUL');
   return {
     name,
-    command: words,
+    command: [...words],
     cwd: cwd === undefined ? null : checkText(`${option}.cwd`, cwd, 'a folder'),
-    env,
+    env: { ...env },
     restart,
     ready,
     stopMs: checkNumber(`${option}.stopMs`, stopMs, { min: 0, max: 86_400_000 }),
   };
+}
+
+/** Whether a process can be given it. Node.js would refuse the others, and show them in its error. */
+function isPassable(text: unknown): boolean {
+  return typeof text === 'string' && !text.includes('\0');
 }
 
 function checkText(option: string, value: string, allowed: string): string {

@@ -12,11 +12,13 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { QuorateError } from '../../../base/core/errors.js';
-import { reasonOf } from '../../../base/core/reason.js';
+
+/** The mode of a file with the options of programs, which may have secrets. */
+export const PRIVATE = 0o600;
 
 /** Replaces a file as a whole, so that a reader and a crash find the old or the new one. */
-export function writeJson(path: string, value: unknown): void {
-  const file = openSync(`${path}.new`, 'w', 0o640);
+export function writeJson(path: string, value: unknown, mode = 0o640): void {
+  const file = openSync(`${path}.new`, 'w', mode);
   try {
     writeFileSync(file, `${JSON.stringify(value)}\n`); // `writeSync` may write only a part, and not fail
     fsyncSync(file);
@@ -37,9 +39,9 @@ export function readJson(path: string): unknown {
   }
   try {
     return JSON.parse(text);
-  } catch (cause) {
-    const message = `${path} is damaged (${reasonOf(cause)}); remove it to begin without what it says`;
-    throw new QuorateError('state-damaged', message, { cause });
+  } catch {
+    // Without the error of the parser, which quotes the file.
+    throw new QuorateError('state-damaged', `${path} is damaged (not JSON); remove it to begin without what it says`);
   }
 }
 

@@ -36,6 +36,8 @@ export interface AgentStatus {
   readonly programs: readonly ProgramStatus[];
   /** The last upgrade; `null` when there was none. */
   readonly rollout: RolloutStatus | null;
+  /** The last change of options that restarts programs; `to` and `from` count these changes. `null` or missing when there was none. */
+  readonly change?: RolloutStatus | null;
   /** What keeps the agent from its work, such as a full disk; `null` for nothing. */
   readonly problem: string | null;
 }

@@ -9,6 +9,7 @@ import { NOTIFY_VARIABLE, parseNotice, type Notice } from '../notify.js';
 import type { Exit } from '../restarts/supervision.js';
 import { limitOutput, RunFolders } from '../run/run-folders.js';
 import { Run } from '../run/run.js';
+import type { Assignment } from './assignments.js';
 import type { Program } from './options.js';
 import { readJson, writeJson } from './state-files.js';
 
@@ -34,12 +35,14 @@ export class SupervisedProgram {
   readonly #folders: RunFolders;
   readonly #clock: Clock;
   #program: Program;
+  #assigned: Assignment | null = null;
   #run: Run | null = null;
   #version: string | null = null;
   #notice = UNREADY;
   /** What its HTTP address answered last, and for which run. */
   #answer: { readonly run: Run; readonly problem: string | null } | null = null;
   #askAt = 0;
+  #isAdopted = false;
   #ended: EndedRun | null = null;
 
   constructor(program: Program, directory: string, clock: Clock) {
@@ -76,10 +79,24 @@ export class SupervisedProgram {
     return this.#notice.status || (problem === null ? '' : `its address for ready ${problem}`);
   }
 
-  /** Takes over other options, for the next stop and start. */
-  set(program: Program): void {
-    this.#program = program;
-    if (this.#run !== null) this.#run.stopMs = program.stopMs;
+  /** Whether an agent before has started it, and its HTTP address has not yet said how it is. */
+  get isUnasked(): boolean {
+    const { ready } = this.#program;
+    return this.#isAdopted && this.#run !== null && ready !== 'started' && ready !== 'message' && this.#answer === null;
+  }
+
+  /** The version of its next start. */
+  get assignedVersion(): string | null {
+    return this.#assigned?.version ?? null;
+  }
+
+  /** Takes over other options, for the next stop and start. Returns whether it must start again for them. */
+  assign(assignment: Assignment): boolean {
+    const isOther = this.#assigned !== null && this.#assigned.key !== assignment.key;
+    this.#assigned = assignment;
+    this.#program = assignment.program;
+    if (this.#run !== null) this.#run.stopMs = assignment.program.stopMs;
+    return isOther;
   }
 
   /**
@@ -100,6 +117,7 @@ export class SupervisedProgram {
       return run;
     }
     this.#run = run;
+    this.#isAdopted = true;
     return spec === this.#specOf(version) ? 'running' : 'outdated';
   }
 
@@ -148,7 +166,7 @@ export class SupervisedProgram {
   look(outputBytes: number): boolean {
     const run = this.#run;
     if (run === null || run.id === null) return false;
-    limitOutput(run.directory, outputBytes);
+    limitOutput(run.directory, outputBytes, (action) => run.hold(action));
     const text = readText(join(run.directory, FILES.notice));
     if (text !== '') this.#notice = parseNotice(text);
     const { ready } = this.#program;

@@ -13,7 +13,6 @@ export class Versions {
   readonly #path: string;
   readonly #settings: AgentSettings;
   readonly #clock: Clock;
-  readonly #onChange: (program: string) => void;
   readonly #report: Report;
   /** What is on disk. */
   #record: VersionRecord;
@@ -24,38 +23,31 @@ export class Versions {
   /**
    * Goes on with what another agent has begun.
    *
-   * @param onChange - called when a program should run another version, after that is on disk
    * @param report - gets the failures of the gate
    */
-  constructor(
-    directory: string,
-    settings: AgentSettings,
-    clock: Clock,
-    onChange: (program: string) => void,
-    report: Report,
-  ) {
+  constructor(directory: string, settings: AgentSettings, clock: Clock, report: Report) {
     this.#report = report;
     this.#path = join(directory, 'versions.json');
     this.#settings = settings;
     this.#clock = clock;
-    this.#onChange = onChange;
     this.#record = (readJson(this.#path) as VersionRecord | null) ?? { versions: {}, rollout: null };
     this.#upgrades = new Upgrades(this.#record, settings, clock, report);
   }
 
-  /** The version that a program should run; `null` when programs have none. */
+  /** The version that a deploy or a fleet has given a program; `null` when it has the first one, or none. */
   of(program: string): string | null {
-    return this.#in(this.#record, program);
-  }
-
-  #in({ versions, deployed }: VersionRecord, program: string): string | null {
     if (this.#settings.versions === null) return null;
-    const own = Object.hasOwn(versions, program) ? versions[program] : undefined;
-    return own ?? deployed ?? this.#settings.version;
+    const { versions, deployed = null } = this.#record;
+    return Object.hasOwn(versions, program) ? versions[program]! : deployed;
   }
 
-  /** Begins to upgrade programs. @throws QuorateError with code `in-fleet`, `no-versions`, `no-such-version` or `rollout-running` */
-  deploy(version: string, programs: readonly string[]): void {
+  /** Whether an upgrade was done. */
+  get isDeployed(): boolean {
+    return this.#record.deployed !== undefined;
+  }
+
+  /** Begins to upgrade programs from the versions that they have. @throws QuorateError with code `in-fleet`, `no-versions`, `no-such-version` or `rollout-running` */
+  deploy(version: string, members: Readonly<Record<string, string>>): void {
     const { versions } = this.#settings;
     if (this.#isGiven) throw new QuorateError('in-fleet', 'the agent follows a fleet; use deploy of the fleet');
     if (versions === null) {
@@ -65,7 +57,6 @@ export class Versions {
     const folder = join(versions, checkVersion(version));
     if (!existsSync(folder))
       throw new QuorateError('no-such-version', `there is no folder ${folder}; put the version there first`);
-    const members = Object.fromEntries(programs.map((name) => [name, this.of(name)!]));
     this.#begin(withRollout(this.#record, version, members, this.status?.stuck === true));
   }
 
@@ -94,12 +85,9 @@ export class Versions {
   }
 
   #save(record: VersionRecord): void {
-    const before = this.#record;
-    if (record === before) return;
+    if (record === this.#record) return;
     writeJson(this.#path, record);
     this.#record = record;
-    const names = new Set([...Object.keys(before.versions), ...Object.keys(record.versions)]);
-    for (const name of names) if (this.#in(before, name) !== this.#in(record, name)) this.#onChange(name);
   }
 
   get status(): RolloutStatus | null {

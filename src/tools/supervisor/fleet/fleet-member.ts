@@ -1,4 +1,4 @@
-import { ClosedError, isQuorateError } from '../../../base/core/errors.js';
+import { ClosedError } from '../../../base/core/errors.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import { reporter, type Report } from '../../../base/core/report.js';
 import { backOffMs, pauseInBackground, waitAtMost } from '../../../base/waiting/index.js';
@@ -8,11 +8,14 @@ import type { CoordinationStore } from '../../../services/coordination/store.js'
 import type { PartCommand } from '../../inspect/part.js';
 import type { Agent } from '../agent/agent.js';
 import { hasFinished } from '../agent/status.js';
-import { Upgrades, type UpgradeRules } from '../rollout/upgrades.js';
+import { changeOf } from '../rollout/changes.js';
+import type { UpgradeRules } from '../rollout/upgrades.js';
+import { Controller } from './controller.js';
 import type { Fleet } from './fleet.js';
 import {
   memberName,
-  membersOf,
+  optionsIn,
+  standInOf,
   statusOf,
   versionIn,
   viewOf,
@@ -53,7 +56,10 @@ export class FleetMember implements AsyncDisposable {
   #view: FleetView | null = null;
   /** What the agent was given last. */
   #applied = '';
+  /** The number of the change that each of those programs has. */
+  #given: ReadonlyMap<string, string> = new Map();
   #controls: HostRecord['controls'] = null;
+  #changes: HostRecord['controls'] = null;
   #problem: string | null = null;
 
   /** @internal */
@@ -67,9 +73,12 @@ export class FleetMember implements AsyncDisposable {
         args: { version },
         run: (args, signal) => fleet.deploy(String(args.version), { signal }),
       },
-      abort: { description: 'Undoes the upgrade that is under way.', run: (_, signal) => fleet.abort({ signal }) },
+      abort: {
+        description: 'Undoes the upgrade that is under way, or else the change of the plan.',
+        run: (_, signal) => fleet.abort({ signal }),
+      },
     };
-    this.#work = Promise.all([this.#follow(), this.#tell(), this.#lead()]);
+    this.#work = Promise.all([this.#follow(), this.#tell(), this.#lead(), this.#standIn()]);
   }
 
   /** How the fleet is, as this host knows it. */
@@ -105,7 +114,8 @@ export class FleetMember implements AsyncDisposable {
         else if (event.type === 'put') this.#entries.set(event.entry.key, event.entry);
         else this.#entries.delete(event.key);
         this.#view = viewOf(prefix, this.#entries.values());
-        this.#apply(this.#view);
+        // The store may still have what an older agent of this host has told.
+        this.#apply({ ...this.#view, hosts: new Map() });
         this.#problem = null;
       }
     });
@@ -117,14 +127,15 @@ export class FleetMember implements AsyncDisposable {
     if (!this.#entries.has(`${prefix}plan`)) return;
     const own = Object.entries(view.plan.programs).filter(([, { hosts }]) => hosts.includes(host));
     const versions = own.flatMap(([name]): [string, string][] => {
-      const version = versionIn(view, memberName(host, name));
+      const version = versionIn(view, host, name);
       return version === null ? [] : [[name, version]];
     });
-    const programs = Object.fromEntries(own.map(([name, { hosts: _, ...program }]) => [name, program]));
+    const programs = Object.fromEntries(own.map(([name]) => [name, optionsIn(view, host, name)]));
     const text = JSON.stringify([programs, versions]);
-    if (text === this.#applied) return; // another host has told something
-    agent.setPrograms(programs, Object.fromEntries(versions));
+    if (text !== this.#applied) agent.setPrograms(programs, Object.fromEntries(versions)); // or another host has told something
     this.#applied = text;
+    const { change } = view.record;
+    this.#given = new Map(own.map(([name]) => [name, change ? changeOf(change, memberName(host, name)) : '0']));
   }
 
   /** Tells how the programs are, for as long as this agent lives. */
@@ -151,28 +162,48 @@ export class FleetMember implements AsyncDisposable {
       programs: programs.map(({ name, state, version, leader, ends, lastEnd }) => ({
         ...{ name, state, version, leader, ends },
         ...(hasFinished(state, lastEnd) && { finished: true }),
+        ...(this.#given.has(name) && { change: this.#given.get(name)! }),
       })),
       controls: this.#controls,
+      changes: this.#changes,
     };
   }
 
-  /** Carries out upgrades while the agents have chosen this one for it. */
+  /** Carries out upgrades and changes while the agents have chosen this one for it. */
   #lead(): Promise<void> {
     const { store, name, host, ttlMs, report: onError } = this.#joined;
     const { signal } = this.#closed;
     return this.#repeat(async () => {
       const election = new Election(store, `fleet-${name}`, { owner: host, ttlMs, onError });
       await using grant = await election.campaign({ signal });
-      const controller = new Controller(this.#joined);
-      try {
-        for (; !grant.signal.aborted && !signal.aborted; await pauseInBackground(store.clock, LOOK_MS, signal)) {
-          if (this.#view !== null) this.#controls = await controller.next(this.#view, signal);
-        }
-      } finally {
-        controller.close();
-        this.#controls = null;
-      }
+      await this.#control(true, () => !grant.signal.aborted);
     });
+  }
+
+  /** Carries out changes while the agents have chosen one that is too old for them. */
+  #standIn(): Promise<void> {
+    const { host } = this.#joined;
+    const isDue = (): boolean => this.#view !== null && this.#controls === null && standInOf(this.#view) === host;
+    return this.#repeat(async () => {
+      if (isDue()) await this.#control(false, isDue);
+    });
+  }
+
+  async #control(upgrades: boolean, isDue: () => boolean): Promise<void> {
+    const { signal } = this.#closed;
+    const controller = new Controller(this.#joined, upgrades);
+    try {
+      for (; isDue() && !signal.aborted; await pauseInBackground(this.#joined.store.clock, LOOK_MS, signal)) {
+        if (this.#view === null) continue;
+        const progress = await controller.next(this.#view, signal);
+        this.#changes = progress.change;
+        if (upgrades) this.#controls = progress.upgrade;
+      }
+    } finally {
+      controller.close();
+      this.#changes = null;
+      if (upgrades) this.#controls = null;
+    }
   }
 
   /**
@@ -186,48 +217,5 @@ export class FleetMember implements AsyncDisposable {
   /** Closes it: for `await using`. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
-  }
-}
-
-/** Goes on with the upgrade that is stored. */
-class Controller {
-  readonly #joined: Required<Joined>;
-  #upgrades: Upgrades | null = null;
-  /** The revision of the record that the upgrade goes by. */
-  #revision = -1n;
-
-  constructor(joined: Required<Joined>) {
-    this.#joined = joined;
-  }
-
-  async next(view: FleetView, signal: AbortSignal): Promise<NonNullable<HostRecord['controls']>> {
-    const { rules, store, report } = this.#joined;
-    if (view.revision > this.#revision) {
-      this.#upgrades?.close(); // an operator has changed the record, or another controller
-      this.#upgrades = new Upgrades(view.record, rules, store.clock, report);
-      this.#revision = view.revision;
-    }
-    const upgrades = this.#upgrades!;
-    const before = upgrades.record;
-    if (view.revision === this.#revision) {
-      const record = upgrades.next(membersOf(view));
-      if (record !== before) await this.#store(record, view.revision, signal);
-    }
-    const { waitsFor = null, stuck = false } = upgrades.status ?? {};
-    return { waitsFor, stuck };
-  }
-
-  async #store(record: Upgrades['record'], ifRevision: bigint, signal: AbortSignal): Promise<void> {
-    const { store, prefix } = this.#joined;
-    try {
-      this.#revision = await store.put(`${prefix}versions`, JSON.stringify(record), { ifRevision, signal });
-    } catch (error) {
-      this.#revision = -1n; // begins again with what is stored
-      if (!isQuorateError(error, 'conflict')) throw error;
-    }
-  }
-
-  close(): void {
-    this.#upgrades?.close();
   }
 }

@@ -1,15 +1,25 @@
 import { InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
-import { checkNumber, checkOptionKeys, checkOptions, checkRecord } from '../../../base/core/options.js';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { reporter, type Report, type ReportOptions } from '../../../base/core/report.js';
 import { checkSignal, retryTemporary } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import type { CoordinationStore } from '../../../services/coordination/store.js';
 import type { Agent } from '../agent/agent.js';
-import { checkPrograms, checkVersion } from '../agent/options.js';
+import { checkPrograms, checkVersion, programsOf, withoutValue } from '../agent/options.js';
+import { confirmed } from '../rollout/changes.js';
 import { checkRollout, type RolloutOptions } from '../rollout/rollout.js';
-import { withAbort, withRollout, type Gate, type UpgradeRules, type VersionRecord } from '../rollout/upgrades.js';
+import { isUnderWay, withAbort, withRollout, type Gate, type UpgradeRules } from '../rollout/upgrades.js';
 import { FleetMember } from './fleet-member.js';
-import { membersOf, statusOf, viewOf, type FleetPlan, type FleetStatus, type FleetView } from './view.js';
+import {
+  membersOf,
+  statusOf,
+  viewOf,
+  withPlan,
+  type FleetPlan,
+  type FleetRecord,
+  type FleetStatus,
+  type FleetView,
+} from './view.js';
 
 /** Options of a {@link Fleet}. Give all agents of a fleet the same. */
 export interface FleetOptions extends ReportOptions {
@@ -49,18 +59,40 @@ export class Fleet {
     this.#ttlMs = checkNumber('ttlMs', ttlMs, { min: 1000 });
   }
 
-  /** Says what should run where. Agents follow at once: see {@link Fleet.deploy} for another version. @throws InvalidOptionError */
+  /**
+   * Says what should run where. Resolves once that is stored. Agents start and stop programs at once. Programs with another `command`, `cwd` or
+   * `env` restart one after the other, by the rules of an upgrade, and go back if that fails: see `change` in {@link Fleet.status}.
+   *
+   * @throws InvalidOptionError, and the errors of the store
+   */
   async set(plan: FleetPlan, options?: CallOptions): Promise<void> {
-    const { programs, version } = checkOptions('plan', plan, 'an object with programs');
+    const { programs, version } = withoutValue(plan, () => checkOptions('plan', plan, 'an object with programs'));
     checkOptionKeys('a plan', plan, 'programs version');
-    for (const [program, given] of checkRecord('programs', programs, 'an object with a program for each name')) {
-      const { hosts, ...own } = checkOptions(`programs.${program}`, given, 'an object with a command');
+    for (const [program, given] of programsOf(programs)) {
+      const { hosts, ...own } = given;
       checkPrograms({ [program]: own });
       if (!Array.isArray(hosts)) throw new InvalidOptionError(`programs.${program}.hosts`, hosts, 'a list of hosts');
       for (const host of hosts as readonly string[]) checkName(`programs.${program}.hosts`, host);
     }
     if (version !== undefined) checkVersion(version);
+    await this.#keepPlan(options);
     await this.#store.put(`${this.#prefix}plan`, JSON.stringify({ programs, version }), checkCall(options));
+  }
+
+  /** Records the plan that is about to be replaced, if the controller has not yet: it is what agents run, and the way back. */
+  async #keepPlan(options: CallOptions | undefined): Promise<void> {
+    const keep = (view: FleetView): FleetRecord => {
+      try {
+        return [...view.hosts.values()].some(({ changes }) => changes !== undefined) ? withPlan(view) : view.record;
+      } catch {
+        return view.record; // written by hand, and wrong: the new plan repairs it
+      }
+    };
+    try {
+      await this.#change(keep, options);
+    } catch (error) {
+      if (!isQuorateError(error, 'state-damaged')) throw error;
+    }
   }
 
   /**
@@ -78,22 +110,29 @@ export class Fleet {
           'no-versions',
           `${without?.name ?? 'the fleet'} has no version to go back to; set one in the plan`,
         );
-      return withRollout(
+      const { change } = view.record;
+      const record = withRollout(
         view.record,
         version,
         Object.fromEntries(members.map((member) => [member.name, member.version])),
         statusOf(view).rollout?.stuck === true,
       );
+      if (change === undefined || record === view.record) return record;
+      return { ...record, change: { ...confirmed(change, members), plan: change.plan } };
     }, options);
   }
 
-  /** Undoes the upgrade that is under way. @throws QuorateError with code `no-rollout`, and those of the store */
+  /** Undoes the upgrade that is under way, or else the change of the plan. @throws QuorateError with code `no-rollout`, and those of the store */
   async abort(options?: CallOptions): Promise<void> {
-    await this.#change(({ record }) => withAbort(record), options);
+    await this.#change((view) => {
+      const { change } = withPlan(view);
+      if (change === undefined || isUnderWay(view.record.rollout)) return withAbort(view.record);
+      return { ...view.record, change: withAbort(change) };
+    }, options);
   }
 
   /** The controller may write at the same time: then its record is changed. */
-  async #change(change: (view: FleetView) => VersionRecord, options: CallOptions | undefined): Promise<void> {
+  async #change(change: (view: FleetView) => FleetRecord, options: CallOptions | undefined): Promise<void> {
     const call = checkCall(options);
     const attempt = async (): Promise<void> => {
       const view = await this.#view(call);

@@ -1,8 +1,20 @@
+import { QuorateError } from '../../../base/core/errors.js';
 import type { Entry } from '../../../services/coordination/entry.js';
 import type { ProgramOptions } from '../agent/options.js';
 import type { ProgramState } from '../restarts/supervision.js';
-import type { RolloutMember } from '../rollout/rollout.js';
-import type { RolloutStatus, VersionRecord } from '../rollout/upgrades.js';
+import {
+  changeOf,
+  firstRecord,
+  isChanging,
+  startIn,
+  startOf,
+  withWanted,
+  type ChangeMember,
+  type ChangeRecord,
+  type Start,
+} from '../rollout/changes.js';
+import type { RolloutRecord } from '../rollout/rollout.js';
+import { isUnderWay, type RolloutStatus, type VersionRecord } from '../rollout/upgrades.js';
 
 /** A program of a fleet. */
 export interface FleetProgram extends ProgramOptions {
@@ -26,6 +38,8 @@ export interface HostProgram {
   readonly ends: number;
   /** There for a job that has ended with code 0. */
   readonly finished?: true;
+  /** The number of the change of the plan whose options it has. */
+  readonly change?: string;
 }
 
 /** What an agent tells the fleet. */
@@ -33,6 +47,14 @@ export interface HostRecord {
   readonly programs: readonly HostProgram[];
   /** What its upgrade waits for, if this agent is the controller; otherwise `null`. */
   readonly controls: { readonly waitsFor: string | null; readonly stuck: boolean } | null;
+  /** The same for changes of the plan. Missing when the agent is too old for them: it follows each plan at once. */
+  readonly changes?: { readonly waitsFor: string | null; readonly stuck: boolean } | null;
+}
+
+/** What the controller decides, as one value: so a step of an upgrade and a step of a change never pass each other. */
+export interface FleetRecord extends VersionRecord {
+  /** With the revision of the plan that it has taken over. Older agents keep it, and do not read it. */
+  readonly change?: ChangeRecord & { readonly plan: string };
 }
 
 const EMPTY: VersionRecord = { versions: {}, rollout: null };
@@ -40,7 +62,9 @@ const EMPTY: VersionRecord = { versions: {}, rollout: null };
 /** All that a fleet has stored, as of one moment. */
 export interface FleetView {
   readonly plan: FleetPlan;
-  readonly record: VersionRecord;
+  /** The revision of the plan; missing when there is none. */
+  readonly planRevision?: bigint;
+  readonly record: FleetRecord;
   /** The revision of the record; `0n` when there is none. */
   readonly revision: bigint;
   readonly hosts: ReadonlyMap<string, HostRecord>;
@@ -51,32 +75,80 @@ export function memberName(host: string, program: string): string {
   return `${host}/${program}`;
 }
 
+/** Whether the agent of a host is there, and too old to wait for its turn in a change. */
+function isOld({ hosts }: FleetView, host: string): boolean {
+  return hosts.has(host) && hosts.get(host)!.changes === undefined;
+}
+
+/** What a member should be started with now; `undefined` when the plan says that. */
+function startAt(view: FleetView, host: string, program: string): Start | undefined {
+  const { change } = view.record;
+  return change === undefined || isOld(view, host) ? undefined : startIn(change, memberName(host, program), program);
+}
+
 /** The version that a member should run; `null` when that is for its agent to say. */
-export function versionIn({ plan, record }: FleetView, member: string): string | null {
-  return record.versions[member] ?? record.deployed ?? plan.version ?? null;
+export function versionIn(view: FleetView, host: string, program: string): string | null {
+  const { plan, record } = view;
+  const first = (startAt(view, host, program) ?? plan).version;
+  return record.versions[memberName(host, program)] ?? record.deployed ?? first ?? null;
+}
+
+/** The options that a member should have now: those of the plan, once it is the member's turn. */
+export function optionsIn(view: FleetView, host: string, program: string): ProgramOptions {
+  const { hosts: _, ...planned } = view.plan.programs[program]!;
+  const start = startAt(view, host, program);
+  if (start === undefined || JSON.stringify(start) === JSON.stringify(startOf(planned, start.version))) return planned;
+  const { cwd: _cwd, ...others } = planned;
+  const { command, cwd, env, ready } = start;
+  return { ...others, command, env, ready, ...(cwd !== null && { cwd }) };
 }
 
 /** All members that should run. */
-export function membersOf(view: FleetView): readonly RolloutMember[] {
+export function membersOf(view: FleetView): readonly ChangeMember[] {
+  const { change } = view.record;
   return Object.entries(view.plan.programs).flatMap(([group, { hosts }]) =>
     hosts.map((host) => {
       const name = memberName(host, group);
       const found = view.hosts.get(host)?.programs.find((program) => program.name === group);
-      const version = versionIn(view, name) ?? found?.version ?? '';
-      const isRight = (found?.version ?? '') === version;
+      const version = versionIn(view, host, group) ?? found?.version ?? '';
+      const cannotWait = isOld(view, host);
+      const isBehind =
+        change !== undefined && !cannotWait && isChanging(change, name) && found?.change !== changeOf(change, name);
+      const isRight = (found?.version ?? '') === version && !isBehind;
       const isFinished = found?.finished === true && isRight;
       return {
         name,
+        program: group,
         version,
         isReady: (found?.state === 'ready' && isRight) || isFinished,
         isFinished,
+        hasEnded: found?.state === 'exited',
         isLeader: found?.leader === true,
         ends: isRight ? (found?.ends ?? 0) : 0,
         group,
         isAway: !view.hosts.has(host),
+        cannotWait,
       };
     }),
   );
+}
+
+/** The record that has taken over the plan: with a change that begins, if the plan restarts programs. */
+export function withPlan(view: FleetView): FleetRecord {
+  const { plan, planRevision, record } = view;
+  if (planRevision === undefined || record.change?.plan === String(planRevision)) return record;
+  const programs = Object.entries(plan.programs);
+  const starts = Object.fromEntries(programs.map(([name, own]) => [name, startOf(own, plan.version ?? null)]));
+  const wanted = { starts, isDeployed: record.deployed !== undefined };
+  const change = withWanted(record.change ?? firstRecord(starts), wanted, membersOf(view));
+  return { ...record, change: { ...change, plan: String(planRevision) } };
+}
+
+/** The host that carries out changes in the place of a controller that is too old for them; otherwise `undefined`. */
+export function standInOf(view: FleetView): string | undefined {
+  const hosts = [...view.hosts.keys()].sort();
+  const isNeeded = hosts.some((host) => isOld(view, host) && view.hosts.get(host)!.controls !== null);
+  return isNeeded ? hosts.find((host) => !isOld(view, host)) : undefined;
 }
 
 /** How a fleet is. */
@@ -88,6 +160,8 @@ export interface FleetStatus {
   readonly controller: string | null;
   /** The last upgrade; `null` when there was none. */
   readonly rollout: RolloutStatus | null;
+  /** The last plan that restarts programs; `to` and `from` count these changes. `null` or missing when there was none. */
+  readonly change?: RolloutStatus | null;
 }
 
 /** What entries of the store say. */
@@ -95,17 +169,30 @@ export function viewOf(prefix: string, entries: Iterable<Entry>): FleetView {
   let plan: FleetPlan = { programs: {} };
   let record = EMPTY;
   let revision = 0n;
+  let planRevision: bigint | undefined;
   const hosts = new Map<string, HostRecord>();
   for (const entry of entries) {
     const key = entry.key.slice(prefix.length);
-    if (key === 'plan') plan = JSON.parse(entry.text) as FleetPlan;
-    else if (key === 'versions') [record, revision] = [JSON.parse(entry.text) as VersionRecord, entry.revision];
+    if (key === 'plan') [plan, planRevision] = [parsed(entry) as FleetPlan, entry.revision];
+    else if (key === 'versions') [record, revision] = [parsed(entry) as FleetRecord, entry.revision];
     else if (key.startsWith('hosts/')) {
       const host = parseHost(entry.text);
       if (host !== null) hosts.set(key.slice('hosts/'.length), host);
     }
   }
-  return { plan, record, revision, hosts };
+  return { plan, record, revision, hosts, ...(planRevision !== undefined && { planRevision }) };
+}
+
+/** @throws QuorateError with code `state-damaged`, without the error of the parser: that quotes the options of programs */
+function parsed({ key, text }: Entry): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    throw new QuorateError(
+      'state-damaged',
+      `the key ${key} of the store is not JSON; delete it, and set the plan again`,
+    );
+  }
 }
 
 /** What an agent has told; `null` for what none of ours writes, so that one bad host does not stop the others. */
@@ -122,15 +209,17 @@ function parseHost(text: string): HostRecord | null {
 export function statusOf(view: FleetView): FleetStatus {
   const hosts = Array.from(view.hosts, ([host, record]) => ({ host, ...record }));
   const controller = hosts.find(({ controls }) => controls !== null);
-  const { rollout } = view.record;
-  const isOver = rollout === null || rollout.phase === 'done' || rollout.phase === 'reverted';
-  const progress = controller?.controls ?? { waitsFor: 'the agents to choose a controller', stuck: false };
+  const shown = (rollout: RolloutRecord | null | undefined, progress: HostRecord['changes']): RolloutStatus | null => {
+    if (!isUnderWay(rollout)) return rollout ? { ...rollout, waitsFor: null, stuck: false } : null;
+    return { ...rollout!, ...(progress ?? { waitsFor: 'the agents to choose a controller', stuck: false }) };
+  };
   return {
     hosts,
     missing: membersOf(view)
       .filter(({ isReady }) => !isReady)
       .map(({ name }) => name),
     controller: controller?.host ?? null,
-    rollout: rollout && { ...rollout, ...(isOver ? { waitsFor: null, stuck: false } : progress) },
+    rollout: shown(view.record.rollout, controller?.controls),
+    change: shown(withPlan(view).change?.rollout, hosts.find(({ changes }) => changes)?.changes),
   };
 }

@@ -199,8 +199,8 @@ export class Supervision {
 
   /** How a program is. */
   stateOf(name: string): ProgramState {
-    const { process, isWanted, isReady, outcome } = this.#find(name);
-    if (process === 'stopping') return 'stopping';
+    const { process, isWanted, isReady, mustStop, outcome } = this.#find(name);
+    if (process === 'stopping' || mustStop) return 'stopping';
     if (process === 'running') return isReady ? 'ready' : 'starting';
     return isWanted ? 'waiting' : outcome;
   }

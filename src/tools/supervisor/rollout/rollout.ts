@@ -52,6 +52,8 @@ export interface RolloutMember {
   readonly group: string;
   /** Whether nobody can change it now, because its machine is away. It is not waited for, and gets its version when it comes back. */
   readonly isAway: boolean;
+  /** Whether it is left as it is. It still counts for the majority. */
+  readonly stays?: boolean;
 }
 
 /** What an upgrade wants next: that a member runs a version. */
@@ -84,6 +86,8 @@ export class Rollout {
   /** Whether the way back has waited for a member for longer than one may take. */
   #isBlocked = false;
   #waitsFor: string | null = null;
+  /** Why the gate failed last. */
+  #gateFailure: string | undefined;
 
   /** @param hasGate - whether {@link Rollout.measured} will be called */
   constructor(record: RolloutRecord, rules: Required<RolloutOptions>, hasGate: boolean, now: number) {
@@ -112,8 +116,13 @@ export class Rollout {
     return !this.isOver && (this.#isBlocked || now - this.#progressAt >= STUCK_MS + this.#pauseMs);
   }
 
-  /** Takes what the gate says of the members that run the new version. */
-  measured(measure: Measure): void {
+  /**
+   * Takes what the gate says of the members that run the new version.
+   *
+   * @param failure - the reason of an `error`
+   */
+  measured(measure: Measure, failure?: string): void {
+    this.#gateFailure = failure;
     this.#measures = [...this.#measures, measure].slice(-TOO_MANY_ERRORS);
     if (measure !== 'good') this.#wellSince = null;
   }
@@ -163,7 +172,7 @@ export class Rollout {
     if (judge(this.#measures) !== 'back') return null;
     return this.#measures.includes('bad')
       ? 'the gate says that it is bad'
-      : `the gate failed ${TOO_MANY_ERRORS} times in a row`;
+      : `the gate failed ${TOO_MANY_ERRORS} times in a row${this.#gateFailure === undefined ? '' : `: ${this.#gateFailure}`}`;
   }
 
   #forward(
@@ -172,7 +181,7 @@ export class Rollout {
     now: number,
   ): readonly RolloutAction[] {
     const { to, from } = this.#record;
-    const left = members.filter(({ version }) => version !== to);
+    const left = members.filter(({ version, stays }) => version !== to && stays !== true);
     const running = upgraded.filter(({ isFinished }) => !isFinished);
     if (running.length > 0 && !this.#isWell(running, left.length === 0, now)) return [];
     if (left.length === 0) {
@@ -194,8 +203,12 @@ export class Rollout {
       this.#wellSince = null;
       return this.#waits(`${unready.name} to be ready`);
     }
-    if (this.#hasGate && judge(this.#measures) !== 'on')
-      return this.#waits('the gate, which cannot say yet whether it is good');
+    if (this.#hasGate && judge(this.#measures) !== 'on') {
+      const failure = this.#measures.at(-1) === 'error' ? this.#gateFailure : undefined;
+      return this.#waits(
+        `the gate, which ${failure === undefined ? 'cannot say yet whether it is good' : `failed: ${failure}`}`,
+      );
+    }
     this.#wellSince ??= now;
     this.#pauseMs = isLast ? watchMs : upgraded.length === 1 ? canaryMs : settleMs;
     if (now - this.#wellSince >= this.#pauseMs) return true;

@@ -5,7 +5,10 @@ import type { Report } from '../../../base/core/report.js';
 import { withLimit } from '../../../base/waiting/index.js';
 import { Rollout, type Measure, type RolloutMember, type RolloutOptions, type RolloutRecord } from './rollout.js';
 
-/** What a gate says of a new version. One that throws has failed itself, and five times in a row count as `bad`. */
+/**
+ * What a gate says of a new version, or of new options of programs: then `version` is the one that they run, and empty when they have none. One
+ * that throws has failed itself, and five times in a row count as `bad`.
+ */
 export type Gate = (version: string, signal: AbortSignal) => Measure | Promise<Measure>;
 
 /** Which version each member should run, and the last upgrade. Stored as one value, so that both are always of the same moment. */
@@ -33,6 +36,8 @@ export interface UpgradeRules {
 
 /** How long a gate may take, in milliseconds. */
 const GATE_DEADLINE_MS = 30_000;
+/** How much of the reason of a gate's failure is kept in the record, in characters. */
+const MAX_REASON = 500;
 
 /**
  * A record with an upgrade that begins.
@@ -59,7 +64,7 @@ export function withRollout(
 }
 
 /** A record whose upgrade goes back. @throws QuorateError with code `no-rollout` */
-export function withAbort(record: VersionRecord): VersionRecord {
+export function withAbort<Kept extends VersionRecord>(record: Kept): Kept {
   const { rollout } = record;
   if (rollout === null || !isUnderWay(rollout))
     throw new QuorateError('no-rollout', 'no upgrade is under way; to go back after its end, deploy the old version');
@@ -67,8 +72,9 @@ export function withAbort(record: VersionRecord): VersionRecord {
   return { ...record, rollout: { ...rollout, phase: 'back', reason: 'an operator aborted it' } };
 }
 
-function isUnderWay({ phase }: RolloutRecord): boolean {
-  return phase === 'forward' || phase === 'back';
+/** Whether it has begun, and has not come to one of its ends. */
+export function isUnderWay(rollout: RolloutRecord | null | undefined): boolean {
+  return rollout?.phase === 'forward' || rollout?.phase === 'back';
 }
 
 /** Carries out the upgrade of a {@link VersionRecord}. Whoever owns it stores each new record before members follow it. */
@@ -78,11 +84,16 @@ export class Upgrades {
   readonly #closed = new AbortController();
   readonly #rollout: Rollout | null;
   readonly #report: Report;
+  readonly #subject: string;
   #record: VersionRecord;
   #askAt = 0;
 
-  /** @param report - gets the failures of the gate */
-  constructor(record: VersionRecord, rules: UpgradeRules, clock: Clock, report: Report) {
+  /**
+   * @param report - gets the failures of the gate
+   * @param subject - what these call that which is rolled out
+   */
+  constructor(record: VersionRecord, rules: UpgradeRules, clock: Clock, report: Report, subject = 'version') {
+    this.#subject = subject;
     this.#report = report;
     this.#record = record;
     this.#rules = rules;
@@ -113,6 +124,11 @@ export class Upgrades {
     return this.#record;
   }
 
+  /** Whether a record that was stored or read says the same as its own. */
+  goesBy({ versions, rollout }: VersionRecord): boolean {
+    return JSON.stringify([versions, rollout]) === JSON.stringify([this.#record.versions, this.#record.rollout]);
+  }
+
   get status(): RolloutStatus | null {
     const rollout = this.#rollout;
     return rollout && { ...rollout.record, waitsFor: rollout.waitsFor, stuck: rollout.isStuckAt(this.#clock.now()) };
@@ -132,25 +148,25 @@ export class Upgrades {
     if (gate === null || phase !== 'forward' || !isNew || this.#clock.now() < this.#askAt) return;
     this.#askAt = Infinity;
     const askedOf = upgraded.every(({ isReady }) => isReady) ? this.#record : null;
-    void this.#measure(gate, to).then((measure) => {
+    void this.#measure(gate, to).then(([measure, failure]) => {
       // `good` says nothing of members that got ready after the question.
-      rollout.measured(measure === 'good' && askedOf !== this.#record ? 'unknown' : measure);
+      rollout.measured(measure === 'good' && askedOf !== this.#record ? 'unknown' : measure, failure);
       this.#askAt = this.#clock.now() + gateMs;
     });
   }
 
-  async #measure(gate: Gate, version: string): Promise<Measure> {
+  async #measure(gate: Gate, version: string): Promise<[Measure, failure?: string]> {
     const { signal } = this.#closed;
     const over = new AbortController();
     const limit = { clock: this.#clock, timeoutMs: GATE_DEADLINE_MS, signal, what: 'it', letsProcessEnd: true };
     try {
       const measure = await withLimit(limit, () => gate(version, over.signal));
-      if (['good', 'bad', 'unknown'].includes(measure)) return measure;
+      if (['good', 'bad', 'unknown'].includes(measure)) return [measure];
       throw new Error(`it answered ${describeValue(measure)}`);
     } catch (cause) {
-      const message = `the gate failed for version ${version}: ${reasonOf(cause)}`;
+      const message = `the gate failed for ${this.#subject} ${version}: ${reasonOf(cause)}`;
       if (!signal.aborted) this.#report(new QuorateError('gate-failed', message, { cause }));
-      return 'error';
+      return ['error', reasonOf(cause).slice(0, MAX_REASON)];
     } finally {
       over.abort();
     }

@@ -51,8 +51,8 @@ export function launch({ directory, command, cwd, env }: Launch): ChildProcess {
   }
 }
 
-/** Where a program is, found as a shell does it. */
-function findProgram(name: string, cwd: string, path = '/usr/bin:/bin'): string {
+/** Where a program is, found as a shell does it. @throws QuorateError with code `cannot-start` */
+export function findProgram(name: string, cwd: string, path = '/usr/bin:/bin'): string {
   if (!isDirectory(cwd)) throw cannotStart(name, `its directory ${cwd} does not exist (ENOENT)`);
   const places = name.includes('/') ? [''] : path.split(delimiter);
   let denied = false;
@@ -66,6 +66,12 @@ function findProgram(name: string, cwd: string, path = '/usr/bin:/bin'): string 
       denied ||= (error as NodeJS.ErrnoException).code === 'EACCES';
     }
   }
+  // A whole command line in the place of the name may have a secret.
+  if (!denied && /[\s=]/.test(name))
+    throw cannotStart(
+      name,
+      'there is no such file (ENOENT); give each argument as a word of its own, and variables in env',
+    );
   const where = name.includes('/') ? resolve(cwd, name) : `${name} on the PATH`;
   if (denied)
     throw cannotStart(name, `${where} may not be executed (EACCES); set its permissions, or start it as another user`);
@@ -77,7 +83,7 @@ function isDirectory(path: string): boolean {
 }
 
 function cannotStart(name: string, reason: string): QuorateError {
-  return new QuorateError('cannot-start', `${name} cannot be started: ${reason}`);
+  return new QuorateError('cannot-start', `${name.replace(/([\s=])[^]*/, '$1...')} cannot be started: ${reason}`);
 }
 
 /**

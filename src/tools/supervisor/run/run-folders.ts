@@ -1,4 +1,16 @@
-import { copyFileSync, existsSync, mkdirSync, readdirSync, rmSync, statSync, truncateSync } from 'node:fs';
+import {
+  appendFileSync,
+  closeSync,
+  copyFileSync,
+  existsSync,
+  mkdirSync,
+  openSync,
+  readdirSync,
+  readSync,
+  rmSync,
+  statSync,
+  truncateSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { OUTPUT } from './launch.js';
 
@@ -34,16 +46,44 @@ function numberOf(name: string): number {
 
 /**
  * Keeps the output of a run below twice this size. When it is too long it becomes `output.old`, and the program goes on at the beginning of its
- * file. What it writes in that moment is lost.
+ * file. It cannot be told to open another file, so its output is copied; it stands still only while the last part is, and the file is emptied.
+ *
+ * @param hold - runs an action while the program does not write
  */
-export function limitOutput(run: string, maxBytes: number): void {
+export function limitOutput(run: string, maxBytes: number, hold: (action: () => void) => void): void {
   const output = join(run, OUTPUT);
+  const old = `${output}.old`;
   const { size = 0 } = statSync(output, { throwIfNoEntry: false }) ?? {};
   if (size <= maxBytes) return;
+  const keep = (copy: () => void): boolean => {
+    try {
+      copy();
+      return true;
+    } catch {
+      rmSync(old, { force: true }); // the disk is full: what is new is worth more
+      return false;
+    }
+  };
+  const isKept = keep(() => copyFileSync(output, old));
+  hold(() => {
+    if (isKept) keep(() => copyRest(output, old));
+    truncateSync(output);
+  });
+}
+
+/** Appends to a copy what the file has got since. */
+function copyRest(from: string, to: string): void {
+  const file = openSync(from, 'r');
   try {
-    copyFileSync(output, `${output}.old`);
-  } catch {
-    rmSync(`${output}.old`, { force: true }); // the disk is full: what is new is worth more
+    const bytes = Buffer.allocUnsafe(1 << 20);
+    // The end is fixed, in case a writer could not be held.
+    for (let [at, end] = [statSync(to).size, statSync(from).size]; at < end;) {
+      const length = readSync(file, bytes, 0, bytes.length, at);
+      if (length === 0) return;
+      appendFileSync(to, bytes.subarray(0, length));
+      at += length;
+    }
+  } finally {
+    closeSync(file);
   }
-  truncateSync(output);
 }

@@ -4,6 +4,7 @@ import type { Clock } from '../../../base/core/clock.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import { doubled, pause, pauseInBackground } from '../../../base/waiting/index.js';
 import type { Exit } from '../restarts/supervision.js';
+import { whileHolding } from './holding.js';
 import { claimOf, launch, NOT_CLAIMED, startedAs, type Launch } from './launch.js';
 import { isAlive, remainsOf, signalAll, type ProcessId } from './processes.js';
 
@@ -76,6 +77,11 @@ export class Run {
   stop(): void {
     this.#wasStopped = true;
     void this.#clean();
+  }
+
+  /** Runs a short action while all its processes stand still. */
+  hold(action: () => void): void {
+    whileHolding(this.#remains(), this.id?.pid ?? 0, action);
   }
 
   async #untilGone(): Promise<Exit> {

@@ -1,0 +1,65 @@
+import { spawn } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
+import { once } from 'node:events';
+import { InvalidOptionError } from '../../../base/core/errors.js';
+import { checkList } from '../../../base/core/options.js';
+import { withoutValue } from '../../supervisor/agent/options.js';
+import type { Gate } from '../../supervisor/rollout/upgrades.js';
+import { afterwards } from '../../supervisor/run/afterwards.js';
+import { findProgram } from '../../supervisor/run/launch.js';
+
+/** As `EX_TEMPFAIL`. */
+const UNKNOWN_CODE = 75;
+
+/** What a shell means by these codes. */
+const SHELL_CODES: Readonly<Record<number, string | undefined>> = {
+  126: ' (a command in it may not be executed)',
+  127: ' (a command in it was not found)',
+};
+
+/** Ends the process group `$1`, and what has left it with the variable `$2`: with SIGTERM, and a second later with SIGKILL. */
+const END_ALL = `
+  end() {
+    found=1
+    kill -s $3 -- "-$1" && found=0
+    for file in $(grep -lszxF -e "$2" /proc/[0-9]*/environ); do
+      file=\${file#/proc/}; found=0
+      grep -qs "^NSpgid:.$1\\$" "/proc/\${file%/*}/status" || kill -s $3 "\${file%/*}"
+    done
+    return $found
+  }
+  end "$1" "$2" TERM && sleep 1 && end "$1" "$2" KILL`;
+
+/**
+ * A command that says with its exit code how a version is: 0 good, 1 bad, 75 unknown; anything else is a failure of the command. All that it has
+ * started ends with it, when its time is over, or with this process.
+ *
+ * @throws InvalidOptionError
+ */
+export function commandGate(command: readonly string[], cwd: string): Gate {
+  const words = withoutValue(command, () => checkList('gate', command, 'words')).map(String);
+  if (words.some((word) => word.includes('\0')))
+    throw new InvalidOptionError('gate', words, 'a list of words without the character NUL');
+  const [file = '', ...args] = words;
+  return async (version, signal) => {
+    const id = randomUUID();
+    const env = { ...process.env, QUORATE_VERSION: version, QUORATE_GATE: id };
+    findProgram(file, cwd, process.env.PATH); // says more than the error of `spawn`
+    const child = spawn(file, args, { cwd, env, detached: true, stdio: ['ignore', 'ignore', 'inherit'] });
+    const end = child.pid === undefined ? null : afterwards(END_ALL, [String(child.pid), `QUORATE_GATE=${id}`]);
+    try {
+      const [code, endedBy] = (await once(child, 'exit', { signal })) as [number | null, string | null];
+      if (code === 0 || code === 1 || code === UNKNOWN_CODE)
+        return code === 0 ? 'good' : code === 1 ? 'bad' : 'unknown';
+      const how = code === null ? endedBy : `code ${code}${SHELL_CODES[code] ?? ''}`;
+      throw new Error(`${file} ended with ${how}, not with 0, 1 or ${UNKNOWN_CODE}`);
+    } catch (error) {
+      if (child.pid !== undefined) throw error;
+      // Without the error itself, which has the arguments.
+      const { code } = error as NodeJS.ErrnoException;
+      throw new Error(`${file} cannot be started (${code})${code === 'ENOENT' ? ': check its #! line' : ''}`);
+    } finally {
+      end?.run();
+    }
+  };
+}

@@ -1,0 +1,45 @@
+import type { Exit } from '../restarts/supervision.js';
+import type { RolloutRecord } from '../rollout/rollout.js';
+
+/** Something that happened to the programs of an {@link Agent}. */
+export interface AgentEvent {
+  /** `program-started`, `program-ready`, `program-exited`, `program-failed`, `rollout-changed`, `options-changed`, `problem`. */
+  readonly name: string;
+  /** What happened, in a few words for people. */
+  readonly message: string;
+}
+
+/** How a run ended, in a few words. */
+export function exitText({ code, signal, error }: Exit): string {
+  if (error !== undefined) return error;
+  if (signal !== null) return `was ended by ${signal}`;
+  return code === null ? 'has ended' : `ended with code ${code}`;
+}
+
+/** An upgrade in a few words. */
+export function rolloutText({ phase, to, reason }: RolloutRecord): string {
+  switch (phase) {
+    case 'forward':
+      return `the upgrade to ${to} has begun`;
+    case 'back':
+      return `the upgrade to ${to} goes back: ${reason}`;
+    case 'done':
+      return `all programs run ${to}`;
+    case 'reverted':
+      return `the upgrade to ${to} is undone: ${reason}`;
+  }
+}
+
+/** A change of the programs' options in a few words. */
+export function changeText({ phase, to, reason }: RolloutRecord): string {
+  switch (phase) {
+    case 'forward':
+      return `change ${to} of the options is under way`;
+    case 'back':
+      return `change ${to} of the options goes back: ${reason}`;
+    case 'done':
+      return `change ${to} of the options is done`;
+    case 'reverted':
+      return `change ${to} of the options is undone: ${reason}`;
+  }
+}

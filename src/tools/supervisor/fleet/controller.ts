@@ -1,0 +1,94 @@
+import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
+import type { Report } from '../../../base/core/report.js';
+import type { CoordinationStore } from '../../../services/coordination/store.js';
+import { changeText } from '../agent/events.js';
+import { Changes } from '../rollout/changes.js';
+import { Upgrades, type RolloutStatus, type UpgradeRules } from '../rollout/upgrades.js';
+import { membersOf, withPlan, type FleetRecord, type FleetView } from './view.js';
+
+/** What a {@link Controller} works with. */
+interface Parts {
+  readonly store: CoordinationStore;
+  readonly prefix: string;
+  readonly rules: UpgradeRules;
+  readonly report: Report;
+}
+
+type Progress = Pick<RolloutStatus, 'waitsFor' | 'stuck'>;
+
+/** Goes on with the upgrade and the change of the plan that are stored. */
+export class Controller {
+  readonly #parts: Parts;
+  readonly #doesUpgrades: boolean;
+  readonly #changes: Changes;
+  #upgrades: Upgrades | null = null;
+  /** The record that it goes by, and its revision: a view that lacks its last write is not acted on. */
+  #record: FleetRecord | null = null;
+  #revision = -1n;
+
+  /** @param doesUpgrades - `false` beside an older controller, which does those */
+  constructor(parts: Parts, doesUpgrades: boolean) {
+    this.#parts = parts;
+    this.#doesUpgrades = doesUpgrades;
+    this.#changes = new Changes(parts.rules, parts.store.clock, parts.report);
+  }
+
+  /** Takes the next step, if one is due. Returns what the upgrade and the change wait for. */
+  async next(view: FleetView, signal: AbortSignal): Promise<Record<'upgrade' | 'change', Progress>> {
+    if (view.revision >= this.#revision || view.revision === 0n) {
+      this.#record = this.#step(view);
+      this.#revision = view.revision;
+      if (this.#record !== view.record) await this.#store(this.#record, view, signal);
+    }
+    const change = this.#record?.change;
+    return {
+      upgrade: progressOf(this.#upgrades?.status),
+      change: progressOf(change && this.#changes.statusOf(change)),
+    };
+  }
+
+  /** One step at a time, so that the next one sees which members this one stops. */
+  #step(view: FleetView): FleetRecord {
+    const { record } = view;
+    const planned = withPlan(view);
+    if (planned !== record) return planned;
+    const upgraded = this.#doesUpgrades ? this.#upgrade(view) : record;
+    if (upgraded !== record || record.change === undefined) return upgraded;
+    const change = this.#changes.next(record.change, membersOf(view));
+    return change === record.change ? record : { ...record, change: { ...change, plan: record.change.plan } };
+  }
+
+  #upgrade(view: FleetView): FleetRecord {
+    const { rules, store, report } = this.#parts;
+    const { change: _, ...versions } = view.record;
+    if (this.#upgrades?.goesBy(versions) !== true) {
+      this.#upgrades?.close(); // an operator has changed the record, or another controller
+      this.#upgrades = new Upgrades(versions, rules, store.clock, report);
+    }
+    const before = this.#upgrades.record;
+    const after = this.#upgrades.next(membersOf(view));
+    return after === before ? view.record : { ...view.record, ...after };
+  }
+
+  async #store(record: FleetRecord, before: FleetView, signal: AbortSignal): Promise<void> {
+    const { store, prefix, report } = this.#parts;
+    const ifRevision = before.revision;
+    try {
+      this.#revision = await store.put(`${prefix}versions`, JSON.stringify(record), { ifRevision, signal });
+      const change = record.change?.rollout;
+      if (change?.phase === 'reverted' && before.record.change?.rollout?.phase !== 'reverted')
+        report(new QuorateError('change-undone', changeText(change)));
+    } catch (error) {
+      if (!isQuorateError(error, 'conflict')) throw error; // it goes on with what is stored
+    }
+  }
+
+  close(): void {
+    this.#upgrades?.close();
+    this.#changes.close();
+  }
+}
+
+function progressOf(status: RolloutStatus | null | undefined): Progress {
+  return { waitsFor: status?.waitsFor ?? null, stuck: status?.stuck ?? false };
+}

@@ -1,0 +1,53 @@
+import { readdirSync } from 'node:fs';
+import { afterwards } from './afterwards.js';
+import { parseStat, readOrNothing, type ProcessFacts } from './processes.js';
+
+/** How long to wait until all threads stand still, in milliseconds. One that waits for a slow disk does not stop before that is over. */
+const MAX_WAIT_MS = 50;
+
+/**
+ * Runs an action while processes stand still by SIGSTOP. They go on after it, also when this process is killed during it. Those that an
+ * operator or a debugger has stopped stay so.
+ *
+ * @param group - their process group, which also has the children that they start meanwhile
+ */
+export function whileHolding(processes: readonly ProcessFacts[], group: number, action: () => void): void {
+  const moving = processes.filter(({ state }) => !isStopped(state));
+  const isWhole = moving.length === processes.length && moving.some((facts) => facts.group === group);
+  const targets = [...(isWhole ? [-group] : []), ...moving.map(({ pid }) => pid)];
+  const guard = afterwards('kill -s CONT -- "$@"', targets.map(String));
+  try {
+    send(targets, 'SIGSTOP');
+    const never = new Int32Array(new SharedArrayBuffer(4));
+    for (let ms = 0; ms < MAX_WAIT_MS && moving.some(({ pid }) => mayWrite(pid)); ms++) Atomics.wait(never, 0, 0, 1);
+    action();
+  } finally {
+    send(targets, 'SIGCONT');
+    guard.cancel();
+  }
+}
+
+function isStopped(state: string): boolean {
+  return state === 'T' || state === 't';
+}
+
+/** Whether a thread of a process that got SIGSTOP may still be in the middle of a write. */
+function mayWrite(pid: number): boolean {
+  try {
+    return readdirSync(`/proc/${pid}/task`).some((thread) =>
+      ['R', 'D'].includes(parseStat(readOrNothing(`/proc/${pid}/task/${thread}/stat`))?.state ?? ''),
+    );
+  } catch {
+    return false; // it has ended
+  }
+}
+
+function send(targets: readonly number[], signal: NodeJS.Signals): void {
+  for (const target of targets) {
+    try {
+      process.kill(target, signal);
+    } catch {
+      // It has just ended, or belongs to another user.
+    }
+  }
+}
