@@ -157,7 +157,7 @@ describe('quorate supervise', () => {
     mkdirSync(join(folder, 'state'));
     writeFileSync(join(folder, 'state/programs.json'), JSON.stringify({ web: { command: ['sleep', '1000'] } }));
     expect(await once(supervise(config).child, 'exit')).toEqual([1, null]);
-    expect((await quorate('deploy', 'status', '--config', config)).out).toMatch(/^NO AGENT RUNS/);
+    expect(new AgentClient(join(folder, 'state')).status()).toMatchObject({ running: false, programs: [] });
   });
 
   it('has help', async () => {
