@@ -29,17 +29,13 @@ export class Etcd {
   static async start(): Promise<Etcd | null> {
     let etcd: Etcd | null = null;
     try {
-      await build();
-      const { stdout } = await run('etcd', ['--version']);
-      etcd = new Etcd(`etcd@${/Version: (\S+)/.exec(stdout)![1]}`);
+      await build(folder, binary);
+      etcd = new Etcd(await etcdName());
       await etcd.#start();
       return etcd;
     } catch (error) {
       await etcd?.stop();
-      const reason = (error as Error).message.split('\n')[0];
-      const packages = 'etcd-server, golang-go and golang-etcd-server-dev';
-      process.stderr.write(`without etcd (install ${packages} for it): ${reason}\n`);
-      return null;
+      return warnWithoutEtcd(error);
     }
   }
 
@@ -80,12 +76,27 @@ export class Etcd {
   }
 }
 
-async function build(): Promise<void> {
+/** `name@version` of the etcd that is installed. */
+export async function etcdName(): Promise<string> {
+  const { stdout } = await run('etcd', ['--version']);
+  return `etcd@${/Version: (\S+)/.exec(stdout)![1]}`;
+}
+
+/** Says on standard error why a suite runs without etcd. */
+export function warnWithoutEtcd(error: unknown): null {
+  const reason = (error as Error).message.split('\n')[0];
+  const packages = 'etcd-server, golang-go and golang-etcd-server-dev';
+  process.stderr.write(`without etcd (install ${packages} for it): ${reason}\n`);
+  return null;
+}
+
+/** Compiles the `main.go` of a folder, with the client of etcd. */
+export async function build(cwd: string, output: string): Promise<void> {
   const { stdout: files } = await run('dpkg', ['-L', 'golang-etcd-server-dev'], { maxBuffer: 1 << 26 });
   const sources = files.split('\n').find((line) => line.endsWith('/gocode'));
   if (sources === undefined) throw new Error('the sources of its client were not found');
   const env = { ...process.env, GO111MODULE: 'off', GOPATH: sources };
-  await run('go', ['build', '-o', binary, 'main.go'], { cwd: folder, env });
+  await run('go', ['build', '-o', output, 'main.go'], { cwd, env });
 }
 
 /** The client address of whoever leads: clients of a follower would pay for a detour. */
@@ -100,7 +111,8 @@ async function leaderOf(addresses: readonly string[]): Promise<string> {
   throw new Error(`no leader within ${START_MS / 1000} s`);
 }
 
-async function statusOf(address: string): Promise<{ leader?: string; header?: { member_id?: string } } | null> {
+/** What a member says of itself. `null` when it is not up. */
+export async function statusOf(address: string): Promise<{ leader?: string; header?: { member_id?: string } } | null> {
   try {
     const answer = await fetch(`http://${address}/v3/maintenance/status`, { method: 'POST', body: '{}' });
     return (await answer.json()) as { leader?: string; header?: { member_id?: string } };

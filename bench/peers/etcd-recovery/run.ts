@@ -1,0 +1,51 @@
+import { spawn, type ChildProcess } from 'node:child_process';
+import { EventEmitter, once } from 'node:events';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { fileURLToPath } from 'node:url';
+import { freePorts } from '../../ports.js';
+import { ELECTION_MS, type Ground, type Subject } from '../../recovery/trial.js';
+import { build, etcdName, statusOf, warnWithoutEtcd } from '../etcd-load/run.js';
+
+/** The client of etcd does not repeat a put, so the program beside this file does, after so long. */
+const ATTEMPT_MS = ELECTION_MS / 5;
+
+/** Three members of etcd. `null`, with a word on standard error, where etcd, Go or the sources of its client are missing. */
+export async function startEtcd({ network, scratch }: Ground): Promise<Subject | null> {
+  const binary = join(scratch.directory, 'etcd-recovery');
+  const peer = await build(fileURLToPath(new URL('.', import.meta.url)), binary)
+    .then(etcdName)
+    .catch(warnWithoutEtcd);
+  if (peer === null) return null;
+  const ports = await freePorts(6);
+  const own = ports.map((port) => `127.0.0.1:${port}`);
+  const relayed = await Promise.all(ports.map((port) => network.relay(port)));
+  const all = [0, 1, 2].map((i) => `m${i}=http://${relayed[i]}`).join();
+  const start = (i: number): ChildProcess => {
+    const flags = [
+      ...['--name', `m${i}`, '--data-dir', join(scratch.directory, `m${i}`), '--initial-cluster', all],
+      ...['--listen-peer-urls', `http://${own[i]}`, '--initial-advertise-peer-urls', `http://${relayed[i]}`],
+      ...['--listen-client-urls', `http://${own[3 + i]}`, '--advertise-client-urls', `http://${relayed[3 + i]}`],
+      ...['--election-timeout', `${ELECTION_MS}`, '--heartbeat-interval', `${ELECTION_MS / 10}`, '--pre-vote'],
+    ];
+    const child = spawn('etcd', flags, { stdio: 'ignore' });
+    scratch.watch(child);
+    return child;
+  };
+  const members = [0, 1, 2].map(start);
+  const client = spawn(binary, [`${ATTEMPT_MS}ms`, ...relayed.slice(3)], { stdio: ['pipe', 'pipe', 'ignore'] });
+  scratch.watch(client);
+  const lines = new EventEmitter();
+  createInterface(client.stdout).on('line', (line) => lines.emit(line));
+  const leader = async (): Promise<number | null> => {
+    const statuses = await Promise.all(own.slice(3).map(statusOf));
+    const id = statuses[0]?.leader;
+    if (id === undefined || statuses.some((status) => status?.leader !== id)) return null;
+    return statuses.findIndex((status) => status?.header?.member_id === id);
+  };
+  const write: Subject['write'] = (value) => {
+    client.stdin.write(`${value}\n`);
+    return { write: once(lines, `write ${value}`), watch: once(lines, `watch ${value}`) };
+  };
+  return { protocol: 'Raft', peer, members, start, leader, write, close: () => void client.kill() };
+}

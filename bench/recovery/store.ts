@@ -1,0 +1,54 @@
+import { fork, type ChildProcess } from 'node:child_process';
+import { EventEmitter, once } from 'node:events';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { connectStore } from 'quorate/coordination/node';
+import { freePorts } from '../ports.js';
+import type { MemberOptions } from './member.js';
+import { ELECTION_MS, WHOLE_MS, type Ground, type Subject } from './trial.js';
+
+const IDS = ['a', 'b', 'c'];
+const MEMBER = fileURLToPath(new URL('./member.ts', import.meta.url));
+
+/** The embedded store, with clients that have default options and repeat no call themselves. */
+export async function startStore(protocol: MemberOptions['protocol'], { network, scratch }: Ground): Promise<Subject> {
+  const ports = await freePorts(IDS.length);
+  const addresses = await Promise.all(ports.map((port) => network.relay(port)));
+  const members = Object.fromEntries(IDS.map((id, i) => [id, addresses[i]!]));
+  const leaders: (string | null)[] = [];
+  const start = (i: number): ChildProcess => {
+    const [id, port] = [IDS[i]!, ports[i]!];
+    const directory = join(scratch.directory, `${protocol}-${id}`);
+    const options: MemberOptions = { protocol, id, port, members, directory, electionTimeoutMs: ELECTION_MS };
+    const child = fork(MEMBER, [JSON.stringify(options)], { env: { ...process.env, NODE_ENV: 'production' } });
+    scratch.watch(child);
+    leaders[i] = null;
+    return child.on('message', ({ leader }: { leader: string | null }) => (leaders[i] = leader));
+  };
+  const processes = IDS.map((_, i) => start(i));
+  await Promise.all(processes.map((child) => once(child, 'message', { signal: AbortSignal.timeout(WHOLE_MS) })));
+  const writer = await connectStore({ cluster: 'bench', members });
+  const watcher = await connectStore({ cluster: 'bench', members });
+  const seen = new EventEmitter();
+  const over = new AbortController();
+  const watch = async (): Promise<void> => {
+    for await (const event of watcher.watch('key', { signal: over.signal })) {
+      const entries = event.type === 'resync' ? event.entries : event.type === 'put' ? [event.entry] : [];
+      for (const { text } of entries) seen.emit(text);
+    }
+  };
+  const watching = watch().catch((error: unknown) => {
+    if (!over.signal.aborted) throw error;
+  });
+  return {
+    protocol,
+    members: processes,
+    start,
+    leader: async () => (leaders.every((id) => id !== null && id === leaders[0]) ? IDS.indexOf(leaders[0]!) : null),
+    write: (value) => ({ watch: once(seen, value), write: writer.put('key', value) }),
+    close: async () => {
+      over.abort();
+      await Promise.all([watching, writer.close(), watcher.close()]);
+    },
+  };
+}

@@ -1,0 +1,94 @@
+import type { ChildProcess } from 'node:child_process';
+import { once } from 'node:events';
+import { setTimeout } from 'node:timers/promises';
+import type { Scratch } from '../cluster/scratch.js';
+import type { Network } from './relay.js';
+
+/** Of all stores. Heartbeats are a tenth of it. */
+export const ELECTION_MS = 500;
+
+/** After so many election timeouts, an answer counts as one that never came. */
+export const LIMIT = 10;
+
+/** How long a cut lasts, and how long a cluster rests before a fault, in election timeouts. */
+const CUT = 3;
+const REST = 2;
+
+/** How long a cluster may take to become whole. */
+export const WHOLE_MS = 30_000;
+
+export const FAULTS = ['kill', 'freeze', 'cut'] as const;
+export type Fault = (typeof FAULTS)[number];
+
+/** What all clusters of a run share. */
+export interface Ground {
+  readonly network: Network;
+  readonly scratch: Scratch;
+}
+
+/** Three members, a client that writes, and another that only watches. */
+export interface Subject {
+  /** What the cases call it. */
+  readonly protocol: string;
+  readonly peer?: string;
+  readonly members: ChildProcess[];
+  /** Starts a member, on what it has stored. */
+  start(member: number): ChildProcess;
+  /** Who leads, if all members are up and agree on it. */
+  leader(): Promise<number | null>;
+  /** Writes a value. The promises resolve when the writer has its answer, and when the watch has the value. */
+  write(value: string): { readonly write: Promise<unknown>; readonly watch: Promise<unknown> };
+  close(): void | Promise<void>;
+}
+
+/** In election timeouts. */
+export type Times = Record<'write' | 'watch', number>;
+
+let writes = 0;
+
+/** One fault in all clusters at once, so that none is measured while another starts a process. */
+export async function trial(fault: Fault, subjects: readonly Subject[], network: Network): Promise<Times[]> {
+  await Promise.all(subjects.map(leaderOf));
+  await Promise.all(subjects.map((subject) => timesOf(subject.write(String(++writes)))));
+  await setTimeout((REST + Math.random() / 10) * ELECTION_MS); // anywhere between two heartbeats
+  if (fault === 'cut') {
+    network.cut();
+    const waiting = subjects.map((subject) => subject.write(String(++writes)));
+    await setTimeout(CUT * ELECTION_MS);
+    network.heal();
+    return Promise.all(waiting.map(timesOf));
+  }
+  const leaders = await Promise.all(subjects.map(leaderOf));
+  const times = await Promise.all(
+    subjects.map((subject, i) => {
+      subject.members[leaders[i]!]!.kill(fault === 'kill' ? 'SIGKILL' : 'SIGSTOP');
+      return timesOf(subject.write(String(++writes)));
+    }),
+  );
+  await Promise.all(subjects.map((subject, i) => revive(fault, subject, leaders[i]!)));
+  return times;
+}
+
+async function revive(fault: Fault, subject: Subject, member: number): Promise<void> {
+  const process = subject.members[member]!;
+  if (fault === 'freeze') return void process.kill('SIGCONT');
+  if (process.signalCode === null) await once(process, 'exit');
+  subject.members[member] = subject.start(member);
+}
+
+async function timesOf(waiting: ReturnType<Subject['write']>): Promise<Times> {
+  const start = performance.now();
+  const never = setTimeout(LIMIT * ELECTION_MS, Infinity, { ref: false });
+  const time = (answer: Promise<unknown>): Promise<number> =>
+    Promise.race([answer.then(() => (performance.now() - start) / ELECTION_MS), never]);
+  const [write, watch] = await Promise.all([time(waiting.write), time(waiting.watch)]);
+  return { write, watch };
+}
+
+async function leaderOf(subject: Subject): Promise<number> {
+  for (const deadline = performance.now() + WHOLE_MS; performance.now() < deadline; await setTimeout(50)) {
+    const leader = await subject.leader();
+    if (leader !== null) return leader;
+  }
+  throw new Error(`the members of ${subject.peer ?? subject.protocol} agreed on no leader within ${WHOLE_MS} ms`);
+}

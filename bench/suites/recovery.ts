@@ -1,0 +1,53 @@
+import { Scratch } from '../cluster/scratch.js';
+import { median, type MeasuredCase, type Suite } from '../harness.js';
+import { startEtcd } from '../peers/etcd-recovery/run.js';
+import { Network } from '../recovery/relay.js';
+import { startStore } from '../recovery/store.js';
+import { FAULTS, trial, type Fault, type Subject, type Times } from '../recovery/trial.js';
+
+/*
+ * From a kill or a freeze of the leader, or from the end of a cut, to the first answer to a write and to the first event of a watch, in
+ * election timeouts. `docs/performance.md` has the method.
+ */
+
+/** How often each fault happens in a round, for each of its `--seconds`. */
+const TRIALS_PER_SECOND = 8;
+
+const p99 = (values: readonly number[]): number =>
+  [...values].sort((a, b) => a - b)[Math.ceil(0.99 * values.length) - 1]!;
+
+function casesOf(fault: Fault, { protocol, peer }: Subject, times: readonly Times[]): MeasuredCase[] {
+  return (['write', 'watch'] as const).flatMap((what) =>
+    Object.entries({ median, p99 }).map(([figure, of]): MeasuredCase => {
+      const total = (): number => of(times.map((one) => one[what]));
+      const name = `${protocol}, ${fault}, ${what}: ${figure} in election timeouts`;
+      return { name, ...(peer === undefined ? {} : { peer }), unit: 'ratio', measure: total, total };
+    }),
+  );
+}
+
+const suite: Suite = async () => {
+  const ground = { network: new Network(), scratch: new Scratch('recovery') };
+  const etcd = await startEtcd(ground);
+  const subjects = [await startStore('Raft', ground), await startStore('Multi-Paxos', ground), ...(etcd ? [etcd] : [])];
+  const series = FAULTS.map((fault) => ({ fault, times: subjects.map((): Times[] => []) }));
+  const cases = series.flatMap(({ fault, times }) => subjects.flatMap((one, i) => casesOf(fault, one, times[i]!)));
+  const first = cases[0]!;
+  // The first case makes the trials of a round, and all cases read them.
+  const measure = async (seconds: number): Promise<number> => {
+    for (let made = 0; made < seconds * TRIALS_PER_SECOND; made++) {
+      for (const { fault, times } of series) {
+        for (const [i, one] of (await trial(fault, subjects, ground.network)).entries()) times[i]!.push(one);
+      }
+    }
+    return first.measure(seconds);
+  };
+  const close = async (): Promise<void> => {
+    for (const subject of subjects) await subject.close();
+    await ground.scratch.end();
+    ground.network.close();
+  };
+  return [{ ...first, measure, close }, ...cases.slice(1)];
+};
+
+export default suite;
