@@ -45,7 +45,7 @@ export function restoreText(
     `${table(logs)}\n${table([['member', 'address', 'journal'], ...rows])}\n` +
     `WARNING: commands may be lost although they were acknowledged: those that ${from.node} had not received by then. And ` +
     'commands may come true that were never acknowledged. Tell the clients of the old cluster.\n\n' +
-    `When ${Object.keys(members).sort()[0]} first starts, the numbers of a store or a state jump far ahead, by its clock: fencing tokens, ` +
+    `When member ${Object.keys(members).sort()[0]} first starts, the numbers of a store or a state jump far ahead, by its clock: fencing tokens, ` +
     'revisions, ids and context.index. So they are above all that the old cluster gave out. Watches list again.\n\n'
   );
 }
