@@ -3,7 +3,7 @@ import { defineConfig } from 'tsup';
 import { entries, optionalPackages, programs } from './scripts/entries.js';
 import { filesOfThePage } from './scripts/files-of-the-page.js';
 
-const root = resolve('src/entries/index.ts');
+const root = resolve('src/index.ts');
 
 export default defineConfig({
   entry: Object.fromEntries([...entries, ...programs].map(({ key, source }) => [key, source])),
@@ -27,7 +27,7 @@ export default defineConfig({
   esbuildPlugins: [
     filesOfThePage,
     {
-      // The root keeps its `export * as raft from './raft.js'` as they are. Built in, each namespace becomes an
+      // The root keeps its `export * as raft from './entries/raft.js'` as they are. Built in, each namespace becomes an
       // object that is filled when a shared chunk loads, and no bundler could drop anything from any entry any more.
       name: 'namespaces-of-the-root',
       setup(build) {
