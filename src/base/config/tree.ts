@@ -11,7 +11,7 @@ export function isGroup(value: unknown): value is ConfigValues {
 }
 
 /** Two names are the same to people who write settings: `maxSize`, `max_size`, `MAX_SIZE` and `max-size`. */
-export function plainName(name: string): string {
+function plainName(name: string): string {
   return name.replace(/[-_]/g, '').toLowerCase();
 }
 

@@ -67,12 +67,12 @@ describe('term and vote (figure 2: updated on stable storage before responding)'
   });
 
   it('are written with the vote of the new term gone', () => {
-    const server = new Server('a', { term: 3, votedFor: 'b' });
+    const server = new Server('a', { log: [1], term: 3, votedFor: 'b' });
     expect(server.append('c', { term: 4 }).writes).toEqual([{ type: 'hardState', term: 4, votedFor: null }]);
   });
 
   it('keep the vote when a leader of the same term comes', () => {
-    const server = new Server('a', { term: 3, votedFor: 'b' });
+    const server = new Server('a', { log: [1], term: 3, votedFor: 'b' });
     expect(server.append('b', { term: 3 }).writes).toEqual([]);
     expect(server.state.votedFor).toBe('b');
   });

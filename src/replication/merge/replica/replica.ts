@@ -81,7 +81,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
   readonly #driver: ChannelDriver<MergeMessage, MergeCommand, MergeOutput, Uint8Array, MergeMachineState>;
   readonly #addresses: MemberAddresses;
   readonly #forgotten: ForgottenRuns;
-  readonly #checkClock: () => unknown;
+  readonly #checkClock: (() => unknown) | undefined;
   readonly #listeners = new Set<() => void>();
   #peers: readonly NodeId[] = [];
   #flushes: Deferred[] = [];
@@ -231,7 +231,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
       case 'outdated':
         return this.#driver.fail(outdatedError(this.#options.transport.id));
       case 'changed':
-        this.#checkClock(); // a write of another replica may have lost against one with a wrong time
+        this.#checkClock?.(); // a write of another replica may have lost against one with a wrong time
         this.#changed();
         tell(() => this.emit('change'));
     }

@@ -19,7 +19,7 @@ export interface Replica {
   /** Told when the wall clock is found to be far behind the last write to a register, by how many milliseconds. */
   clockWentBack?: (ms: number) => void;
   /** Compares the wall clock with the last write to a register. */
-  readonly checkClock: () => unknown;
+  readonly checkClock?: () => unknown;
 }
 
 /** What a replica knows of runs of programs that have ended. */
