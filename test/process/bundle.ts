@@ -5,6 +5,7 @@ import { basename, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { build } from 'tsup';
 import { afterAll, beforeAll } from 'vitest';
+import { filesOfThePage } from '../../scripts/files-of-the-page.js';
 
 /** Of the sources that these tests lie beside, which may be a copy with a planted bug. */
 const ROOT = fileURLToPath(new URL('../../', import.meta.url));
@@ -40,6 +41,7 @@ export async function bundle(
     noExternal: [/.*/],
     banner: { js: "import { createRequire } from 'node:module'; const require = createRequire(import.meta.url);" },
     esbuildPlugins: [
+      filesOfThePage,
       {
         name: 'change-sources',
         setup({ onLoad, onResolve }) {

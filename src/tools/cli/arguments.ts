@@ -51,6 +51,7 @@ export function parseCommand(args: readonly string[]): Command {
   const json = values.json ?? false;
   const [noun, verb, ...paths] = positionals;
   if (values.help === true) return { type: 'help', topic: noun, json };
+  if (noun === 'help') return { type: 'help', topic: verb, json };
   if (values.version === true) return { type: 'version', json };
   if (noun !== 'journal')
     throw wrong(noun === undefined ? 'no command is given' : `there is no command ${shown(noun)}`);

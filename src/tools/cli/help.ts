@@ -4,9 +4,26 @@ const CLUSTER = `  quorate cluster start --id ID --directory DIRECTORY --member 
       --accept-plain          reads also what the journal got before it was encrypted
       --listen HOST:PORT      where to listen, when others reach it by another address
       --join                  waits for a running cluster to add it
+      --rejoin                returns under its old name after it has lost its directory. Harmless while it has one
+      --moved                 takes the addresses of --member for new ones, and has the cluster store its own
+      --max-bytes NUMBER      how large the store may grow; default: what fits into the heap
+      --http-port PORT        serves the page, /livez, /readyz and /metrics, on loopback
+      --http-host ADDRESS     serves them there, such as at 0.0.0.0; needs --token-file
       --etcd-port PORT        answers clients of etcd too, on loopback
+      --token-file FILE       a token that the page and clients of etcd need; the page takes commands only with it
+      --allow-host NAME       a DNS name by which these ports are asked; repeated
   quorate cluster status
-      Says who leads, how far each member is, and what is wrong. Not for --store.
+      Says who leads, how far each member is, and what is wrong. Exits with 1 when something is.
+  quorate cluster add ID=HOST:PORT [--learner] [--force]
+      Adds a member that was started with --join, and waits until it votes. For a member it changes the address or the role.
+  quorate cluster remove ID [--force]
+      Removes a member. add and remove refuse a change that would leave no live majority, unless it is forced.
+  quorate cluster transfer [ID]
+      Hands leadership to a member; default the one that is furthest.
+  quorate cluster backup TARGET
+      Copies the journal of the leader to a new directory on this machine, and verifies the copy.
+
+  --group NAME                with these five: the members replicate a state of yours, whose group is raft by default
 `;
 
 const KEYS = `  quorate kv get KEY | put KEY VALUE | delete KEY | list [PREFIX] | watch [PREFIX]
@@ -103,7 +120,7 @@ const JOURNAL = `  quorate journal check DIRECTORY
 `;
 
 const GENERAL = `  --json                      JSON on standard output, one object a line
-  --help                      this text
+  --help                      this text; or quorate help [COMMAND]
   --version                   the version of the package
 
 Exit codes: 0 as wished, 1 what was asked for is not so or could not be done, 2 the call or its input is wrong.

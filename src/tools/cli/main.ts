@@ -6,8 +6,20 @@
  */
 import { runCommand } from './run.js';
 
+// A member or an agent must outlive the reader of its log. So no error of these streams ends the process.
+const closed = new AbortController();
+process.stderr.on('error', () => {});
+process.stdout.on('error', (error: NodeJS.ErrnoException) => {
+  if (error.code !== 'EPIPE' && !closed.signal.aborted) {
+    process.stderr.write(`quorate: standard output cannot be written: ${error.message}\n`);
+    process.once('exit', () => (process.exitCode ||= 1));
+  }
+  closed.abort(error);
+});
+
 process.exitCode = await runCommand(process.argv.slice(2), {
   out: (text) => void process.stdout.write(text),
   error: (text) => void process.stderr.write(text),
   isTerminal: process.stdout.isTTY,
+  closed: closed.signal,
 });

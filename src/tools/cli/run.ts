@@ -2,22 +2,17 @@ import { parseArgs } from 'node:util';
 import { readTextFile } from '../../base/config/node/text-file.js';
 import { meaningOf } from '../../base/core/error-meaning.js';
 import { isQuorateError } from '../../base/core/errors.js';
-import { storeStatus } from '../../services/coordination/embedded/access.js';
 import { parseCommand } from './arguments.js';
 import { helpOf } from './help.js';
 import { runJournalCommand } from './journal.js';
 import { UsageError, type Streams } from './shell.js';
-import {
-  isStoreCommand,
-  LOCK_OPTIONS,
-  parseStoreCommand,
-  START_OPTIONS,
-  type StoreCommand,
-} from './store/arguments.js';
-import { runMember, statusText } from './store/cluster.js';
+import { isStoreCommand, LOCK_OPTIONS, parseStoreCommand, type StoreCommand } from './store/arguments.js';
+import { CLUSTER_OPTIONS } from './store/cluster-arguments.js';
+import { operate } from './store/cluster.js';
 import { connectTo } from './store/connect.js';
 import { runKeyCommand } from './store/keys.js';
 import { runLocked } from './store/locked-command.js';
+import { runMember } from './store/member.js';
 import { isSuperviseCommand, parseSuperviseCommand, SUPERVISE_OPTIONS } from './supervise/arguments.js';
 import { runSuperviseCommand } from './supervise/run.js';
 import { withoutControlCodes } from './terminal.js';
@@ -49,7 +44,7 @@ export async function runCommand(args: readonly string[], given: Streams): Promi
 /** The same call with its command first: options may stand before it. */
 function commandFirst(args: readonly string[]): readonly string[] {
   const options = {
-    ...START_OPTIONS,
+    ...CLUSTER_OPTIONS,
     ...LOCK_OPTIONS,
     ...TRANSACTION_OPTIONS,
     ...SUPERVISE_OPTIONS,
@@ -86,17 +81,13 @@ async function runStoreCommand(command: StoreCommand, streams: Streams): Promise
     return 0;
   }
   if (command.type === 'start') {
-    await runMember(command, out);
+    await runMember(command, streams);
     return 0;
   }
+  if (command.type === 'operate') return operate(command, streams);
   const store = await connectTo(command.store);
   try {
     switch (command.type) {
-      case 'status': {
-        const status = await storeStatus(store);
-        out(command.json ? `${JSON.stringify(status)}\n` : statusText(status));
-        return 0;
-      }
       case 'lock':
       case 'elect':
         return await runLocked(store, command, error);

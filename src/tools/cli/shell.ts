@@ -1,4 +1,5 @@
 import { parseArgs, type ParseArgsConfig } from 'node:util';
+import { linkAbort } from '../../base/waiting/index.js';
 
 /** Where a command writes. */
 export interface Streams {
@@ -6,6 +7,8 @@ export interface Streams {
   readonly error: (text: string) => void;
   /** Whether `out` is a terminal, which gets values as text. @defaultValue false: values stay exact */
   readonly isTerminal?: boolean;
+  /** Aborts when `out` takes nothing more. Only a command that has no other purpose than to print ends then. */
+  readonly closed?: AbortSignal | undefined;
 }
 
 /** The arguments are wrong. The message says which, and what is right. */
@@ -48,9 +51,12 @@ export function numberOf(option: string, text: string, max: number, min = 0): nu
 /**
  * A signal that aborts when the process is asked to end, with the name of the signal as its reason. The command then
  * stops in good order and chooses its exit code, which `stopOnSignals` would not let it do.
+ *
+ * @param also - ends the command too
  */
-export function untilSignal(): AbortSignal {
+export function untilSignal(also?: AbortSignal): AbortSignal {
   const controller = new AbortController();
+  linkAbort(controller, [also]);
   for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.once(name, () => controller.abort(name));
   return controller.signal;
 }

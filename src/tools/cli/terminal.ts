@@ -21,10 +21,11 @@ function asLines(text: string): string {
 }
 
 /** Streams that let no control code reach a terminal or a message. Output into a pipe or a file stays exact. */
-export function withoutControlCodes({ out, error, isTerminal = false }: Streams): Streams {
+export function withoutControlCodes({ out, error, isTerminal = false, closed }: Streams): Streams {
   return {
     out: isTerminal ? (text) => out(asLines(text)) : out,
     error: (text) => error(asLines(text)),
     isTerminal,
+    closed,
   };
 }

@@ -117,6 +117,15 @@ describe('the commands that use a store', () => {
     expect(JSON.parse((await quorate('cluster', 'status', '--json')).out)).toMatchObject({ leader: 'a', problems: [] });
   });
 
+  it('refuse to remove a name that is no member', async () => {
+    const { code, error } = await quorate('cluster', 'remove', 'A');
+    expect([code, error]).toEqual([1, 'quorate: A is not a member; the members are a [not-found]\n']);
+  });
+
+  it('operate the members of another group', async () => {
+    expect((await quorate('cluster', 'status', '--group', 'store')).out).toMatch(/^a {2}leads {2}\S+\n$/);
+  });
+
   it.each([
     [['kv', 'get'], 'kv get needs a key'],
     [['kv', 'put', 'a'], 'kv put takes a key and a value'],
@@ -131,6 +140,13 @@ describe('the commands that use a store', () => {
     [['kv', 'list', '--stroe', 'x'], "Unknown option '--stroe'; see"],
     [['cluster', 'start'], '--id must name this member'],
     [['cluster', 'start', '--id', 'a', '--directory', 'a', '--accept-plain'], '--accept-plain needs --key-file'],
+    [['cluster', 'add', 'd'], 'must be ID=HOST:PORT'],
+    [['cluster', 'remove'], 'cluster remove takes one ID, found nothing'],
+    [['cluster', 'transfer', '--force'], '--force is not an option of cluster transfer'],
+    [['cluster', 'backup', 'x', '--directory', 'a'], '--directory is not an option of cluster backup'],
+    [['cluster', 'start', '--id', 'a', '--directory', 'a', '--rejoin'], '--rejoin needs --member for the others'],
+    [['cluster', 'start', '--id', 'a', '--directory', 'a', '--http-port', '1', '--http-host', '::'], '--token-file'],
+    [['cluster', 'status', '--cluster', ''], '--cluster'],
     [['kv', 'get', 'a', '--store', 'x:'], 'give one of them'],
   ])('refuse %j, and say why', async (args, why) => {
     const { code, error } = await quorate(...args);
@@ -147,6 +163,7 @@ describe('the commands that use a store', () => {
 
   it.each([
     [['kv', '--help'], 'quorate kv get', 'quorate cluster'],
+    [['help', 'kv'], 'quorate kv get', 'quorate cluster'],
     [['elect', '-h'], 'quorate elect', 'quorate kv'],
     [['cluster', 'start', '--help'], 'quorate cluster start', 'quorate journal'],
     [['journal', '--help'], 'quorate journal check', 'quorate lock'],
@@ -160,7 +177,7 @@ describe('the commands that use a store', () => {
   it('say that a command is wrong before they ask for the store', async () => {
     let error = '';
     await runCommand(['cluster', 'stop'], { out: () => {}, error: (text) => void (error += text) });
-    expect(error).toContain('cluster needs start or status, found stop');
+    expect(error).toContain('cluster needs one of start, status, add, remove, transfer, backup, found stop');
   });
 
   it('say that cluster status is not for other engines, before they connect', async () => {

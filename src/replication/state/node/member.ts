@@ -24,11 +24,12 @@ import {
 } from '../replica.js';
 import { BackupServer } from './backup-server.js';
 import { CLUSTER, connect, CONNECT_KEYS, TRANSPORT_KEYS, type ConnectionOptions } from './connect.js';
+import { moveTo } from './moved.js';
 import { forgetFormerRun, hasHistory, regainVote, type Returning } from './rejoin.js';
 
 /** The options of `openMember`, without `STATE_KEYS`. */
 export const MEMBER_KEYS =
-  `${CONNECT_KEYS} ${RAFT_TUNING_KEYS} id listen directory encryption join rejoin stopOnSignals` as const;
+  `${CONNECT_KEYS} ${RAFT_TUNING_KEYS} id listen directory encryption join rejoin moved stopOnSignals` as const;
 
 /** Options of {@link openMember}: those of a replica, and where it keeps its journal and listens. */
 export interface MemberOptions<State extends AnyState = AnyState>
@@ -76,6 +77,12 @@ export interface MemberOptions<State extends AnyState = AnyState>
    * @defaultValue `false`
    */
   readonly rejoin?: boolean;
+  /**
+   * Whether `members` has new addresses. They are used in the place of those in the log, and the cluster stores that of this member.
+   *
+   * @defaultValue `false`: the addresses in the log count
+   */
+  readonly moved?: boolean;
   /**
    * Whether SIGINT and SIGTERM close the member in good order before they end the process.
    *
@@ -157,6 +164,10 @@ async function openMemberBy<State extends AnyState, Node extends ReplicaNode>(
     const settings = { ...options, transport, journal, ...(onWarning && { onWarning }) };
     const replica = await openLogReplica(settings, open, { closeOthers: closeAll, serveBackup: backups.serve });
     if (returning !== null) opened.push(regainVote(returning, isNew, reporter(options, `${id} cannot rejoin yet`)));
+    if (options.moved === true)
+      opened.push(
+        moveTo(members, replica, { clock, report: reporter(options, `${id} cannot store its new address yet`) }),
+      );
     if (options.stopOnSignals === true) {
       const release = stopOnSignals(() => replica.stop(), reporting);
       opened.push({ close: async () => release() });

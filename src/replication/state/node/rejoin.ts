@@ -21,7 +21,7 @@ export interface Returning {
 }
 
 /** How long the leader may take to notice that the former run is gone, in milliseconds: twice what TCP transports take. */
-export const GONE_WITHIN_MS = 10_000;
+const GONE_WITHIN_MS = 10_000;
 
 const LOOK_MS = 250;
 

@@ -1,27 +1,6 @@
-import { checkNodeId } from '../../../base/core/node-id.js';
-import { journalKeysOf, KEY_OPTIONS, type JournalKeys } from '../journal-keys.js';
 import { numberOf, parseOptions, shown, wrong } from '../shell.js';
-
-/** What all commands that use a store take. */
-const STORE_OPTIONS = {
-  store: { type: 'string' },
-  member: { type: 'string', multiple: true },
-  cluster: { type: 'string' },
-  'secret-file': { type: 'string' },
-  json: { type: 'boolean' },
-  help: { type: 'boolean', short: 'h' },
-} as const;
-
-/** The options of `quorate cluster start`. */
-export const START_OPTIONS = {
-  ...STORE_OPTIONS,
-  id: { type: 'string' },
-  directory: { type: 'string' },
-  ...KEY_OPTIONS,
-  listen: { type: 'string' },
-  join: { type: 'boolean' },
-  'etcd-port': { type: 'string' },
-} as const;
+import { STORE_OPTIONS, storeChoice, type StoreChoice } from './choice.js';
+import { clusterCommand, type OperateCommand, type StartCommand } from './cluster-arguments.js';
 
 /** The options of commands that run another one under a lock. */
 export const LOCK_OPTIONS = {
@@ -32,31 +11,11 @@ export const LOCK_OPTIONS = {
   unsafe: { type: 'boolean' },
 } as const;
 
-/** Where the store is, as the call or the environment says. */
-export interface StoreChoice {
-  /** An address such as `etcd://127.0.0.1:2379`; `null` for members of an embedded store. */
-  readonly url: string | null;
-  /** The members of an embedded store with their addresses. */
-  readonly members: Readonly<Record<string, string>>;
-  /** The name of their cluster, where it is not the usual one. */
-  readonly cluster?: string | undefined;
-  readonly secretFile: string | null;
-}
-
 /** What was asked for. */
 export type StoreCommand = { readonly json: boolean } & (
   | { readonly type: 'help'; readonly topic: string }
-  | {
-      readonly type: 'start';
-      readonly store: StoreChoice;
-      readonly id: string;
-      readonly directory: string;
-      readonly keys: JournalKeys | null;
-      readonly listen: string | null;
-      readonly join: boolean;
-      readonly etcdPort: number | null;
-    }
-  | { readonly type: 'status'; readonly store: StoreChoice }
+  | StartCommand
+  | OperateCommand
   | {
       readonly type: 'get' | 'put' | 'delete' | 'list' | 'watch';
       readonly store: StoreChoice;
@@ -86,34 +45,9 @@ export function isStoreCommand([noun = '']: readonly string[]): boolean {
 /** Understands the command lines that begin with `cluster`, `kv`, `lock` and `elect`. @throws UsageError */
 export function parseStoreCommand(args: readonly string[], environment: NodeJS.ProcessEnv): StoreCommand {
   const [noun, ...others] = args;
-  if (noun === 'cluster') return clusterCommand(others, environment);
+  if (noun === 'cluster') return clusterCommand(others, environment) ?? { type: 'help', topic: noun, json: false };
   if (noun === 'kv') return keyCommand(others, environment);
   return lockCommand(noun as 'lock' | 'elect', others, environment);
-}
-
-function clusterCommand(args: readonly string[], environment: NodeJS.ProcessEnv): StoreCommand {
-  const { values, positionals } = parseOptions(args, START_OPTIONS);
-  const json = values.json ?? false;
-  if (values.help === true) return { type: 'help', topic: 'cluster', json };
-  const [verb, ...rest] = positionals;
-  if (rest.length > 0) throw wrong(`cluster ${verb} takes options only, found ${rest.map(shown).join(' ')}`);
-  if (verb !== 'start' && verb !== 'status')
-    throw wrong(`cluster needs start or status, found ${verb === undefined ? 'nothing' : shown(verb)}`);
-  const store = storeChoice(values, environment);
-  if (verb === 'status' && store.url !== null) {
-    const remedy = 'name them with --member ID=HOST:PORT, or ask the tools of the other engine';
-    throw wrong(`cluster status is for members that quorate runs, not for --store or QUORATE_STORE: ${remedy}`);
-  }
-  if (verb === 'status') return { type: 'status', json, store };
-  const keys = journalKeysOf(values);
-  const { id, directory, listen = null, join = false, 'etcd-port': port } = values;
-  if (id === undefined) throw wrong('--id must name this member');
-  if (directory === undefined) throw wrong('--directory must say where this member keeps its journal');
-  if (store.url !== null) throw wrong('a cluster is started with --member for each member, not with --store');
-  if (!Object.hasOwn(store.members, id))
-    throw wrong(`--member must name this member too, such as --member ${id}=10.0.0.1:4100`);
-  const etcdPort = port === undefined ? null : numberOf('--etcd-port', port, 65_535);
-  return { type: 'start', json, store, id, directory, keys, listen, join, etcdPort };
 }
 
 /** Stands before a negative number, so that it is not taken for an option. No argument of a process has it. */
@@ -152,40 +86,4 @@ function lockCommand(type: 'lock' | 'elect', args: readonly string[], environmen
   const graceMs = 1000 * numberOf('--grace', values.grace ?? '5', 86_400);
   const store = storeChoice(values, environment);
   return { type, json, store, name, command, ttlMs, waitMs, graceMs, unsafe: values.unsafe ?? false };
-}
-
-type StoreValues = ReturnType<typeof parseOptions<typeof STORE_OPTIONS>>['values'];
-
-/** Options come before the environment. */
-function storeChoice(values: StoreValues, environment: NodeJS.ProcessEnv): StoreChoice {
-  const { store, member = [] } = values;
-  const secretFile = values['secret-file'] ?? null;
-  if (store !== undefined && member.length > 0) throw wrong('--store and --member name two stores; give one of them');
-  const { QUORATE_STORE, QUORATE_MEMBERS = '' } = environment;
-  const texts = member.length > 0 ? member : QUORATE_MEMBERS.split(',').filter((text) => text !== '');
-  if (store === undefined && texts.length > 0) {
-    const members = Object.fromEntries(texts.map((text) => memberOf(text)));
-    return { url: null, members, cluster: clusterOf(values, environment), secretFile };
-  }
-  const url = store ?? QUORATE_STORE;
-  if (url === undefined) throw wrong('no store is given: use --member ID=HOST:PORT for each member, or --store URL');
-  if (values.cluster !== undefined)
-    throw wrong('--cluster belongs to --member; other engines take ?prefix= in --store');
-  return { url, members: {}, secretFile };
-}
-
-/** The name of the cluster that a call or the environment gives, if one does. @throws InvalidOptionError */
-export function clusterOf(
-  values: { readonly cluster?: string | undefined },
-  { QUORATE_CLUSTER: name = '' }: NodeJS.ProcessEnv,
-): string | undefined {
-  if (values.cluster !== undefined) return checkNodeId('--cluster', values.cluster);
-  return name === '' ? undefined : checkNodeId('QUORATE_CLUSTER', name);
-}
-
-/** A member with its address, as `--member` gives it. @throws UsageError */
-export function memberOf(text: string, option = '--member'): [id: string, address: string] {
-  const at = text.indexOf('=');
-  if (at > 0 && text.length > at + 1) return [text.slice(0, at), text.slice(at + 1)];
-  throw wrong(`${option} must be ID=HOST:PORT, such as a=10.0.0.1:4100, found ${shown(text)}`);
 }

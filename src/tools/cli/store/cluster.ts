@@ -1,54 +1,123 @@
-import { once } from 'node:events';
-import { parseAddress } from '../../../base/core/address.js';
+import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
+import { systemClock } from '../../../base/core/system.js';
+import type { ClusterStatus, MemberStatus } from '../../../replication/state/cluster/status.js';
+import { every } from '../../../replication/state/every.js';
+import { storeStatus } from '../../../services/coordination/embedded/access.js';
 import type { StoreStatus } from '../../../services/coordination/embedded/service.js';
-import { openStore } from '../../../services/coordination/node/member.js';
-import { readJournalKeys } from '../journal-keys.js';
-import { untilSignal } from '../shell.js';
-import { table } from '../text.js';
-import type { StoreCommand } from './arguments.js';
-import { serveGateway } from './gateway.js';
+import { connectStore, type ConnectedStore } from '../../../services/coordination/node/member.js';
+import { afterBackupText } from '../journal-next.js';
+import { untilSignal, type Streams } from '../shell.js';
+import { asText } from '../terminal.js';
+import { reportText, table } from '../text.js';
+import type { OperateCommand, Operation } from './cluster-arguments.js';
 import { connectionOf } from './connect.js';
 
-type StartCommand = Extract<StoreCommand, { readonly type: 'start' }>;
+/** How long the search for the leader takes at most, in milliseconds: several elections. */
+const LEADER_WITHIN_MS = 10_000;
 
-/** Runs a member until a signal ends it. */
-export async function runMember(call: StartCommand, print: (text: string) => void): Promise<void> {
-  const tell = (data: object, text: string): void => print(call.json ? `${JSON.stringify(data)}\n` : `${text}\n`);
-  const stopped = untilSignal();
-  const { id, directory, keys, join, store: choice, listen } = call;
-  const member = await openStore({
-    id,
-    directory,
-    join,
-    ...(await connectionOf(choice)),
-    ...(keys !== null && { encryption: await readJournalKeys(keys) }),
-    ...(listen !== null && { listen: parseAddress('--listen', listen) }),
-  });
-  try {
-    const gateway = call.etcdPort === null ? null : await serveGateway(member, call.etcdPort);
-    tell({ id, state: 'started' }, `${id} listens on ${listen ?? choice.members[id]}; waiting for the others`);
-    let told: string | null = null;
-    const tellLeader = (leader: string | null): void => {
-      if (leader !== told) tell({ id, leader }, leader === null ? 'no member leads' : `${leader} leads`);
-      told = leader;
-    };
-    tellLeader(member.status().leader); // a lone member may lead before the gateway listens
-    member.node.on('leader', tellLeader);
-    if (!stopped.aborted) await once(stopped, 'abort');
-    gateway?.closeAllConnections();
-    gateway?.close();
-  } finally {
-    await member.close();
-  }
-  tell({ id, state: 'stopped' }, `${id} has stopped`);
+/** How often long work says how far it is, in milliseconds. */
+const PROGRESS_MS = 2000;
+
+/** What an operation works with. */
+interface Operator {
+  readonly cluster: ConnectedStore;
+  /** Prints the result: as data, or for people. */
+  readonly tell: (data: object, text: string) => void;
+  readonly progress: (text: string) => void;
 }
 
-/** How the store is, for people. */
-export function statusText({ leader, members, problems, revision, keys, leases, bytes }: StoreStatus): string {
+/** Runs a command of `quorate cluster` on a cluster that runs. Returns the exit code: 1 when its status has a problem. */
+export async function operate({ store, group, operation, json }: OperateCommand, streams: Streams): Promise<number> {
+  const connection = { ...(await connectionOf(store)), ...(group !== null && { group }) };
+  await using cluster = await connectStore({ ...connection, callTimeoutMs: LEADER_WITHIN_MS });
+  const operator: Operator = {
+    cluster,
+    tell: (data, text) => streams.out(json ? `${JSON.stringify(data)}\n` : text),
+    progress: (text) => streams.error(`quorate: ${asText(text)}\n`),
+  };
+  if (operation.type === 'status') {
+    const status = group === null ? await statusOfStore(cluster) : inWords(await cluster.clusterStatus());
+    operator.tell(status, statusText(status));
+    return status.problems.length === 0 ? 0 : 1;
+  }
+  if (operation.type === 'transfer') {
+    const leader = await cluster.transferLeadership(operation.to);
+    operator.tell({ ok: true, leader }, `${asText(leader)} leads\n`);
+  } else if (operation.type === 'add') await add(operator, operation);
+  else if (operation.type === 'remove') await remove(operator, operation);
+  else await backUp(operator, operation.target);
+  return 0;
+}
+
+async function statusOfStore(store: ConnectedStore): Promise<StoreStatus> {
+  await store.clusterStatus().catch((error: unknown) => {
+    if (!isQuorateError(error, 'malformed')) throw error; // it says why no leader answers; members of version 0.1 do not know it
+  });
+  return storeStatus(store);
+}
+
+/** What the status of a state and of a store have in common. */
+type Status = Pick<StoreStatus, 'leader' | 'members' | 'problems'> & Partial<StoreStatus>;
+
+function inWords({ problems, ...status }: ClusterStatus): Status {
+  return { ...status, problems: problems.map(({ member, message, remedy }) => `${member}: ${message}; ${remedy}`) };
+}
+
+/** How a cluster is, for people. */
+export function statusText({ leader, members, problems, revision, keys, leases, bytes, maxBytes }: Status): string {
   const rows = members.map(({ id, address, voter, lag, silentMs }) => {
     const role = id === leader ? 'leads' : voter ? 'follows' : 'learns';
     return [id, role, address ?? '', id === leader ? '' : `${lag} entries behind, heard ${silentMs} ms ago`];
   });
-  const sizes = `revision ${revision}, ${keys} keys, ${leases} leases, ${bytes} bytes`;
-  return table(rows) + [sizes, ...problems.map((problem) => `PROBLEM ${problem}`), ''].join('\n');
+  const limit = maxBytes === undefined ? '' : ` of at most ${maxBytes}`;
+  const sizes =
+    revision === undefined ? [] : [`revision ${revision}, ${keys} keys, ${leases} leases, ${bytes} bytes${limit}`];
+  return table(rows) + [...sizes, ...problems.map((problem) => `PROBLEM ${asText(problem)}`), ''].join('\n');
+}
+
+async function add({ cluster, tell, progress }: Operator, operation: Operation & { type: 'add' }): Promise<void> {
+  const { id, address, force } = operation;
+  const role = operation.learner ? 'learner' : 'voter';
+  const end = new AbortController();
+  const stopTelling = every(systemClock, PROGRESS_MS, async () => {
+    const status = await cluster.clusterStatus({ signal: end.signal }).catch(() => null); // the change says what is wrong
+    const lag = status?.members.find((member) => member.id === id)?.lag;
+    const problem = status?.problems.find(({ member }) => member === id)?.message;
+    if (lag !== undefined) progress(problem ?? `${id} is ${lag} entries behind`);
+  });
+  try {
+    await cluster.changeMembers({ type: 'add', member: { id, address }, role }, { force });
+  } finally {
+    stopTelling();
+    end.abort();
+  }
+  tell({ ok: true, id, address, role }, `${asText(id)} is a ${role} at ${asText(address)}\n`);
+}
+
+async function remove({ cluster, tell }: Operator, { id, force }: Operation & { type: 'remove' }): Promise<void> {
+  requireMember(id, (await cluster.clusterStatus()).members);
+  await cluster.changeMembers({ type: 'remove', member: id }, { force });
+  tell({ ok: true, id, role: null }, `${asText(id)} is removed; stop it if it still runs\n`);
+}
+
+/** A misspelt name must not look like a removal. */
+function requireMember(id: string, members: readonly MemberStatus[]): void {
+  const ids = members.map((member) => member.id);
+  if (!ids.includes(id))
+    throw new QuorateError('not-found', `${id} is not a member; the members are ${ids.join(', ')}`);
+}
+
+async function backUp({ cluster, tell, progress }: Operator, target: string): Promise<void> {
+  const signal = untilSignal();
+  let far = 'the leader reads its journal';
+  const onProgress = (bytes: number, total: number): void => void (far = `${bytes} of ${total} bytes have arrived`);
+  const stopTelling = every(systemClock, PROGRESS_MS, async () => progress(far));
+  try {
+    const report = await cluster.backUp(target, { signal, onProgress });
+    tell({ ok: true, ...report }, reportText(report) + (await afterBackupText(report)));
+  } catch (error) {
+    throw signal.aborted ? new QuorateError('cancelled', `${signal.reason} ended the backup; nothing is kept`) : error;
+  } finally {
+    stopTelling();
+  }
 }

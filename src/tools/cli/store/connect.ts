@@ -10,7 +10,7 @@ import { connectRedis } from '../../../services/coordination/redis/connect.js';
 import type { CoordinationStore } from '../../../services/coordination/store.js';
 import { connectZooKeeper } from '../../../services/coordination/zookeeper/connect.js';
 import { numberOf, wrong } from '../shell.js';
-import type { StoreChoice } from './arguments.js';
+import type { StoreChoice } from './choice.js';
 import { driverUrl, readStoreUrl, type StoreUrl } from './url.js';
 
 interface Engine {

@@ -13,7 +13,7 @@ type Show = (value: string) => string;
 export async function runKeyCommand(
   store: CoordinationStore,
   { type, key, value, json }: KeyCommand,
-  { out, isTerminal = false }: Streams,
+  { out, isTerminal = false, closed }: Streams,
 ): Promise<number> {
   const tell = (data: object, text: string): void => out(json ? `${JSON.stringify(data)}\n` : text);
   const show: Show = isTerminal ? asText : (exact) => exact;
@@ -39,7 +39,7 @@ export async function runKeyCommand(
       return 0;
     }
     case 'watch': {
-      const signal = untilSignal();
+      const signal = untilSignal(closed);
       try {
         for await (const event of store.watch(key, { signal })) tell(plainEvent(event), eventText(event, show));
       } catch (error) {

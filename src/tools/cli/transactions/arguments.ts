@@ -1,6 +1,6 @@
 import type { CommitDecision } from '../../../services/transaction/commit/participant.js';
 import { parseOptions, shown, wrong } from '../shell.js';
-import { clusterOf, memberOf } from '../store/arguments.js';
+import { clusterOf, memberOf } from '../store/choice.js';
 
 export const TRANSACTION_OPTIONS = {
   database: { type: 'string' },

@@ -1,0 +1,59 @@
+import { checkNodeId } from '../../../base/core/node-id.js';
+import { shown, wrong, type parseOptions } from '../shell.js';
+
+/** What all commands that use a store take. */
+export const STORE_OPTIONS = {
+  store: { type: 'string' },
+  member: { type: 'string', multiple: true },
+  cluster: { type: 'string' },
+  'secret-file': { type: 'string' },
+  json: { type: 'boolean' },
+  help: { type: 'boolean', short: 'h' },
+} as const;
+
+/** Where the store is, as the call or the environment says. */
+export interface StoreChoice {
+  /** An address such as `etcd://127.0.0.1:2379`; `null` for members of an embedded store. */
+  readonly url: string | null;
+  /** The members of an embedded store with their addresses. */
+  readonly members: Readonly<Record<string, string>>;
+  /** The name of their cluster, where it is not the usual one. */
+  readonly cluster?: string | undefined;
+  readonly secretFile: string | null;
+}
+
+type StoreValues = ReturnType<typeof parseOptions<typeof STORE_OPTIONS>>['values'];
+
+/** Where the store is. Options come before the environment. @throws UsageError */
+export function storeChoice(values: StoreValues, environment: NodeJS.ProcessEnv): StoreChoice {
+  const { store, member = [] } = values;
+  const secretFile = values['secret-file'] ?? null;
+  if (store !== undefined && member.length > 0) throw wrong('--store and --member name two stores; give one of them');
+  const { QUORATE_STORE, QUORATE_MEMBERS = '' } = environment;
+  const texts = member.length > 0 ? member : QUORATE_MEMBERS.split(',').filter((text) => text !== '');
+  if (store === undefined && texts.length > 0) {
+    const members = Object.fromEntries(texts.map((text) => memberOf(text)));
+    return { url: null, members, cluster: clusterOf(values, environment), secretFile };
+  }
+  const url = store ?? QUORATE_STORE;
+  if (url === undefined) throw wrong('no store is given: use --member ID=HOST:PORT for each member, or --store URL');
+  if (values.cluster !== undefined)
+    throw wrong('--cluster belongs to --member; other engines take ?prefix= in --store');
+  return { url, members: {}, secretFile };
+}
+
+/** The name of the cluster that a call or the environment gives, if one does. @throws InvalidOptionError */
+export function clusterOf(
+  values: { readonly cluster?: string | undefined },
+  { QUORATE_CLUSTER: name = '' }: NodeJS.ProcessEnv,
+): string | undefined {
+  if (values.cluster !== undefined) return checkNodeId('--cluster', values.cluster);
+  return name === '' ? undefined : checkNodeId('QUORATE_CLUSTER', name);
+}
+
+/** A member with its address, as `--member` gives it. @throws UsageError */
+export function memberOf(text: string, option = '--member'): [id: string, address: string] {
+  const at = text.indexOf('=');
+  if (at > 0 && text.length > at + 1) return [text.slice(0, at), text.slice(at + 1)];
+  throw wrong(`${option} must be ID=HOST:PORT, such as a=10.0.0.1:4100, found ${shown(text)}`);
+}

@@ -1,0 +1,164 @@
+import { journalKeysOf, KEY_OPTIONS, type JournalKeys } from '../journal-keys.js';
+import { numberOf, parseOptions, shown, wrong } from '../shell.js';
+import { memberOf, STORE_OPTIONS, storeChoice, type StoreChoice } from './choice.js';
+
+const START_OPTIONS = {
+  id: { type: 'string' },
+  directory: { type: 'string' },
+  ...KEY_OPTIONS,
+  listen: { type: 'string' },
+  join: { type: 'boolean' },
+  rejoin: { type: 'boolean' },
+  moved: { type: 'boolean' },
+  'max-bytes': { type: 'string' },
+  'etcd-port': { type: 'string' },
+  'http-port': { type: 'string' },
+  'http-host': { type: 'string' },
+  'allow-host': { type: 'string', multiple: true },
+  'token-file': { type: 'string' },
+} as const;
+
+/** The options of all commands of `quorate cluster`. */
+export const CLUSTER_OPTIONS = {
+  ...STORE_OPTIONS,
+  ...START_OPTIONS,
+  group: { type: 'string' },
+  learner: { type: 'boolean' },
+  force: { type: 'boolean' },
+} as const;
+
+/** What `cluster start` was asked for. */
+export interface StartCommand {
+  readonly type: 'start';
+  readonly json: boolean;
+  readonly store: StoreChoice;
+  readonly id: string;
+  readonly directory: string;
+  readonly keys: JournalKeys | null;
+  readonly listen: string | null;
+  readonly join: boolean;
+  readonly rejoin: boolean;
+  readonly moved: boolean;
+  readonly maxBytes: number | null;
+  readonly etcdPort: number | null;
+  /** Where the page, the probes and the metrics are served. */
+  readonly http: { readonly port: number; readonly host: string } | null;
+  /** The names by which the page and the gateway are asked. */
+  readonly hosts: readonly string[];
+  readonly tokenFile: string | null;
+}
+
+/** What is done with a cluster that runs. */
+export type Operation =
+  | { readonly type: 'status' }
+  | {
+      readonly type: 'add';
+      readonly id: string;
+      readonly address: string;
+      readonly learner: boolean;
+      readonly force: boolean;
+    }
+  | { readonly type: 'remove'; readonly id: string; readonly force: boolean }
+  | { readonly type: 'transfer'; readonly to: string | null }
+  | { readonly type: 'backup'; readonly target: string };
+
+/** An operation, and the cluster that it is for. */
+export interface OperateCommand {
+  readonly type: 'operate';
+  readonly json: boolean;
+  readonly store: StoreChoice;
+  /** That of a replicated state; `null` for a store. */
+  readonly group: string | null;
+  readonly operation: Operation;
+}
+
+type Values = ReturnType<typeof parseOptions<typeof CLUSTER_OPTIONS>>['values'];
+
+const VERBS = ['start', 'status', 'add', 'remove', 'transfer', 'backup'] as const;
+type Verb = (typeof VERBS)[number];
+
+/** Which commands take an option. Scripts of version 0.1 may give those of `start` to `status` too. */
+const TAKEN_BY: Readonly<Record<string, readonly Verb[] | undefined>> = {
+  ...Object.fromEntries(Object.keys(START_OPTIONS).map((name) => [name, ['start', 'status']])),
+  group: VERBS.slice(1),
+  learner: ['add'],
+  force: ['add', 'remove'],
+};
+
+/** Understands what follows `cluster`. `null` for `--help`. @throws UsageError */
+export function clusterCommand(
+  args: readonly string[],
+  environment: NodeJS.ProcessEnv,
+): StartCommand | OperateCommand | null {
+  const { values, positionals } = parseOptions(args, CLUSTER_OPTIONS);
+  if (values.help === true) return null;
+  const [given, ...operands] = positionals;
+  const verb = VERBS.find((one) => one === given);
+  if (verb === undefined)
+    throw wrong(`cluster needs one of ${VERBS.join(', ')}, found ${given === undefined ? 'nothing' : shown(given)}`);
+  const stray = Object.keys(values).find((name) => TAKEN_BY[name]?.includes(verb) === false);
+  if (stray !== undefined) throw wrong(`--${stray} is not an option of cluster ${verb}`);
+  if ((verb === 'start' || verb === 'status') && operands.length > 0)
+    throw wrong(`cluster ${verb} takes options only, found ${operands.map(shown).join(' ')}`);
+  if (verb === 'start') return startCommand(values, storeChoice(values, environment));
+  const operation = operationOf(verb, operands, values);
+  const store = storeChoice(values, environment);
+  if (store.url !== null) {
+    const remedy = 'name them with --member ID=HOST:PORT, or ask the tools of the other engine';
+    throw wrong(`cluster ${verb} is for members that quorate runs, not for --store or QUORATE_STORE: ${remedy}`);
+  }
+  return { type: 'operate', json: values.json ?? false, store, group: values.group ?? null, operation };
+}
+
+function operationOf(verb: Exclude<Verb, 'start'>, operands: readonly string[], values: Values): Operation {
+  const { learner = false, force = false } = values;
+  const one = (what: string): string => {
+    if (operands.length === 1 && operands[0] !== '') return operands[0]!;
+    throw wrong(`cluster ${verb} takes one ${what}, found ${operands.map(shown).join(' ') || 'nothing'}`);
+  };
+  switch (verb) {
+    case 'status':
+      return { type: verb };
+    case 'add': {
+      const [id, address] = memberOf(one('ID=HOST:PORT'), 'the member of cluster add');
+      return { type: verb, id, address, learner, force };
+    }
+    case 'remove':
+      return { type: verb, id: one('ID'), force };
+    case 'transfer':
+      return { type: verb, to: operands.length === 0 ? null : one('ID') };
+    case 'backup':
+      return { type: verb, target: one('TARGET') };
+  }
+}
+
+function startCommand(values: Values, store: StoreChoice): StartCommand {
+  const keys = journalKeysOf(values);
+  const { id, directory, listen = null, join = false, rejoin = false, moved = false, json = false } = values;
+  if (id === undefined) throw wrong('--id must name this member');
+  if (directory === undefined) throw wrong('--directory must say where this member keeps its journal');
+  if (store.url !== null) throw wrong('a cluster is started with --member for each member, not with --store');
+  if (!Object.hasOwn(store.members, id))
+    throw wrong(`--member must name this member too, such as --member ${id}=10.0.0.1:4100`);
+  if (rejoin && Object.keys(store.members).length === 1) throw wrong('--rejoin needs --member for the others too');
+  const number = (option: 'max-bytes' | 'etcd-port', max: number, min = 0): number | null =>
+    values[option] === undefined ? null : numberOf(`--${option}`, values[option], max, min);
+  const limits = { maxBytes: number('max-bytes', Number.MAX_SAFE_INTEGER, 1), etcdPort: number('etcd-port', 65_535) };
+  const guards = { hosts: values['allow-host'] ?? [], tokenFile: values['token-file'] ?? null };
+  const http = httpOf(values);
+  if (http === null && limits.etcdPort === null && (guards.hosts.length > 0 || guards.tokenFile !== null))
+    throw wrong('--token-file and --allow-host need --http-port or --etcd-port');
+  return { type: 'start', json, store, id, directory, keys, listen, join, rejoin, moved, http, ...limits, ...guards };
+}
+
+function httpOf({ 'http-port': port, 'http-host': host, 'token-file': tokenFile }: Values): StartCommand['http'] {
+  if (port === undefined) {
+    if (host === undefined) return null;
+    throw wrong('--http-host needs --http-port');
+  }
+  if (host !== undefined && tokenFile === undefined)
+    throw wrong(
+      '--http-host needs --token-file, with 16 or more random characters, since other machines may reach the page',
+    );
+  return { port: numberOf('--http-port', port, 65_535), host: host ?? '127.0.0.1' };
+}

@@ -1,0 +1,115 @@
+import { once } from 'node:events';
+import { readTextFile } from '../../../base/config/node/text-file.js';
+import { parseAddress } from '../../../base/core/address.js';
+import { deferred, unlessAborted } from '../../../base/waiting/index.js';
+import type { MemberProblem } from '../../../replication/log/problems.js';
+import { every } from '../../../replication/state/every.js';
+import type { StoreMember } from '../../../services/coordination/embedded/replica.js';
+import { openStore } from '../../../services/coordination/node/member.js';
+import { openInspection, type OpenInspectionOptions } from '../../inspect/node/open.js';
+import { raftMetrics, sessionMetrics, storeMetrics } from '../../metrics/collectors/raft.js';
+import { Metrics } from '../../metrics/metrics.js';
+import { readJournalKeys } from '../journal-keys.js';
+import { untilSignal, type Streams } from '../shell.js';
+import { asText } from '../terminal.js';
+import type { StartCommand } from './cluster-arguments.js';
+import { connectionOf } from './connect.js';
+import { serveGateway } from './gateway.js';
+
+/** Prints what happens: as data, or for people. */
+type Tell = (data: object, text: string) => void;
+
+/** A problem is printed when two looks in a row find it, so an election is none. In milliseconds. */
+const LOOK_MS = 3000;
+
+/** Runs a member until a signal ends it. @throws what it cannot start for, or fails of */
+export async function runMember(call: StartCommand, { out, error }: Streams): Promise<void> {
+  const tell: Tell = (data, text) => out(`${call.json ? JSON.stringify({ id, ...data }) : asText(text)}\n`);
+  const { id, rejoin, listen, store, tokenFile } = call;
+  const token = tokenFile === null ? {} : { token: (await readTextFile(tokenFile)).trim() };
+  const guards = { hosts: call.hosts, ...token };
+  if (rejoin) error(`quorate: ${id} asks the others to take it back, if its directory is empty\n`);
+  const early = rejoin ? null : untilSignal(); // asking the others may take long, and a signal then ends the process at once
+  const member = await open(call);
+  const stopped = early ?? untilSignal();
+  const failure = deferred<never>();
+  member.node.on('failed', failure.reject);
+  const ended = unlessAborted(failure.promise, stopped).catch((reason: unknown) =>
+    stopped.aborted ? null : { reason },
+  );
+  const opened: { close(): unknown }[] = [member];
+  try {
+    if (call.etcdPort !== null) opened.push(closing(await serveGateway(member, call.etcdPort, guards)));
+    const page = call.http && (await openInspection({ store: member }, pageOptions(member, call, tell, guards)));
+    if (page !== null) opened.push(page);
+    const where = `${id} listens on ${listen ?? store.members[id]}${page === null ? '' : `, with its page at ${page.url}`}`;
+    tell({ state: 'started', ...(page !== null && { url: page.url }) }, `${where}; waiting for the others`);
+    tellChanges(member, tell);
+    opened.push({ close: tellProblems(member, error) });
+    const failed = await ended;
+    if (failed !== null) throw failed.reason;
+  } finally {
+    for (const part of opened.reverse()) await part.close();
+  }
+  tell({ state: 'stopped' }, `${id} has stopped`);
+}
+
+async function open(call: StartCommand): Promise<StoreMember> {
+  const { id, directory, keys, join, rejoin, moved, store, listen, maxBytes } = call;
+  return openStore({
+    ...{ id, directory, join, rejoin, moved },
+    ...(await connectionOf(store)),
+    ...(keys !== null && { encryption: await readJournalKeys(keys) }),
+    ...(listen !== null && { listen: parseAddress('--listen', listen) }),
+    ...(maxBytes !== null && { maxBytes }),
+  });
+}
+
+function closing(server: Awaited<ReturnType<typeof serveGateway>>): { close(): Promise<unknown> } {
+  return { close: () => (server.close().closeAllConnections(), once(server, 'close')) };
+}
+
+function pageOptions(member: StoreMember, { http }: StartCommand, tell: Tell, guards: object): OpenInspectionOptions {
+  const metrics = new Metrics();
+  metrics.add(raftMetrics(member));
+  metrics.add(storeMetrics(member));
+  metrics.add(sessionMetrics(member));
+  return {
+    ...http,
+    ...guards,
+    metrics,
+    onCommand: (command) => tell({ command }, `command ${JSON.stringify(command)}`),
+  };
+}
+
+/** Prints who leads, and what this member is after a change of members. */
+function tellChanges({ node }: StoreMember, tell: Tell): void {
+  const roleOf = (): string => {
+    const { id, members, learners } = node.status();
+    return members.includes(id) ? 'a voter' : learners.includes(id) ? 'a learner' : 'no member';
+  };
+  let [toldLeader, toldRole] = [null as string | null, roleOf()];
+  const look = (): void => {
+    const [{ id, leader }, role] = [node.status(), roleOf()];
+    if (role !== toldRole) tell({ role: role.replace('a ', '') }, `${id} is ${role} now`);
+    if (leader !== toldLeader) tell({ leader }, leader === null ? 'no member leads' : `${leader} leads`);
+    [toldLeader, toldRole] = [leader, role];
+  };
+  look(); // a lone member may lead already
+  node.on('leader', look).on('members', look);
+}
+
+/** Prints each lasting problem once, and when all are over. Returns what ends that. */
+function tellProblems(member: StoreMember, print: Streams['error']): () => void {
+  const keyOf = ({ member: id, reason }: MemberProblem): string => `${id} ${reason}`;
+  let [seen, told] = [new Set<string>(), new Set<string>()];
+  return every(member.clock, LOOK_MS, async () => {
+    const { problems } = member.status();
+    const lasting = problems.filter((problem) => seen.has(keyOf(problem)));
+    for (const problem of lasting.filter((one) => !told.has(keyOf(one))))
+      print(`quorate: PROBLEM ${asText(`${problem.message}; ${problem.remedy}`)}\n`);
+    if (told.size > 0 && problems.length === 0) print('quorate: no problems any more\n');
+    seen = new Set(problems.map(keyOf));
+    if (lasting.length > 0 || problems.length === 0) told = new Set(lasting.map(keyOf));
+  });
+}

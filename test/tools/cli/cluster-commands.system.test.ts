@@ -1,0 +1,100 @@
+import { describe, expect, it } from 'vitest';
+import { bundledForTests } from '../../process/bundle.js';
+import { MEMBERS, onCall, Operator } from './operator.js';
+
+const program = bundledForTests(['src/tools/cli/main.ts']);
+const START_C = 'quorate cluster start --id c --directory /var/lib/quorate/c';
+const TOKEN = 'sixteen-characters-and-more';
+
+/** A cluster of one. */
+async function alone(flags = ''): Promise<Operator> {
+  const operator = await Operator.open(program('main'));
+  await operator.type('export QUORATE_MEMBERS=c=10.0.0.3:4100');
+  await operator.type(`sh -c 'echo ${TOKEN} > /var/lib/token'`);
+  await operator.type(`${START_C} ${flags}`);
+  return operator;
+}
+
+describe('quorate cluster', { timeout: 120_000 }, () => {
+  it('goes on when nobody reads its output any more', async () => {
+    const operator = await onCall(program('main'));
+    for (const { child } of operator.members.values())
+      for (const stream of [child.stdout, child.stderr]) stream!.destroy();
+    await operator.type('quorate cluster transfer b');
+    await operator.type('quorate cluster transfer c');
+    await operator.expectWell(MEMBERS);
+  });
+
+  it('refuses to remove a live member while another is dead', async () => {
+    const operator = await onCall(program('main'));
+    await operator.kill('c');
+    const { code, text } = await operator.run('quorate cluster remove b');
+    expect([code, text]).toEqual([1, expect.stringContaining('start or remove c first')]);
+  });
+
+  it('refuses to rejoin under the name of a member that works', async () => {
+    const operator = await onCall(program('main'));
+    const second = `QUORATE_MEMBERS=${MEMBERS.replace('10.0.0.3', '10.0.0.4')} ${START_C}-again --rejoin`;
+    expect(await operator.run(second)).toMatchObject({ code: 1, text: expect.stringContaining('[member-running]') });
+    await operator.expectWell(MEMBERS);
+  });
+
+  it('starts with --rejoin without the others, while the member has its journal', async () => {
+    const operator = await onCall(program('main'));
+    await operator.kill('a', 'b', 'c');
+    await operator.type(`${START_C} --rejoin`);
+    await operator.type('quorate cluster start --id a --directory /var/lib/quorate/a');
+    expect(await operator.run('quorate kv get greeting')).toEqual({ code: 0, text: 'hello\n' });
+  });
+
+  it('makes a voter of a member whose return was interrupted', async () => {
+    const operator = await onCall(program('main'));
+    await operator.type('quorate cluster add c=10.0.0.3:4100 --learner');
+    await operator.kill('c');
+    await operator.type(`${START_C} --rejoin`);
+    await operator.expectWell(MEMBERS);
+  });
+
+  it('serves probes and metrics to all, and the status only with the token', async () => {
+    const operator = await alone('--http-port 0 --token-file /var/lib/token');
+    const [url] = /http:[^;]+/.exec(operator.members.get('c')!.text)!;
+    await expect.poll(async () => (await fetch(`${url}readyz`)).status).toBe(200);
+    expect(await (await fetch(`${url}metrics`)).text()).toMatch(
+      /^quorate_raft_has_leader.* 1$[^]*^quorate_store_bytes/m,
+    );
+    const statusWith = async (token: string) =>
+      (await fetch(`${url}cluster`, { headers: { authorization: `Bearer ${token}` } })).status;
+    expect([await statusWith('wrong'), await statusWith(TOKEN)]).toEqual([401, 200]);
+  });
+
+  it('ends with 0 at SIGTERM, with the page and the gateway open', async () => {
+    const member = (await alone('--http-port 0 --etcd-port 0')).members.get('c')!;
+    member.child.kill('SIGTERM');
+    expect(await member.ended).toBe(0);
+  });
+
+  it('ends with 1 when its page cannot listen', async () => {
+    const operator = await alone();
+    const taken = operator.here('10.0.0.3:4100').split(':')[1]!;
+    const flags = `--member d=10.0.0.4:4100 --etcd-port 0 --http-port ${taken}`;
+    const failed = await operator.run(`quorate cluster start --id d --directory /var/lib/quorate/d ${flags}`);
+    expect(failed).toEqual({ code: 1, text: expect.stringContaining('[address-in-use]') });
+  });
+});
+
+describe('a command whose output is closed', { timeout: 60_000 }, () => {
+  it('ends if it is a watch', async () => {
+    const operator = await alone();
+    await operator.type('quorate kv put greeting hello');
+    const watch = operator.start('quorate kv watch');
+    await expect.poll(() => watch.text).toContain('hello');
+    watch.child.stdout!.destroy();
+    await operator.type('quorate kv put greeting again');
+    expect(await watch.ended).toBe(0);
+  });
+
+  it.runIf(process.platform === 'linux')('ends with 1 if a file could not take it', async () => {
+    const { code, text } = await (await Operator.open(program('main'))).run('quorate help > /dev/full');
+    expect([code, text]).toEqual([1, expect.stringContaining('standard output cannot be written')]);
+  });
+});

@@ -1,0 +1,120 @@
+import { writeFileSync } from 'node:fs';
+import { describe, expect, it } from 'vitest';
+import { bundledForTests } from '../../process/bundle.js';
+import { MEMBERS, onCall, type Operator } from './operator.js';
+
+const program = bundledForTests(['src/tools/cli/main.ts']);
+const START_C = 'quorate cluster start --id c --directory /var/lib/quorate/c';
+
+async function expectData(operator: Operator): Promise<void> {
+  expect(await operator.run('quorate kv get greeting')).toEqual({ code: 0, text: 'hello\n' });
+}
+
+async function takeToken(operator: Operator): Promise<bigint> {
+  return BigInt((await operator.run('quorate lock job -- printenv QUORATE_TOKEN')).text);
+}
+
+describe('the commands of the guide', { timeout: 180_000 }, () => {
+  it('replace a member that lost its disk, under its name and under another', async () => {
+    const operator = await onCall(program('main'));
+    const next = operator.read('disasters/lost-disk');
+    await operator.kill('c');
+    await operator.type('rm -r /var/lib/quorate/c');
+    await next();
+    expect(await operator.run(START_C)).toMatchObject({ code: 1, text: expect.stringContaining('[journal-lost]') });
+    await next();
+    await operator.expectWell(MEMBERS);
+    await operator.kill('c');
+    await next();
+    await operator.expectWell('a=10.0.0.1:4100,b=10.0.0.2:4100,d=10.0.0.4:4100');
+    await operator.kill('a');
+    await expectData(operator);
+  });
+
+  it('found a cluster on the one member that is left', async () => {
+    const operator = await onCall(program('main'));
+    const next = operator.read('disasters/lost-majority');
+    await operator.kill('b', 'c');
+    await next();
+    await operator.kill('a');
+    await next();
+    await next();
+    await expectData(operator);
+  });
+
+  it('restore a backup, after which tokens are above all earlier ones', async () => {
+    const operator = await onCall(program('main'));
+    const next = operator.read('disasters/restore');
+    await next();
+    await takeToken(operator);
+    const last = await takeToken(operator);
+    await operator.kill('a', 'b', 'c');
+    await next();
+    await next();
+    await expectData(operator);
+    expect(await takeToken(operator)).toBeGreaterThan(last);
+  });
+
+  it('bring back a member that could not write, and make room in the store', async () => {
+    const operator = await onCall(program('main'));
+    const next = operator.read('disasters/full-disk');
+    await operator.kill('c');
+    await operator.type(START_C, `trap '' XFSZ; ulimit -f 1`);
+    await operator.type(`quorate kv put reports/last-year ${'x'.repeat(2000)}`);
+    expect(await operator.members.get('c')!.ended).toBe(1);
+    await next();
+    await next();
+    await next();
+    await operator.kill('c');
+    await next();
+    await operator.type('quorate cluster transfer c');
+    expect((await operator.run('quorate cluster status')).text).toContain('of at most 1000000000');
+  });
+
+  it('notice a member on an old copy, and give it the log anew', async () => {
+    const operator = await onCall(program('main'));
+    const next = operator.read('disasters/old-copy');
+    await operator.kill('c');
+    await operator.type('cp -r /var/lib/quorate/c /backups/snapshot');
+    await operator.type(START_C);
+    await operator.type('quorate kv put later yes');
+    await expect.poll(async () => (await operator.run('quorate cluster status')).text).toMatch(/^c .* 0 entries/m);
+    await operator.kill('c');
+    await operator.type('rm -r /var/lib/quorate/c');
+    await operator.type('mv /backups/snapshot /var/lib/quorate/c');
+    await operator.type(START_C);
+    await expect.poll(async () => (await operator.run('quorate cluster status')).text).toContain('confirmed');
+    await next();
+    await operator.kill('c');
+    await next();
+    await operator.expectWell(MEMBERS);
+  });
+
+  it('move one member, and then all', async () => {
+    const operator = await onCall(program('main'));
+    const next = operator.read('disasters/new-addresses');
+    await operator.kill('c');
+    await next();
+    await operator.expectWell('a=10.0.0.1:4100,b=10.0.0.2:4100,c=10.0.1.3:4100');
+    await operator.kill('a', 'b', 'c');
+    await next();
+    await operator.expectWell('a=10.0.2.1:4100,b=10.0.2.2:4100,c=10.0.2.3:4100');
+    await expectData(operator);
+  });
+
+  it('notice a wrong clock, and that it is right again', async () => {
+    const operator = await onCall(program('main'));
+    const next = operator.read('disasters/wrong-clock');
+    const clock = `const { now } = Date; let ms = 3600000; Date.now = () => now() + ms; process.on('SIGUSR2', () => (ms = 0));`;
+    writeFileSync(operator.here('/var/lib/clock.cjs'), clock);
+    await operator.kill('c');
+    await operator.type(`NODE_OPTIONS=--require=/var/lib/clock.cjs ${START_C}`);
+    await expect
+      .poll(async () => (await operator.run('quorate cluster status')).text, { timeout: 60_000 })
+      .toContain('clock');
+    await next();
+    await next();
+    operator.members.get('c')!.child.kill('SIGUSR2');
+    await next();
+  });
+});

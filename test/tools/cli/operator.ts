@@ -1,0 +1,122 @@
+import { spawn, type ChildProcess } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, onTestFinished } from 'vitest';
+import { temporaryDirectory } from '../../io/storage/temporary-place.js';
+import { freePorts } from '../../process/free-ports.js';
+
+/** A command that was started. */
+export interface Started {
+  readonly child: ChildProcess;
+  /** All that it has printed so far. */
+  text: string;
+  /** Its exit code, once its output has ended. */
+  readonly ended: Promise<number | null>;
+}
+
+const PATIENCE = { timeout: 60_000, interval: 100 };
+
+/** A shell with the command `quorate`. The machines of the guide are ports of this one, and their folders are temporary. */
+export class Operator {
+  readonly members = new Map<string, Started>();
+  readonly #environment: NodeJS.ProcessEnv;
+  readonly #root: string;
+  readonly #ports: number[];
+  readonly #machines: string[] = [];
+
+  /** @param main - the bundled command */
+  static async open(main: string): Promise<Operator> {
+    const root = await temporaryDirectory();
+    for (const folder of ['bin', 'backups', 'var/lib/quorate']) mkdirSync(join(root, folder), { recursive: true });
+    writeFileSync(join(root, 'bin/quorate'), `#!/bin/sh\nexec "${process.execPath}" "${main}" "$@"\n`, { mode: 0o755 });
+    return new Operator(root, await freePorts(8));
+  }
+
+  private constructor(root: string, ports: number[]) {
+    this.#root = root;
+    this.#ports = ports;
+    this.#environment = { PATH: `${root}/bin:${process.env['PATH']}` };
+  }
+
+  /** A text of the guide, with the addresses and folders of this machine. */
+  here(text: string): string {
+    const addressOf = (machine: string): string => {
+      if (!this.#machines.includes(machine)) this.#machines.push(machine);
+      return `127.0.0.1:${this.#ports[this.#machines.indexOf(machine)]}`;
+    };
+    return text.replace(/10\.0\.\d\.\d:\d+/g, addressOf).replace(/\/var\/lib\/|\/backups\//g, `${this.#root}$&`);
+  }
+
+  /** Starts a command line. It is killed after the test. */
+  start(line: string, before = ''): Started {
+    const child = spawn('sh', ['-c', `${before}\nexec env ${this.here(line)}`], {
+      env: this.#environment,
+      cwd: this.#root,
+    });
+    const started: Started = { child, text: '', ended: once(child, 'close').then(([code]) => code as number | null) };
+    for (const stream of [child.stdout, child.stderr]) stream.on('data', (data) => (started.text += String(data)));
+    onTestFinished(async () => void (child.kill('SIGKILL'), await started.ended));
+    return started;
+  }
+
+  /** Runs a command line to its end. */
+  async run(line: string): Promise<{ code: number | null; text: string }> {
+    const started = this.start(line);
+    return { code: await started.ended, text: started.text };
+  }
+
+  /** Types a line of the guide. Members run on; a status is asked for until it is as the comment says. */
+  async type(line: string, before = ''): Promise<void> {
+    const [, name, value] = /^export (\w+)=(\S+)$/.exec(line) ?? [];
+    if (name !== undefined) return void (this.#environment[name] = this.here(value!));
+    const id = /quorate cluster start --id (\w+)/.exec(line)?.[1];
+    if (id !== undefined) {
+      const member = this.start(line, before);
+      this.members.set(id, member);
+      return expect.poll(() => member.text, PATIENCE).toContain(`${id} listens on`);
+    }
+    const expected = { code: line.includes('# ends with 1') ? 1 : 0, text: expect.any(String) as string };
+    if (line.startsWith('quorate cluster status')) await expect.poll(() => this.run(line), PATIENCE).toEqual(expected);
+    else expect(await this.run(line)).toEqual(expected);
+  }
+
+  /** Returns a function that types the next block of commands of a page. The test fails if it leaves one out. */
+  read(page: string): () => Promise<void> {
+    const text = readFileSync(new URL(`../../../docs/guide/${page}.md`, import.meta.url), 'utf8');
+    const blocks = Array.from(text.matchAll(/^```bash\n([^]*?)\n```$/gm), ([, block]) => block!);
+    onTestFinished(() => void expect(blocks).toEqual([]));
+    return async () => {
+      for (const line of blocks.shift()!.split('\n')) await this.type(line);
+    };
+  }
+
+  /** Ends members as a power cut does. */
+  async kill(...ids: readonly string[]): Promise<void> {
+    for (const id of ids) this.members.get(id)!.child.kill('SIGKILL');
+    for (const id of ids) await this.members.get(id)!.ended;
+  }
+
+  /** Waits until the members are these, all vote, and nothing is wrong. @param members - each as `ID=HOST:PORT` */
+  async expectWell(members: string): Promise<void> {
+    const found = async (): Promise<string> => {
+      const { code, text } = await this.run('quorate cluster status --json');
+      if (code !== 0) return text;
+      const status = JSON.parse(text) as { members: { id: string; address: string; voter: boolean }[] };
+      return String(status.members.map(({ id, address, voter }) => (voter ? `${id}=${address}` : id)).sort());
+    };
+    await expect.poll(found, PATIENCE).toBe(this.here(members));
+  }
+}
+
+/** The members of the guide. */
+export const MEMBERS = 'a=10.0.0.1:4100,b=10.0.0.2:4100,c=10.0.0.3:4100';
+
+/** Starts the cluster of the guide, with `a` as its leader and one key. */
+export async function onCall(main: string): Promise<Operator> {
+  const operator = await Operator.open(main);
+  await operator.read('operations')();
+  await operator.type('quorate cluster transfer a');
+  await operator.type('quorate kv put greeting hello');
+  return operator;
+}
