@@ -59,8 +59,8 @@ describe('the commands of the guide', { timeout: 180_000 }, () => {
     const operator = await onCall(program('main'));
     const next = operator.read('disasters/full-disk');
     await operator.kill('c');
-    await operator.type(START_C, `trap '' XFSZ; ulimit -f 1`);
-    await operator.type(`quorate kv put reports/last-year ${'x'.repeat(2000)}`);
+    await operator.type(START_C, `trap '' XFSZ; ulimit -f 64`);
+    await operator.type(`quorate kv put reports/last-year ${'x'.repeat(100_000)}`);
     expect(await operator.members.get('c')!.ended).toBe(1);
     await next();
     await next();
