@@ -124,7 +124,7 @@ export class StateService {
   }
 }
 
-/** What any member answers, whoever leads. */
+/** What any member answers, also a follower. */
 type Question = QueryRequest | WatchRequest | typeof READ;
 
 function parseQuestion(body: unknown): Question | null {

@@ -62,7 +62,7 @@ export class CallLog {
       data,
     });
     const answers = this.#applyCommands(commandsIn(entry.data).map(numbered));
-    // The log carries it to whoever proposed the batch, which knows that there is a list.
+    // The log carries it to the member that proposed the batch, which knows that there is a list.
     return isBatch(entry.data) ? (answers as unknown as Answer) : answers[0]!;
   }
 
