@@ -8,7 +8,7 @@ import type { Network } from './relay.js';
 export const ELECTION_MS = 500;
 
 /** After so many election timeouts, an answer counts as one that never came. */
-export const LIMIT = 10;
+const LIMIT = 10;
 
 /** How long a cut lasts, and how long a cluster rests before a fault, in election timeouts. */
 const CUT = 3;

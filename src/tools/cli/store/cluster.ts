@@ -64,7 +64,7 @@ function inWords({ problems, ...status }: ClusterStatus): Status {
 }
 
 /** How a cluster is, for people. */
-export function statusText({ leader, members, problems, revision, keys, leases, bytes, maxBytes }: Status): string {
+function statusText({ leader, members, problems, revision, keys, leases, bytes, maxBytes }: Status): string {
   const rows = members.map(({ id, address, voter, lag, silentMs }) => {
     const role = id === leader ? 'leads' : voter ? 'follows' : 'learns';
     return [id, role, address ?? '', id === leader ? '' : `${lag} entries behind, heard ${silentMs} ms ago`];
