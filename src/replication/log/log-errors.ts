@@ -134,7 +134,7 @@ export function journalLostError(id: NodeId, by: NodeId): QuorateError {
 /** What to do with a member whose journal cannot be trusted. */
 export function rejoinRemedy(id: NodeId, page: 'lost-disk' | 'old-copy'): string {
   const start = 'start it with "quorate cluster start --rejoin" or the option rejoin: true of openMember';
-  return `stop ${id}, delete its folder, and ${start} ${seePage(page)}`;
+  return `stop ${id}, move its folder away, and ${start} ${seePage(page)}`;
 }
 
 /** Names the page of the guide that has the steps for a disaster. */

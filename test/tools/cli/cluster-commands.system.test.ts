@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { bundledForTests } from '../../process/bundle.js';
-import { MEMBERS, onCall, Operator } from './operator.js';
+import { MEMBERS, onCall, Operator, PATIENCE } from './operator.js';
 
 const program = bundledForTests(['src/tools/cli/main.ts']);
 const START_C = 'quorate cluster start --id c --directory /var/lib/quorate/c';
@@ -55,10 +55,38 @@ describe('quorate cluster', { timeout: 120_000 }, () => {
     await operator.expectWell(MEMBERS);
   });
 
+  it('leaves a directory empty when --rejoin has a wrong name of the cluster', async () => {
+    const operator = await onCall(program('main'));
+    await operator.kill('c');
+    await operator.type('rm -r /var/lib/quorate/c');
+    const misspelt = operator.start(`${START_C} --rejoin --cluster shop`);
+    await expect.poll(() => misspelt.text, PATIENCE).toContain('refuse');
+    misspelt.child.kill('SIGINT');
+    await misspelt.ended;
+    await operator.type(`${START_C} --rejoin`);
+    await operator.expectWell(MEMBERS);
+  });
+
+  it('says that the cluster has a wrong address of a member', async () => {
+    const operator = await onCall(program('main'));
+    await operator.type('quorate cluster add c=10.0.0.9:4100');
+    const told = operator.here('the other members call it at 10.0.0.9:4100');
+    expect((await operator.run('quorate cluster status')).text).toContain(told);
+    await expect.poll(() => operator.members.get('c')!.text, PATIENCE).toContain(told);
+  });
+
+  it('says that a given member is none', async () => {
+    const operator = await onCall(program('main'));
+    await operator.type('quorate cluster remove c');
+    expect((await operator.run('quorate cluster status')).text).toContain(
+      'NOTE c is in your list, but it is not a member',
+    );
+  });
+
   it('serves probes and metrics to all, and the status only with the token', async () => {
     const operator = await alone('--http-port 0 --token-file /var/lib/token');
     const [url] = /http:[^;]+/.exec(operator.members.get('c')!.text)!;
-    await expect.poll(async () => (await fetch(`${url}readyz`)).status).toBe(200);
+    await expect.poll(async () => (await fetch(`${url}readyz`)).status, PATIENCE).toBe(200);
     expect(await (await fetch(`${url}metrics`)).text()).toMatch(
       /^quorate_raft_has_leader.* 1$[^]*^quorate_store_bytes/m,
     );
@@ -82,12 +110,20 @@ describe('quorate cluster', { timeout: 120_000 }, () => {
   });
 });
 
+describe('quorate lock --wait', { timeout: 60_000 }, () => {
+  it('gives up on a store that is away', async () => {
+    const operator = await Operator.open(program('main'));
+    const { code, text } = await operator.run('quorate lock job --wait 0.1 --member a=10.0.0.1:4100 -- true');
+    expect([code, text]).toEqual([1, expect.stringContaining('check that the store runs')]);
+  });
+});
+
 describe('a command whose output is closed', { timeout: 60_000 }, () => {
   it('ends if it is a watch', async () => {
     const operator = await alone();
     await operator.type('quorate kv put greeting hello');
     const watch = operator.start('quorate kv watch');
-    await expect.poll(() => watch.text).toContain('hello');
+    await expect.poll(() => watch.text, PATIENCE).toContain('hello');
     watch.child.stdout!.destroy();
     await operator.type('quorate kv put greeting again');
     expect(await watch.ended).toBe(0);

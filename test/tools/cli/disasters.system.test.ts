@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { bundledForTests } from '../../process/bundle.js';
-import { MEMBERS, onCall, type Operator } from './operator.js';
+import { MEMBERS, onCall, PATIENCE, type Operator } from './operator.js';
 
 const program = bundledForTests(['src/tools/cli/main.ts']);
 const START_C = 'quorate cluster start --id c --directory /var/lib/quorate/c';
@@ -78,12 +78,14 @@ describe('the commands of the guide', { timeout: 180_000 }, () => {
     await operator.type('cp -r /var/lib/quorate/c /backups/snapshot');
     await operator.type(START_C);
     await operator.type('quorate kv put later yes');
-    await expect.poll(async () => (await operator.run('quorate cluster status')).text).toMatch(/^c .* 0 entries/m);
+    await expect
+      .poll(async () => (await operator.run('quorate cluster status')).text, PATIENCE)
+      .toMatch(/^c .* 0 entries/m);
     await operator.kill('c');
     await operator.type('rm -r /var/lib/quorate/c');
     await operator.type('mv /backups/snapshot /var/lib/quorate/c');
     await operator.type(START_C);
-    await expect.poll(async () => (await operator.run('quorate cluster status')).text).toContain('confirmed');
+    await expect.poll(async () => (await operator.run('quorate cluster status')).text, PATIENCE).toContain('confirmed');
     await next();
     await operator.kill('c');
     await next();
@@ -109,9 +111,7 @@ describe('the commands of the guide', { timeout: 180_000 }, () => {
     writeFileSync(operator.here('/var/lib/clock.cjs'), clock);
     await operator.kill('c');
     await operator.type(`NODE_OPTIONS=--require=/var/lib/clock.cjs ${START_C}`);
-    await expect
-      .poll(async () => (await operator.run('quorate cluster status')).text, { timeout: 60_000 })
-      .toContain('clock');
+    await expect.poll(async () => (await operator.run('quorate cluster status')).text, PATIENCE).toContain('clock');
     await next();
     await next();
     operator.members.get('c')!.child.kill('SIGUSR2');

@@ -15,7 +15,8 @@ export interface Started {
   readonly ended: Promise<number | null>;
 }
 
-const PATIENCE = { timeout: 60_000, interval: 100 };
+/** For what takes an election or two, on a busy machine. */
+export const PATIENCE = { timeout: 60_000, interval: 100 };
 
 /** A shell with the command `quorate`. The machines of the guide are ports of this one, and their folders are temporary. */
 export class Operator {

@@ -25,7 +25,7 @@ import {
 import { BackupServer } from './backup-server.js';
 import { CLUSTER, connect, CONNECT_KEYS, TRANSPORT_KEYS, type ConnectionOptions } from './connect.js';
 import { moveTo } from './moved.js';
-import { forgetFormerRun, hasHistory, regainVote, type Returning } from './rejoin.js';
+import { checkName, forgetFormerRun, hasHistory, regainVote, type Returning } from './rejoin.js';
 
 /** The options of `openMember`, without `STATE_KEYS`. */
 export const MEMBER_KEYS =
@@ -141,8 +141,7 @@ async function openMemberBy<State extends AnyState, Node extends ReplicaNode>(
   const { id, directory, rejoin = false, encryption } = options;
   const join = rejoin || options.join === true;
   const openFile = (): Promise<FileJournal> => openFileJournal({ directory, cluster, node: id });
-  let file = await openFile();
-  const opened: { close(): Promise<void> }[] = [{ close: () => file.close() }];
+  const opened: { close(): Promise<void> }[] = [];
   const closeAll = async (): Promise<void> => {
     for (const part of opened.splice(0).reverse()) await part.close();
   };
@@ -150,6 +149,9 @@ async function openMemberBy<State extends AnyState, Node extends ReplicaNode>(
   try {
     const returning = rejoin ? await connectReturning(options) : null;
     if (returning !== null) opened.push(returning.cluster);
+    if (returning !== null) await checkName(returning, directory);
+    let file = await openFile();
+    opened.push({ close: () => file.close() });
     const isNew = returning !== null && !(await hasHistory(file, group));
     if (isNew) file = await forgetFormerRun(returning, file).then(openFile);
     const backups = new BackupServer(file, clock);

@@ -28,6 +28,12 @@ const LOOK_MS = 250;
 /** Problems that a member has while it works. */
 const OF_THE_LIVING: readonly MemberProblemReason[] = ['clock-differs', 'state-differs', 'version-differs'];
 
+/** Makes sure that the others know the cluster's name, before an empty directory is marked with it. @throws as `clusterStatus` */
+export async function checkName({ cluster }: Returning, directory: string): Promise<void> {
+  const names = await nodeFileLayer.list(directory).catch(() => []); // opening the journal says what is wrong with it
+  if (!names.some(isOfJournal)) await cluster.clusterStatus();
+}
+
 /** Whether a journal has more of a group than the first entry, which a start on an empty directory writes by itself. */
 export async function hasHistory(journal: Journal, group: string): Promise<boolean> {
   if ((await journal.readCheckpoint(group, 0, 1)) !== null) return true;

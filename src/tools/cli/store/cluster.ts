@@ -1,5 +1,6 @@
 import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { systemClock } from '../../../base/core/system.js';
+import { seePage } from '../../../replication/log/log-errors.js';
 import type { ClusterStatus, MemberStatus } from '../../../replication/state/cluster/status.js';
 import { every } from '../../../replication/state/every.js';
 import { storeStatus } from '../../../services/coordination/embedded/access.js';
@@ -37,7 +38,7 @@ export async function operate({ store, group, operation, json }: OperateCommand,
   };
   if (operation.type === 'status') {
     const status = group === null ? await statusOfStore(cluster) : inWords(await cluster.clusterStatus());
-    operator.tell(status, statusText(status));
+    operator.tell(status, statusText(status) + differences(store.members, status.members));
     return status.problems.length === 0 ? 0 : 1;
   }
   if (operation.type === 'transfer') {
@@ -73,6 +74,17 @@ function statusText({ leader, members, problems, revision, keys, leases, bytes, 
   const sizes =
     revision === undefined ? [] : [`revision ${revision}, ${keys} keys, ${leases} leases, ${bytes} bytes${limit}`];
   return table(rows) + [...sizes, ...problems.map((problem) => `PROBLEM ${asText(problem)}`), ''].join('\n');
+}
+
+/** Where the given members differ from the cluster's. No problem for certain: a list may be old, or lead through a tunnel. */
+function differences(given: Readonly<Record<string, string>>, members: readonly MemberStatus[]): string {
+  const notes = Object.entries(given).flatMap(([id, address]) => {
+    const stored = members.find((member) => member.id === id)?.address;
+    if (stored === undefined) return `${id} is in your list, but it is not a member ${seePage('lost-disk')}`;
+    if (stored === null || stored === address) return [];
+    return `${id} is at ${address} in your list, but the other members call it at ${stored} ${seePage('new-addresses')}`;
+  });
+  return notes.map((note) => `NOTE ${asText(note)}\n`).join('');
 }
 
 async function add({ cluster, tell, progress }: Operator, operation: Operation & { type: 'add' }): Promise<void> {

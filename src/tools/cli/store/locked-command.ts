@@ -18,6 +18,9 @@ type LockCommand = Extract<StoreCommand, { readonly type: 'lock' | 'elect' }>;
 /** As `flock` and `timeout` have them. */
 const EXIT = { busy: 1, lost: 75, notFound: 127, signal: 128 } as const;
 
+/** How long the store may take to say who holds a lock, after the wait for it is over. In milliseconds. */
+const HOLDER_WITHIN_MS = 5000;
+
 /**
  * Runs a command while a lock is held, with the token in its environment, and ends it when the lock is lost. `elect` does so again and
  * again, until the command ends by itself.
@@ -46,8 +49,7 @@ export async function runLocked(
     } catch (error) {
       if (stopped.aborted) return EXIT.signal + constants.signals[stopped.reason as NodeJS.Signals];
       if (!isQuorateError(error, 'timeout') || error.cause !== undefined) throw error; // with a cause, the store is to blame
-      const holder = await mutex.holder();
-      tell(`another process holds ${call.name}${holder?.owner ? `: ${holder.owner}` : ''}`);
+      tell(await whyBusy(mutex, call.name, stopped));
       return EXIT.busy;
     }
     const code = await runUnder(grant, call, stopped, tell);
@@ -56,6 +58,19 @@ export async function runLocked(
     tell(`${call.name} was lost, and ${call.command[0]} ended`);
     if (call.type === 'lock' || stopped.aborted) return EXIT.lost;
   }
+}
+
+/** Why a wait was in vain, for people. */
+async function whyBusy(mutex: Mutex, name: string, stopped: AbortSignal): Promise<string> {
+  return withAnySignal([stopped, AbortSignal.timeout(HOLDER_WITHIN_MS)], async (signal) => {
+    try {
+      const holder = await mutex.holder({ signal });
+      return `another process holds ${name}${holder?.owner ? `: ${holder.owner}` : ''}`;
+    } catch (error) {
+      if (!signal.aborted) throw error;
+      return `${name} could not be taken in time, and the store does not say who holds it; check that the store runs`;
+    }
+  });
 }
 
 /** Resolves with the exit code of the command; `null` when the lock was lost. */

@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { readTextFile } from '../../../base/config/node/text-file.js';
 import { parseAddress } from '../../../base/core/address.js';
 import { deferred, unlessAborted } from '../../../base/waiting/index.js';
+import { seePage } from '../../../replication/log/log-errors.js';
 import type { MemberProblem } from '../../../replication/log/problems.js';
 import { every } from '../../../replication/state/every.js';
 import type { StoreMember } from '../../../services/coordination/embedded/replica.js';
@@ -45,7 +46,7 @@ export async function runMember(call: StartCommand, { out, error }: Streams): Pr
     const where = `${id} listens on ${listen ?? store.members[id]}${page === null ? '' : `, with its page at ${page.url}`}`;
     tell({ state: 'started', ...(page !== null && { url: page.url }) }, `${where}; waiting for the others`);
     tellChanges(member, tell);
-    opened.push({ close: tellProblems(member, error) });
+    opened.push({ close: tellProblems(member, store.members[id], error) });
     const failed = await ended;
     if (failed !== null) throw failed.reason;
   } finally {
@@ -99,12 +100,22 @@ function tellChanges({ node }: StoreMember, tell: Tell): void {
   node.on('leader', look).on('members', look);
 }
 
+/** A member at another address than the log has works as long as it dials the others, and is missed at the next election. */
+function addressProblems({ node }: StoreMember, given: string | undefined): MemberProblem[] {
+  const { id, addresses } = node.status();
+  const stored = addresses[id];
+  if (typeof stored !== 'string' || stored === given) return [];
+  const message = `${id} was started at ${given}, but the other members call it at ${stored}`;
+  const remedy = `if it has moved, start it with --moved; otherwise correct its --member ${seePage('new-addresses')}`;
+  return [{ member: id, reason: 'invalid-address', message, remedy }];
+}
+
 /** Prints each lasting problem once, and when all are over. Returns what ends that. */
-function tellProblems(member: StoreMember, print: Streams['error']): () => void {
+function tellProblems(member: StoreMember, address: string | undefined, print: Streams['error']): () => void {
   const keyOf = ({ member: id, reason }: MemberProblem): string => `${id} ${reason}`;
   let [seen, told] = [new Set<string>(), new Set<string>()];
   return every(member.clock, LOOK_MS, async () => {
-    const { problems } = member.status();
+    const problems = [...member.status().problems, ...addressProblems(member, address)];
     const lasting = problems.filter((problem) => seen.has(keyOf(problem)));
     for (const problem of lasting.filter((one) => !told.has(keyOf(one))))
       print(`quorate: PROBLEM ${asText(`${problem.message}; ${problem.remedy}`)}\n`);
