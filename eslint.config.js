@@ -147,7 +147,7 @@ export default defineConfig(
     },
   },
   {
-    files: ['src/!(entries)/**/*.ts', 'src/*.ts'],
+    files: ['src/!(entries)/**/*.ts', 'src/!(index).ts'],
     plugins: { quorate: { rules: { 'imports-point-down': importsPointDown } } },
     rules: { 'quorate/imports-point-down': 'error' },
   },

@@ -138,12 +138,18 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
     this.clusterStatus = operator.clusterStatus;
     this.changeMembers = operator.changeMembers;
     this.transferLeadership = operator.transferLeadership;
+    this.#begin(leaderNews);
+  }
+
+  /** Serves clients, and follows what happens to the node. */
+  #begin(leaderNews: LeaderNews): void {
+    const { node, requests, listeners } = this.#parts;
     this.#serve(requests, true);
-    parts.listeners.add(() => upkeep.applied());
+    listeners.add(() => this.#upkeep.applied());
     node.on('members', () => this.#clusterChanged());
     node.on('leader', () => (this.#clusterChanged(), leaderNews.leaderChanged()));
     this.#clusterChanged();
-    upkeep.applied();
+    this.#upkeep.applied();
   }
 
   #localQueries(): LocalQueries<State> {

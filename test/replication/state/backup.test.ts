@@ -82,7 +82,7 @@ describe('the member that serves backups', () => {
   it('forgets one whose client is gone', async () => {
     const { clock, ask, begin } = opened();
     const { id, files } = await begin();
-    await clock.advance(BACKUP_IDLE_MS);
+    clock.advance(BACKUP_IDLE_MS);
     await expect(ask({ type: 'read', id, name: files[0]!.name, offset: 0 })).rejects.toMatchObject({
       code: 'not-found',
     });

@@ -16,7 +16,7 @@ import type { ClusterStatus } from './status.js';
  */
 export interface ClusterCalls {
   /** Who leads, how far each member is, and what is wrong. */
-  clusterStatus(options?: CallOptions): Promise<ClusterStatus>;
+  clusterStatus(this: void, options?: CallOptions): Promise<ClusterStatus>;
   /**
    * Adds, removes or moves members, and resolves once that is done: `changeMembers({ type: 'remove', member: 'c' })`. Start a new member
    * first, with `join`. It votes when it has caught up, which may take longer than `callTimeoutMs`.
@@ -24,14 +24,14 @@ export interface ClusterCalls {
    * @throws QuorateError with code `no-live-majority` when the voters that answer would be no majority, unless `force` is set; `timeout`
    * when a new voter does not answer. After outcome `unknown` the same call is safe
    */
-  changeMembers(change: MembershipRequest, options?: ChangeMembersOptions): Promise<void>;
+  changeMembers(this: void, change: MembershipRequest, options?: ChangeMembersOptions): Promise<void>;
   /**
    * Hands leadership over, and resolves with who leads then.
    *
    * @param to - a voter; default the one with the longest log of those that answer
    * @throws QuorateError with code `no-successor`; `not-supported` on Multi-Paxos
    */
-  transferLeadership(to?: NodeId | null, options?: CallOptions): Promise<NodeId>;
+  transferLeadership(this: void, to?: NodeId | null, options?: CallOptions): Promise<NodeId>;
 }
 
 /** How operators reach the leader. */

@@ -32,7 +32,8 @@ export class Instances {
   /** Forgets all but these. */
   replace(entries: Iterable<Written>): this {
     const former = this.#byKey;
-    [this.#byKey, this.#byAddress] = [new Map(), new Map()];
+    this.#byKey = new Map();
+    this.#byAddress = new Map();
     for (const entry of entries) this.#add(entry, former.get(entry.key));
     return this;
   }

@@ -21,7 +21,7 @@ const CALLS: Record<string, (store: CoordinationStore) => Promise<unknown>> = {
   register: (store) => new Registry(store, { ttlMs }).register('api', { address: 'a:1' }),
   work(store) {
     const tasks = new Tasks(store, 'a', { ttlMs });
-    return new Promise((resolve, reject) => Promise.all([tasks.work(resolve), tasks.add('a', 1)]).catch(reject));
+    return new Promise((resolve, reject) => void Promise.all([tasks.work(resolve), tasks.add('a', 1)]).catch(reject));
   },
 };
 
