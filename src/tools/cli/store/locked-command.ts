@@ -5,7 +5,7 @@ import { meaningOf } from '../../../base/core/error-meaning.js';
 import { isQuorateError } from '../../../base/core/errors.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import { systemClock } from '../../../base/core/system.js';
-import { onAbort, waitAtMost, withAnySignal } from '../../../base/waiting/index.js';
+import { onAbort, waitAtMost, withAnySignal, withLimit } from '../../../base/waiting/index.js';
 import type { Grant } from '../../../services/coordination/recipes/grant.js';
 import { Mutex } from '../../../services/coordination/recipes/mutex.js';
 import type { CoordinationStore } from '../../../services/coordination/store.js';
@@ -62,15 +62,14 @@ export async function runLocked(
 
 /** Why a wait was in vain, for people. */
 async function whyBusy(mutex: Mutex, name: string, stopped: AbortSignal): Promise<string> {
-  return withAnySignal([stopped, AbortSignal.timeout(HOLDER_WITHIN_MS)], async (signal) => {
-    try {
-      const holder = await mutex.holder({ signal });
-      return `another process holds ${name}${holder?.owner ? `: ${holder.owner}` : ''}`;
-    } catch (error) {
-      if (!signal.aborted) throw error;
-      return `${name} could not be taken in time, and the store does not say who holds it; check that the store runs`;
-    }
-  });
+  const limit = { clock: systemClock, timeoutMs: HOLDER_WITHIN_MS, signal: stopped, what: 'holder' };
+  try {
+    const holder = await withLimit(limit, (signal) => mutex.holder({ signal }));
+    return `another process holds ${name}${holder?.owner ? `: ${holder.owner}` : ''}`;
+  } catch (error) {
+    if (!stopped.aborted && !isQuorateError(error, 'timeout')) throw error;
+    return `${name} could not be taken in time, and the store does not say who holds it; check that the store runs`;
+  }
 }
 
 /** Resolves with the exit code of the command; `null` when the lock was lost. */
