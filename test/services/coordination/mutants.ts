@@ -379,7 +379,7 @@ export const coordinationMutants: readonly Mutant[] = [
     name: 'a watch keeps instances that left during an outage',
     suite: 'test/services/coordination/recipes/second-times.test.ts',
     file: 'services/coordination/recipes/instances.ts',
-    find: '[this.#byKey, this.#byAddress] = [new Map(), new Map()];',
+    find: 'this.#byKey = new Map();\n    this.#byAddress = new Map();',
     replace: '',
   },
   {
