@@ -2,10 +2,10 @@ import type { Clock } from '../../../base/core/clock.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import type { Report } from '../../../base/core/report.js';
 import type { Transport } from '../../../base/core/transport.js';
-import { retryForever } from '../../../base/waiting/index.js';
 import type { ClusterCalls } from '../cluster/calls.js';
 import { every } from '../every.js';
 import type { ReplicaNode } from '../replica.js';
+import { untilDone } from './until-done.js';
 
 /** How often the given addresses are set again, in milliseconds: each change of members brings back those of the log. */
 const AGAIN_MS = 250;
@@ -35,14 +35,12 @@ export function moveTo(
     }
   };
   const stopUsing = every(clock, AGAIN_MS, use, 0);
-  const end = new AbortController();
-  const { signal } = end;
-  const store = async (): Promise<void> => {
+  const store = async (signal: AbortSignal): Promise<void> => {
     const listed = (await clusterStatus({ signal })).members.find(({ id }) => id === transport.id);
     if (listed === undefined || listed.address === address) return;
     const member = { id: listed.id, address: address! };
     await changeMembers({ type: 'add', member, role: listed.voter ? 'voter' : 'learner' }, { signal });
   };
-  const ended = retryForever({ backoffMs: 500, maxBackoffMs: 10_000, clock, signal }, store, report).catch(() => {}); // given up
-  return { close: () => (stopUsing(), end.abort(), ended) };
+  const attempts = untilDone(clock, store, report);
+  return { close: () => (stopUsing(), attempts.close()) };
 }

@@ -4,13 +4,14 @@ import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import type { Journal } from '../../../base/core/journal.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import type { Report } from '../../../base/core/report.js';
-import { pause, retryForever } from '../../../base/waiting/index.js';
+import { pause } from '../../../base/waiting/index.js';
 import type { FileJournal } from '../../../io/storage/file/file-journal.js';
 import { inspectFileJournal } from '../../../io/storage/file/inspect.js';
 import { nodeFileLayer } from '../../../io/storage/file/node-file-layer.js';
 import { isOfJournal } from '../../../io/storage/file/recovery.js';
 import type { MemberProblemReason } from '../../log/problems.js';
 import type { ClusterCalls } from '../cluster/calls.js';
+import { untilDone } from './until-done.js';
 
 /** A member that returns under its old name, and the client by which it asks the others. */
 export interface Returning {
@@ -82,16 +83,13 @@ async function isListedAsGone({ id, cluster, clock }: Returning): Promise<boolea
  */
 export function regainVote(member: Returning, isNew: boolean, report: Report): { close(): Promise<void> } {
   const { id, address, cluster, clock } = member;
-  const end = new AbortController();
-  const { signal } = end;
-  const attempt = async (): Promise<void> => {
+  const attempt = async (signal: AbortSignal): Promise<void> => {
     const { members } = await cluster.clusterStatus({ signal });
     const listed = members.find((one) => one.id === id);
     if (listed === undefined ? !isNew : listed.voter) return;
     await cluster.changeMembers({ type: 'add', member: { id, address }, role: 'voter' }, { signal });
   };
-  const ended = retryForever({ backoffMs: 500, maxBackoffMs: 10_000, clock, signal }, attempt, report)
-    .catch(() => {}) // only when it is given up
-    .then(() => cluster.close());
-  return { close: () => (end.abort(), ended) };
+  const attempts = untilDone(clock, attempt, report);
+  const closed = attempts.ended.then(() => cluster.close());
+  return { close: () => attempts.close().then(() => closed) };
 }
