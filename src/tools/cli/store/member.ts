@@ -119,7 +119,7 @@ function tellProblems(member: StoreMember, address: string | undefined, print: S
     const lasting = problems.filter((problem) => seen.has(keyOf(problem)));
     for (const problem of lasting.filter((one) => !told.has(keyOf(one))))
       print(`quorate: PROBLEM ${asText(`${problem.message}; ${problem.remedy}`)}\n`);
-    if (told.size > 0 && problems.length === 0) print('quorate: no problems any more\n');
+    if (told.size > 0 && problems.length === 0) print('quorate: all problems are resolved\n');
     seen = new Set(problems.map(keyOf));
     if (lasting.length > 0 || problems.length === 0) told = new Set(lasting.map(keyOf));
   });

@@ -125,7 +125,7 @@ export class Assignments {
       const { rollout } = this.#record;
       this.#save(withWanted(this.#record, { starts: this.#starts(), isDeployed: this.#versions.isDeployed }, members));
       this.#isBehind = false;
-      // Some may have got it at once, and `members` is from before that.
+      // `members` is stale if a program has already started with the new options.
       if (this.#record.rollout !== rollout && Object.values(this.#record.versions).includes(this.#record.rollout!.to))
         return;
     }

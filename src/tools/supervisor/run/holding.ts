@@ -2,7 +2,7 @@ import { readdirSync } from 'node:fs';
 import { afterwards } from './afterwards.js';
 import { parseStat, readOrNothing, type ProcessFacts } from './processes.js';
 
-/** How long to wait until all threads stand still, in milliseconds. One that waits for a slow disk does not stop before that is over. */
+/** The longest wait for all threads to stop, in milliseconds. A thread stops only after its disk I/O ends. */
 const MAX_WAIT_MS = 50;
 
 /**
