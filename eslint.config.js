@@ -107,6 +107,7 @@ export default defineConfig(
       '.mutants',
       '**/node_modules',
       'test/orms',
+      'test/frameworks',
       'test/released/**/*.{js,mjs}',
     ],
   },

@@ -10,7 +10,7 @@ export default {
         'examples/*/main.ts',
         'examples/seats/{serve,page/page}.ts',
         'test/**/*.test.ts',
-        'test/orms/install.ts',
+        'test/{orms,frameworks}/install.ts',
         'test/house/tables/*.ts',
         'test/commands/*.ts',
         'test/browser/page.ts',
@@ -27,8 +27,8 @@ export default {
       ignoreDependencies: ['quorate'],
     },
   },
-  // A package of its own, which only its tests install.
-  ignore: ['test/orms/**'],
+  // Packages of their own, which only their tests install.
+  ignore: ['test/{orms,frameworks}/**'],
   // A deprecated name is a second export of the same value.
   exclude: ['duplicates'],
   ignoreExportsUsedInFile: { interface: true, type: true },

@@ -11,6 +11,7 @@ const engines = {
   postgres: { files: ['postgres'], packages: 'postgresql' },
   mariadb: { files: ['mariadbd', 'my_print_defaults'], packages: 'mariadb-server-core mariadb-client-core' },
   mysql: { files: ['mysqld'], packages: null },
+  nginx: { files: ['nginx'], packages: 'nginx-light' },
   prometheus: { files: ['promtool'], packages: 'prometheus' },
   chromium: { files: ['chromium'], packages: 'chromium' },
 } as const;

@@ -1,0 +1,28 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { freePorts } from '../process/free-ports.js';
+import { findProgram } from './installed.js';
+import { startServer, type EngineServer } from './server.js';
+
+export interface NginxServer extends EngineServer {
+  readonly url: string;
+}
+
+/** Starts nginx for tests. @param site - what stands in its `server` block, such as `location / { proxy_pass ...; }` */
+export async function startNginx(site: string): Promise<NginxServer> {
+  const [port] = (await freePorts(1)) as [number];
+  const url = `http://127.0.0.1:${port}`;
+  const server = await startServer({
+    command: findProgram('nginx')!,
+    args(folder) {
+      const paths = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map((use) => `${use}_temp_path ${use};`);
+      const own = `listen 127.0.0.1:${port}; location = /nginx-is-ready { return 204; }`;
+      const http = `access_log off; ${paths.join(' ')} server { ${own} ${site} }`;
+      const file = join(folder, 'nginx.conf');
+      writeFileSync(file, `daemon off; master_process off; pid nginx.pid; events {} http { ${http} }`);
+      return ['-p', folder, '-c', file, '-e', 'stderr'];
+    },
+    isReady: async () => (await fetch(`${url}/nginx-is-ready`)).ok,
+  });
+  return Object.assign(server, { url });
+}
