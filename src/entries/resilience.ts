@@ -49,11 +49,8 @@ export type { LimitAlgorithm, RateRule } from '../traffic/resilience/limits/algo
 export { gcra } from '../traffic/resilience/limits/gcra.js';
 export { LeakyQueue, type LeakyQueueOptions, type LeakyQueueStatus } from '../traffic/resilience/limits/leaky-queue.js';
 export { RateLimiter } from '../traffic/resilience/limits/rate-limiter.js';
-export type {
-  RateLimiterOptions,
-  RateLimiterStatus,
-  RateLimitState,
-} from '../traffic/resilience/limits/rate-limiter.js';
+export type { RateLimiterOptions, RateLimiterStatus } from '../traffic/resilience/limits/rate-limiter.js';
+export type { RateLimitResult, RateLimitState } from '../traffic/resilience/limits/result.js';
 export { slidingCounter } from '../traffic/resilience/limits/sliding-counter.js';
 export { slidingLog } from '../traffic/resilience/limits/sliding-log.js';
 export { RefusedError } from '../traffic/resilience/policy.js';

@@ -1,14 +1,12 @@
+import type { Clock } from '../../../base/core/clock.js';
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
 import { reporter, type Report, type ReportOptions } from '../../../base/core/report.js';
+import { checkClock } from '../../../base/core/system.js';
 import type { LimitAlgorithm, RateRule } from '../limits/algorithm.js';
 import { gcraWithDebt } from '../limits/gcra.js';
-import {
-  RateLimiter,
-  type RateLimiterOptions,
-  type RateLimiterStatus,
-  type RateLimitState,
-} from '../limits/rate-limiter.js';
+import { RateLimiter, type RateLimiterOptions, type RateLimiterStatus } from '../limits/rate-limiter.js';
+import { resultOf, type RateLimitResult, type RateLimitState } from '../limits/result.js';
 import type { CallOptions, Policy, Task } from '../policy.js';
 
 /** Options of {@link DividedRateLimiter}. */
@@ -37,8 +35,9 @@ export class DividedRateLimiter implements Policy {
   readonly #limiter: RateLimiter;
   readonly #maxMembers: number;
   readonly #report: Report;
+  readonly #clock: Clock;
   #rule: RateRule | undefined;
-  #share: LimitAlgorithm;
+  #share: RateRule & LimitAlgorithm;
 
   /** @throws InvalidOptionError */
   constructor(options: DividedRateLimiterOptions) {
@@ -49,6 +48,7 @@ export class DividedRateLimiter implements Policy {
     this.#report = reporter(options, 'a shared rate limit keeps its last share');
     const own = pickOptions(options, 'limit windowMs burst maxKeys clock');
     this.#limiter = new RateLimiter({ ...own, algorithm: (rule) => this.#shared(rule) });
+    this.#clock = checkClock(options.clock);
     this.#share = this.#shareOf(members);
   }
 
@@ -68,9 +68,16 @@ export class DividedRateLimiter implements Policy {
     return this.#limiter.allow(key, calls, now);
   }
 
-  /** What is left of the share of this member. */
-  look(key?: string, now?: number): RateLimitState {
-    return this.#limiter.look(key, now);
+  /** As `RateLimiter.consume`. All its numbers are about the share of this member. */
+  consume(key?: string, calls?: number): RateLimitResult {
+    const now = this.#clock.now();
+    const { limit, windowMs } = this.#share;
+    return resultOf(this.allow(key, calls, now), this.look(key, now, calls), windowMs / limit);
+  }
+
+  /** The share of this member, and what is left of it. As `RateLimiter.look`. */
+  look(key?: string, now?: number, calls?: number): RateLimitState {
+    return { ...this.#limiter.look(key, now, calls), limit: this.#share.burst };
   }
 
   /** Runs a task if a call of `key` may pass. Rejects as `RateLimiter.run` does. */
@@ -83,11 +90,11 @@ export class DividedRateLimiter implements Policy {
     return this.#limiter.status();
   }
 
-  #shareOf(members: number): LimitAlgorithm {
+  #shareOf(members: number): RateRule & LimitAlgorithm {
     checkNumber('members', members, { min: 1, max: this.#maxMembers });
     const { limit, windowMs, burst } = this.#rule!;
     const share = { limit, windowMs: windowMs * members, burst: Math.max(1, Math.floor(burst / members)) };
-    return gcraWithDebt(share, burst); // else calls that are worth more than the share could never pass
+    return { ...share, ...gcraWithDebt(share, burst) }; // else calls that are worth more than the share could never pass
   }
 
   /** The algorithm of the present share, whatever that is. */

@@ -5,6 +5,7 @@ import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from
 import type { LimitAlgorithm, RateRule } from './algorithm.js';
 import { gcra } from './gcra.js';
 import { KeyedNumbers } from './keyed-numbers.js';
+import { resultOf, type RateLimitResult, type RateLimitState } from './result.js';
 
 /** Options of {@link RateLimiter}. */
 export interface RateLimiterOptions {
@@ -24,18 +25,6 @@ export interface RateLimiterOptions {
   readonly maxKeys?: number;
   /** @defaultValue `systemClock` */
   readonly clock?: Clock;
-}
-
-/** What a limit has left for a key, as the HTTP fields `RateLimit` and `Retry-After` say it. */
-export interface RateLimitState {
-  /** How many calls may pass at once, at most. */
-  readonly limit: number;
-  /** How many may pass now. */
-  readonly remaining: number;
-  /** After how long `limit` calls may pass again. */
-  readonly resetMs: number;
-  /** How long to wait for the next call; 0 when it may pass now. */
-  readonly retryAfterMs: number;
 }
 
 /** What {@link RateLimiter.status} returns. */
@@ -133,14 +122,25 @@ export class RateLimiter implements Policy {
     return true;
   }
 
-  /** What is left for a key. Counts nothing. */
-  look(key = '', now = this.#clock.now()): RateLimitState {
+  /** As {@link RateLimiter.allow}, and says what is left, also as HTTP headers. */
+  consume(key = '', calls = 1): RateLimitResult {
+    const now = this.#clock.now();
+    const { limit, windowMs } = this.#rule;
+    return resultOf(this.allow(key, calls, now), this.look(key, now, calls), windowMs / limit);
+  }
+
+  /**
+   * What is left for a key. Counts nothing.
+   *
+   * @param calls - for how many calls `retryAfterMs` is
+   */
+  look(key = '', now = this.#clock.now(), calls = 1): RateLimitState {
     const numbers = this.#keys.copyOf(key);
     return {
       limit: this.#rule.burst,
       remaining: Math.max(0, Math.floor(this.#algorithm.remaining(numbers, 0, now))),
       resetMs: this.#algorithm.resetMs(numbers, 0, now),
-      retryAfterMs: this.#algorithm.waitMs(numbers, 0, 1, now),
+      retryAfterMs: this.#algorithm.waitMs(numbers, 0, calls, now),
     };
   }
 

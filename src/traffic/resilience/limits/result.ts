@@ -1,0 +1,46 @@
+/** What a limit has left for a key. */
+export interface RateLimitState {
+  /** How many calls may pass at once, at most. */
+  readonly limit: number;
+  /** How many may pass now. */
+  readonly remaining: number;
+  /** After how long `limit` calls may pass again. */
+  readonly resetMs: number;
+  /** How long to wait for the next call; 0 when it may pass now. */
+  readonly retryAfterMs: number;
+}
+
+/** What `consume` of each rate limiter returns: the verdict, and what is left after it. */
+export interface RateLimitResult extends RateLimitState {
+  readonly allowed: boolean;
+  /** How long to wait until the refused calls may pass; 0 when they were allowed. */
+  readonly retryAfterMs: number;
+  /**
+   * For the HTTP answer: `RateLimit` and `RateLimit-Policy` of the IETF draft, the older `RateLimit-Limit`, `RateLimit-Remaining`
+   * and `RateLimit-Reset`, and after a refusal `Retry-After`. Times are whole seconds, rounded up.
+   */
+  readonly headers: Record<string, string>;
+}
+
+/** Sums of fractions are a little off, which must not add a second. */
+const seconds = (ms: number): number => Math.max(0, Math.ceil(ms / 1000 - 1e-7));
+
+/**
+ * @param paceMs - the time in which a key regains one call
+ * @param name - of the policy in the headers
+ */
+export function resultOf(allowed: boolean, state: RateLimitState, paceMs: number, name = 'default'): RateLimitResult {
+  const { limit, remaining, resetMs } = state;
+  const retryAfterMs = allowed ? 0 : state.retryAfterMs;
+  // The draft wants a refusal to name one time in all fields.
+  const reset = allowed ? seconds(resetMs) : Math.max(1, seconds(retryAfterMs));
+  const headers: Record<string, string> = {
+    RateLimit: `"${name}";r=${remaining};t=${reset}`,
+    'RateLimit-Policy': `"${name}";q=${limit};w=${seconds(limit * paceMs)}`,
+    'RateLimit-Limit': String(limit),
+    'RateLimit-Remaining': String(remaining),
+    'RateLimit-Reset': String(reset),
+  };
+  if (!allowed) headers['Retry-After'] = String(reset);
+  return { allowed, limit, remaining, resetMs, retryAfterMs, headers };
+}
