@@ -1,4 +1,5 @@
 import type { ErrorCode } from './error-table.js';
+import { isError } from './reason.js';
 
 const BRAND = Symbol.for('quorate.error');
 
@@ -88,7 +89,7 @@ export class TimeoutError extends QuorateError {
   }
 
   constructor(what: string, timeoutMs: number, options: QuorateErrorOptions = {}) {
-    const last = options.cause instanceof Error ? `; the last error was: ${options.cause.message}` : '';
+    const last = isError(options.cause) ? `; the last error was: ${options.cause.message}` : '';
     super('timeout', `${what} had no answer within ${timeoutMs} ms${last}`, { outcome: 'unknown', ...options });
   }
 }

@@ -1,9 +1,14 @@
+/** Also for one of another realm. In Jest all errors of the platform are such, and fail `instanceof Error`. */
+export function isError(value: unknown): value is Error {
+  return value instanceof Error || Object.prototype.toString.call(value) === '[object Error]';
+}
+
 /**
  * Why something failed, in words for another message. What stands for several errors names them all: Node fails so, and without
  * a message of its own, when none of a name's addresses could be reached.
  */
 export function reasonOf(error: unknown): string {
-  if (!(error instanceof Error)) return textOf(error);
+  if (!isError(error)) return textOf(error);
   const { errors, code } = error as { readonly errors?: unknown; readonly code?: unknown };
   const reasons = Array.isArray(errors) ? [...new Set(errors.map(reasonOf))].join('; ') : '';
   const parts = [error.message, reasons].filter((part) => part !== '');
@@ -25,7 +30,7 @@ const MAX_CAUSES = 10;
 /** An error and its causes, the outermost first; ten at most. The list ends before a cause that is no `Error`. */
 export function causesOf(error: unknown): Error[] {
   const causes: Error[] = [];
-  for (let cause = error; cause instanceof Error && causes.length < MAX_CAUSES; { cause } = cause) causes.push(cause);
+  for (let cause = error; isError(cause) && causes.length < MAX_CAUSES; { cause } = cause) causes.push(cause);
   return causes;
 }
 

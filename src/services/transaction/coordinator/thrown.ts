@@ -7,6 +7,8 @@ import {
   QuorateError,
   TimeoutError,
 } from '../../../base/core/errors.js';
+import { isPlain } from '../../../base/core/is-plain.js';
+import { isError } from '../../../base/core/reason.js';
 import { RequestError } from '../../../io/requests/request.js';
 import { FinalError, TransactionAbortedError } from './errors.js';
 import type { AnySaga } from './saga.js';
@@ -66,7 +68,7 @@ export class ErrorClasses {
   }
 
   #store(error: unknown, depth: number): Thrown {
-    if (!(error instanceof Error)) return { data: plain(error, Math.max(depth, 1)) };
+    if (!isError(error)) return { data: plain(error, Math.max(depth, 1)) };
     const { name, message, cause, errors, details } = error as AggregateError & { readonly details?: unknown };
     const prototype = Object.getPrototypeOf(error) as object;
     const getters = prototypesFrom(prototype).flatMap((one) =>
@@ -74,7 +76,7 @@ export class ErrorClasses {
     );
     const keys = [...Object.keys(error), ...getters].filter((key) => key !== 'cause' && key !== 'stack');
     const fields = fieldsOf(error, keys, depth);
-    const hasErrors = depth > 0 && Array.isArray(errors) && errors.every((one) => one instanceof Error);
+    const hasErrors = depth > 0 && Array.isArray(errors) && errors.every(isError);
     return {
       classes: this.#learn(prototype),
       ...(isQuorateError(error) && { isQuorate: true }),
@@ -130,8 +132,7 @@ function plain(value: unknown, depth: number): unknown {
   if (depth === 0 || typeof value !== 'object') return undefined;
   if (Array.isArray(value)) return value.slice(0, MAX_FIELDS).map((item) => plain(item, depth - 1) ?? null);
   if (value instanceof Response) return fieldsOf(value, ['ok', 'status', 'statusText'], 0);
-  const isPlain = [Object.prototype, null].includes(Object.getPrototypeOf(value) as object | null);
-  return isPlain ? fieldsOf(value, Object.keys(value), depth - 1) : undefined;
+  return isPlain(value) ? fieldsOf(value, Object.keys(value), depth - 1) : undefined;
 }
 
 function fieldsOf(value: object, keys: readonly string[], depth: number): Record<string, unknown> {
