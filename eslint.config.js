@@ -82,7 +82,7 @@ const rawForms = [
   [callOf('inMicrotask'), 'queueMicrotask'],
   [callOf('emitWarning'), 'reporter or warn of base/core'],
   [callOf('checkOptionNames'), 'checkOptionKeys of base/core'],
-  [`ImportExpression:not(${callOf('loadOptional')} *)`, 'a static import, or loadOptional of base/core'],
+  ['ImportExpression:not(TryStatement > .block *)', 'a static import, or a try block with notLoaded of base/core'],
 ].map(([selector, replacement]) => ({ selector, message: `Use ${replacement}.` }));
 const homes = [
   'src/base/waiting/*.ts',

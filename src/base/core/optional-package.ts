@@ -5,24 +5,26 @@ import { reasonOf } from './reason.js';
 const NOT_FOUND = /MODULE_NOT_FOUND|cannot find (module|package)|could not (resolve|find)|failed to resolve/i;
 
 /**
- * Loads an optional peer. The caller writes the `import()`, so that bundlers see it.
+ * The error for an optional peer that did not load: with the command that installs it, or with the reason.
+ *
+ * Write the `import()` directly in a `try` block, and throw this from its `catch`. Only then do bundlers accept that the
+ * package is not installed.
  *
  * @param user - what needs it, such as `a file in YAML`
- * @throws QuorateError with code `missing-package`: with the command that installs it, or with the reason why it did not load
  */
-export async function loadOptional<Exports extends object>(
-  name: string,
-  user: string,
-  load: () => Promise<Exports>,
-): Promise<Exports> {
-  try {
-    const module = await load();
-    // Some bundlers give a CommonJS module only as the default export.
-    return Object.keys(module).join() === 'default' ? (module as { readonly default: Exports }).default : module;
-  } catch (cause) {
-    const reason = reasonOf(cause);
-    const isMissing = NOT_FOUND.test(reason) && new RegExp(`['"]${name}['"/]`).test(reason);
-    const remedy = isMissing ? `install it beside quorate: npm install ${name}` : `loading it failed: ${reason}`;
-    throw new QuorateError('missing-package', `${user} needs the package ${name}; ${remedy}`, { cause });
-  }
+export function notLoaded(name: string, user: string, cause: unknown): QuorateError {
+  const reason = reasonOf(cause);
+  const isMissing = NOT_FOUND.test(reason) && new RegExp(`['"]${name}['"/]`).test(reason);
+  const remedy = isMissing ? `install it beside quorate: npm install ${name}` : `loading it failed: ${reason}`;
+  return new QuorateError('missing-package', `${user} needs the package ${name}; ${remedy}`, { cause });
+}
+
+/** The cause for {@link notLoaded} when the version is too old. Peer ranges would block projects that do not use the part. */
+export function olderThan(name: string, version: string): Error {
+  return new Error(`the installed version is older than ${version}; update it: npm install ${name}@latest`);
+}
+
+/** What a module exports. Some bundlers give a CommonJS module only as the default export. */
+export function exportsOf<Exports extends object>(module: Exports): Exports {
+  return Object.keys(module).join() === 'default' ? (module as { readonly default: Exports }).default : module;
 }

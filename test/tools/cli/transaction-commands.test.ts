@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import Sqlite from 'libsql';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { loadOptional } from '../../../src/base/core/optional-package.js';
+import { notLoaded } from '../../../src/base/core/optional-package.js';
 import { isQuorateError } from '../../../src/entries/core.js';
 import { openMember } from '../../../src/entries/state/node.js';
 import {
@@ -186,7 +186,7 @@ describe('quorate transactions', () => {
 
   it('names the driver that is missing', async () => {
     const missing = (name: string) => () =>
-      loadOptional<never>(name, 'a test', () => Promise.reject(new Error(`Cannot find package '${name}'`)));
+      Promise.reject(notLoaded(name, 'a test', new Error(`Cannot find package '${name}'`)));
     await expect(openByFirst({ one: missing('one'), two: missing('two') }, 'one:')).rejects.toMatchObject({
       code: 'missing-package',
       message: 'this database needs the package one or two; install it beside quorate: npm install one',

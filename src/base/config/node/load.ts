@@ -1,14 +1,24 @@
 import type * as Toml from 'smol-toml';
 import type * as Yaml from 'yaml';
-import { loadOptional } from '../../core/optional-package.js';
+import { exportsOf, notLoaded, olderThan } from '../../core/optional-package.js';
 
 export type { Node as YamlNode, Pair as YamlPair } from 'yaml';
 
 /** Loads an optional peer: only those who have such files install it. @throws QuorateError `missing-package` */
-export function loadYaml(): Promise<typeof Yaml> {
-  return loadOptional('yaml', 'a file in YAML', () => import('yaml'));
+export async function loadYaml(): Promise<typeof Yaml> {
+  try {
+    const yaml = exportsOf(await import('yaml'));
+    if (typeof yaml.LineCounter !== 'function') throw olderThan('yaml', '2');
+    return yaml;
+  } catch (cause) {
+    throw notLoaded('yaml', 'a file in YAML', cause);
+  }
 }
 
-export function loadToml(): Promise<typeof Toml> {
-  return loadOptional('smol-toml', 'a file in TOML', () => import('smol-toml'));
+export async function loadToml(): Promise<typeof Toml> {
+  try {
+    return exportsOf(await import('smol-toml'));
+  } catch (cause) {
+    throw notLoaded('smol-toml', 'a file in TOML', cause);
+  }
 }

@@ -1,5 +1,5 @@
 import type { solve } from 'yalps';
-import { loadOptional } from '../../core/optional-package.js';
+import { exportsOf, notLoaded } from '../../core/optional-package.js';
 
 /** The package `yalps`, as far as it is used. */
 export interface Yalps {
@@ -11,6 +11,10 @@ export interface Yalps {
  *
  * @throws QuorateError with code `missing-package`
  */
-export function loadYalps(): Promise<Yalps> {
-  return loadOptional('yalps', 'an optimal strategy', () => import('yalps'));
+export async function loadYalps(): Promise<Yalps> {
+  try {
+    return exportsOf(await import('yalps'));
+  } catch (cause) {
+    throw notLoaded('yalps', 'an optimal strategy', cause);
+  }
 }

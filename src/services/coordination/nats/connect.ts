@@ -1,5 +1,4 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
-import { loadOptional } from '../../../base/core/optional-package.js';
 import { checkList, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { warn } from '../../../base/core/report.js';
 import { checkServerOptions, SERVER_KEYS, startStore, type ServerStoreOptions } from '../server.js';
@@ -7,6 +6,7 @@ import type { CoordinationStore } from '../store.js';
 import { NatsLink } from './connection.js';
 import { dial } from './dial.js';
 import { NatsEngine } from './engine.js';
+import { loadNats } from './load.js';
 import { loginOf } from './login.js';
 
 /** Options of {@link connectNats}. */
@@ -70,9 +70,7 @@ export async function connectNats(options: NatsOptions): Promise<CoordinationSto
   checkNumber('replicas', replicas, { min: 1, max: 5 });
   checkNumber('pollMs', pollMs, { min: 1 });
   const { callTimeoutMs, clock, report } = settings;
-  const need = 'coordination on NATS, with @nats-io/transport-node and @nats-io/jetstream,';
-  const transport = await loadOptional('@nats-io/transport-node', need, () => import('@nats-io/transport-node'));
-  const { jetstream } = await loadOptional('@nats-io/jetstream', need, () => import('@nats-io/jetstream'));
+  const { transport, jetstream } = await loadNats();
   const connection = await dial(transport, list, loginOf(transport, options), settings);
   const { max_payload: maxPayloadBytes = Infinity, tls_required, tls_available } = connection.info ?? {};
   const client = jetstream(connection, { timeout: 2 * callTimeoutMs }); // the engine gives up first

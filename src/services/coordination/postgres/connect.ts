@@ -1,5 +1,5 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
-import { loadOptional } from '../../../base/core/optional-package.js';
+import { notLoaded } from '../../../base/core/optional-package.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { warn } from '../../../base/core/report.js';
 import type { Database } from '../../../io/sql/database.js';
@@ -72,10 +72,15 @@ async function poolOf({ url, database, query }: PostgresOptions, settings: Omit<
     if (settings.tls === null) return ownPool(own);
     throw new InvalidOptionError('tls', 'given', 'left out with a pool of your own: set up TLS in that pool');
   }
-  const { postgres } = await loadOptional('postgres', 'connectPostgres with url in place of query', async () => ({
-    postgres: (await import('postgres')).default,
-  }));
-  return createPool(postgres, { ...settings, url: checkUrl(url, ['postgres', 'postgresql']) });
+  return createPool(await loadPostgres(), { ...settings, url: checkUrl(url, ['postgres', 'postgresql']) });
+}
+
+async function loadPostgres(): Promise<Parameters<typeof createPool>[0]> {
+  try {
+    return (await import('postgres')).default;
+  } catch (cause) {
+    throw notLoaded('postgres', 'connectPostgres with url in place of query', cause);
+  }
 }
 
 function checkSchema(schema: string): string {

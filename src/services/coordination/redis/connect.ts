@@ -1,5 +1,5 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
-import { loadOptional } from '../../../base/core/optional-package.js';
+import { notLoaded } from '../../../base/core/optional-package.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { warn } from '../../../base/core/report.js';
 import { checkServerOptions, SERVER_KEYS, startStore, type ServerStoreOptions } from '../server.js';
@@ -62,10 +62,7 @@ export async function connectRedis(options: RedisOptions): Promise<CoordinationS
   const address = readAddress(url, options);
   const prefix = address.kind === 'cluster' ? withHashTag(keyPrefix) : keyPrefix;
   checkNumber('pollMs', pollMs, { min: 1 });
-  const { Redis } = await loadOptional('ioredis', 'coordination on Redis', async () => ({
-    Redis: (await import('ioredis')).default.default, // early versions of ioredis 5 lack the name Redis
-  }));
-  const engine = new RedisEngine(Redis, { ...settings, address, keyPrefix: prefix, pollMs });
+  const engine = new RedisEngine(await loadRedis(), { ...settings, address, keyPrefix: prefix, pollMs });
   return startStore(engine, options, async () => {
     await engine.look();
     const policy = await engine.evictionPolicy();
@@ -73,4 +70,12 @@ export async function connectRedis(options: RedisOptions): Promise<CoordinationS
     const what = `Redis has maxmemory-policy ${policy}, so it throws away locks and entries when it is full`;
     warn(options, 'unsafe-setting', `${what}; set it to noeviction`);
   });
+}
+
+async function loadRedis(): Promise<ConstructorParameters<typeof RedisEngine>[0]> {
+  try {
+    return (await import('ioredis')).default.default; // early versions of ioredis 5 lack the name Redis
+  } catch (cause) {
+    throw notLoaded('ioredis', 'coordination on Redis', cause);
+  }
 }

@@ -1,7 +1,7 @@
 import type { Buffer } from 'node:buffer';
 import type { EventEmitter } from 'node:events';
 import type { Socket } from 'node:net';
-import { loadOptional } from '../../../base/core/optional-package.js';
+import { notLoaded } from '../../../base/core/optional-package.js';
 
 /** The package `node-zookeeper-client`, as far as it is used: it brings no types. */
 export interface ZooKeeperPackage {
@@ -105,10 +105,10 @@ export interface ConnectionManager {
  * @throws QuorateError with code `missing-package`
  */
 export async function loadZooKeeper(): Promise<ZooKeeperPackage> {
-  const { library } = await loadOptional('node-zookeeper-client', 'coordination on ZooKeeper', async () => {
+  try {
     // @ts-expect-error The package has no types.
-    const loaded = (await import('node-zookeeper-client')) as { readonly default: ZooKeeperPackage };
-    return { library: loaded.default };
-  });
-  return library;
+    return ((await import('node-zookeeper-client')) as { readonly default: ZooKeeperPackage }).default;
+  } catch (cause) {
+    throw notLoaded('node-zookeeper-client', 'coordination on ZooKeeper', cause);
+  }
 }

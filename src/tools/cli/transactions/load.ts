@@ -1,6 +1,9 @@
 import { existsSync } from 'node:fs';
+import type * as Mysql from 'mysql2/promise';
+import type Pg from 'pg';
+import type Postgres from 'postgres';
 import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
-import { loadOptional } from '../../../base/core/optional-package.js';
+import { notLoaded } from '../../../base/core/optional-package.js';
 import type { Database } from '../../../io/sql/database.js';
 import { mysqlDatabase, postgresDatabase, sqliteDatabase, type SqliteHandle } from '../../../io/sql/drivers.js';
 import { wrong } from '../shell.js';
@@ -18,19 +21,25 @@ type Open = (address: string) => Promise<OpenedDatabase>;
 /** How to open a database, by the names of the drivers; the first that is installed is used. */
 export type Drivers = Readonly<Record<string, Open>>;
 
-const USER = 'this database';
-
 /** How long a server has to accept a connection. */
 const CONNECT_MS = 10_000;
 
+async function load<Module>(name: string, path = name): Promise<Module> {
+  try {
+    return (await import(path)) as Module;
+  } catch (cause) {
+    throw notLoaded(name, 'this database', cause);
+  }
+}
+
 const postgresDrivers: Drivers = {
   async postgres(address) {
-    const postgres = await loadOptional('postgres', USER, async () => (await import('postgres')).default);
+    const { default: postgres } = await load<{ default: typeof Postgres }>('postgres');
     const sql = postgres(address, { max: 1, connect_timeout: CONNECT_MS / 1000, onnotice: () => {} });
     return { database: postgresDatabase(sql), close: () => sql.end({ timeout: 1 }) };
   },
   async pg(address) {
-    const pg = await loadOptional('pg', USER, async () => (await import('pg')).default);
+    const { default: pg } = await load<{ default: typeof Pg }>('pg');
     const pool = new pg.Pool({ connectionString: address, max: 1, connectionTimeoutMillis: CONNECT_MS });
     pool.on('error', () => {}); // the next statement reports it
     return { database: postgresDatabase(pool), close: () => pool.end() };
@@ -39,7 +48,7 @@ const postgresDrivers: Drivers = {
 
 const mysqlDrivers: Drivers = {
   async mysql2(address) {
-    const { createPool } = await loadOptional('mysql2', USER, () => import('mysql2/promise'));
+    const { createPool } = await load<typeof Mysql>('mysql2', 'mysql2/promise');
     const pool = createPool({ uri: address, connectionLimit: 1, connectTimeout: CONNECT_MS });
     return { database: mysqlDatabase(pool), close: () => pool.end() };
   },
@@ -49,11 +58,7 @@ type SqliteClass = new (path: string) => SqliteHandle & { exec(text: string): un
 
 function sqliteDriver(name: string, className = 'default'): Open {
   return async (address) => {
-    const Sqlite = await loadOptional(
-      name,
-      USER,
-      async () => ((await import(name)) as Record<string, SqliteClass>)[className]!,
-    );
+    const Sqlite = (await load<Record<string, SqliteClass>>(name))[className]!;
     const path = address.slice('sqlite:'.length);
     if (!existsSync(path)) throw wrong(`--database names a file that is not there: ${path}`); // SQLite would make it
     const handle = new Sqlite(path);

@@ -1,5 +1,5 @@
 import type { WebSocket, WebSocketServer } from 'ws';
-import { loadOptional } from '../../../../base/core/optional-package.js';
+import { exportsOf, notLoaded, olderThan } from '../../../../base/core/optional-package.js';
 import { MAX_MESSAGE_BYTES } from '../message.js';
 
 /** The package `ws`, as far as it is used. */
@@ -16,6 +16,18 @@ export const PLAIN = { maxPayload: MAX_MESSAGE_BYTES, perMessageDeflate: false }
  *
  * @throws QuorateError with code `missing-package`
  */
-export function loadWs(): Promise<Ws> {
-  return loadOptional('ws', 'the WebSocket transport for Node.js', () => import('ws'));
+export async function loadWs(): Promise<Ws> {
+  try {
+    const ws = exportsOf(await import('ws'));
+    // Bun has a module of its own under this name.
+    if (!('bun' in process.versions) && !limitsPongs(ws)) throw olderThan('ws', '8.23');
+    return ws;
+  } catch (cause) {
+    throw notLoaded('ws', 'the WebSocket transport for Node.js', cause);
+  }
+}
+
+/** Older versions queue answers to pings without limit. */
+function limitsPongs({ WebSocketServer }: Partial<Ws>): boolean {
+  return WebSocketServer !== undefined && 'maxPendingAutoPongs' in new WebSocketServer({ noServer: true }).options;
 }
