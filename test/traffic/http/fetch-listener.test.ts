@@ -1,19 +1,20 @@
 import { once } from 'node:events';
-import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
-import { expect, it, onTestFinished } from 'vitest';
+import type { IncomingMessage } from 'node:http';
+import { connect, createServer as createHttp2Server } from 'node:http2';
+import { createServer as createSecureServer, get } from 'node:https';
+import { text } from 'node:stream/consumers';
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { deferred } from '../../../src/base/waiting/index.js';
 import { fetchListener, type FetchHandler } from '../../../src/entries/http/node.js';
+import { Authority } from '../../io/transport/certificates.js';
+import { answerTo, listen, send, serveListener } from './serve-listener.js';
 
-/** Serves a handler until the test ends. */
-async function serve(handler: FetchHandler): Promise<string> {
-  const server = createServer(fetchListener(handler)).listen(0, '127.0.0.1');
-  onTestFinished(() => {
-    server.closeAllConnections();
-    server.close();
-  });
-  await once(server, 'listening');
-  return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-}
+const serve = (handler: FetchHandler, onError = (_: unknown): void => {}): Promise<string> =>
+  serveListener(fetchListener(handler, { onError }));
+
+const echoUrl: FetchHandler = ({ url }) => new Response(url);
 
 it('passes on method, path, headers and body, and what the handler answers', async () => {
   const url = await serve(async (request) => {
@@ -85,4 +86,160 @@ it('breaks the connection when a body fails, so that the client does not take a 
   const response = await fetch(url);
   body.error(new Error('the disk failed'));
   await expect(response.text()).rejects.toThrow();
+});
+
+it('aborts the signal of a request that the handler no longer holds', async () => {
+  const began = deferred<AbortSignal>();
+  const url = await serve(({ signal }) => (began.resolve(signal), new Response(new ReadableStream())));
+  const response = await fetch(url);
+  setFlagsFromString('--expose-gc');
+  (runInNewContext('gc') as () => void)();
+  const aborted = once(await began.promise, 'abort');
+  await response.body!.cancel();
+  await aborted;
+});
+
+it('does not abort the signal of a request that was answered', async () => {
+  const began = deferred<AbortSignal>();
+  const url = await serve(({ signal }) => (began.resolve(signal), new Response()));
+  await answerTo(url, 'GET / HTTP/1.0');
+  expect((await began.promise).aborted).toBe(false);
+});
+
+it('does not call the handler for a client that left while a middleware had its request', async () => {
+  const handler = vi.fn(echoUrl);
+  const passed = deferred();
+  const url = await serveListener((incoming, outgoing) => {
+    outgoing.once('close', () => passed.resolve(fetchListener(handler)(incoming, outgoing)));
+    client.destroy();
+  });
+  const client = send(url, 'GET / HTTP/1.0\r\n\r\n');
+  await passed.promise;
+  expect(handler).not.toHaveBeenCalled();
+});
+
+describe('a target', () => {
+  it.each([
+    ['//public/admin/wipe', 'http://shop//public/admin/wipe'],
+    ['/a%2Fb/.c/...?d=/../\\', 'http://shop/a%2Fb/.c/...?d=/../\\'],
+    ['https://other:81//a?b', 'http://other:81//a?b'],
+    ['http://other', 'http://other/'],
+  ])('%s keeps its path', async (target, seen) => {
+    const answer = await answerTo(await serve(echoUrl), `GET ${target} HTTP/1.1`, 'Host: shop');
+    expect(answer.split('\r\n\r\n')[1]).toBe(seen);
+  });
+
+  it.each([
+    ...['/a/../b', '/a/./b', '/a/%2E%2e/b', '/a/..', '/a/..?b', '/a\\b', '/a#b', '*', 'http://a/b/../c'].map(
+      (target) => [`GET ${target}`, 'shop'],
+    ),
+    ...['a/admin?', 'a\\b', 'user@a', 'a#', 'a b', '[', 'a:99999', ':80', 'a\r\nHost: b'].map((host) => [
+      'GET /',
+      host,
+    ]),
+    ['GET http://user@a/', 'a'],
+    ['TRACE /', 'shop'],
+  ])('%s for the host %j gets 400, and nobody is told', async (line, host) => {
+    const never = vi.fn();
+    const answer = await answerTo(await serve(never, never), `${line} HTTP/1.1`, `Host: ${host}`);
+    expect(answer).toMatch(/^HTTP\/1.1 400/);
+    expect(never).not.toHaveBeenCalled();
+  });
+
+  it('* of OPTIONS is answered without the handler', async () => {
+    expect(await answerTo(await serve(echoUrl), 'OPTIONS * HTTP/1.1', 'Host: a')).toMatch(/^HTTP\/1.1 204/);
+  });
+
+  it.each([[['GET /a HTTP/1.0']], [['GET /a HTTP/1.1', 'Host:']]])('without a host is for localhost', async (head) => {
+    expect(await answerTo(await serve(echoUrl), ...head)).toMatch(/\r\nhttp:\/\/localhost\/a$/);
+  });
+
+  it('has the scheme https behind TLS', async () => {
+    const { cert, key } = await (await Authority.create('shop')).identity('shop');
+    const port = await listen(createSecureServer({ cert, key }, fetchListener(echoUrl)));
+    const asked = get({ host: '127.0.0.1', port, rejectUnauthorized: false });
+    const [response] = (await once(asked, 'response')) as [IncomingMessage];
+    expect(await text(response)).toBe(`https://127.0.0.1:${port}/`);
+  });
+});
+
+describe('an answer', () => {
+  it('has its head sent while its stream is quiet', async () => {
+    const response = await fetch(await serve(() => new Response(new ReadableStream(), { status: 202 })));
+    expect(response.status).toBe(202);
+  });
+
+  it('has its length when all of it is there', async () => {
+    const url = await serve(() => new Response('é', { headers: { 'transfer-encoding': 'chunked' } }));
+    const response = await fetch(url);
+    expect([response.headers.get('content-length'), await response.text()]).toEqual(['2', 'é']);
+  });
+
+  it('adds its cookies to those of a middleware, and replaces other fields', async () => {
+    const fields = { vary: 'Accept', 'x-both': 'handler' };
+    const headers = new Headers([['set-cookie', 'b=2'], ['set-cookie', 'c=3'], ...Object.entries(fields)]);
+    const listener = fetchListener(() => new Response('', { headers }));
+    const url = await serveListener((incoming, outgoing) => {
+      outgoing.setHeader('Set-Cookie', 'a=1').setHeader('Vary', 'Origin').setHeader('X-Both', 1).setHeader('X-Own', 1);
+      listener(incoming, outgoing);
+    });
+    const got = (await fetch(url)).headers;
+    expect(got.getSetCookie()).toEqual(['a=1', 'b=2', 'c=3']);
+    expect(Object.fromEntries(got)).toMatchObject({ vary: 'Origin, Accept', 'x-both': 'handler', 'x-own': '1' });
+  });
+
+  it('to HEAD ends at once, and its stream is cancelled', async () => {
+    const cancel = vi.fn();
+    const url = await serve(() => new Response(new ReadableStream({ cancel }), { headers: { 'content-length': '7' } }));
+    expect(await answerTo(url, 'HEAD / HTTP/1.1', 'Host: a')).toMatch(/content-length: 7\r\n.*\r\n\r\n$/s);
+    expect(cancel).toHaveBeenCalled();
+  });
+
+  it.each([204, 304])('with status %i has no length', async (status) => {
+    const answer = await answerTo(await serve(() => new Response(null, { status })), 'GET / HTTP/1.1', 'Host: a');
+    expect(answer).not.toMatch(/content-length|chunked/i);
+  });
+
+  it.each<[string, FetchHandler]>([
+    ['whose stream fails at once', () => new Response(new ReadableStream({ pull: (body) => body.error(new Error()) }))],
+    ['with a field that Node.js refuses', () => new Response('a', { headers: { 'x-bad': '\x01' } })],
+    ['without a status', () => Response.error()],
+    ['that is missing', () => undefined as never],
+  ])('%s becomes a 500, and is reported', async (_, handler) => {
+    const onError = vi.fn();
+    expect((await fetch(await serve(handler, onError))).status).toBe(500);
+    expect(onError).toHaveBeenCalledOnce();
+  });
+});
+
+describe('over HTTP/2', () => {
+  async function post(handler: FetchHandler) {
+    const server = createHttp2Server(fetchListener(handler, { onError: () => {} }));
+    const session = connect(`http://127.0.0.1:${await listen(server)}`).on('error', () => {});
+    onTestFinished(() => session.destroy());
+    return session.request({ ':method': 'POST', ':path': '/a?b', ':authority': 'shop' });
+  }
+
+  it('a request is served, without the fields that HTTP/2 forbids', async () => {
+    const init = { statusText: 'Fine', headers: { connection: 'keep-alive', 'keep-alive': 'timeout=5' } };
+    const stream = await post(async (request) => new Response(`${request.url} ${await request.text()}`, init));
+    expect(await text(stream.end('c'))).toBe('http://shop/a?b c');
+  });
+
+  it('an answer that fails is not taken for a whole one', async () => {
+    let body!: ReadableStreamDefaultController;
+    const stream = await post(() => new Response(new ReadableStream({ start: (given) => void (body = given) })));
+    await once(stream.end(), 'response');
+    body.error(new Error('the disk failed'));
+    await expect(text(stream)).rejects.toThrow('NGHTTP2_INTERNAL_ERROR');
+  });
+
+  it('a body that the client gives up is not taken for a whole one', async () => {
+    const began = deferred<Request>();
+    const stream = await post((request) => (began.resolve(request), new Promise(() => {})));
+    stream.on('error', () => {}).write('half');
+    const body = (await began.promise).text();
+    stream.destroy(new Error('given up'));
+    await expect(body).rejects.toThrow('the client left');
+  });
 });

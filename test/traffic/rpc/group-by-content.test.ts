@@ -30,4 +30,34 @@ describe('groupByContent', () => {
     expect(groupOf({ url: '/v2/x', headers: { host: 'a.beta.example:8080' } })).toBe('beta');
     expect(groupOf({ url: '//v2/x', headers: { host: 'shop.example' } })).toBe('others');
   });
+
+  it.each(['*', 'shop.example:443', 'http://[bad/x', 'http://', '', '/%', '/%ff'])('takes the target %j', (url) => {
+    expect(groupOf({ url, headers: {} })).toBe('others');
+    expect(groupOf({ url, headers: { host: '[ /' } })).toBe('others');
+  });
+
+  it.each([
+    ['/café/', '/caf%C3%A9/x', true],
+    ['/café/', '/caf%c3%a9/x', true],
+    ['/café/', '/caf\xc3\xa9/x', true],
+    ['/caf%C3%A9/', '/café/x', true],
+    ['/admin/', '/%61dmin/', true],
+    ['/admin/', '/public/%2e%2e/admin/', true],
+    ['/admin/', 'http://shop.example/admin/', true],
+    ['/admin/', '/admin/../public', false],
+    ['/admin/', '/admin%2F', false],
+    ['/admin/', '/%2561dmin/', false],
+    ['/a%2fb', '/a%2Fb', true],
+    ['/.', '/.git', true],
+    ['/.', '/a', false],
+    ['/find?q=', '/find?q=a', true],
+  ])('compares the rule %s with %s: %s', (path, url, fits) => {
+    expect(groupByContent([{ path, group: true }], false)({ url, headers: {} })).toBe(fits);
+  });
+
+  it('finds the host in the target, in HTTP/2, and with a dot at its end', () => {
+    expect(groupOf({ url: 'http://a.beta.example/', headers: { host: 'shop.example' } })).toBe('beta');
+    expect(groupOf({ url: '/', headers: { ':authority': 'a.beta.example' } })).toBe('beta');
+    expect(groupOf({ url: '/', headers: { host: 'A.beta.example.:80' } })).toBe('beta');
+  });
 });

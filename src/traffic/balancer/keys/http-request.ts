@@ -39,7 +39,7 @@ export function fieldValue(fields: HeaderFields, name: string, separator = ', ')
 }
 
 /** A record may have a field of that name, but no function. */
-function isLookup(fields: HeaderFields): fields is { get(name: string): string | null | undefined } {
+export function isLookup(fields: HeaderFields): fields is { get(name: string): string | null | undefined } {
   return typeof fields.get === 'function';
 }
 
@@ -127,7 +127,7 @@ export interface UriKeyOptions {
   readonly depth?: number;
 }
 
-const SCHEME_AND_AUTHORITY = /^[a-z][a-z\d+.-]*:\/\/[^/?#]*/i;
+const SCHEME_AND_AUTHORITY = /^[a-z][a-z\d+.-]*:\/\/([^/?#]*)/i;
 
 /**
  * Uses the path of a request as the key, as HAProxy's `balance uri`: each object is in one cache. Nothing is decoded:
@@ -141,7 +141,7 @@ export function uriKey(options: UriKeyOptions = {}): (request: Pick<HttpRequest,
   if (len !== undefined) checkNumber('len', len, { min: 1 });
   if (depth !== undefined) checkNumber('depth', depth, { min: 1 });
   return ({ url }) => {
-    const all = originForm(url ?? '');
+    const all = splitTarget(url ?? '').path;
     let end = Math.min(len ?? Infinity, indexOrEnd(all, '#'));
     if (!whole) end = Math.min(end, indexOrEnd(all, '?'));
     if (depth !== undefined) end = Math.min(end, levels(all, depth));
@@ -149,12 +149,18 @@ export function uriKey(options: UriKeyOptions = {}): (request: Pick<HttpRequest,
   };
 }
 
-/** Path, query and fragment. */
-function originForm(url: string): string {
-  const authority = url.startsWith('/') ? null : SCHEME_AND_AUTHORITY.exec(url);
-  if (authority === null) return url;
-  const rest = url.slice(authority[0].length);
-  return rest.startsWith('/') ? rest : `/${rest}`;
+/** The parts of a request's target or URL, as they are written. `path` has the query and the fragment, or is `*`. Never throws. */
+export function splitTarget(url: string): { readonly authority?: string; readonly path: string } {
+  const absolute = url.startsWith('/') ? null : SCHEME_AND_AUTHORITY.exec(url);
+  if (absolute === null) return { path: url };
+  const rest = url.slice(absolute[0].length);
+  return { authority: absolute[1]!, path: rest.startsWith('/') ? rest : `/${rest}` };
+}
+
+/** Percent-encodes the UTF-8 in a target, which Node.js gives as one character for each byte. A URL would encode it twice. */
+export function escapeBytes(target: string): string {
+  const escape = (byte: string): string => `%${byte.charCodeAt(0).toString(16).toUpperCase()}`;
+  return target.replace(/[\xc2-\xf4][\x80-\xbf]+/g, (bytes) => bytes.replace(/./g, escape));
 }
 
 function indexOrEnd(text: string, character: string): number {

@@ -1,69 +1,78 @@
-import { once } from 'node:events';
-import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http';
-import { Readable } from 'node:stream';
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { Http2ServerRequest, Http2ServerResponse } from 'node:http2';
 import { checkFunction, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { reasonOf } from '../../../base/core/reason.js';
 import { reporter, type Report, type ReportOptions } from '../../../base/core/report.js';
+import { onAbort } from '../../../base/waiting/index.js';
+import { toRequest } from './fetch-request.js';
+import { sendResponse } from './fetch-response.js';
+import { Upload } from './upload.js';
 
 /** What a handler written for `fetch` looks like: so do those of Hono, Bun, Deno and workers. */
 export type FetchHandler = (request: Request) => Response | Promise<Response>;
 
 /**
- * Serves a handler written for `fetch` by a server of `node:http`: `createServer(fetchListener(handler))`. Bodies are streamed both ways; the
- * signal of the request aborts when the client goes away. A handler that throws answers with 500, and nothing of the
- * error's text; the error goes to `onError` or `log`, unless the client has left.
+ * Serves a handler written for `fetch` by a server of `node:http`, `node:https` or `node:http2`: `createServer(fetchListener(handler))`.
+ * Or by Express, also behind its body parsers: `app.use('/rpc', fetchListener(handler))`. Bodies are streamed both ways; the signal of the
+ * request aborts when the client goes away.
+ *
+ * A handler that throws answers with 500, and nothing of the error's text; the error goes to `onError` or `log`, unless the client has
+ * left. A request whose URL would differ from what was sent, as with `/a/../b`, gets 400.
  *
  * @throws InvalidOptionError
  */
-export function fetchListener(handler: FetchHandler, options: ReportOptions = {}): RequestListener {
+export function fetchListener(
+  handler: FetchHandler,
+  options: ReportOptions = {},
+): (incoming: IncomingMessage | Http2ServerRequest, outgoing: ServerResponse | Http2ServerResponse) => void {
   checkFunction('handler', handler);
   checkOptionKeys('fetchListener', checkOptions('options', options), 'onError log');
   const report = reporter(options, 'the handler of an HTTP request failed');
-  return (incoming, outgoing) => void answer(handler, incoming, outgoing, report);
+  return (incoming, outgoing) => void serve(handler, incoming as IncomingMessage, outgoing as ServerResponse, report);
 }
 
-async function answer(
+async function serve(
   handler: FetchHandler,
   incoming: IncomingMessage,
   outgoing: ServerResponse,
   report: Report,
 ): Promise<void> {
+  if (incoming.socket.destroyed) return; // the client left while a middleware had the request
   const gone = new AbortController();
-  outgoing.on('close', () => gone.abort());
-  let request: Request | undefined;
+  const leave = (): void => void (outgoing.writableEnded || gone.abort());
+  incoming.once('aborted', leave);
+  outgoing.once('close', leave);
+  let reported: unknown;
+  /** A body that is lost is reported at once, since the handler may swallow the error. It may also throw it. */
+  const reportOnce = (error: unknown): void => {
+    if (error === undefined || error !== reported) report((reported = error));
+  };
+  const upload = new Upload(incoming, reportOnce);
+  const exchange = { incoming, outgoing, upload, gone: gone.signal };
   try {
-    request = toRequest(incoming, gone.signal); // any stranger can make this throw
-    const response = await handler(request);
-    outgoing.writeHead(response.status, response.statusText, [...response.headers].flat());
-    if (response.body !== null) await write(response.body, outgoing, gone.signal);
-    outgoing.end();
+    await sendResponse(await answer(handler, incoming, upload, gone.signal), exchange);
   } catch (error) {
-    if (request !== undefined && !gone.signal.aborted && incoming.errored === null) report(error);
-    if (outgoing.headersSent) outgoing.destroy();
-    else outgoing.writeHead(500).end();
+    if (!gone.signal.aborted) reportOnce(error);
+    // Without an error, HTTP/2 tells the client that the answer is whole.
+    if (outgoing.headersSent) outgoing.destroy(incoming.httpVersionMajor > 1 ? new Error('cut short') : undefined);
+    else await sendResponse(new Response(null, { status: 500 }), exchange).catch(() => outgoing.destroy());
   }
 }
 
-/** As fast as the client reads. `pipeline` would do the same, but takes longer to set up than a small answer takes to send. */
-async function write(body: ReadableStream<Uint8Array>, outgoing: ServerResponse, gone: AbortSignal): Promise<void> {
-  const reader = body.getReader();
-  const cancel = (): void => void reader.cancel().catch(() => {});
-  if (gone.aborted) cancel();
-  outgoing.once('close', cancel);
-  for (let next = await reader.read(); !next.done; next = await reader.read()) {
-    if (!outgoing.write(next.value)) await once(outgoing, 'drain', { signal: gone });
+function answer(
+  handler: FetchHandler,
+  incoming: IncomingMessage,
+  upload: Upload,
+  signal: AbortSignal,
+): Response | Promise<Response> {
+  // It asks about the server as a whole, and has no URL.
+  if (incoming.method === 'OPTIONS' && incoming.url === '*') return new Response(null, { status: 204 });
+  let request: Request;
+  try {
+    request = toRequest(incoming, upload, signal);
+  } catch (error) {
+    return new Response(`${reasonOf(error)}\n`, { status: 400, headers: { 'x-content-type-options': 'nosniff' } });
   }
-}
-
-function toRequest(incoming: IncomingMessage, signal: AbortSignal): Request {
-  const { method = 'GET', headers, url = '/' } = incoming;
-  const hasBody = method !== 'GET' && method !== 'HEAD';
-  const fields = Object.entries(headers).flatMap(([name, value = '']) =>
-    Array.isArray(value) ? value.map((one) => [name, one]) : [[name, value]],
-  );
-  return new Request(new URL(url, `http://${headers.host ?? 'localhost'}`), {
-    method,
-    signal,
-    headers: fields,
-    ...(hasBody && { body: Readable.toWeb(incoming), duplex: 'half' }),
-  } as RequestInit);
+  onAbort(signal, () => request); // keeps it: the signal of a request that was collected never aborts
+  return handler(request);
 }

@@ -1,11 +1,18 @@
 import { checkList, checkOptions } from '../../../base/core/options.js';
-import { headerKey, type HttpRequest } from '../../balancer/keys/http-request.js';
+import {
+  escapeBytes,
+  fieldValue,
+  headerKey,
+  isLookup,
+  splitTarget,
+  type HttpRequest,
+} from '../../balancer/keys/http-request.js';
 
 /** A group of servers, and which requests it gets: those for which all that is given here is so. */
 export interface ContentRule<Group> {
   /** The host without its port: `shop.example`, or `*.example` for all below it. */
   readonly host?: string;
-  /** What the path begins with, such as `/v2/`. */
+  /** What the path begins with, such as `/v2/`. `/café/` also fits `/caf%C3%A9/` and `/a/../café/`. */
   readonly path?: string;
   /** Header fields by name, each with its whole value. */
   readonly headers?: Readonly<Record<string, string>>;
@@ -41,8 +48,14 @@ function testsOf({ host, path, headers = {}, language }: ContentRule<unknown>, l
     const field = headerKey(name);
     return (request) => field(request) === value;
   });
-  if (path !== undefined) tests.push((request) => pathOf(request).startsWith(path));
-  if (host !== undefined) tests.push((request) => fitsHost(host.toLowerCase(), hostOf(request)));
+  if (path !== undefined) {
+    const start = normalPath(`${path}x`).slice(0, -1); // the rule `/.` is the start of a name, not a whole segment
+    tests.push((request) => pathOf(request).startsWith(start));
+  }
+  if (host !== undefined) {
+    const wanted = normalHost(host);
+    tests.push((request) => fitsHost(wanted, hostOf(request)));
+  }
   if (language !== undefined) {
     const accepted = headerKey('accept-language');
     tests.push((request) => bestLanguage(accepted(request) ?? '', languages) === language.toLowerCase());
@@ -50,17 +63,29 @@ function testsOf({ host, path, headers = {}, language }: ContentRule<unknown>, l
   return tests;
 }
 
-/** That of a request of Node.js is a path already, which a URL would take for a host when it begins with two slashes. */
 function pathOf({ url = '/' }: HttpRequest): string {
-  return url.startsWith('/') ? url : new URL(url).pathname;
+  return normalPath(escapeBytes(splitTarget(url).path));
 }
 
-const hostField = headerKey('host');
+/** One spelling for all that mean the same: without dot segments, and a character for each byte. `%2F` is not a slash, and stays. */
+function normalPath(path: string): string {
+  if (!path.startsWith('/')) return path;
+  const { pathname, search } = new URL(`http://host${path}`); // after a host, `//a` is a path too
+  return (pathname + search).replace(/%([\da-f]{2})/gi, (escape, hex: string) =>
+    /2f|25|3f/i.test(hex) ? escape.toUpperCase() : String.fromCharCode(parseInt(hex, 16)),
+  );
+}
 
-function hostOf(request: HttpRequest): string {
-  const { url = '/' } = request;
-  const host = hostField(request) ?? (url.startsWith('/') ? '' : new URL(url).host);
-  return host.toLowerCase().replace(/:\d+$/, '');
+/** A target that names a host counts before the field `Host` (RFC 9112). The URL of a request of `fetch` always names one. */
+function hostOf({ url = '/', headers }: HttpRequest): string {
+  const { authority } = splitTarget(url);
+  const field = fieldValue(headers, 'host');
+  const host = isLookup(headers) ? field || authority : (authority ?? fieldValue(headers, ':authority') ?? field);
+  return normalHost(host?.replace(/:\d*$/, '') ?? '');
+}
+
+function normalHost(host: string): string {
+  return host.toLowerCase().replace(/\.$/, '');
 }
 
 function fitsHost(wanted: string, host: string): boolean {

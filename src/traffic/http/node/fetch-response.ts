@@ -1,0 +1,95 @@
+import { once } from 'node:events';
+import { validateHeaderValue, type IncomingMessage, type OutgoingHttpHeaders, type ServerResponse } from 'node:http';
+import { systemClock } from '../../../base/core/system.js';
+import { onAbort, waitAtMost } from '../../../base/waiting/index.js';
+import type { Upload } from './upload.js';
+
+/** A request that is being answered. */
+interface Exchange {
+  readonly incoming: IncomingMessage;
+  /** The middleware `compression` holds back what is written until `flush`. */
+  readonly outgoing: ServerResponse & { readonly flush?: () => void };
+  readonly upload: Upload;
+  /** Aborts when the client leaves. */
+  readonly gone: AbortSignal;
+}
+
+/** Fields about the connection, which is not the handler's. HTTP/2 forbids them. */
+const OF_CONNECTION = new Set(['connection', 'keep-alive', 'proxy-connection', 'transfer-encoding', 'upgrade']);
+
+/** Fields that add to what a middleware has set. All others replace it. */
+const ADDED = new Set(['set-cookie', 'vary']);
+
+/** Sends a response of `fetch`: with its length if all of it is there, else the head at once, and the body as fast as the client reads. */
+export async function sendResponse(response: Response, exchange: Exchange): Promise<void> {
+  const reader = response.body?.getReader() as ReadableStreamDefaultReader<Uint8Array> | undefined;
+  const cancel = (): void => void reader?.cancel().catch(() => {});
+  const unwatch = onAbort(exchange.gone, cancel);
+  try {
+    exchange.gone.throwIfAborted();
+    if (reader === undefined || exchange.incoming.method === 'HEAD') return await sendWhole(response, '', exchange);
+    const reads = [reader.read(), reader.read()];
+    const [first, second] = (await waitAtMost({ clock: systemClock, timeoutMs: 0 }, Promise.all(reads))) ?? [];
+    exchange.gone.throwIfAborted();
+    if (second?.done === true) await sendWhole(response, first?.value ?? '', exchange);
+    else await sendStream(response, () => reads.shift() ?? reader.read(), exchange);
+  } finally {
+    unwatch();
+    cancel();
+  }
+}
+
+async function sendWhole(response: Response, body: Uint8Array | string, exchange: Exchange): Promise<void> {
+  const { incoming, outgoing, upload } = exchange;
+  const hasBody = incoming.method !== 'HEAD' && response.status !== 204 && response.status !== 304;
+  const closes = upload.mayBeTooLong && incoming.httpVersionMajor === 1;
+  writeHead(response, exchange, {
+    ...(hasBody && { 'content-length': Buffer.byteLength(body) }),
+    ...(closes && { connection: 'close' }),
+  });
+  if (!closes) return end(exchange, body);
+  // `end` closes the connection. If the client is still sending, that resets it, and the client may never read the answer.
+  outgoing.flushHeaders();
+  if (body.length > 0) outgoing.write(body);
+  outgoing.flush?.();
+  await upload.drain();
+  outgoing.end();
+}
+
+async function sendStream(
+  response: Response,
+  read: () => Promise<{ readonly value?: Uint8Array | undefined }>,
+  exchange: Exchange,
+): Promise<void> {
+  const { outgoing, gone } = exchange;
+  outgoing.strictContentLength = true;
+  writeHead(response, exchange);
+  outgoing.flushHeaders();
+  for (let { value } = await read(); value !== undefined; { value } = await read()) {
+    const hasRoom = outgoing.write(value);
+    outgoing.flush?.();
+    if (!hasRoom) await once(outgoing, 'drain', { signal: gone });
+  }
+  await end(exchange, '');
+}
+
+async function end({ incoming, outgoing, upload }: Exchange, last: Uint8Array | string): Promise<void> {
+  const { socket } = incoming;
+  const drained = upload.drain(); // before `end`, after which Node.js would read an untouched body without a limit
+  outgoing.end(last);
+  if (!(await drained)) socket.destroy();
+}
+
+/** @throws before anything is changed, if Node.js refuses the status or a field */
+function writeHead(response: Response, { incoming, outgoing }: Exchange, more: OutgoingHttpHeaders = {}): void {
+  const isHttp1 = incoming.httpVersionMajor === 1;
+  const fields: OutgoingHttpHeaders = {};
+  for (const [name, value] of response.headers) {
+    validateHeaderValue(name, value);
+    if (ADDED.has(name)) fields[name] = [fields[name] ?? outgoing.getHeader(name) ?? [], value].flat().map(String);
+    else if (!OF_CONNECTION.has(name) || (isHttp1 && value === 'close')) fields[name] = value;
+  }
+  Object.assign(fields, more);
+  if (isHttp1 && response.statusText !== '') outgoing.writeHead(response.status, response.statusText, fields);
+  else outgoing.writeHead(response.status, fields);
+}

@@ -1,0 +1,84 @@
+import type { IncomingMessage } from 'node:http';
+import { isBytes } from '../../../base/core/bytes.js';
+
+/** What body parsers add to a request. */
+interface ParsedRequest extends IncomingMessage {
+  readonly body?: unknown;
+  /** The bytes, which Nest and others can keep beside what they parsed. */
+  readonly rawBody?: unknown;
+  /** Whether a parser of Express 4 has read the body. */
+  readonly _body?: boolean;
+}
+
+const JSON_TYPE = /^[^;]*[/+]json\s*(;|$)/i;
+const FORM_TYPE = /^application\/x-www-form-urlencoded\s*(;|$)/i;
+
+/**
+ * The body of a request that a body parser has read, from what the parser left. Changes `headers` to describe it: parsers inflate it, and
+ * decode its charset.
+ *
+ * @throws Error if what was sent cannot be told
+ */
+export function restoreBody(incoming: ParsedRequest, headers: Headers): Uint8Array {
+  const type = headers.get('content-type') ?? '';
+  const sent = Number(headers.get('content-length') ?? NaN);
+  const plainLength = (headers.get('content-encoding') ?? 'identity') === 'identity' ? sent : NaN;
+  let bytes = [incoming.rawBody, incoming.body].find(isBytes);
+  if (bytes?.length === sent) return bytes;
+  if (bytes === undefined) {
+    const text = textOf(incoming, type, plainLength);
+    if (text === undefined) {
+      const remedy = 'mount the listener before the body parser, or keep the bytes as request.rawBody';
+      throw new Error(`a middleware has read the body of the request, and request.body does not tell it; ${remedy}`);
+    }
+    bytes = Buffer.from(text);
+    if (type !== '') headers.set('content-type', type.replace(/(;\s*charset=)[^;]*/i, '$1utf-8'));
+  }
+  headers.delete('content-encoding');
+  headers.delete('transfer-encoding');
+  headers.set('content-length', String(bytes.length));
+  return bytes;
+}
+
+/** @param length - of the text that was sent, in bytes; NaN if that is not known */
+function textOf({ body, _body: wasParsed }: ParsedRequest, type: string, length: number): string | undefined {
+  if (typeof body === 'string') {
+    if (Buffer.byteLength(body) === length) return body;
+    if (!JSON_TYPE.test(type)) return body.includes('\uFFFD') ? undefined : body; // bytes that were taken for text
+    // A parsed string is shorter than its JSON. Without the length, `1` may have been sent as 1 or as "1".
+    return Number.isNaN(length) && isJson(body) ? undefined : JSON.stringify(body);
+  }
+  const text = JSON_TYPE.test(type) ? jsonOf(body) : FORM_TYPE.test(type) ? formOf(body) : undefined;
+  // Express 4 sets {} without parsing, and something else may have read the body.
+  const isStandIn = wasParsed !== true && (text === '' || (text === '{}' && length > '{}\r\n'.length));
+  return isStandIn ? undefined : text;
+}
+
+function isJson(text: string): boolean {
+  try {
+    JSON.parse(text);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+/** Nothing for a number such as 1e999, which would become null. */
+function jsonOf(body: unknown): string | undefined {
+  let isExact = true;
+  const text = JSON.stringify(body, (_, value: unknown) => {
+    if (typeof value === 'number' && !Number.isFinite(value)) isExact = false;
+    return value;
+  }) as string | undefined;
+  return isExact ? text : undefined;
+}
+
+/** Nothing for nested fields, whose names can be written in several ways. */
+function formOf(body: unknown): string | undefined {
+  if (typeof body !== 'object' || body === null) return undefined;
+  const pairs = Object.entries(body).flatMap(([name, values]: [string, unknown]) =>
+    Array.isArray(values) && values.length > 1 ? values.map((value: unknown) => [name, value]) : [[name, values]],
+  );
+  const isFlat = pairs.every(([, value]) => typeof value === 'string');
+  return isFlat ? String(new URLSearchParams(pairs as [string, string][])) : undefined;
+}

@@ -1,0 +1,133 @@
+import { once } from 'node:events';
+import { Agent, request, type IncomingMessage } from 'node:http';
+import type { Socket } from 'node:net';
+import { buffer, text } from 'node:stream/consumers';
+import { describe, expect, it, vi } from 'vitest';
+import { deferred } from '../../../src/base/waiting/index.js';
+import { fetchListener, type FetchHandler } from '../../../src/entries/http/node.js';
+import { MAX_DRAINED_BYTES } from '../../../src/traffic/http/node/upload.js';
+import { send, serveListener } from './serve-listener.js';
+
+/** Posts on the one connection of an agent. */
+async function post(url: string, body: Uint8Array | string, headers: Record<string, string> = {}, agent?: Agent) {
+  const asked = request(url, { method: 'POST', headers, agent }).end(body);
+  const [response] = (await once(asked, 'response')) as [IncomingMessage];
+  asked.on('error', () => {});
+  const { statusCode: status, headers: fields, socket } = response;
+  return { status, connection: fields.connection, socket, text: await text(response) };
+}
+
+const refuse = (): Response => new Response('no', { status: 413 });
+
+describe.each<[string, FetchHandler]>([
+  ['does not read', refuse],
+  ['stops reading', ({ body }) => body!.getReader().read().then(refuse)],
+  ['cancels', ({ body }) => body!.cancel().then(refuse)],
+])('after a handler that %s the body', (_, handler) => {
+  it('the connection serves the next request, up to the limit', async () => {
+    const url = await serveListener(fetchListener(handler));
+    const agent = new Agent({ keepAlive: true, maxSockets: 1 });
+    const first = await post(url, new Uint8Array(MAX_DRAINED_BYTES), {}, agent);
+    const next = await post(url, 'a', {}, agent);
+    expect([first.status, next.status, next.socket === first.socket]).toEqual([413, 413, true]);
+  });
+
+  it.each([{}, { 'transfer-encoding': 'chunked' }])('a client that sends more gets the answer: %j', async (headers) => {
+    const url = await serveListener(fetchListener(handler));
+    const answer = await post(url, new Uint8Array(MAX_DRAINED_BYTES + 1), headers);
+    expect(answer).toMatchObject({ status: 413, connection: 'close', text: 'no' });
+  });
+});
+
+it('lets a handler read on after it has answered', async () => {
+  const read = deferred<string>();
+  const url = await serveListener(fetchListener((asked) => (void asked.text().then(read.resolve), new Response())));
+  await post(url, 'a'.repeat(1 << 20));
+  expect(await read.promise).toHaveLength(1 << 20);
+});
+
+it.each([true, false])('fails a body whose client leaves, and tells nobody; answered: %s', async (isAnswered) => {
+  const onError = vi.fn();
+  const began = deferred<{ body: Promise<string> }>();
+  const handler: FetchHandler = (asked) => {
+    const body = asked.text();
+    began.resolve({ body });
+    return isAnswered ? refuse() : body.then(refuse);
+  };
+  const url = await serveListener(fetchListener(handler, { onError }));
+  const client: Socket = send(url, 'POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 9\r\n\r\nhalf');
+  const { body } = await began.promise;
+  if (isAnswered) await once(client, 'data');
+  client.destroy();
+  await expect(body).rejects.toThrow();
+  expect(onError).not.toHaveBeenCalled();
+});
+
+describe('behind a middleware that has read the body', () => {
+  const json = { 'content-type': 'application/json' };
+  const chunked = { ...json, 'transfer-encoding': 'chunked' };
+  const form = { 'content-type': 'application/x-www-form-urlencoded' };
+
+  async function behind(left: object, handler: FetchHandler, onError?: () => void): Promise<string> {
+    const listener = fetchListener(handler, { onError });
+    return serveListener((incoming, outgoing) => {
+      void buffer(incoming).then(() => listener(Object.assign(incoming, left), outgoing));
+    });
+  }
+
+  it.each([
+    ['[1]', json, { body: [1] }],
+    ['{}', json, { body: {} }],
+    ['null', json, { body: null }],
+    ['"1"', json, { body: '1' }],
+    ['1', json, { body: '1' }],
+    ['"a"', chunked, { body: 'a' }],
+    ['', json, { body: {} }],
+    ['', chunked, { body: {} }],
+    ['[ 1.0 ]', json, { body: [1], rawBody: Buffer.from('[ 1.0 ]') }],
+    ['bytes', {}, { body: Buffer.from('bytes') }],
+    ['a=1&a=2&b=c+d', form, { body: { a: ['1', '2'], b: 'c d' } }],
+  ])('the handler gets %j, sent with %j and left as %j', async (sent, headers, left) => {
+    const url = await behind(left, async (asked) => new Response(await asked.text()));
+    expect(await post(url, sent, headers)).toMatchObject({ status: 200, text: sent });
+  });
+
+  it('the headers describe the body as it is now', async () => {
+    const url = await behind({ body: 'é' }, ({ headers }) => Response.json(Object.fromEntries(headers)));
+    const sent = await post(url, 'packed', {
+      'content-type': 'text/plain; charset=latin1',
+      'content-encoding': 'gzip',
+    });
+    expect(JSON.parse(sent.text)).toMatchObject({ 'content-type': 'text/plain; charset=utf-8', 'content-length': '2' });
+    expect(sent.text).not.toContain('gzip');
+  });
+
+  it.each([
+    ['[1]', json, {}],
+    ['{"a":1}', json, { body: {} }],
+    ['a=1', form, { body: {} }],
+    ['"1"', chunked, { body: '1' }],
+    ['[1e999]', json, { body: [Infinity] }],
+    ['a[b]=1', form, { body: { a: { b: '1' } } }],
+    ['<a/>', { 'content-type': 'text/xml' }, { body: { a: '' } }],
+    ['é', { 'content-type': 'application/msgpack' }, { body: '\uFFFD' }],
+  ])('reading %j, sent with %j and left as %j, fails and is reported once', async (sent, headers, left) => {
+    const onError = vi.fn();
+    const url = await behind(left, async (asked) => new Response(await asked.text()), onError);
+    expect((await post(url, sent, headers)).status).toBe(500);
+    expect(onError.mock.calls.join()).toMatch(/^Error: a middleware has read the body.*rawBody$/);
+    expect(onError).toHaveBeenCalledOnce();
+  });
+
+  it('a handler that does not need the body answers', async () => {
+    const onError = vi.fn();
+    expect((await post(await behind({}, refuse, onError), 'a')).status).toBe(413);
+    expect(onError).not.toHaveBeenCalled();
+  });
+});
+
+it('reads the body when a middleware has only set a stand-in for it', async () => {
+  const listener = fetchListener(async (asked) => new Response(await asked.text()));
+  const url = await serveListener((incoming, outgoing) => listener(Object.assign(incoming, { body: {} }), outgoing));
+  expect((await post(url, '[1]', { 'content-type': 'application/json' })).text).toBe('[1]');
+});

@@ -1,0 +1,33 @@
+import { once } from 'node:events';
+import { Readable } from 'node:stream';
+import { expect, it } from 'vitest';
+import { fetchListener } from '../../../src/entries/http/node.js';
+import { MAX_DRAINED_BYTES } from '../../../src/traffic/http/node/upload.js';
+import { send, serveListener } from './serve-listener.js';
+
+const piece = `10000\r\n${'a'.repeat(0x10000)}\r\n`;
+const stream = () => Readable.toWeb(Readable.from([Buffer.from('n'), Buffer.from('o')])) as ReadableStream;
+
+it.each([
+  ['POST', 'whole', () => 'no'],
+  ['POST', 'streamed', stream],
+  ['GET', 'streamed', stream],
+])('an endless %s gets its %s answer, is read up to the limit, and is closed', async (method, _, body) => {
+  const listener = fetchListener(() => new Response(body(), { status: 404 }));
+  let bytesRead = (): number => NaN;
+  const url = await serveListener((incoming, outgoing) => {
+    const { socket } = incoming;
+    bytesRead = () => socket.bytesRead;
+    listener(incoming, outgoing);
+  });
+  const client = send(url, `${method} / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n`);
+  const closed = new Promise((resolve) => client.on('error', () => {}).once('close', resolve));
+  new Readable({
+    read() {
+      this.push(piece);
+    },
+  }).pipe(client);
+  expect(String(await once(client, 'data'))).toMatch(/^HTTP\/1.1 404/);
+  await closed;
+  expect(bytesRead()).toBeLessThan(MAX_DRAINED_BYTES + (1 << 20));
+});
