@@ -39,12 +39,21 @@ export type {
 } from '../traffic/resilience/concurrency/concurrency-limiter.js';
 export { DividedRateLimiter } from '../traffic/resilience/fleet/divided-rate-limiter.js';
 export type { DividedRateLimiterOptions } from '../traffic/resilience/fleet/divided-rate-limiter.js';
+export { expressRateLimitStore } from '../traffic/resilience/fleet/express-store.js';
+export type { ExpressRateLimitHits, ExpressRateLimitStore } from '../traffic/resilience/fleet/express-store.js';
 export { RedisRateLimiter } from '../traffic/resilience/fleet/redis-rate-limiter.js';
 export type {
+  NodeRedisClient,
   RedisRateLimiterOptions,
   RedisRateLimiterStatus,
   ScriptClient,
 } from '../traffic/resilience/fleet/redis-rate-limiter.js';
+export type {
+  SharedRateLimiter,
+  SharedRateLimiterOptions,
+  SharedRateLimiterStatus,
+} from '../traffic/resilience/fleet/shared-rate-limiter.js';
+export { SqlRateLimiter, type SqlRateLimiterOptions } from '../traffic/resilience/fleet/sql-rate-limiter.js';
 export type { LimitAlgorithm, RateRule } from '../traffic/resilience/limits/algorithm.js';
 export { gcra } from '../traffic/resilience/limits/gcra.js';
 export { LeakyQueue, type LeakyQueueOptions, type LeakyQueueStatus } from '../traffic/resilience/limits/leaky-queue.js';

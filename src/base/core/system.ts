@@ -39,3 +39,9 @@ export const systemRandom: () => number = () => Math.random();
 export function systemSeed(): number {
   return Math.floor(Math.random() * 0x1_0000_0000);
 }
+
+/** SHA-256 of a text, in base64, by the platform. */
+export async function sha256(text: string): Promise<string> {
+  const digest = await crypto.subtle.digest('SHA-256', new TextEncoder().encode(text));
+  return btoa(String.fromCharCode(...new Uint8Array(digest)));
+}

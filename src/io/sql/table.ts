@@ -51,7 +51,7 @@ function checkTable(option: string, table: string): string {
 }
 
 /** Longest name or id that a column takes, in characters. */
-const MAX_NAME_LENGTH = 128;
+export const MAX_NAME_LENGTH = 128;
 
 /** Checks a name or an id that a row is found by. MySQL ignores spaces at the end. @throws InvalidOptionError */
 export function checkName(option: string, name: string): string {

@@ -1,4 +1,5 @@
 import * as r from '../../../src/entries/resilience.js';
+import { Database } from '../../../src/entries/sql.js';
 import { pause } from '../../../src/base/waiting/index.js';
 import type { Row, Scene, Tables, Wait } from '../table.js';
 
@@ -7,6 +8,7 @@ type Runs = Pick<r.Policy, 'run'>;
 const never = (): Promise<never> => new Promise(() => {});
 const RATE = { limit: 1, windowMs: 600_000 };
 const NO_REDIS = { eval: () => Promise.reject(new Error('away')) };
+const NO_DATABASE = new Database({ dialect: 'postgres', connect: NO_REDIS.eval });
 
 /** A call in which only the policy waits. */
 const waitingIn = (make: (scene: Scene) => Runs, task: () => unknown = never): Wait => ({
@@ -39,8 +41,8 @@ const queued: Wait = {
 
 export default {
   'quorate/resilience': {
-    plain: `PolicyOrderError RefusedError backOff gcra isOutOfTime isOwnFault isSafeToRepeat isSameEverywhere slidingCounter
-      slidingLog`,
+    plain: `PolicyOrderError RefusedError backOff expressRateLimitStore gcra isOutOfTime isOwnFault isSafeToRepeat
+      isSameEverywhere slidingCounter slidingLog`,
     rows: {
       AdaptiveThrottle: passing((more) => new r.AdaptiveThrottle(more)),
       Bulkhead: passing((more) => new r.Bulkhead({ maxConcurrent: 1, ...more })),
@@ -63,6 +65,16 @@ export default {
           run: waitingIn(() => new r.RedisRateLimiter({ ...RATE, redis: { eval: never }, timeoutMs: 600_000 })),
         },
         fails: (options) => new r.RedisRateLimiter({ ...RATE, redis: NO_REDIS, ...options }).allow(),
+      },
+      SqlRateLimiter: {
+        make: (more) => new r.SqlRateLimiter({ ...RATE, database: NO_DATABASE, ...more }),
+        waits: {
+          run: waitingIn(() => {
+            const database = new Database({ dialect: 'postgres', connect: never });
+            return new r.SqlRateLimiter({ ...RATE, database, timeoutMs: 600_000 });
+          }),
+        },
+        fails: (options) => new r.SqlRateLimiter({ ...RATE, database: NO_DATABASE, ...options }).allow(),
       },
       LeakyQueue: {
         make: (more) => new r.LeakyQueue({ ...RATE, maxWaitMs: 0, ...more }),

@@ -85,6 +85,11 @@ export class DividedRateLimiter implements Policy {
     return this.#limiter.run(task, options);
   }
 
+  /** Gives calls back. @internal */
+  refund(key: string, calls: number): void {
+    this.#limiter.refund(key, calls);
+  }
+
   /** Counts since the limiter was made. */
   status(): RateLimiterStatus {
     return this.#limiter.status();

@@ -157,6 +157,13 @@ export class RateLimiter implements Policy {
     throw new RefusedError('rate-limited', 'there are too many calls', this.look(key, now).retryAfterMs);
   }
 
+  /** Gives calls back. Only `gcra` can count them so. @internal */
+  refund(key: string, calls: number): void {
+    const now = this.#clock.now();
+    const at = this.#keys.placeOf(key, now);
+    this.#algorithm.count(this.#keys.numbers, at, -calls, now);
+  }
+
   /** Counts since the limiter was made. */
   status(): RateLimiterStatus {
     const { size: keys, forgotten } = this.#keys;
@@ -165,7 +172,7 @@ export class RateLimiter implements Policy {
 }
 
 /** @throws InvalidOptionError */
-function ruleOf(options: RateLimiterOptions): RateRule {
+export function ruleOf(options: RateLimiterOptions): RateRule {
   checkOptions('options', options, 'an object with limit and windowMs');
   const limit = checkNumber('limit', options.limit, { min: 1 });
   const windowMs = checkNumber('windowMs', options.windowMs, { min: 1, integer: false });

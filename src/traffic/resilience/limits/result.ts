@@ -25,18 +25,15 @@ export interface RateLimitResult extends RateLimitState {
 /** Sums of fractions are a little off, which must not add a second. */
 const seconds = (ms: number): number => Math.max(0, Math.ceil(ms / 1000 - 1e-7));
 
-/**
- * @param paceMs - the time in which a key regains one call
- * @param name - of the policy in the headers
- */
-export function resultOf(allowed: boolean, state: RateLimitState, paceMs: number, name = 'default'): RateLimitResult {
+/** @param paceMs - the time in which a key regains one call */
+export function resultOf(allowed: boolean, state: RateLimitState, paceMs: number): RateLimitResult {
   const { limit, remaining, resetMs } = state;
   const retryAfterMs = allowed ? 0 : state.retryAfterMs;
   // The draft wants a refusal to name one time in all fields.
   const reset = allowed ? seconds(resetMs) : Math.max(1, seconds(retryAfterMs));
   const headers: Record<string, string> = {
-    RateLimit: `"${name}";r=${remaining};t=${reset}`,
-    'RateLimit-Policy': `"${name}";q=${limit};w=${seconds(limit * paceMs)}`,
+    RateLimit: `"default";r=${remaining};t=${reset}`,
+    'RateLimit-Policy': `"default";q=${limit};w=${seconds(limit * paceMs)}`,
     'RateLimit-Limit': String(limit),
     'RateLimit-Remaining': String(remaining),
     'RateLimit-Reset': String(reset),

@@ -1,9 +1,14 @@
+import { setImmediate as turn } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
-import { RedisRateLimiter, type RedisRateLimiterOptions } from 'quorate/resilience';
+import { RedisRateLimiter, SqlRateLimiter, type RedisRateLimiterOptions } from 'quorate/resilience';
+import { Database } from 'quorate/sql';
 import { VirtualClock } from 'quorate/testing';
 import { busyClock } from '../../../busy-clock.js';
 
-describe('RedisRateLimiter', () => {
+/** The debt of a key that has used up its limit, in microseconds. */
+const FULL = 1_000_000;
+
+describe('a shared limiter', () => {
   /** Redis as it answers, or does not. */
   class Fake {
     readonly clock = new VirtualClock();
@@ -13,9 +18,9 @@ describe('RedisRateLimiter', () => {
 
     make(options: Partial<RedisRateLimiterOptions> = {}): RedisRateLimiter {
       const redis = {
-        eval: () => {
+        eval: async (_: string, keys: number) => {
           this.asked++;
-          return this.answer();
+          return Array<unknown>(keys).fill(await this.answer());
         },
       };
       const onError = (error: unknown): unknown => this.errors.push(error);
@@ -34,7 +39,7 @@ describe('RedisRateLimiter', () => {
   it('does not refuse a new key for the wait of another one, when its table begins a new generation', async () => {
     const fake = new Fake();
     const limiter = fake.make({ maxKeys: 2 });
-    fake.answer = () => Promise.resolve(500_000);
+    fake.answer = () => Promise.resolve(FULL);
     await limiter.allow('a');
     fake.answer = () => Promise.resolve(0);
     expect(await limiter.allow('b')).toBe(true);
@@ -43,11 +48,11 @@ describe('RedisRateLimiter', () => {
   it('remembers which keys are over their limit, and does not ask for them', async () => {
     const fake = new Fake();
     const limiter = fake.make();
-    fake.answer = () => Promise.resolve(500_000);
+    fake.answer = () => Promise.resolve(FULL);
     for (let i = 0; i < 10; i++) expect(await limiter.allow('a')).toBe(false);
     expect(fake.asked).toBe(1);
     fake.answer = () => Promise.resolve(0);
-    fake.clock.advance(500);
+    fake.clock.advance(84);
     expect(await limiter.allow('a')).toBe(true);
     expect(limiter.status()).toEqual({ allowed: 1, refused: 10, isAway: false, lastError: undefined });
   });
@@ -81,8 +86,8 @@ describe('RedisRateLimiter', () => {
     const fake = new Fake();
     const limiter = fake.make();
     const run = (key: string): Promise<unknown> => limiter.run(() => 'ran', { key }).catch((error: unknown) => error);
-    fake.answer = () => Promise.resolve(500_000);
-    expect(await run('a')).toMatchObject({ code: 'rate-limited', retryAfterMs: 500 });
+    fake.answer = () => Promise.resolve(FULL);
+    expect(await run('a')).toMatchObject({ code: 'rate-limited', retryAfterMs: expect.closeTo(1000 / 12, 0) });
     fake.answer = () => Promise.reject(new Error('away'));
     limiter.setMembers(12);
     expect([await run('b'), await run('b')]).toMatchObject(['ran', { code: 'rate-limited', retryAfterMs: 1000 }]);
@@ -91,7 +96,7 @@ describe('RedisRateLimiter', () => {
   it('does not remember a refusal of many calls against a single one', async () => {
     const fake = new Fake();
     const limiter = fake.make();
-    fake.answer = () => Promise.resolve(500_000);
+    fake.answer = () => Promise.resolve(0.75 * FULL);
     expect(await limiter.allow('a', 5)).toBe(false);
     fake.answer = () => Promise.resolve(0);
     expect(await limiter.allow('a')).toBe(true);
@@ -104,8 +109,58 @@ describe('RedisRateLimiter', () => {
     const call = limiter.run(() => 'ran', { signal: controller.signal });
     controller.abort(new Error('enough'));
     await expect(call).rejects.toThrow('enough');
-    await fake.clock.run(100);
+    await fake.clock.run(499);
     expect([limiter.status().isAway, fake.errors]).toEqual([false, []]);
+  });
+
+  it('joins the calls of a turn, up to batchSize keys in a request', async () => {
+    const fake = new Fake();
+    const limiter = fake.make({ batchSize: 10 });
+    const results = await Promise.all(Array.from({ length: 1000 }, (_, i) => limiter.allow(`user ${i % 21}`)));
+    expect([fake.asked, results.filter(Boolean).length]).toEqual([3, 21 * 12]);
+  });
+
+  it('asks again after a second for a key that must wait longer, since it may have been reset', async () => {
+    const fake = new Fake();
+    const limiter = fake.make({ limit: 1, windowMs: 60_000 });
+    fake.answer = () => Promise.resolve(60 * FULL);
+    await limiter.consume();
+    fake.answer = () => Promise.resolve(0);
+    fake.clock.advance(999);
+    expect(await limiter.consume()).toMatchObject({ allowed: false, remaining: 0, resetMs: 59_001 });
+    fake.clock.advance(1);
+    expect(await limiter.allow()).toBe(true);
+  });
+
+  it('lets only the calls of one turn wait for a store that is away', async () => {
+    const fake = new Fake();
+    const limiter = fake.make();
+    fake.answer = () => new Promise(() => {});
+    void limiter.allow();
+    await fake.clock.run(1500);
+    void limiter.allow();
+    await turn();
+    expect([await limiter.allow(), fake.asked]).toEqual([true, 2]);
+    await fake.clock.run(500);
+  });
+
+  it('looks at the share, and gives calls back to it, while the store is away', async () => {
+    const fake = new Fake();
+    const limiter = fake.make();
+    fake.answer = () => Promise.reject(new Error('away'));
+    expect(await limiter.consume('a', 3)).toMatchObject({ allowed: true, limit: 4, remaining: 1 });
+    await limiter.refund('a');
+    expect(await limiter.look('a')).toMatchObject({ limit: 4, remaining: 2 });
+    await limiter.reset('a');
+    expect(await limiter.look('a')).toMatchObject({ remaining: 4 });
+  });
+
+  it('warns of two rules under one keyPrefix, and refuses a name that could run into the key', () => {
+    const warnings: string[] = [];
+    const options = { keyPrefix: 'twice:', log: (_: string, message: string) => void warnings.push(message) };
+    for (const more of [{}, {}, { limit: 7, name: 'own' }, { limit: 5 }]) new Fake().make({ ...options, ...more });
+    expect(warnings).toEqual([expect.stringContaining('two limiters with the keyPrefix "twice:"')]);
+    expect(() => new Fake().make({ name: 'a:b' })).toThrow('name is "a:b"');
   });
 
   it('takes no answer for being away', async () => {
@@ -113,9 +168,9 @@ describe('RedisRateLimiter', () => {
     fake.answer = () => new Promise(() => {});
     const limiter = fake.make();
     const call = limiter.allow();
-    await fake.clock.run(50);
+    await fake.clock.run(500);
     expect(await call).toBe(true);
-    expect(String(limiter.status().lastError)).toContain('Redis had no answer within 50 ms');
+    expect(String(limiter.status().lastError)).toContain('Redis had no answer within 500 ms');
   });
 
   it.each([
@@ -142,11 +197,34 @@ describe('RedisRateLimiter', () => {
   it('takes an answer that came in time, though the process was too busy to read it', async () => {
     const time = new VirtualClock();
     let read = (): void => {};
-    const redis = { eval: () => new Promise((resolve) => (read = () => resolve(0))) };
+    const redis = { eval: () => new Promise((resolve) => (read = () => resolve([0]))) };
     const clock = busyClock(time, () => read());
     const limiter = new RedisRateLimiter({ redis, limit: 1, windowMs: 1000, whenAway: 'refuse', clock });
     const allowed = limiter.allow().catch(() => false);
-    await time.run(50);
+    await turn();
+    await time.run(500);
     expect(await allowed).toBe(true);
+  });
+});
+
+describe('a limiter on a database that hangs', () => {
+  function hanging() {
+    const [clock, pool] = [new VirtualClock(), { taken: 0 }];
+    const database = new Database({ dialect: 'postgres', connect: () => new Promise(() => pool.taken++) });
+    return { clock, pool, limiter: new SqlRateLimiter({ database, limit: 1, windowMs: 1000, clock, onError() {} }) };
+  }
+
+  it('does not use up the pool', async () => {
+    const { clock, pool, limiter } = hanging();
+    for (let i = 0; i < 120; i++) await Promise.all([limiter.allow(`${i}`), clock.run(3000)]);
+    expect(pool.taken).toBeLessThan(10);
+  });
+
+  it('lets 10,000 keys wait behind its one request', async () => {
+    const { clock, pool, limiter } = hanging();
+    for (let i = 0; i < 10_250; i++) void limiter.look(`${i}`);
+    await expect(limiter.allow('one more')).rejects.toMatchObject({ code: 'overloaded' });
+    expect(pool.taken).toBe(1);
+    await clock.run(2000);
   });
 });

@@ -1,0 +1,82 @@
+import { InvalidOptionError } from '../../../base/core/errors.js';
+import { systemClock } from '../../../base/core/system.js';
+import { KeyedNumbers } from '../limits/keyed-numbers.js';
+import type { SharedRateLimiter } from './shared-rate-limiter.js';
+
+/** What `express-rate-limit` hears of a key. */
+export interface ExpressRateLimitHits {
+  readonly totalHits: number;
+  readonly resetTime: Date;
+}
+
+/** The option `store` of `express-rate-limit`, which calls these methods. */
+export interface ExpressRateLimitStore {
+  /** Tells the keys of several limits on one request apart. */
+  readonly prefix: string;
+  /** @throws InvalidOptionError if `limit` or `windowMs` differs from the limiter's, which applies nevertheless */
+  init(options: { readonly limit: unknown; readonly windowMs: number }): void;
+  /** Counts a request, if it is allowed. */
+  increment(key: string): Promise<ExpressRateLimitHits>;
+  /** Takes a request back. */
+  decrement(key: string): Promise<void>;
+  /** Counts nothing. */
+  get(key: string): Promise<ExpressRateLimitHits>;
+  /** Gives a key its whole limit again. */
+  resetKey(key: string): Promise<void>;
+}
+
+/** Numbers of a key: how many refused requests may still be taken back, and until when. */
+const [COUNT, UNTIL] = [0, 1];
+const MAX_KEYS = 1_000_000;
+
+/**
+ * Lets `express-rate-limit` count by a `RedisRateLimiter` or `SqlRateLimiter`. Give both the same `limit` and `windowMs`. A `limit` that is
+ * a function is not supported: use one limiter for each value.
+ *
+ * @throws InvalidOptionError
+ */
+export function expressRateLimitStore(limiter: SharedRateLimiter): ExpressRateLimitStore {
+  if (typeof (limiter as Partial<SharedRateLimiter> | undefined)?.reset !== 'function')
+    throw new InvalidOptionError('limiter', limiter, 'a RedisRateLimiter or an SqlRateLimiter');
+  const { rule, prefix } = limiter;
+  // The middleware also takes back refused requests, until their `resetTime`. They were never counted, so that would let others pass.
+  const refusals = new KeyedNumbers(2, rule.windowMs, MAX_KEYS);
+  const refusalsOf = (key: string): Float64Array => {
+    const at = refusals.placeOf(key, systemClock.now());
+    const numbers = refusals.numbers.subarray(at, at + 2);
+    return systemClock.wall() <= numbers[UNTIL]! ? numbers : numbers.fill(0);
+  };
+  const after = (ms: number): Date => new Date(systemClock.wall() + Math.ceil(ms));
+  /** The middleware refuses a request whose `totalHits` are more than this. */
+  let most = rule.limit;
+  return {
+    prefix,
+    init({ limit, windowMs }) {
+      if (typeof limit === 'number') most = limit;
+      if (limit !== rule.limit) throw new InvalidOptionError('limit', limit, `${rule.limit}, as that of the limiter`);
+      if (windowMs !== rule.windowMs)
+        throw new InvalidOptionError('windowMs', windowMs, `${rule.windowMs}, as that of the limiter`);
+    },
+    async increment(key) {
+      const { allowed, remaining, resetMs, retryAfterMs } = await limiter.consume(key);
+      if (allowed) return { totalHits: Math.max(1, most - remaining), resetTime: after(resetMs) };
+      const [numbers, resetTime] = [refusalsOf(key), after(retryAfterMs)];
+      numbers[COUNT]!++;
+      numbers[UNTIL] = Math.max(numbers[UNTIL]!, resetTime.getTime());
+      return { totalHits: most + 1, resetTime };
+    },
+    async decrement(key) {
+      const numbers = refusalsOf(key);
+      if (numbers[COUNT]! > 0) numbers[COUNT]!--;
+      else await limiter.refund(key);
+    },
+    async get(key) {
+      const { remaining, resetMs } = await limiter.look(key);
+      return { totalHits: Math.max(0, most - remaining), resetTime: after(resetMs) };
+    },
+    resetKey(key) {
+      refusalsOf(key).fill(0);
+      return limiter.reset(key);
+    },
+  };
+}

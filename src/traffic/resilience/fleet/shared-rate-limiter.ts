@@ -1,0 +1,224 @@
+import type { Clock } from '../../../base/core/clock.js';
+import { InvalidOptionError } from '../../../base/core/errors.js';
+import { checkNumber, pickOptions } from '../../../base/core/options.js';
+import { reporter } from '../../../base/core/report.js';
+import { checkClock } from '../../../base/core/system.js';
+import { waitAtMost } from '../../../base/waiting/index.js';
+import type { RateRule } from '../limits/algorithm.js';
+import { KeyedNumbers } from '../limits/keyed-numbers.js';
+import { ruleOf } from '../limits/rate-limiter.js';
+import { resultOf, type RateLimitResult, type RateLimitState } from '../limits/result.js';
+import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
+import { DIVIDED_KEYS, DividedRateLimiter, type DividedRateLimiterOptions } from './divided-rate-limiter.js';
+import { JoinedRequests, type Answer } from './joined-requests.js';
+import type { LimitStore } from './limit-store.js';
+
+/** The options that `RedisRateLimiter` and `SqlRateLimiter` share. */
+export interface SharedRateLimiterOptions extends DividedRateLimiterOptions {
+  /**
+   * Limiters share their counts if they have the same name, `limit`, `windowMs` and `burst`. Up to 64 letters, digits and `_./-`.
+   *
+   * @defaultValue `'default'`
+   */
+  readonly name?: string;
+  /**
+   * The store counts as away when it does not answer a request in this time, which includes connecting.
+   *
+   * @defaultValue 500 for Redis, 2000 for a database
+   */
+  readonly timeoutMs?: number;
+  /** While it is away it is asked again after this time. @defaultValue 1000 */
+  readonly retryMs?: number;
+  /**
+   * What happens while the store is away. `share`: each member allows its part by `members`. `allow`: all calls pass. `refuse`: none does.
+   *
+   * @defaultValue `'share'`
+   */
+  readonly whenAway?: 'share' | 'allow' | 'refuse';
+}
+
+export const SHARED_KEYS = `${DIVIDED_KEYS} name timeoutMs retryMs whenAway` as const;
+
+/** What {@link SharedRateLimiter.status} returns. */
+export interface SharedRateLimiterStatus {
+  readonly allowed: number;
+  readonly refused: number;
+  readonly isAway: boolean;
+  /** What the store said, or did not say, when it was last away. */
+  readonly lastError: unknown;
+}
+
+/** How long a refusal is repeated without asking. Not until its end, since another member may give calls back. */
+const REMEMBER_MS = 1000;
+
+/** Numbers of a key that was refused: until when that holds, and when its bucket will be full. */
+const [UNTIL, FULL_AT] = [0, 1];
+
+/**
+ * What `RedisRateLimiter` and `SqlRateLimiter` have in common: a limit that a fleet shares through a store, and that is exact however
+ * calls are spread. The calls of one turn make one request. A key that is over its limit is refused for up to a second without asking.
+ * There is nothing to close.
+ *
+ * While the store is away each member allows its share as `DividedRateLimiter`: with `members` right, the fleet allows the limit, and in
+ * the window in which the store goes up to twice of it, since members do not know what it had counted. The start of each outage is reported.
+ */
+export abstract class SharedRateLimiter implements Policy {
+  readonly kind = 'rate-limit';
+  /** How many calls may pass in which time. */
+  readonly rule: RateRule;
+  /** What its keys in the store begin with. */
+  readonly prefix: string;
+  readonly #storeName: string;
+  /** The cost of one call and the greatest debt, in microseconds. */
+  readonly #pace: number;
+  readonly #capacity: number;
+  readonly #retryMs: number;
+  readonly #whenAway: 'share' | 'allow' | 'refuse';
+  readonly #standIn: DividedRateLimiter;
+  readonly #refusals: KeyedNumbers;
+  readonly #requests: JoinedRequests;
+  readonly #clock: Clock;
+  #allowed = 0;
+  #refused = 0;
+
+  /** @internal */
+  protected constructor(options: SharedRateLimiterOptions, storeOf: (rule: RateRule) => LimitStore) {
+    this.rule = ruleOf(options);
+    const store = storeOf(this.rule);
+    const { timeoutMs = store.timeoutMs, retryMs = 1000, whenAway = 'share' } = options;
+    if (!['share', 'allow', 'refuse'].includes(whenAway))
+      throw new InvalidOptionError('whenAway', whenAway, "'share', 'allow' or 'refuse'");
+    this.prefix = store.prefix;
+    this.#storeName = store.name;
+    this.#pace = (this.rule.windowMs * 1000) / this.rule.limit;
+    this.#capacity = (this.rule.burst + 0.001) * this.#pace; // with the tolerance of `gcra`
+    this.#retryMs = checkNumber('retryMs', retryMs, { min: 0, integer: false });
+    this.#whenAway = whenAway;
+    this.#standIn = new DividedRateLimiter(pickOptions(options, DIVIDED_KEYS));
+    this.#refusals = new KeyedNumbers(2, REMEMBER_MS, options.maxKeys ?? 1_000_000);
+    this.#clock = checkClock(options.clock);
+    this.#requests = new JoinedRequests({
+      store,
+      capacity: this.#capacity,
+      timeoutMs: checkNumber('timeoutMs', timeoutMs, { min: 1, integer: false }),
+      retryMs,
+      clock: this.#clock,
+      report: reporter(options, `${store.name} is away, and its rate limit applies whenAway: '${whenAway}'`),
+    });
+  }
+
+  /** Says how many members share the limit while the store is away. */
+  setMembers(count: number): void {
+    this.#standIn.setMembers(count);
+  }
+
+  /**
+   * Whether calls may pass; if so they are counted. Says what is left, also as HTTP headers.
+   *
+   * @throws RefusedError with code `limit-unavailable` while the store is away, with `whenAway: 'refuse'`
+   * @throws OverloadedError when 10,000 keys wait for a database; InvalidOptionError
+   */
+  consume(key = '', calls = 1): Promise<RateLimitResult> {
+    return this.#consume(key, calls);
+  }
+
+  /** As {@link SharedRateLimiter.consume}, but only the verdict. */
+  async allow(key = '', calls = 1): Promise<boolean> {
+    return (await this.#consume(key, calls)).allowed;
+  }
+
+  /** What is left for a key. Counts nothing. Rejects as {@link SharedRateLimiter.consume} does. */
+  async look(key = ''): Promise<RateLimitState> {
+    const answer = await this.#ask(key, 0);
+    if (answer !== undefined) return this.#stateOf(answer.debt, 1);
+    return this.#sharesWhileAway() ? this.#standIn.look(key) : this.#stateOf(0, 1);
+  }
+
+  /**
+   * Gives back calls that were allowed, for instance because they failed. While the store is away, only this member learns of it.
+   *
+   * @throws OverloadedError, InvalidOptionError
+   */
+  async refund(key = '', calls = 1): Promise<void> {
+    checkNumber('calls', calls, { min: 0 });
+    this.#refusals.set(key, -Infinity, this.#clock.now());
+    if ((await this.#ask(key, -calls)) === undefined) this.#standIn.refund(key, calls);
+  }
+
+  /** Gives a key its whole limit again, as {@link SharedRateLimiter.refund} of all its calls. */
+  reset(key = ''): Promise<void> {
+    return this.refund(key, this.rule.burst + 1);
+  }
+
+  /**
+   * Runs a task if a call of `key` may pass.
+   *
+   * @throws RefusedError with code `rate-limited`, and as {@link SharedRateLimiter.consume}; what the task throws
+   */
+  async run<T>(task: Task<T>, options?: CallOptions): Promise<T> {
+    const signal = signalOf(options);
+    const { allowed, retryAfterMs } = await this.#consume(options?.key ?? '', 1, signal);
+    if (!allowed) throw new RefusedError('rate-limited', 'there are too many calls', retryAfterMs);
+    signal?.throwIfAborted();
+    return await task(signal);
+  }
+
+  /** Counts since it was made, and whether the store answers. */
+  status(): SharedRateLimiterStatus {
+    const { isAway, lastError } = this.#requests;
+    return { allowed: this.#allowed, refused: this.#refused, isAway, lastError };
+  }
+
+  async #consume(key: string, calls: number, signal?: AbortSignal): Promise<RateLimitResult> {
+    checkNumber('calls', calls, { min: 0, max: this.rule.burst });
+    let answer = calls > 0 ? this.#recall(key) : undefined;
+    if (answer === undefined) {
+      answer = await this.#ask(key, calls, signal);
+      if (answer?.allowed === false) this.#remember(key, answer.debt);
+    }
+    const result =
+      answer === undefined && this.#sharesWhileAway()
+        ? this.#standIn.consume(key, calls)
+        : resultOf(answer?.allowed ?? true, this.#stateOf(answer?.debt ?? 0, calls), this.#pace / 1000);
+    if (result.allowed) this.#allowed++;
+    else this.#refused++;
+    return result;
+  }
+
+  /** Programs in JavaScript also give numbers as keys: 7 and '7' must be one key in a request. */
+  #ask(key: unknown, calls: number, signal?: AbortSignal): Promise<Answer | undefined> {
+    return waitAtMost({ clock: this.#clock, signal }, this.#requests.ask(String(key), calls * this.#pace));
+  }
+
+  #stateOf(debt: number, calls: number): RateLimitState {
+    const room = this.#capacity - debt;
+    return {
+      limit: this.rule.burst,
+      remaining: Math.max(0, Math.floor(room / this.#pace)),
+      resetMs: debt / 1000,
+      retryAfterMs: Math.max(0, calls * this.#pace - room) / 1000,
+    };
+  }
+
+  /** What one call must wait for, all must. */
+  #remember(key: string, debt: number): void {
+    const now = this.#clock.now();
+    const { retryAfterMs, resetMs } = this.#stateOf(debt, 1);
+    const at = this.#refusals.placeOf(key, now);
+    this.#refusals.numbers[at + UNTIL] = now + Math.min(retryAfterMs, REMEMBER_MS);
+    this.#refusals.numbers[at + FULL_AT] = now + resetMs;
+  }
+
+  #recall(key: string): Answer | undefined {
+    const now = this.#clock.now();
+    const at = this.#refusals.placeOf(key, now);
+    const { numbers } = this.#refusals;
+    return now < numbers[at + UNTIL]! ? { allowed: false, debt: (numbers[at + FULL_AT]! - now) * 1000 } : undefined;
+  }
+
+  /** @throws RefusedError if calls are refused instead */
+  #sharesWhileAway(): boolean {
+    if (this.#whenAway !== 'refuse') return this.#whenAway === 'share';
+    throw new RefusedError('limit-unavailable', `${this.#storeName}, which has the limit, is away`, this.#retryMs);
+  }
+}

@@ -1,0 +1,164 @@
+import type { Clock } from '../../../base/core/clock.js';
+import { isQuorateError } from '../../../base/core/errors.js';
+import { reporter, type Report, type ReportOptions } from '../../../base/core/report.js';
+import { checkClock, sha256 } from '../../../base/core/system.js';
+import { writeAlone } from '../../../io/sql/autocommit.js';
+import type { Database, SqlDialect } from '../../../io/sql/database.js';
+import type { Query, Row } from '../../../io/sql/query.js';
+import { statement, type Statement } from '../../../io/sql/statement.js';
+import { MAX_NAME_LENGTH, SqlTable } from '../../../io/sql/table.js';
+import { debtAfter, escaped, type Charge, type LimitStore } from './limit-store.js';
+
+/** Microseconds since the Unix epoch. */
+const NOW: Readonly<Record<SqlDialect, string>> = {
+  postgres: "(date_part('epoch', clock_timestamp()) * 1000000::float8)::bigint",
+  mysql: "TIMESTAMPDIFF(MICROSECOND, '1970-01-01', UTC_TIMESTAMP(6))",
+  sqlite: "CAST(round((julianday('now') - 2440587.5) * 86400000) AS integer) * 1000",
+};
+
+/** A sweep looks at a page of rows. One is due after so many charges, each of which may add a row, or after so long. */
+const SWEEP = { rows: 1000, afterCharges: 500, afterMs: 1000, afterFailureMs: 60_000 };
+
+/** `full_at` has no index, which each call would have to change. `debt` is how a statement of PostgreSQL returns the debt before it. */
+export function limitTable(database: Database, name: string): SqlTable {
+  const debt = (): string[] => (database.dialect === 'postgres' ? ['debt bigint NOT NULL DEFAULT 0'] : []);
+  return new SqlTable(
+    database,
+    name,
+    (types) => [`id ${types.name} PRIMARY KEY`, 'full_at bigint NOT NULL', ...debt()],
+    null,
+  );
+}
+
+/** The charges of a request by the ids of their rows. */
+type Charges = ReadonlyMap<string, Charge>;
+
+/**
+ * Keeps debts in a table. All requests lock their rows in the order of the ids, so they cannot deadlock. They read the clock when they have
+ * the lock, so time never goes back for a row.
+ */
+export class SqlStore implements LimitStore {
+  readonly name = 'the database';
+  readonly timeoutMs = 2000;
+  readonly batchSize = 250;
+  readonly isPooled = true;
+  readonly prefix: string;
+  readonly #table: SqlTable;
+  readonly #upsert: Statement;
+  readonly #clock: Clock;
+  readonly #report: Report;
+  #sweptUpTo = '';
+  #sweepAt = -Infinity;
+  #chargesToSweep = 0;
+
+  constructor(table: SqlTable, prefix: string, options: ReportOptions & { readonly clock?: Clock }) {
+    this.prefix = prefix;
+    this.#table = table;
+    this.#upsert = statement('postgres', upsertOf(table.name));
+    this.#clock = checkClock(options.clock);
+    this.#report = reporter(options, `old rows of ${table.name} were not removed`);
+  }
+
+  async charge(charges: readonly Charge[], capacity: number): Promise<readonly number[]> {
+    const byId = new Map<string, Charge>();
+    for (const charge of charges) {
+      const id = this.prefix + escaped(charge.key);
+      byId.set(id.length <= MAX_NAME_LENGTH ? id : `#${await sha256(id)}`, charge); // no prefix begins with #
+    }
+    const rows = await this.#write(byId, capacity).catch(async (error: unknown) => {
+      if (!isQuorateError(error, 'missing-table')) throw error;
+      await this.#table.create();
+      return this.#write(byId, capacity);
+    });
+    this.#chargesToSweep -= charges.length;
+    if (this.#chargesToSweep <= 0 || this.#clock.now() >= this.#sweepAt) await this.#sweep();
+    const debts = new Map(rows.map((row) => [String(row['id']), Number(row['debt'])]));
+    return [...byId.keys()].map((id) => debts.get(id)!);
+  }
+
+  /** Resolves with `id` and `debt` of each row. */
+  #write(charges: Charges, capacity: number): Promise<readonly Row[]> {
+    const { database } = this.#table;
+    if (database.dialect !== 'postgres')
+      return database.transaction((query) => this.#readAndWrite(query, charges, capacity));
+    const json = [...charges].map(([id, { cost, times }]) => `${JSON.stringify(id)}:[${cost},${times}]`).join();
+    return writeAlone(database, (query) => this.#upsert(query, `{${json}}`, capacity));
+  }
+
+  /** MySQL has no RETURNING, and reads its clock before a statement waits for locks. */
+  async #readAndWrite(query: Query, charges: Charges, capacity: number): Promise<readonly Row[]> {
+    const { name, database } = this.#table;
+    const { dialect } = database;
+    const run = (text: string, values: readonly unknown[]): Promise<readonly Row[]> =>
+      statement(dialect, text)((written) => query(written, values));
+    const insert = (rows: readonly unknown[][], onConflict: string): Promise<unknown> =>
+      run(`INSERT INTO ${name} (id, full_at) VALUES ${rows.map(() => '(?, ?)').join()} ${onConflict}`, rows.flat());
+    const ids = [...charges.keys()].sort();
+    const [keep, replace] = ON_CONFLICT[dialect as keyof typeof ON_CONFLICT];
+    await insert(
+      ids.map((id) => [id, 0]),
+      keep,
+    );
+    const found = await run(
+      `SELECT id, full_at, ${NOW[dialect]} AS moment FROM ${name} WHERE id IN (${ids.map(() => '?').join()})`,
+      ids,
+    );
+    const rows = found.map((row) => {
+      const [id, now] = [String(row['id']), Number(row['moment'])];
+      const debt = Math.min(Math.max(0, Number(row['full_at']) - now), Math.floor(capacity));
+      return { id, debt, fullAt: now + Math.floor(debtAfter(debt, charges.get(id)!, capacity)) };
+    });
+    await insert(
+      rows.map(({ id, fullAt }) => [id, fullAt]),
+      replace,
+    );
+    return rows;
+  }
+
+  /** Removes the rows without a debt from the next page. It is part of a request, so nothing runs when the user closes the pool. */
+  async #sweep(): Promise<void> {
+    const { name, database } = this.#table;
+    const { dialect } = database;
+    const page = `SELECT id, full_at FROM ${name} WHERE id > $1 ORDER BY id LIMIT ${SWEEP.rows}`;
+    const look = `SELECT count(*) AS size, max(id) AS last, min(full_at) - ${NOW[dialect]} AS least FROM (${page}) page`;
+    const old = `FROM ${name} WHERE id > $1 AND id <= $2 AND full_at <= (SELECT ${NOW[dialect]})`;
+    // PostgreSQL may find rows in any order, so it must not wait for their locks.
+    const remove =
+      dialect === 'postgres'
+        ? `DELETE FROM ${name} WHERE id = ANY(ARRAY(SELECT id ${old} FOR UPDATE SKIP LOCKED))`
+        : `DELETE ${old}`;
+    [this.#chargesToSweep, this.#sweepAt] = [SWEEP.afterCharges, this.#clock.now() + SWEEP.afterMs];
+    try {
+      this.#sweptUpTo = await writeAlone(database, async (query) => {
+        const { size, last, least } = (await statement(dialect, look)(query, this.#sweptUpTo))[0]!;
+        if (Number(least ?? 1) <= 0) await statement(dialect, remove)(query, this.#sweptUpTo, last);
+        return Number(size) < SWEEP.rows ? '' : String(last);
+      });
+    } catch (error) {
+      [this.#chargesToSweep, this.#sweepAt] = [Infinity, this.#clock.now() + SWEEP.afterFailureMs];
+      this.#report(error);
+    }
+  }
+}
+
+/** How an INSERT only locks a row that is there, and how it replaces it. */
+const ON_CONFLICT = {
+  mysql: ['ON DUPLICATE KEY UPDATE full_at = full_at', 'ON DUPLICATE KEY UPDATE full_at = VALUES(full_at)'],
+  sqlite: ['ON CONFLICT DO NOTHING', 'ON CONFLICT (id) DO UPDATE SET full_at = excluded.full_at'],
+} as const;
+
+/** {@link LimitStore.charge} in one statement of PostgreSQL. `$1` has cost and times by id, as JSON, and `$2` is the capacity. */
+function upsertOf(table: string): string {
+  const after = (debt: string, charge: string): string => {
+    const [cost, times] = [`(${charge} -> 0)::float8`, `(${charge} -> 1)::float8`];
+    const fitting = `floor(($2::float8 - ${debt}) / nullif(greatest(${cost}, 0), 0))`; // `least` ignores null
+    return `greatest(0, floor(${debt} + ${cost} * least(${times}, ${fitting})))::bigint`;
+  };
+  return `INSERT INTO ${table} AS stored (id, full_at)
+    SELECT key, ${NOW.postgres} + ${after('0', 'value')} FROM jsonb_each($1::text::jsonb) ORDER BY key COLLATE "C"
+    ON CONFLICT (id) DO UPDATE SET (debt, full_at) = (
+      SELECT owed, moment + ${after('owed', '$1::text::jsonb -> stored.id')}
+      FROM (SELECT ${NOW.postgres} AS moment) clock,
+        LATERAL (SELECT least(greatest(0, stored.full_at - moment), floor($2::float8)::bigint) AS owed) debts)
+    RETURNING id, debt`;
+}

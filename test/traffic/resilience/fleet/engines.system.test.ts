@@ -1,0 +1,241 @@
+import { Cluster, Redis } from 'ioredis';
+import postgres from 'postgres';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import {
+  RedisRateLimiter,
+  SqlRateLimiter,
+  type SharedRateLimiter,
+  type SharedRateLimiterOptions,
+} from 'quorate/resilience';
+import { Database, mysqlDatabase, postgresDatabase, sqliteDatabase } from 'quorate/sql';
+import { isInstalled } from '../../../engines/installed.js';
+import { postgresUrl } from '../../../engines/postgres.js';
+import { startRedis, startRedisCluster, type RedisServer } from '../../../engines/redis.js';
+import { until } from '../../../engines/until.js';
+import { onEachDatabase } from '../../../services/transaction/databases.js';
+
+/** An outage fails the test, and a busy machine makes none. */
+const RULE = { limit: 10, windowMs: 36_000_000, timeoutMs: 60_000, whenAway: 'refuse' } as const;
+
+/** Makes a limiter with connections of its own, as another server has. */
+type Make = (options: Partial<SharedRateLimiterOptions>) => SharedRateLimiter;
+
+const times = <T>(length: number, make: (i: number) => T): T[] => Array.from({ length }, (_, i) => make(i));
+const passed = async (calls: Promise<boolean>[]): Promise<number> => (await Promise.all(calls)).filter(Boolean).length;
+
+/** What holds on each engine. */
+function sharesLimits(make: Make): void {
+  it('is exact for a burst on several members that have just started', async () => {
+    const members = times(3, () => make({ name: 'burst', limit: 70 }));
+    expect(await passed(times(1000, (i) => members[i % 3]!.allow('ann')))).toBe(70);
+    expect(await passed(times(1000, (i) => members[0]!.allow(`user ${i}`)))).toBe(1000);
+  });
+
+  it('is exact for members that call many keys in different orders', async () => {
+    const members = times(4, () => make({ name: 'orders', limit: 25 }));
+    const counts = members.map(async (member, m) => {
+      let count = 0;
+      for (let round = 0; round < 10; round++)
+        count += await passed(times(100, (i) => member.allow(`${m % 2 ? i : 99 - i}`)));
+      return count;
+    });
+    expect((await Promise.all(counts)).reduce((sum, count) => sum + count)).toBe(100 * 25);
+  });
+
+  it('tells each call of a turn what is left after it', async () => {
+    const limiter = make({ name: 'left' });
+    const results = await Promise.all([4, 4, 4, 1].map((calls) => limiter.consume('ann', calls)));
+    expect(results.map(({ allowed, remaining }) => `${allowed} ${remaining}`)).toEqual([
+      'true 6',
+      'true 2',
+      'false 2',
+      'true 1',
+    ]);
+    expect(results[2]!.retryAfterMs).toBeCloseTo(7_200_000, -5);
+    expect(results[3]!.headers).toMatchObject({
+      'RateLimit-Policy': '"default";q=10;w=36000',
+      'RateLimit-Remaining': '1',
+    });
+    for (let i = 0; i < 2; i++)
+      expect(await limiter.look('ann')).toMatchObject({ limit: 10, remaining: 1, retryAfterMs: 0 });
+    expect(await limiter.look('bob')).toEqual({ limit: 10, remaining: 10, resetMs: 0, retryAfterMs: 0 });
+  });
+
+  it('allows the whole of a limit that does not divide the window', async () => {
+    const limiter = make({ limit: 7 });
+    for (let i = 0; i < 8; i++) expect(await limiter.allow()).toBe(i < 7);
+  });
+
+  it('allows calls again as time passes', async () => {
+    const limiter = make({ limit: 1, windowMs: 50 });
+    await limiter.allow();
+    await until(() => limiter.allow());
+  });
+
+  it('gives calls back, but never more than the limit', async () => {
+    const [limiter, other] = [make({ name: 'back' }), make({ name: 'back' })];
+    await limiter.allow('ann', 10);
+    expect(await limiter.allow('ann')).toBe(false);
+    await limiter.refund('ann', 2);
+    expect(await passed(times(3, () => limiter.allow('ann')))).toBe(2);
+    await limiter.reset('ann');
+    await limiter.refund('ann');
+    expect(await passed(times(20, () => other.allow('ann')))).toBe(10);
+  });
+
+  it('keeps limiters apart by name and rule', async () => {
+    for (const more of [{}, { name: 'a' }, { name: 'A' }, { limit: 11, burst: 10 }, { windowMs: 72_000_000 }])
+      expect(await make(more).allow('ann', 10)).toBe(true);
+  });
+
+  it('keeps any keys apart', async () => {
+    const long = 'x'.repeat(100_000);
+    const keys = [
+      '',
+      ' ',
+      'a',
+      'A',
+      'a ',
+      'á',
+      'a\0',
+      '\ud800',
+      '\ud801',
+      '\ufffd',
+      '%fffd',
+      '😀',
+      '😁',
+      `'"\\`,
+      '$1',
+      '?',
+      '{a}',
+    ];
+    keys.push(`${long}a`, `${long}b`, ...times(20, (i) => 'y'.repeat(100 + i)));
+    const limiter = make({ name: 'keys', limit: 1 });
+    expect(await passed(keys.map((key) => limiter.allow(key)))).toBe(keys.length);
+    expect(await passed(keys.map((key) => limiter.allow(key)))).toBe(0);
+    expect(await passed([limiter.allow('7'), limiter.allow(7 as never)])).toBe(1);
+  });
+}
+
+describe.runIf(isInstalled('redis'))('a limit on Redis', () => {
+  let server: RedisServer;
+  const clients: Redis[] = [];
+  const open = (): Redis => clients[clients.push(new Redis(server.port, '127.0.0.1')) - 1]!;
+  beforeAll(async () => void (server = await startRedis()));
+  afterAll(async () => {
+    for (const client of clients) client.disconnect();
+    await server.stop();
+  });
+
+  sharesLimits((more) => new RedisRateLimiter({ ...RULE, redis: open(), ...more }));
+
+  it('keeps the time at which a key is full under keyPrefix and key, as all releases do, with an expiry', async () => {
+    const redis = open();
+    const limiter = new RedisRateLimiter({ ...RULE, redis, keyPrefix: 'own:' });
+    const now = Number((await redis.time())[0]) * 1e6;
+    await redis.set('own:a b', now + 4 * 3600e6);
+    expect(await limiter.consume('a b')).toMatchObject({ allowed: true, remaining: 5 });
+    expect(await redis.get('own:a b')).toBe(String(now + 5 * 3600e6));
+    expect(await redis.pttl('own:a b')).toBeCloseTo(5 * 3_600_000, -5);
+  });
+
+  it('locks no key out for longer than a window after its clock went back', async () => {
+    const redis = open();
+    await redis.set('own:early', '9000000000000000');
+    await new RedisRateLimiter({ ...RULE, redis, keyPrefix: 'own:' }).allow('early');
+    expect(await redis.pttl('own:early')).toBeCloseTo(RULE.windowMs, -5);
+  });
+});
+
+describe.runIf(isInstalled('redis'))('a limit on Redis Cluster', () => {
+  let cluster: Awaited<ReturnType<typeof startRedisCluster>>;
+  let redis: Cluster;
+  beforeAll(async () => {
+    cluster = await startRedisCluster();
+    redis = new Cluster([{ host: '127.0.0.1', port: cluster.primary.port }]);
+  });
+  afterAll(async () => {
+    redis.disconnect();
+    await cluster.stop();
+  });
+
+  sharesLimits((more) => new RedisRateLimiter({ ...RULE, redis, ...more }));
+});
+
+onEachDatabase('a limit', (here) => {
+  const sql = (text: string) => here.database.connection((query) => query(text));
+  const rowsIn = async (table: string) => Number((await sql(`SELECT count(*) AS n FROM ${table}`))[0]!['n']);
+
+  // Without retries, a deadlock is an outage.
+  const drivers: Parameters<typeof here.open>[0] = {
+    postgresDatabase: (pool) => postgresDatabase(pool, { maxRetries: 0 }),
+    mysqlDatabase: (pool) => mysqlDatabase(pool, { maxRetries: 0 }),
+    sqliteDatabase,
+  };
+  sharesLimits((more) => new SqlRateLimiter({ ...RULE, database: here.open(drivers), ...more }));
+
+  it('removes the rows of keys that have their whole limit again, and no others', async () => {
+    const make = (windowMs: number) =>
+      new SqlRateLimiter({ ...RULE, database: here.database, table: 'swept', windowMs });
+    const [long, short] = [make(RULE.windowMs), make(1)];
+    await passed(times(1500, (i) => long.allow(`${i}`, 10)));
+    await passed(times(2500, (i) => short.allow(`${i}`)));
+    await until(
+      async () => (await passed(times(500, (i) => long.allow(`${i}`, 0)))) > 0 && (await rowsIn('swept')) === 1500,
+    );
+    expect(await passed(times(1500, (i) => long.allow(`${i}`)))).toBe(0);
+  });
+
+  it('works on a table made by its schema, and makes it again when it is dropped', async () => {
+    const limiter = new SqlRateLimiter({ ...RULE, database: here.database, table: 'migrated' });
+    for (const text of limiter.schema) await sql(text);
+    await limiter.createTable();
+    await limiter.allow();
+    await sql('UPDATE migrated SET full_at = 9000000000000000'); // as if the clock went back
+    expect((await limiter.look()).resetMs).toBeCloseTo(RULE.windowMs, -5);
+    await sql('DROP TABLE migrated');
+    expect([await limiter.allow(), await rowsIn('migrated')]).toEqual([true, 1]);
+  });
+
+  it('allows the share of a member during an outage, reports it once, and goes on with the counts', async () => {
+    let isDown = false;
+    const errors: unknown[] = [];
+    const options = {
+      name: 'outage',
+      whenAway: 'share',
+      members: 5,
+      retryMs: 0,
+      onError: (error: unknown) => errors.push(error),
+    } as const;
+    const broken = new Database({ dialect: here.dialect, connect: () => Promise.reject(new Error('down')) });
+    const database = new Proxy(here.database, {
+      get(working, name) {
+        const now = isDown ? broken : working;
+        const value = Reflect.get(now, name) as unknown;
+        return typeof value === 'function' ? (value.bind(now) as unknown) : value;
+      },
+    });
+    const limiter = new SqlRateLimiter({ ...RULE, database, ...options });
+    await limiter.allow('ann', 7);
+    isDown = true;
+    for (let i = 0; i < 5; i++) expect(await limiter.allow('ann')).toBe(i < 2);
+    isDown = false;
+    expect(await passed(times(10, () => limiter.allow('ann')))).toBe(3);
+    expect([errors, limiter.status().isAway]).toMatchObject([[{ code: 'database-unavailable' }], false]);
+  });
+
+  if (here.dialect !== 'postgres') return;
+
+  it('needs no right to create, and reports that it may not delete; with the package postgres', async () => {
+    await new SqlRateLimiter({ ...RULE, database: here.database, table: 'few' }).createTable();
+    await sql('CREATE USER few; GRANT SELECT, INSERT, UPDATE ON few TO few; INSERT INTO few VALUES (1, 0)');
+    const pool = postgres(postgresUrl(here.server!.port, 'few'));
+    const errors: unknown[] = [];
+    const onError = (error: unknown): unknown => errors.push(error);
+    const limiter = new SqlRateLimiter({ ...RULE, database: postgresDatabase(pool), table: 'few', onError });
+    await limiter.createTable();
+    for (let i = 0; i < 12; i++) expect(await limiter.allow('"\\')).toBe(i < 10);
+    await pool.end();
+    expect(errors).toMatchObject([{ code: 'no-permission' }]);
+  });
+});
