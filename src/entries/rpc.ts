@@ -33,7 +33,8 @@ export { idempotencyKeys, type IdempotencyKeysOptions } from '../traffic/rpc/mid
 export { limited, type LimitedOptions } from '../traffic/rpc/middleware/limited.js';
 export { logging, type CallRecord, type LoggingOptions } from '../traffic/rpc/middleware/logging.js';
 export { callMetrics, type CallMetrics, type MethodMetrics } from '../traffic/rpc/middleware/metrics.js';
-export { tracing, type Span, type TraceContext, type TracingOptions } from '../traffic/rpc/middleware/tracing.js';
+export { tracing, type Span, type TracingOptions } from '../traffic/rpc/middleware/tracing.js';
+export type { TraceContext } from '../traffic/rpc/trace-context.js';
 export type { CallOptions, OutgoingCall, Within } from '../traffic/rpc/outgoing-call.js';
 export { protobufCodec, type ProtobufRoot } from '../traffic/rpc/protobuf-codec.js';
 export { rpcServer } from '../traffic/rpc/server.js';

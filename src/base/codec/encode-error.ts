@@ -21,6 +21,12 @@ export class NotEncodableError extends QuorateError {
   }
 }
 
+/** The path of a field, or of an item of an array. */
+export function pathTo(path: string, key: string | number): string {
+  if (typeof key === 'number') return `${path}[${key}]`;
+  return path === '' ? key : `${path}.${key}`;
+}
+
 /**
  * Finds out where and why a value cannot be encoded, once encoding it has failed. A second walk, paid only on failure,
  * so that the first one need not keep track of where it is.
@@ -40,13 +46,13 @@ function findProblem(value: unknown, path: string, depthLeft: number, cause: unk
     findProblem(part, name, depthLeft - 1, cause);
   if (Array.isArray(value)) {
     for (let i = 0; i < value.length; i++) {
-      const found = inner(value[i], `${path}[${i}]`);
+      const found = inner(value[i], pathTo(path, i));
       if (found !== null) return found;
     }
     return null;
   }
   for (const [key, part] of Object.entries(value)) {
-    const name = path === '' ? key : `${path}.${key}`;
+    const name = pathTo(path, key);
     if (key === '__proto__') return new NotEncodableError(name, 'is a key that is not allowed', cause);
     const found = part === undefined ? null : inner(part, name);
     if (found !== null) return found;

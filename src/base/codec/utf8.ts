@@ -48,6 +48,11 @@ export function encodeKeepingSurrogates(text: string, bytes: Uint8Array, start: 
   return written;
 }
 
+/** Whether {@link encodeKeepingSurrogates} changes a text. */
+export function losesSurrogate(text: string): boolean {
+  return text.length > MAX_SURROGATE_TEXT && LONE_SURROGATE.test(text);
+}
+
 /** The text of the bytes from `start` to `end`; undefined when they are neither UTF-8 nor what our encoder writes. */
 export function decodeText(bytes: Uint8Array, start: number, end: number): string | undefined {
   const text = end - start < PLATFORM_BYTES ? decodeAscii(bytes, start, end) : undefined;

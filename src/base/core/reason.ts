@@ -34,6 +34,17 @@ export function causesOf(error: unknown): Error[] {
   return causes;
 }
 
+/** After how many milliseconds a refused call may pass, if the error or one of its causes knows it. */
+export function retryAfterOf(error: unknown): number | undefined {
+  const causes: readonly (Error & { readonly retryAfterMs?: unknown })[] = causesOf(error);
+  return causes.map(({ retryAfterMs }) => parseWaitMs(retryAfterMs)).find((ms) => ms !== undefined);
+}
+
+/** A time to wait that came from outside; `undefined` when it is none. */
+export function parseWaitMs(ms: unknown): number | undefined {
+  return typeof ms === 'number' && ms >= 0 && ms <= Number.MAX_SAFE_INTEGER ? ms : undefined;
+}
+
 /** Whether this machine or process ran out of files, buffers or memory. Such an error says nothing about a server. */
 export function isShortage(error: unknown): boolean {
   return causesOf(error).some((cause) => 'code' in cause && /^E([MN]FILE|NOBUFS|NOMEM)$/.test(String(cause.code)));

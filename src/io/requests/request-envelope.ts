@@ -1,5 +1,6 @@
 import type { Outcome } from '../../base/core/errors.js';
 import { isCount } from '../../base/core/parsing.js';
+import { parseWaitMs } from '../../base/core/reason.js';
 
 /**
  * What requests look like on a channel. `run` is drawn at random by each requester when it opens, `id` counts within
@@ -31,6 +32,8 @@ export interface ErrorEnvelope {
   readonly message: string;
   readonly outcome: Outcome;
   readonly details?: unknown;
+  /** After how many milliseconds the request may pass. Members of former versions ignore it. */
+  readonly retryAfterMs?: number | undefined;
 }
 
 /** Later versions of `traceparent` may be longer than the 55 characters of the first. */
@@ -49,9 +52,10 @@ export function parseEnvelope(value: unknown): Envelope | null {
     case 'cancel':
       return { type, run, id };
     case 'error': {
-      const { code, message, outcome, details } = value as Record<string, unknown>;
+      const { code, message, outcome, details, retryAfterMs } = value as Record<string, unknown>;
       if (typeof code !== 'string' || typeof message !== 'string') return null;
-      return outcome === 'failed' || outcome === 'unknown' ? { type, run, id, code, message, outcome, details } : null;
+      if (outcome !== 'failed' && outcome !== 'unknown') return null;
+      return { type, run, id, code, message, outcome, details, retryAfterMs: parseWaitMs(retryAfterMs) };
     }
     default:
       return null;

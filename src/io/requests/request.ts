@@ -98,10 +98,17 @@ export class RequestError extends QuorateError {
 
   /** Plain data that the peer sent along, such as a hint where the leader is. It comes from outside: parse it. */
   readonly details: unknown;
+  /** After how many milliseconds the request may pass, if the peer knows it. */
+  readonly retryAfterMs?: number | undefined;
 
-  constructor(code: string, message: string, options: QuorateErrorOptions & { readonly details?: unknown } = {}) {
+  constructor(
+    code: string,
+    message: string,
+    options: QuorateErrorOptions & { readonly details?: unknown; readonly retryAfterMs?: number | undefined } = {},
+  ) {
     super(code, message, options);
     this.details = options.details;
+    this.retryAfterMs = options.retryAfterMs;
   }
 }
 
@@ -311,10 +318,8 @@ export class ChannelRequests implements Requests {
         return this.#server.cancel(from, envelope);
       case 'reply':
         return this.#take(from, envelope)?.waiter.resolve(envelope.body);
-      case 'error': {
-        const { code, message: text, outcome, details } = envelope;
-        return this.#take(from, envelope)?.waiter.reject(new RequestError(code, text, { outcome, details }));
-      }
+      case 'error':
+        return this.#take(from, envelope)?.waiter.reject(new RequestError(envelope.code, envelope.message, envelope));
       default:
         this.#malformed++;
     }

@@ -1,6 +1,7 @@
 import { meaningOf } from '../../base/core/error-meaning.js';
 import { isQuorateError, QuorateError } from '../../base/core/errors.js';
 import type { NodeId } from '../../base/core/node-id.js';
+import { retryAfterOf } from '../../base/core/reason.js';
 import type { Report } from '../../base/core/report.js';
 import type { DropReason } from '../../base/core/transport.js';
 import { isPromise } from '../driver/check-methods.js';
@@ -22,7 +23,7 @@ export interface RequestContext {
 
 /**
  * Answers a request with a value, or by throwing. A thrown {@link QuorateError} reaches the requester with its code,
- * message, outcome and `details`, when it has any; any other error as code `internal` with outcome `unknown`, and
+ * message and outcome, and `details` and `retryAfterMs` if it has them; any other error as code `internal` with outcome `unknown`, and
  * nothing of its text. The body comes from outside: parse it before use. A handler may see one request twice where the
  * channel duplicates messages, or where the requester sends it again.
  */
@@ -245,5 +246,7 @@ function describe(error: unknown, run: number, id: number): ErrorEnvelope {
   }
   const { code, message, outcome } = error;
   const details = (error as QuorateError & { readonly details?: unknown }).details;
-  return { type: 'error', run, id, code, message, outcome, ...(details === undefined ? {} : { details }) };
+  const retryAfterMs = retryAfterOf(error);
+  const more = { ...(details !== undefined && { details }), ...(retryAfterMs !== undefined && { retryAfterMs }) };
+  return { type: 'error', run, id, code, message, outcome, ...more };
 }

@@ -1,6 +1,6 @@
 import type { Cancel, Clock } from '../../base/core/clock.js';
 import { Deadlines, linkAbort } from '../../base/waiting/index.js';
-import { ANSWERED, FAILED, resultOf } from '../balancer/layers/attempts.js';
+import { ANSWERED, resultOf } from '../balancer/layers/attempts.js';
 import type { Turn } from './server.js';
 
 /** How long a server counts as busy while nobody reads its answer. The body stays there to be read. */
@@ -77,7 +77,6 @@ export class AnswerWatch {
 
   /** Ends the turn when the body was read or cancelled, or nobody has read any of it for a while. */
   watch(response: Response, attempt: FetchAttempt): Response {
-    if (response.status >= 500) attempt.turn.done(FAILED); // many never read the body of an error
     if (response.body === null) {
       attempt.end();
       return response;

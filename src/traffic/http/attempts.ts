@@ -3,6 +3,7 @@ import type { Lease } from '../balancer/balancer.js';
 import type { HttpRequest } from '../balancer/keys/http-request.js';
 import { AttemptNodes } from '../balancer/layers/attempts.js';
 import { NoAnswerError, type FailedAttempt } from './errors.js';
+import { mayRepeatCall, parseErrorField } from './failed-calls.js';
 import type { ServerPool } from './server-pool.js';
 import type { Turn } from './server.js';
 
@@ -62,14 +63,26 @@ export class Attempts {
   }
 
   /**
-   * A server has answered with this status. Returns another server if it says that this one cannot answer now (502, 503, 504), and it
-   * is safe to ask another.
+   * A server has answered with this status. Returns another server if it says that this one cannot answer now, and it is safe to ask
+   * another. An RPC server says so by its error, others by 502, 503 or 504.
+   *
+   * @param errorField - the `ERROR_FIELD` of the answer
    */
-  afterAnswer(turn: Turn, status: number): Turn | undefined {
-    if (status < 502 || status > 504 || !isRepeatable(this.#request)) return undefined;
-    this.#mayHaveHappened = true;
-    this.#note(turn, new Error(`answered ${status}`));
+  afterAnswer(turn: Turn, status: number, errorField?: string | null): Turn | undefined {
+    const error = parseErrorField(errorField);
+    const mayRepeat =
+      error === undefined
+        ? status >= 502 && status <= 504 && isRepeatable(this.#request)
+        : this.#request.canRepeat && mayRepeatCall(error, isRepeatable(this.#request));
+    if (!mayRepeat) return undefined;
+    this.#mayHaveHappened ||= error?.outcome !== 'failed';
+    this.#note(turn, error ?? new Error(`answered ${status}`));
     return this.#another(() => this.#nodes.tryOther());
+  }
+
+  /** The `ERROR_FIELD` of the last answer, as the caller gets it: an earlier attempt may have had an effect. */
+  errorField(last: string): string {
+    return this.#mayHaveHappened ? last.replace(/; failed$/, '; unknown') : last;
   }
 
   /** What the caller is told when there is no answer. Without the query, which may hold secrets. */

@@ -8,6 +8,7 @@ import { ABORTED, FAILED, resultOf } from '../balancer/layers/attempts.js';
 import type { HealthCheck } from '../health/health-checks.js';
 import { AnswerWatch, FetchAttempt } from './answered.js';
 import { Attempts, isRepeatable } from './attempts.js';
+import { ERROR_FIELD, isFailure } from './failed-calls.js';
 import { checkRequest, readRequest, type BalancedRequest } from './request.js';
 import { checkSticky, parseOrigin, SERVERS_KEYS, type HttpServer, type ServersOptions } from './server-options.js';
 import { ServerPool } from './server-pool.js';
@@ -99,13 +100,14 @@ export class BalancedFetch implements AsyncDisposable {
       const attempt: FetchAttempt = new FetchAttempt(turn, signal);
       try {
         const response = await this.#send(attempt, request, pool.attemptMs(request, attempts?.leftMs));
-        if (response.status < 500) return this.#answers.watch(response, attempt);
+        if (response.status < 400) return this.#answers.watch(response, attempt);
+        const errorField = response.headers.get(ERROR_FIELD);
+        if (isFailure(response.status, errorField)) attempt.turn.done(FAILED); // many never read the body of an error
         attempts ??= new Attempts(pool, request, until, attempt.turn);
-        turn = attempts.afterAnswer(attempt.turn, response.status);
-        if (turn === undefined) return this.#answers.watch(response, attempt);
+        turn = attempts.afterAnswer(attempt.turn, response.status, errorField);
+        if (turn === undefined) return this.#answers.watch(afterAttempts(response, attempts), attempt);
         discard(response);
-        attempt.turn.done(FAILED);
-        attempt.unfollow();
+        attempt.end();
       } catch (error) {
         failed(attempt, error, request, attempts === undefined);
         attempts ??= new Attempts(pool, request, until, attempt.turn);
@@ -234,6 +236,15 @@ function failed(attempt: FetchAttempt, error: unknown, request: BalancedRequest,
   }
   turn.done(resultOf(error, signal, isFirst));
   signal?.throwIfAborted();
+}
+
+/** The answer to the last attempt, with the outcome of all of them. */
+function afterAttempts(response: Response, attempts: Attempts): Response {
+  const field = response.headers.get(ERROR_FIELD);
+  if (field === null || attempts.errorField(field) === field) return response;
+  const corrected = new Response(response.body, response);
+  corrected.headers.set(ERROR_FIELD, attempts.errorField(field));
+  return corrected;
 }
 
 function isOfTls(error: unknown): boolean {

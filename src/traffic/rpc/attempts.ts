@@ -2,18 +2,21 @@ import type { Clock } from '../../base/core/clock.js';
 import { meaningOf } from '../../base/core/error-meaning.js';
 import { isQuorateError } from '../../base/core/errors.js';
 import type { NodeId } from '../../base/core/node-id.js';
+import { retryAfterOf } from '../../base/core/reason.js';
 import type { Waiter } from '../../io/requests/request.js';
 import { tracesRequests } from '../../io/requests/traced.js';
 import { NoNodeError, type Balancer, type Lease } from '../balancer/balancer.js';
 import { AttemptNodes, type Send } from '../balancer/layers/attempts.js';
 import { Hedge } from '../balancer/layers/hedge.js';
+import { isAnswer, mayRepeatCall } from '../http/failed-calls.js';
 import type { RetryBudget } from '../resilience/retry-budget.js';
 import { decodeOutput, encodeValue } from './codecs.js';
 import { streamsInput, streamsOutput } from './contract.js';
 import type { Endpoint } from './endpoint.js';
-import { noteCallError } from './errors.js';
+import { afterEffect, noteCallError } from './errors.js';
 import type { Negotiation } from './negotiation.js';
 import type { OutgoingCall } from './outgoing-call.js';
+import { checkTexts } from './whole-texts.js';
 import type { CallBody } from './wire.js';
 
 /** A balancer of any kind; the key of the call is its context. */
@@ -60,6 +63,10 @@ export class Attempts implements Waiter {
   /** Of the first attempt. */
   #lease: Lease | undefined;
   #settle!: (output: unknown) => void;
+  /** How many attempts may have had an effect: those that are under way, too, once the call is hedged or repeated. */
+  #doubtful = 0;
+  /** Until when servers have asked not to get the call again. */
+  #notBefore = 0;
 
   constructor(options: AttemptsOptions, input: unknown, call: OutgoingCall) {
     this.#options = options;
@@ -97,7 +104,7 @@ export class Attempts implements Waiter {
     this.#lease = lease;
     if (stream === 'none' && negotiation === undefined && !tracesRequests()) {
       const timeoutMs = wholeMs(leftMs);
-      const body: CallBody = [head.with(metadata), this.#input ?? null, timeoutMs];
+      const body: CallBody = [head.with(metadata), checkTexts(this.#input ?? null), timeoutMs];
       endpoint.requests.begin(lease.node, body, { timeoutMs, signal }, this);
     } else this.#request(lease.node, signal, leftMs).then(this.resolve.bind(this), this.reject.bind(this));
   }
@@ -118,6 +125,8 @@ export class Attempts implements Waiter {
       if (this.#lease !== undefined) {
         nodes.note(this.#lease.node);
         nodes.failed(this.#lease, error);
+        this.#doubtful++;
+        this.#failed(error);
       }
       return this.#repeat(nodes, error);
     };
@@ -126,24 +135,46 @@ export class Attempts implements Waiter {
 
   #hedge(delayMs: number): Promise<unknown> {
     const nodes = this.#nodes(Math.max(2, this.#options.maxAttempts));
-    const send: Send<unknown> = (node, { signal }) => this.#request(node, signal);
-    const hedge = new Hedge(nodes, { send, delayMs, maxAttempts: 2, mayRepeat: (last) => mayRepeat(last, this.#call) });
+    const send: Send<unknown> = (node, { signal }) => this.#attempt(node, signal);
+    const mayRepeat = (last: unknown): boolean => this.#mayRepeat(last) && retryAfterOf(last) === undefined;
+    const hedge = new Hedge(nodes, { send, delayMs, maxAttempts: 2, mayRepeat });
     return hedge.run().catch((error: unknown) => this.#repeat(nodes, error));
   }
 
   /** Goes on after an error, where that is safe. */
   async #repeat(nodes: AttemptNodes<unknown>, error: unknown): Promise<unknown> {
-    const { random, onNoServer: onNoneLeft } = this.#options;
+    const { clock, random, onNoServer: onNoneLeft } = this.#options;
     const call = this.#call;
-    const send = ({ node }: Lease): Promise<unknown> => this.#request(node, call.signal);
-    const repeating = { ...PAUSES, send, mayRepeat: (last: unknown) => mayRepeat(last, call), random, onNoneLeft };
+    const send = ({ node }: Lease): Promise<unknown> => this.#attempt(node, call.signal);
+    const mayRepeat = (last: unknown): boolean => this.#mayRepeat(last);
+    const leastPauseMs = (): number => Math.max(0, this.#notBefore - clock.now());
+    const repeating = { ...PAUSES, send, mayRepeat, random, onNoneLeft, leastPauseMs };
     try {
       return await nodes.run(repeating, { error });
     } catch (last) {
       const told = last instanceof NoNodeError && last.nodes === 0 ? noServers(call) : last;
       noteCallError(told);
-      throw told;
+      throw this.#doubtful > 0 && told !== call.signal?.reason ? afterEffect(told) : told;
     }
+  }
+
+  async #attempt(to: NodeId, signal: AbortSignal | undefined): Promise<unknown> {
+    this.#doubtful++;
+    try {
+      return await this.#request(to, signal);
+    } catch (error) {
+      this.#failed(error);
+      throw error;
+    }
+  }
+
+  #failed(error: unknown): void {
+    if (isQuorateError(error) && error.outcome === 'failed') this.#doubtful--;
+    this.#notBefore = Math.max(this.#notBefore, this.#options.clock.now() + (retryAfterOf(error) ?? 0));
+  }
+
+  #mayRepeat(error: unknown): boolean {
+    return !this.#call.isTaken && mayRepeatCall(error, this.#call.idempotent);
   }
 
   #nodes(maxAttempts: number): AttemptNodes<unknown> {
@@ -166,7 +197,7 @@ export class Attempts implements Waiter {
     const codecs = negotiation?.choose(to, call);
     const options = { timeoutMs: wholeMs(leftMs), signal };
     const value = streamsInput(stream) ? null : (input ?? null);
-    const sent = codecs === undefined ? value : encodeValue(codecs.input, value);
+    const sent = codecs === undefined ? checkTexts(value) : encodeValue(codecs.input, value);
     const body: CallBody = [(codecs ?? call).head.with(metadata), sent, options.timeoutMs];
     const answer =
       stream === 'none'
@@ -196,16 +227,4 @@ function noServers({ service }: OutgoingCall): NoNodeError {
 /** The call never reached a handler, so that it can go anywhere else. */
 function wasNotTaken(error: unknown): boolean {
   return isQuorateError(error) && error.outcome === 'failed' && meaningOf(error).kind === 'not-taken';
-}
-
-/** It says something of the call, and nothing of the health of the server. */
-function isAnswer(error: unknown): boolean {
-  return !isQuorateError(error) || meaningOf(error).fault !== 'server';
-}
-
-/** Whether it is safe to send the call again, and another server may do better. A timeout leaves no time for that. */
-function mayRepeat(error: unknown, { idempotent, isTaken }: OutgoingCall): boolean {
-  if (isAnswer(error) || isTaken || isQuorateError(error, 'timeout')) return false;
-  const { duration, outcome } = meaningOf(error);
-  return duration === 'temporary' && (idempotent || outcome === 'failed');
 }

@@ -3,8 +3,8 @@ import type { Clock } from '../../base/core/clock.js';
 import { isQuorateError, TimeoutError, type QuorateError } from '../../base/core/errors.js';
 import type { Report } from '../../base/core/report.js';
 import { Deadlines, onAbort } from '../../base/waiting/index.js';
-import { RequestError } from '../../io/requests/request.js';
-import { isCallError } from './errors.js';
+import type { StreamKind } from './contract.js';
+import { cancelled, isCallError } from './errors.js';
 import { parseMetadata, type Metadata } from './metadata.js';
 import type { Call, Ended, Observable } from './middleware.js';
 
@@ -86,14 +86,19 @@ export class Signals {
 /** A deadline this near counts as reached: timers count whole milliseconds, and can fire a few too early. */
 const EARLY_MS = 5;
 
+type Called = Pick<ServedCall, 'service' | 'method' | 'stream'>;
+
 /** The context of one call while it is served. */
 export class ServedCall implements CallContext, Observable {
   readonly service: string;
   readonly method: string;
+  readonly stream: StreamKind;
   /** Whether its handler was called: from then on it may have had an effect. */
   hasBegun = false;
   /** Whether middleware writes its error to a log. */
   isLogged = false;
+  /** Whether its signal has aborted at the deadline. */
+  hasExpired = false;
   readonly #call: ArrivedCall;
   readonly #deadline: number;
   readonly #signals: Signals;
@@ -104,9 +109,10 @@ export class ServedCall implements CallContext, Observable {
   #observers: Ended[] | null = null;
   #isOver = false;
 
-  constructor(service: string, method: string, call: ArrivedCall, signals: Signals, report: Report<[CallContext]>) {
+  constructor({ service, method, stream }: Called, call: ArrivedCall, signals: Signals, report: Report<[CallContext]>) {
     this.service = service;
     this.method = method;
+    this.stream = stream;
     this.#call = call;
     this.#deadline = signals.clock.now() + call.timeoutMs;
     this.#signals = signals;
@@ -153,6 +159,7 @@ export class ServedCall implements CallContext, Observable {
 
   /** The deadline has passed. The server ends the call by itself, since the message by which the caller cancels can be lost. */
   expire(): void {
+    this.hasExpired = true;
     this.abort(this.#timeout());
   }
 
@@ -177,10 +184,15 @@ export class ServedCall implements CallContext, Observable {
     return this.givenUp();
   }
 
+  /** Whether the caller no longer waits. Not for calls that go well: it makes a signal. */
+  get isGivenUp(): boolean {
+    return this.#call.caller.signal.aborted || this.hasExpired || this.timeLeftMs === 0;
+  }
+
   /** What a caller that no longer waits has got. */
   givenUp(): QuorateError {
     if (this.timeLeftMs < EARLY_MS) return this.#timeout();
-    return new RequestError('cancelled', 'the caller has given up', { outcome: 'unknown' });
+    return cancelled();
   }
 
   observe(ended: Ended, isLog: boolean): boolean {

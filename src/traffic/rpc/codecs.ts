@@ -1,11 +1,12 @@
-import { messagePackCodec } from '../../base/codec/messagepack.js';
 import { isBytes } from '../../base/core/bytes.js';
 import type { Codec } from '../../base/core/codec.js';
-import { InvalidOptionError, isQuorateError, MalformedError, QuorateError } from '../../base/core/errors.js';
+import { InvalidOptionError, isQuorateError, MalformedError } from '../../base/core/errors.js';
 import { checkList } from '../../base/core/options.js';
 import { reasonOf } from '../../base/core/reason.js';
 import { RequestError } from '../../io/requests/request.js';
 import { notEncodable } from './errors.js';
+import { json } from './json.js';
+import { messagePack } from './whole-texts.js';
 
 /** A way to write the values of calls as bytes, such as {@link protobufCodec}. */
 export interface CallCodec {
@@ -23,39 +24,6 @@ export interface MethodCodecs {
 
 export const JSON_TYPE = 'application/json';
 
-export const json: Codec = {
-  encode(value) {
-    try {
-      const text = JSON.stringify(value, refuseLoss) as string | undefined;
-      return new TextEncoder().encode(text ?? 'null');
-    } catch (cause) {
-      if (isQuorateError(cause)) throw cause;
-      throw new QuorateError('not-encodable', 'JSON cannot hold a bigint, nor what holds itself', { cause });
-    }
-  },
-  decode(bytes) {
-    try {
-      return JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(bytes)) as unknown;
-    } catch (cause) {
-      throw new MalformedError('the value is not JSON', { cause });
-    }
-  },
-};
-
-/** Refuses what would arrive as another object. `value` is what `toJSON` has returned, so a `Buffer` shows only in its holder. */
-function refuseLoss(this: Readonly<Record<string, unknown>>, key: string, value: unknown): unknown {
-  if (typeof value !== 'object' || value === null || Array.isArray(value)) return value;
-  const isBuffer = (value as { readonly type?: unknown }).type === 'Buffer' && isBytes(this[key]);
-  if (!isBuffer && value.constructor === Object) return value; // as most are
-  if (isBuffer || ArrayBuffer.isView(value) || value instanceof ArrayBuffer) {
-    const remedy = "send base64, or use MessagePack (httpClient: type: 'application/msgpack', except in streams)";
-    throw new QuorateError('not-encodable', `JSON has no bytes: ${remedy}`);
-  }
-  if (value instanceof Map || value instanceof Set)
-    throw new QuorateError('not-encodable', 'JSON has no Map or Set: send an array or a plain object');
-  return value;
-}
-
 const jsonCodecs: MethodCodecs = { input: json, output: json };
 
 /** Writes the values of calls as JSON, which has no bytes. For the option `codecs` of clients: all servers know it. */
@@ -66,7 +34,7 @@ export function jsonCodec(): CallCodec {
 /** Those that every server knows, by content type. They can hold any value, and so errors, too. */
 export const COMMON_CODECS: ReadonlyMap<string, Codec> = new Map([
   [JSON_TYPE, json],
-  ['application/msgpack', messagePackCodec()],
+  ['application/msgpack', messagePack],
 ]);
 
 /** What a caller is told whose codec is not among those of a method. */

@@ -84,9 +84,12 @@ const UNCHECKED: StandardSchema = {
   '~standard': { version: 1, vendor: 'quorate', validate: (value) => ({ value }) },
 };
 
+/** The input of a method that takes none. */
+export const NO_INPUT: StandardSchema = /* @__PURE__ */ Object.create(UNCHECKED) as StandardSchema;
+
 /** Whether a schema checks nothing. */
 export function isUnchecked(schema: AnySchema): boolean {
-  return schema === UNCHECKED;
+  return schema === UNCHECKED || schema === NO_INPUT;
 }
 
 /**
@@ -113,7 +116,7 @@ export function method<
   const stream = options.stream ?? ('none' as Stream);
   if (!STREAMS.includes(stream)) throw new InvalidOptionError('stream', stream, STREAMS.join(', '));
   return Object.freeze({
-    input: input === undefined ? (type() as unknown as Input) : checkSchema('input', input),
+    input: input === undefined ? (NO_INPUT as Input) : checkSchema('input', input),
     output: output === undefined ? (type() as unknown as Output) : checkSchema('output', output),
     idempotent: checkBoolean('idempotent', idempotent),
     timeoutMs: timeoutMs === undefined ? undefined : checkNumber('timeoutMs', timeoutMs, { min: 1, integer: false }),

@@ -10,6 +10,7 @@ import type { RpcClient } from './client.js';
 import { notEncodable } from './errors.js';
 import type { RpcServer } from './server.js';
 import { Streams } from './streams/streams.js';
+import { checkTexts } from './whole-texts.js';
 
 /** The channel of all calls. */
 const CHANNEL = 'rpc';
@@ -83,7 +84,7 @@ export class Endpoint {
     const caller = call.caller as RequestContext;
     let reason: ReturnType<ChannelRequests['tryReply']>;
     try {
-      reason = this.requests.tryReply(caller, output);
+      reason = this.requests.tryReply(caller, checkTexts(output));
     } catch (cause) {
       throw notEncodable('the codec of the transport', cause);
     }

@@ -1,5 +1,5 @@
 import { isQuorateError } from '../../base/core/errors.js';
-import { reasonOf } from '../../base/core/reason.js';
+import { reasonOf, retryAfterOf } from '../../base/core/reason.js';
 import { RequestError } from '../../io/requests/request.js';
 
 /** Errors that calls of this process have ended with. */
@@ -30,10 +30,25 @@ export function errorOfHandler(error: unknown): unknown {
       ? error.message
       : `a call that the handler made has failed (${error.code}): ${error.message}`;
     const details = { code: isPassedOn ? inner : error.code };
-    return new RequestError('dependency-failed', message, { outcome: 'unknown', cause: error, details });
+    const retryAfterMs = retryAfterOf(error);
+    return new RequestError('dependency-failed', message, { outcome: 'unknown', cause: error, details, retryAfterMs });
   }
-  if (error.name === 'RequestError' || error.outcome === 'unknown') return error;
-  return new RequestError(error.code, error.message, { outcome: 'unknown', cause: error });
+  return error.name === 'RequestError' ? error : afterEffect(error);
+}
+
+/** An error of a call that may have had an effect before: it no longer says `failed`. */
+export function afterEffect(error: unknown): unknown {
+  if (!isQuorateError(error) || error.outcome === 'unknown') return error;
+  const { code, message, details } = error as RequestError;
+  const retryAfterMs = retryAfterOf(error);
+  const told = new RequestError(code, message, { outcome: 'unknown', cause: error, details, retryAfterMs });
+  if (ofCalls.has(error)) ofCalls.add(told);
+  return told;
+}
+
+/** What logs, metrics and spans say of a call whose caller has left. */
+export function cancelled(): RequestError {
+  return new RequestError('cancelled', 'the caller has given up', { outcome: 'unknown' });
 }
 
 /** The error for an output that cannot be written. The call has happened all the same. */

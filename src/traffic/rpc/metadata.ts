@@ -1,4 +1,5 @@
 import { InvalidOptionError } from '../../base/core/errors.js';
+import { parseTraceparent, validTracestate } from './trace-context.js';
 
 /**
  * What travels beside the input of a call: short texts by lower-case names. Over HTTP they are header fields. Those whose names begin
@@ -41,12 +42,16 @@ function isLast(metadata: Readonly<Metadata>): boolean {
   return at === lastEntries.length;
 }
 
-/** Each by itself: a line break in one would add metadata that the caller did not mean. */
+/** Each by itself: a line break in one would add metadata that the caller did not mean. Values may be secrets, so no error shows them. */
 function checkEntry(name: string, value: string): void {
-  if (!NAME.test(name)) throw new InvalidOptionError('a name in metadata', name, 'lower-case letters, digits and -._');
+  if (!NAME.test(name)) {
+    const shown = name.replace(/([^\w.-]).+/s, '$1...'); // it may be a whole line with its value
+    throw new InvalidOptionError('a name in metadata', shown, 'lower-case letters, digits and -._');
+  }
   if (VALUE.test(value)) return;
-  const allowed = 'printable ASCII text; encode other text, for instance as base64';
-  throw new InvalidOptionError(`metadata.${name}`, value, allowed);
+  const found = /[\r\n]/.test(value) ? 'a text with a line break' : 'a text with other characters';
+  const allowed = 'printable ASCII text; trim it, or encode it, for instance as base64';
+  throw new InvalidOptionError(`metadata.${name}`, found, allowed);
 }
 
 /** The metadata in a text from outside. What is no line of a name and a value is left out. */
@@ -65,9 +70,13 @@ export function parseMetadata(text: string): Metadata {
  */
 export function passOn(from: Readonly<Metadata>, to: Metadata): void {
   for (const name in from) {
-    const goesOn = name.startsWith('global-') || name === 'traceparent' || name === 'tracestate';
-    if (!goesOn || !NAME.test(name)) continue;
+    if (!name.startsWith('global-') || !NAME.test(name)) continue;
     const value = String(from[name]).replaceAll('\t', ' ');
     if (VALUE.test(value)) to[name] ??= value;
   }
+  const { traceparent } = from;
+  if (to.traceparent !== undefined || parseTraceparent(traceparent) === null || !VALUE.test(traceparent!)) return;
+  to.traceparent = traceparent!;
+  const tracestate = validTracestate(from.tracestate);
+  if (tracestate !== undefined) to.tracestate ??= tracestate;
 }

@@ -58,7 +58,7 @@ export class Negotiation {
 
   /** Whether an error says that the server does not know the codec. It is then not chosen for a while. */
   isRefusal(error: unknown, server: string, { service, method }: Call, { type }: Agreed): boolean {
-    if (!isQuorateError(error) || !REFUSALS.includes(error.code)) return false;
+    if (!isQuorateError(error) || error.outcome !== 'failed' || !REFUSALS.includes(error.code)) return false;
     this.#refused.set(keyOf(server, service, method, type), this.#clock.now() + REFUSED_MS);
     if (this.#refused.size > MAX_REFUSALS) this.#refused.delete(this.#refused.keys().next().value!);
     return true;

@@ -3,6 +3,7 @@ import type { Codec } from '../../base/core/codec.js';
 import { InvalidOptionError, isQuorateError, MalformedError, QuorateError } from '../../base/core/errors.js';
 import { isPlain } from '../../base/core/is-plain.js';
 import type { CallCodec, MethodCodecs } from './codecs.js';
+import { checkMessage, type MessageFields } from './protobuf-fit.js';
 
 /** What the package `protobufjs` makes of `.proto` files: `protobuf.parse(text).root`, or `await protobuf.load(file)`. */
 export interface ProtobufRoot {
@@ -11,7 +12,9 @@ export interface ProtobufRoot {
 }
 
 /** A type of messages of `protobufjs`. */
-interface MessageType {
+interface MessageType extends MessageFields {
+  /** Until then, no field knows that it is required. */
+  setup(): MessageType;
   fromObject(value: object): object;
   toObject(message: object, options: object): unknown;
   encode(message: object): { finish(): Uint8Array };
@@ -28,7 +31,8 @@ interface ProtobufMethod {
  * file. A service and its methods are found by their names; their first letters may be capital there: `stock/reserve` is `rpc Reserve` of
  * `service Stock`. Other methods go on with JSON or MessagePack.
  *
- * Handlers and clients have plain objects: enums are texts, 64-bit integers are numbers, and what is beyond the safe ones is refused.
+ * Handlers and clients have plain objects: enums are texts, and 64-bit integers are numbers in the safe range. A value that would
+ * arrive as another one is refused with the code `not-encodable` and the path of its field.
  *
  * @throws InvalidOptionError
  */
@@ -57,13 +61,14 @@ function capital(name: string): string {
 const TO_OBJECT = { defaults: true, enums: String };
 
 function messageCodec(type: MessageType): Codec {
+  let ready: MessageType | undefined;
   return {
     encode(value) {
-      if (typeof value !== 'object' || value === null || !isPlain(value))
-        throw new QuorateError('not-encodable', 'Protobuf holds plain objects only');
       try {
-        return type.encode(type.fromObject(value)).finish();
+        checkMessage((ready ??= type.setup()), value);
+        return type.encode(type.fromObject(value as object)).finish();
       } catch (cause) {
+        if (isQuorateError(cause)) throw cause;
         const message = `the value does not fit its message: ${(cause as Error).message}`;
         throw new QuorateError('not-encodable', message, { cause });
       }
@@ -84,7 +89,7 @@ function toPlain(value: unknown): unknown {
   if (typeof value !== 'object' || value === null) return value;
   if (isBytes(value)) return new Uint8Array(value.buffer, value.byteOffset, value.length);
   if (Array.isArray(value)) return value.map(toPlain);
-  if ('__isLong__' in value) return toNumber(value);
+  if ('__isLong__' in value && !isPlain(value)) return toNumber(value);
   const fields = Object.entries(value).filter(([, field]) => field !== null);
   return Object.fromEntries(fields.map(([name, field]) => [name, toPlain(field)]));
 }

@@ -9,6 +9,7 @@ import {
   checkedItems,
   checkValue,
   isUnchecked,
+  NO_INPUT,
   type CheckedInputOf,
   type Method,
   type Methods,
@@ -59,6 +60,7 @@ export interface Route {
   readonly service: string;
   readonly method: string;
   readonly stream: StreamKind;
+  readonly takesInput: boolean;
   /** With all middleware around it. */
   readonly handler: Handler<CallContext>;
   /** What can write its values, by content type. */
@@ -78,7 +80,8 @@ export function routesOf(
       if (routes.has(path)) throw new InvalidOptionError('services', path, 'there once');
       const handler = compose(middleware, checked(method, handlers[name] as Handler<CallContext>));
       const own = codecsOf(codecs, service.name, name);
-      routes.set(path, { service: service.name, method: name, stream: method.stream, handler, codecs: own });
+      const [stream, takesInput] = [method.stream, method.input !== NO_INPUT];
+      routes.set(path, { service: service.name, method: name, stream, takesInput, handler, codecs: own });
     }
   }
   return routes;

@@ -136,7 +136,7 @@ export class RpcServer implements AsyncDisposable {
   answerBy(deliver: Deliver, path: string, input: unknown, call: ArrivedCall): unknown {
     if (this.#state === 'closed') throw new RequestError('draining', 'the server stops; call another one');
     const route = this.route(path);
-    const context = new ServedCall(route.service, route.method, call, this.#signals, this.#report);
+    const context = new ServedCall(route, call, this.#signals, this.#report);
     this.#running++;
     let result: unknown;
     try {
@@ -202,6 +202,7 @@ export class RpcServer implements AsyncDisposable {
   #deliver(deliver: Deliver, output: unknown, call: ArrivedCall, context: ServedCall): unknown {
     let delivered: unknown;
     try {
+      if (context.hasExpired) throw context.givenUp();
       delivered = deliver(output, call, context);
     } catch (error) {
       return this.#fail(context, error, error as QuorateError);
@@ -220,7 +221,7 @@ export class RpcServer implements AsyncDisposable {
 
   /** @param told - what the caller gets for the error */
   #fail(context: ServedCall, error: unknown, told: QuorateError): never {
-    this.#end(context, told.code, error ?? null);
+    this.#end(context, (context.isGivenUp ? context.givenUp() : told).code, error ?? null);
     if (told.code === 'internal' && !(this.#warns && context.isLogged)) this.#report(error, context);
     throw told;
   }

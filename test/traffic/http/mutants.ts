@@ -53,8 +53,8 @@ export const httpMutants: readonly Mutant[] = [
     name: 'an answer that is dropped keeps its connection',
     suite: fetching,
     file: 'traffic/http/balanced-fetch.ts',
-    find: '        discard(response);\n        attempt.turn.done',
-    replace: '        attempt.turn.done',
+    find: '        discard(response);\n        attempt.end',
+    replace: '        attempt.end',
   },
   {
     name: 'a server seems free while its answer is read',
@@ -221,7 +221,7 @@ export const httpMutants: readonly Mutant[] = [
     name: 'a request that a gateway answered with 504 counts as not sent',
     suite: 'test/traffic/http/guards.test.ts',
     file: 'traffic/http/attempts.ts',
-    find: 'this.#mayHaveHappened = true;',
+    find: "this.#mayHaveHappened ||= error?.outcome !== 'failed';",
     replace: '',
   },
 ];

@@ -215,12 +215,8 @@ describe('protobufCodec', () => {
   });
 
   it('refuses what is no message', () => {
-    expect(() => codecs.encode('a')).toThrow('Protobuf holds plain objects only');
-    expect(() => codecs.encode({ parts: 5 })).toThrow('does not fit its message: .shop.Item.parts: array expected');
-  });
-
-  it('refuses integers that are not safe', () => {
-    expect(() => through({ count: '9007199254740993' })).toThrow('beyond the safe range');
+    expect(() => codecs.encode('a')).toThrow('the value must be a plain object');
+    expect(() => codecs.encode({ parts: 5 })).toThrow('parts must be an array');
   });
 
   it('refuses bytes that are no message, and messages that are nested too deep', () => {
@@ -300,7 +296,7 @@ describe('jsonCodec', () => {
   });
 
   it.each([new Map([['a', 1]]), new Set(['a'])])('refuses %o, which would arrive empty', (value) => {
-    expect(() => json.encode({ value })).toThrow('JSON has no Map or Set');
+    expect(() => json.encode({ value })).toThrow(/value is of type (Map|Set), which JSON cannot hold/);
   });
 
   it('sends what toJSON makes of other values', () => {

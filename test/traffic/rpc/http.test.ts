@@ -217,6 +217,6 @@ describe('header fields that cannot be metadata of further calls', () => {
   });
 
   it('go on with spaces in place of tabs', async () => {
-    expect(await onward({ tracestate: 'a=1,\tb=2' })).toMatchObject({ tracestate: 'a=1, b=2' });
+    expect(await onward({ 'global-list': 'a,\tb' })).toMatchObject({ 'global-list': 'a, b' });
   });
 });

@@ -29,14 +29,6 @@ it('metadata of a call goes before global metadata of the call to which it belon
   expect(await scene.settled(client.ask(null, options))).toEqual({ 'global-user': 'own' });
 });
 
-it('an error over HTTP that names no outcome may have had an effect', async () => {
-  const fetch = async (): Promise<Response> => Response.json({ code: 'broken', message: 'no' }, { status: 500 });
-  await expect(httpClient({ fetch }).service(shop).ask(null)).rejects.toMatchObject({
-    code: 'broken',
-    outcome: 'unknown',
-  });
-});
-
 it('a path with more behind the method is no call', async () => {
   const handle = httpHandler(rpcServer({ services: [implement(shop, { ask: () => 1 })] }));
   const response = await handle(new Request('http://localhost/shop/ask/more', { method: 'POST' }));

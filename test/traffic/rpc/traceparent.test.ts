@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { formatTraceparent, parseTraceparent, randomId } from '../../../src/traffic/rpc/middleware/tracing.js';
+import { passOn, type Metadata } from '../../../src/traffic/rpc/metadata.js';
+import { formatTraceparent, parseTraceparent, randomId, takeParent } from '../../../src/traffic/rpc/trace-context.js';
 
 const ids = `${'0af7651916cd43dd8448eb211c80319c'}-${'b7ad6b7169203331'}`;
 
@@ -35,5 +36,43 @@ describe('traceparent', () => {
   it('never has an id of zeros', () => {
     const draws = [0, 0, 0.5, 0];
     expect(randomId(16, () => draws.shift()!)).toBe('8000000000000000');
+  });
+});
+
+describe('tracestate', () => {
+  const traceparent = `00-${ids}-01`;
+  const members = (count: number, value = '1'): string =>
+    Array.from({ length: count }, (_, i) => `${String(i).padStart(2, '0')}=${value}`).join(',');
+  /** What `tracing` keeps, and what goes on without it. */
+  const kept = (metadata: Metadata): unknown[] => {
+    const onward: Metadata = {};
+    passOn(metadata, onward);
+    takeParent(metadata);
+    return [metadata.tracestate, onward.tracestate];
+  };
+
+  it.each(['a=1,b@c/d*_-= 2', members(32), `${'k'.repeat(256)}=${'v'.repeat(256)}`])('goes on: %#', (tracestate) => {
+    expect(kept({ traceparent, tracestate })).toEqual([tracestate, tracestate]);
+  });
+
+  it.each([
+    ...['', 'a', 'A=1', 'a =1', '@a=1', 'a.b=1', 'a=', 'a=1=2', 'a=1,b=é'],
+    ...[members(33), `${'k'.repeat(257)}=1`, `k=${'v'.repeat(257)}`],
+  ])('is dropped when it is invalid: %#', (tracestate) => {
+    expect(kept({ traceparent, tracestate })).toEqual([undefined, undefined]);
+  });
+
+  it('is dropped with an invalid traceparent', () => {
+    expect(kept({ traceparent: 'ff', tracestate: 'a=1' })).toEqual([undefined, undefined]);
+  });
+
+  it('loses spaces and empty members', () => {
+    expect(kept({ traceparent, tracestate: 'a=1 ,,\tb=2' })).toEqual(['a=1,b=2', 'a=1,b=2']);
+  });
+
+  it('loses its last members above 4096 characters', () => {
+    const value = 'v'.repeat(237);
+    expect(members(17, value)).toHaveLength(4096);
+    expect(kept({ traceparent, tracestate: members(18, value) })).toEqual([members(17, value), members(17, value)]);
   });
 });

@@ -157,6 +157,14 @@ describe('a span of OpenTelemetry', () => {
     expect(fake.spans).toMatchObject([{ attributes: { 'rpc.status_code': 'internal', 'error.type': 'internal' } }]);
     expect(fake.errors).toEqual([expect.stringContaining('cannot hold'), expect.any(Error)]);
   });
+
+  it('is named in the log line of the service that starts the trace', async () => {
+    const [fake, write] = [new FakeOpenTelemetry(), vi.fn()];
+    const middleware = [callSpans(fake.api, { side: 'server' }), logging(write)];
+    const { time, calls } = await scene('a transport', () => 1, { middleware });
+    await time.settled(calls.get());
+    expect(write.mock.calls).toMatchObject([[{ traceparent: expect.any(String) as string }]]);
+  });
 });
 
 describe('an error of a further call', () => {

@@ -3,6 +3,7 @@ import { checkOptionKeys } from '../../../base/core/options.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import { checkClock } from '../../../base/core/system.js';
 import { whenEnded, type Call, type CommonMiddleware, type Ended } from '../../../traffic/rpc/middleware.js';
+import { takeParent } from '../../../traffic/rpc/trace-context.js';
 import {
   checkOpenTelemetry,
   ERROR,
@@ -48,12 +49,13 @@ export function callSpans(api: OpenTelemetryApi, options: CallSpansOptions): Com
   return (next) =>
     async (input, call): Promise<unknown> => {
       const about = attributesOf(call);
+      takeParent(call.metadata);
       const before = context.active();
       const parent = side === 'server' ? propagation.extract(before, call.metadata) : before;
       const settings = { kind: SPAN_KINDS[side], attributes: about };
       const span = tracer.startSpan(about['rpc.method'], settings, parent);
       const own = trace.setSpan(parent, span);
-      if (side === 'client') propagation.inject(own, call.metadata);
+      propagation.inject(own, call.metadata); // on a server, for its log line and for calls `within` this one
       const start = clock.now();
       const ended: Ended = (code, error) => {
         const result: Attributes = { 'rpc.status_code': code, ...(error !== undefined && { 'error.type': code }) };

@@ -125,6 +125,8 @@ export interface Repeating<T> extends BackOff {
    * round all servers again, until the deadline. Without it, each retry follows a pause.
    */
   readonly onNoneLeft?: () => void;
+  /** How long the servers have asked to be left alone. It is added to the next pause. */
+  readonly leastPauseMs?: () => number;
 }
 
 /**
@@ -210,7 +212,7 @@ export class AttemptNodes<Context> {
   /** Resolves with whether time is left afterwards. */
   async #pause(repeating: Repeating<unknown>): Promise<boolean> {
     if (repeating.backoffMs === 0) return true;
-    const ms = backOffMs(repeating, ++this.#pauses, repeating.random);
+    const ms = (repeating.leastPauseMs?.() ?? 0) + backOffMs(repeating, ++this.#pauses, repeating.random);
     if (ms >= this.leftMs) return false;
     await pause(this.rules.clock, ms, this.rules.signal);
     return this.leftMs > 0;

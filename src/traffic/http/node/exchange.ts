@@ -2,6 +2,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import { MalformedError, QuorateError } from '../../../base/core/errors.js';
 import type { RequestResult } from '../../balancer/balancer.js';
 import { ABORTED, ANSWERED, FAILED } from '../../balancer/layers/attempts.js';
+import { ERROR_FIELD, isFailure } from '../failed-calls.js';
 import type { Turn } from '../server.js';
 import type { ConnectionUser } from './connection.js';
 import { Proxied } from './proxied.js';
@@ -21,6 +22,8 @@ export class Exchange extends Proxied implements ConnectionUser {
   #isBodyBegun = false;
   #isClientSlow = false;
   #isOver = false;
+  /** What the balancer learns when the whole answer has come. */
+  #result = ANSWERED;
 
   /** @throws MalformedError; QuorateError when the program has read the body */
   constructor(request: IncomingMessage, response: ServerResponse, parts: ProxyHost) {
@@ -106,14 +109,19 @@ export class Exchange extends Proxied implements ConnectionUser {
 
   onHead(head: ResponseHead): void {
     const turn = this.turn!;
-    const { status } = head;
-    if (status >= 502 && status <= 504) {
-      const next = this.attempts.afterAnswer(turn, status);
+    const { status, fields } = head;
+    if (status >= 400) {
+      const at = fields.findIndex((name, i) => i % 2 === 0 && name.toLowerCase() === ERROR_FIELD);
+      const errorField = at === -1 ? undefined : fields[at + 1];
+      const result = isFailure(status, errorField) ? FAILED : ANSWERED;
+      const next = this.attempts.afterAnswer(turn, status, errorField);
       if (next !== undefined) {
         this.connection!.abandon();
-        turn.done(FAILED);
+        turn.done(result);
         return this.send(next);
       }
+      this.#result = result;
+      if (errorField !== undefined) fields[at + 1] = this.attempts.errorField(errorField);
     }
     writeResponseHead(this.response, head, {
       isLast: this.parts.isClosing,
@@ -129,7 +137,7 @@ export class Exchange extends Proxied implements ConnectionUser {
 
   onEnd(last: Buffer | string | undefined, trailers: readonly string[]): void {
     const { response } = this;
-    this.#over(response.statusCode >= 500 ? FAILED : ANSWERED);
+    this.#over(this.#result);
     if (trailers.length > 0) response.addTrailers(trailerPairs(trailers));
     if (last === undefined || last === '') response.end();
     else if (typeof last === 'string') response.end(last, 'latin1');

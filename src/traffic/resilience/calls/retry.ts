@@ -1,10 +1,10 @@
 import type { Clock } from '../../../base/core/clock.js';
 import { isFinal } from '../../../base/core/error-meaning.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { causesOf } from '../../../base/core/reason.js';
+import { retryAfterOf } from '../../../base/core/reason.js';
 import { checkClock, systemRandom } from '../../../base/core/system.js';
 import { backOffMs, noteError, pause, type BackOff } from '../../../base/waiting/index.js';
-import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
+import { signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
 import { RetryBudget } from '../retry-budget.js';
 import { isSafeToRepeat, type RepeatRules } from './repeating.js';
 
@@ -81,7 +81,7 @@ export class Retry implements Policy {
         return result;
       } catch (error) {
         signal?.throwIfAborted();
-        leastMs = causesOf(error).find((cause) => cause instanceof RefusedError)?.retryAfterMs ?? 0;
+        leastMs = retryAfterOf(error) ?? 0;
         const isPossible = attempt < this.#maxAttempts && leastMs <= this.#backOff.maxBackoffMs;
         if (!isPossible || !isSafeToRepeat(error, this.#rules) || !this.#isRetryable(error)) throw error;
         if (!this.#budget.withdraw()) throw error;

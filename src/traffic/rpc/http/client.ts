@@ -4,17 +4,10 @@ import { checkFunction, checkList, checkNumber, checkOptionKeys, checkOptions } 
 import { checkClock } from '../../../base/core/system.js';
 import { Interruptible, onAbort, unlessAborted, watchLimit } from '../../../base/waiting/index.js';
 import type { Fetch } from '../../http/balanced-fetch.js';
-import {
-  checkCodecs,
-  COMMON_CODECS,
-  decodeOutput,
-  json,
-  JSON_TYPE,
-  type CallCodec,
-  type MethodCodecs,
-} from '../codecs.js';
+import { checkCodecs, COMMON_CODECS, decodeOutput, JSON_TYPE, type CallCodec, type MethodCodecs } from '../codecs.js';
 import { streamsInput, type Methods, type ServiceDefinition } from '../contract.js';
-import { noteCallError } from '../errors.js';
+import { afterEffect, noteCallError } from '../errors.js';
+import { json } from '../json.js';
 import { formatMetadata } from '../metadata.js';
 import type { Middleware } from '../middleware.js';
 import { Negotiation } from '../negotiation.js';
@@ -22,7 +15,17 @@ import type { OutgoingCall } from '../outgoing-call.js';
 import { serviceClient, type ServiceClient } from '../service-client.js';
 import { sendEach } from '../streams/send-each.js';
 import { LineReader, LINES_TYPE, LineWriter } from './lines.js';
-import { callError, foreign, MAX_TIMEOUT, readError, TIMEOUT, typeOf } from './wire.js';
+import {
+  callError,
+  errorOf,
+  foreign,
+  hasNoValue,
+  MAX_TIMEOUT,
+  readError,
+  TIMEOUT,
+  typeOf,
+  writeValue,
+} from './wire.js';
 
 /** What {@link httpClient} takes. */
 export interface HttpClientOptions {
@@ -109,12 +112,12 @@ async function request(input: unknown, call: OutgoingCall, sender: Sender, signa
   const { negotiation, common } = sender;
   const agreed = negotiation.choose('', call);
   const { type, input: inputCodec, output: outputCodec } = agreed ?? common;
-  const accept = COMMON_CODECS.has(type) ? type : `${type}, ${JSON_TYPE}`; // for errors
   try {
-    const body = input === undefined ? undefined : inputCodec.encode(input);
-    const response = await post(call, sender, { type, accept, body, signal });
-    if (typeOf(response) !== type) throw foreign(response);
-    return decodeOutput(outputCodec, await bytesOf(response));
+    const { type: sent, bytes } = writeValue(input, type, inputCodec);
+    const body = input === undefined ? undefined : bytes;
+    const response = await post(call, sender, { type: sent, accept: type, body, signal });
+    const output = await bytesOf(response);
+    return hasNoValue(response) ? null : decodeOutput(outputCodec, output);
   } catch (error) {
     if (agreed === undefined || !negotiation.isRefusal(error, '', call, agreed)) throw error;
     return request(input, call, sender, signal);
@@ -125,20 +128,24 @@ async function request(input: unknown, call: OutgoingCall, sender: Sender, signa
 interface Post {
   /** The content type of the body. */
   readonly type: string;
+  /** That of the output. */
   readonly accept: string;
   readonly body: Uint8Array | ReadableStream | undefined;
   readonly signal: AbortSignal;
 }
 
+/** Header fields that describe one message or connection. Metadata has them when a handler passes all of its own on. */
+const OWN_FIELDS = /^(connection|content-(encoding|length)|expect|keep-alive|timeout-ms|transfer-encoding|upgrade)$/;
+
 /** Sends a call. @throws what the server answers in place of an output */
-async function post(call: OutgoingCall, { fetch, prefix }: Sender, request: Post): Promise<Response> {
+async function post(call: OutgoingCall, { fetch, prefix, clock }: Sender, request: Post): Promise<Response> {
   const { service, method, metadata, timeoutMs, idempotent } = call;
   const { type, accept, body, signal } = request;
   const init: RequestInit & { readonly duplex?: 'half' } = {
     method: idempotent ? 'PUT' : 'POST',
     headers: {
-      ...metadata,
-      accept,
+      ...Object.fromEntries(Object.entries(metadata).filter(([name]) => !OWN_FIELDS.test(name))),
+      accept: COMMON_CODECS.has(accept) ? accept : `${accept}, ${JSON_TYPE}`, // for errors
       'content-type': type,
       ...(timeoutMs <= MAX_TIMEOUT && { [TIMEOUT]: String(Math.ceil(timeoutMs)) }),
     },
@@ -146,10 +153,12 @@ async function post(call: OutgoingCall, { fetch, prefix }: Sender, request: Post
     ...(body !== undefined && { body: body as BodyInit }),
     ...(body instanceof ReadableStream && { duplex: 'half' }),
   };
-  const response = await fetch(`${prefix}/${service}/${method}`, init);
-  if (response.ok) return response;
-  const codec = COMMON_CODECS.get(typeOf(response) ?? '');
-  throw (codec && readError(codec.decode(await bytesOf(response)))) ?? foreign(response);
+  const path = `/${service}/${method}`;
+  const response = await fetch(prefix + path, init);
+  if (!response.ok) throw await errorOf(response, clock);
+  const isElsewhere = response.redirected && !new URL(response.url).pathname.endsWith(path); // such as a login page
+  if (isElsewhere || typeOf(response) !== accept) throw foreign(response, clock);
+  return response;
 }
 
 /** The whole body. */
@@ -182,15 +191,14 @@ async function callWithStreams(
       : json.encode(input);
   const response = await post(call, sender, {
     type: sendsItems ? LINES_TYPE : JSON_TYPE,
-    accept: onItems === undefined ? JSON_TYPE : `${LINES_TYPE}, ${JSON_TYPE}`,
+    accept: onItems === undefined ? JSON_TYPE : LINES_TYPE,
     body,
     signal,
   });
-  if (typeOf(response) !== (onItems === undefined ? JSON_TYPE : LINES_TYPE)) throw foreign(response);
   if (onItems === undefined) return decodeOutput(json, await bytesOf(response));
   return new Promise<void>((resolve, reject) => {
     onAbort(signal, () => reject(signal.reason));
-    onItems(itemsOf(response, signal, resolve, reject));
+    onItems(itemsOf(response, sender.clock, signal, resolve, reject));
   });
 }
 
@@ -211,7 +219,7 @@ function linesOf(
   onAbort(over.signal, stop);
   sendEach(items, sending, (item) => sending.wait(() => lines.write(item))).then(
     () => lines.end(),
-    (error: unknown) => error !== stopped && over.abort(error), // a server that has read enough still answers
+    (error: unknown) => error !== stopped && over.abort(afterEffect(error)), // a server that has read enough still answers
   );
   return lines.body;
 }
@@ -233,6 +241,7 @@ function canStreamBodies(): boolean {
 /** The items in the answer of a server. */
 async function* itemsOf(
   response: Response,
+  clock: Clock,
   signal: AbortSignal,
   ended: () => void,
   failed: (error: unknown) => void,
@@ -241,9 +250,9 @@ async function* itemsOf(
   try {
     for await (const line of new LineReader(response.body, MAX_ITEM_BYTES)) {
       const { result, error, end } = Object(line) as Readonly<Record<string, unknown>>;
-      if (error !== undefined) throw readError(error) ?? foreign(response);
       if (end === count) return ended();
       if (end !== undefined) break;
+      if (result === undefined) throw readError(error) ?? foreign(response, clock);
       count++;
       yield result;
     }

@@ -2,22 +2,24 @@ import { readBody } from '../../../base/core/body.js';
 import type { Cancel, Clock } from '../../../base/core/clock.js';
 import type { Codec } from '../../../base/core/codec.js';
 import { httpStatusOf, meaningOf } from '../../../base/core/error-meaning.js';
-import { ClosedError, InvalidOptionError, isQuorateError } from '../../../base/core/errors.js';
+import { InvalidOptionError, isQuorateError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { retryAfterOf } from '../../../base/core/reason.js';
 import { reporter, type LogOptions } from '../../../base/core/report.js';
 import { deferred, Interruptible, withLimit } from '../../../base/waiting/index.js';
 import { isPromise } from '../../../io/driver/check-methods.js';
 import { RequestError } from '../../../io/requests/request.js';
+import { ERROR_FIELD, formatErrorField } from '../../http/failed-calls.js';
 import type { Deliver, ServedStreams } from '../call-context.js';
 import { COMMON_CODECS, decodeValue, JSON_TYPE, unsupported } from '../codecs.js';
 import { streamsInput, streamsOutput, type StreamKind } from '../contract.js';
-import { notEncodable } from '../errors.js';
+import { cancelled, notEncodable } from '../errors.js';
 import type { Metadata } from '../metadata.js';
 import type { Route } from '../routes.js';
 import type { RpcServer } from '../server.js';
 import { sendEach } from '../streams/send-each.js';
 import { LineReader, LINES_TYPE, LineWriter } from './lines.js';
-import { answerType, parseTimeout, TIMEOUT, toldOf, typeOf, writeError } from './wire.js';
+import { answerType, hasNoValue, parseTimeout, TIMEOUT, toldOf, typeOf, writeError, writeValue } from './wire.js';
 
 /** Options of {@link httpHandler}. */
 export interface HttpHandlerOptions extends LogOptions {
@@ -25,6 +27,8 @@ export interface HttpHandlerOptions extends LogOptions {
   readonly prefix?: string;
   /** The largest body, and of a stream the largest item, in bytes. @defaultValue 8 MiB, as for messages over TCP */
   readonly maxBodyBytes?: number;
+  /** The header field `WWW-Authenticate` of answers with status 401. @defaultValue `'Bearer'` */
+  readonly challenge?: string;
   /**
    * Called when a request cannot be made into a call through no fault of the client, as when a framework has read the
    * body. Errors of calls go to the `onError` of the server.
@@ -37,7 +41,7 @@ export interface HttpHandlerOptions extends LogOptions {
 /**
  * Answers calls over HTTP: `POST /service/method` with the input as JSON, MessagePack or what the option `codecs` of the server has, named by
  * the content type. The answer is the output in the same form, or in one that the header field `accept` asks for; or `{ code, message,
- * outcome, details }` with a status from 400 up. Header fields are the metadata, and `timeout-ms` is the time that the caller gives.
+ * outcome, details, retryAfterMs }` with a status from 400 up. Header fields are the metadata, and `timeout-ms` is the time that the caller gives.
  *
  * Streams are lines of JSON (`application/x-ndjson`): an item each in requests, and `{"result": item}` in answers, of which the last line is
  * `{"end": count}` or `{"error": error}`.
@@ -50,10 +54,13 @@ export function httpHandler(
   server: RpcServer,
   options: HttpHandlerOptions = {},
 ): (request: Request) => Promise<Response> {
-  const { prefix = '' } = checkOptions('options', options);
-  checkOptionKeys('httpHandler', options, 'prefix maxBodyBytes onError log');
+  const { prefix = '', challenge = 'Bearer' } = checkOptions('options', options);
+  checkOptionKeys('httpHandler', options, 'prefix maxBodyBytes challenge onError log');
   if (prefix !== '' && !/^\/.*[^/]$/.test(prefix)) {
     throw new InvalidOptionError('prefix', prefix, 'a path that begins with a slash and does not end with one');
+  }
+  if (typeof challenge !== 'string' || !/^[!-~][ -~]*$/.test(challenge)) {
+    throw new InvalidOptionError('challenge', challenge, 'one line of ASCII, such as Basic realm="shop"');
   }
   const maxBodyBytes = checkNumber('maxBodyBytes', options.maxBodyBytes ?? 8 << 20, { min: 1 });
   const report = reporter(options, 'an HTTP request could not be made into a call');
@@ -62,17 +69,18 @@ export function httpHandler(
       return await answer(server, request, prefix, maxBodyBytes);
     } catch (error) {
       if (!isQuorateError(error) && !request.signal.aborted && meaningOf(error).kind === 'other') report(error);
-      return refuse(error, request);
+      return refuse(error, request, challenge);
     }
   };
 }
 
 async function answer(server: RpcServer, request: Request, prefix: string, maxBodyBytes: number): Promise<Response> {
   const path = pathOf(request, prefix);
-  const { codecs, stream } = server.route(path);
+  const route = server.route(path);
+  const { codecs, stream } = route;
   const timeoutMs = parseTimeout(request.headers.get(TIMEOUT));
   const metadata: Metadata = Object.fromEntries(request.headers);
-  const input = streamsInput(stream) ? null : await readInput(request, codecs, maxBodyBytes);
+  const input = streamsInput(stream) ? null : await readInput(request, route, maxBodyBytes);
   const { clock } = server;
   const streams = stream === 'none' ? undefined : streamsOf(request, stream, maxBodyBytes, clock);
   const call = { from: 'http', metadata, timeoutMs, caller: request, ...(streams && { streams }) };
@@ -102,45 +110,76 @@ function pathOf(request: Request, prefix: string): string {
   throw new RequestError('method-not-allowed', 'calls are POST requests');
 }
 
-async function readInput(request: Request, codecs: Route['codecs'], maxBytes: number): Promise<unknown> {
+async function readInput(request: Request, { codecs, takesInput }: Route, maxBytes: number): Promise<unknown> {
   const type = typeOf(request);
   const codec = codecs.get(type ?? JSON_TYPE)?.input;
   if (codec === undefined) throw unsupported(type!, codecs);
-  const bytes = await readBody(request.body, maxBytes, 'send less, or raise maxBodyBytes of httpHandler');
-  // Pages of other sites can have a browser send a body without a type, and with the cookies of this one.
-  if (bytes.length > 0 && type === undefined) throw unsupported('none', codecs);
-  // A message of Protobuf may take no bytes.
-  return bytes.length === 0 && COMMON_CODECS.has(type ?? JSON_TYPE) ? null : decodeValue(codec, bytes);
+  const bytes = await readBody(bodyOf(request), maxBytes, 'send less, or raise maxBodyBytes of httpHandler');
+  if (bytes.length > 0) {
+    // Pages of other sites can have a browser send a body without a type, and with the cookies of this one.
+    if (type === undefined) throw unsupported('none', codecs);
+    return decodeValue(codec, bytes);
+  }
+  if (hasNoValue(request)) return null;
+  const isCommon = COMMON_CODECS.has(type ?? JSON_TYPE); // a message of Protobuf may take no bytes
+  if (hasLength(request) || (isCommon && takesInput && request.headers.has('transfer-encoding'))) throw bodyIsGone();
+  return isCommon ? null : decodeValue(codec, bytes);
+}
+
+function bodyOf(request: Request): Request['body'] {
+  if (request.bodyUsed || (request.body === null && hasLength(request))) throw bodyIsGone();
+  return request.body;
+}
+
+function hasLength({ headers }: Request): boolean {
+  return Number(headers.get('content-length')) > 0;
+}
+
+/** A mistake of the program and not of its client, so that `onError` gets it. */
+function bodyIsGone(): TypeError {
+  return new TypeError('the body of the request was read already; call httpHandler before any body parser');
 }
 
 /** @throws RequestError with code `unsupported-type` when the client is to stream, and sends another body */
 function streamsOf(request: Request, kind: StreamKind, maxItemBytes: number, clock: Clock): HttpStreams {
   const type = typeOf(request);
   if (streamsInput(kind) && type !== LINES_TYPE) throw unsupported(type ?? 'none', new Map([[LINES_TYPE, null]]));
-  return new HttpStreams(streamsInput(kind) ? request.body : null, maxItemBytes, clock);
+  return new HttpStreams(streamsInput(kind) ? bodyOf(request) : null, maxItemBytes, clock);
 }
 
 /** The call has happened, also when its output cannot be sent. */
 function accept(output: unknown, type: string, codec: Codec): Response {
   try {
-    const isNothing = (output === undefined || output === null) && !COMMON_CODECS.has(type);
-    return respond(200, isNothing ? new Uint8Array(0) : codec.encode(output ?? null), type);
+    const written = writeValue(output, type, codec);
+    return respond(200, written.bytes, written.type);
   } catch (cause) {
     throw notEncodable(type, cause);
   }
 }
 
-function refuse(error: unknown, request: Request): Response {
+function refuse(error: unknown, request: Request, challenge: string): Response {
   const told = toldOf(error);
   const type = answerType(request, COMMON_CODECS);
   const codec = COMMON_CODECS.get(type)!;
   const bytes = writeError(told, (body) => codec.encode(body));
-  return respond(httpStatusOf(told), bytes, type);
+  const response = respond(httpStatusOf(told), bytes, type);
+  const { status, headers } = response;
+  const retryAfterMs = retryAfterOf(told);
+  headers.set(ERROR_FIELD, formatErrorField(told));
+  if (retryAfterMs !== undefined) headers.set('retry-after', String(Math.ceil(retryAfterMs / 1000)));
+  if (status === 401) headers.set('www-authenticate', challenge);
+  if (status === 405) headers.set('allow', 'POST, PUT');
+  return response;
 }
 
+/** With its length: nginx asks by HTTP/1.0, where a body that was cut would otherwise look whole. */
 function respond(status: number, body: Uint8Array, type: string): Response {
-  return new Response(body as Uint8Array<ArrayBuffer>, { status, headers: { 'content-type': type } });
+  const headers = { 'content-type': type, 'content-length': String(body.length) };
+  return new Response(body as Uint8Array<ArrayBuffer>, { status, headers });
 }
+
+/** Keep nginx and middleware that compresses from holding items back. */
+const STREAM_HEADERS = { 'content-type': LINES_TYPE, 'x-accel-buffering': 'no', 'cache-control': 'no-transform' };
 
 /** How often an answer has at least an empty line: proxies often give up after a minute of silence. */
 const TOUCH_MS = 15_000;
@@ -159,7 +198,7 @@ class HttpStreams implements ServedStreams {
   constructor(body: Request['body'], maxItemBytes: number, clock: Clock) {
     this.#input = new LineReader(body, maxItemBytes);
     this.#clock = clock;
-    this.#output = new LineWriter(clock, () => this.fail(new ClosedError('the stream, whose reader has left,')));
+    this.#output = new LineWriter(clock, () => this.fail(cancelled()));
   }
 
   /**
@@ -176,7 +215,7 @@ class HttpStreams implements ServedStreams {
       () => this.#output.end({ end: this.sent }),
       (error: unknown) => writeError(toldOf(error), (body) => this.#output.end({ error: body })),
     );
-    return new Response(this.#output.body, { headers: { 'content-type': LINES_TYPE } });
+    return new Response(this.#output.body, { headers: STREAM_HEADERS });
   }
 
   /** Nothing to do: the request is read when its items are. */

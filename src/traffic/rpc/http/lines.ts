@@ -2,7 +2,7 @@ import { Gathered } from '../../../base/core/body.js';
 import type { Clock } from '../../../base/core/clock.js';
 import { MalformedError, QuorateError } from '../../../base/core/errors.js';
 import { soon } from '../../../base/waiting/index.js';
-import { json } from '../codecs.js';
+import { json } from '../json.js';
 
 /** The content type of streams: a line of JSON for each item. */
 export const LINES_TYPE = 'application/x-ndjson';

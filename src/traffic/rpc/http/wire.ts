@@ -1,7 +1,13 @@
+import { readBody } from '../../../base/core/body.js';
+import type { Clock } from '../../../base/core/clock.js';
+import type { Codec } from '../../../base/core/codec.js';
+import { httpStatusOf } from '../../../base/core/error-meaning.js';
 import { isQuorateError, MalformedError, QuorateError } from '../../../base/core/errors.js';
-import { causesOf, reasonOf } from '../../../base/core/reason.js';
+import { causesOf, parseWaitMs, reasonOf, retryAfterOf } from '../../../base/core/reason.js';
 import { RequestError } from '../../../io/requests/request.js';
-import { JSON_TYPE } from '../codecs.js';
+import { ERROR_FIELD, parseErrorField } from '../../http/failed-calls.js';
+import { COMMON_CODECS, JSON_TYPE } from '../codecs.js';
+import { afterEffect } from '../errors.js';
 
 /** An error as a client gets it. */
 export interface ErrorBody {
@@ -9,6 +15,7 @@ export interface ErrorBody {
   readonly message: string;
   readonly outcome: string;
   readonly details?: unknown;
+  readonly retryAfterMs: number | undefined;
 }
 
 /** What a client is told of an error: all of one of this library, and nothing of others. */
@@ -19,28 +26,69 @@ export function toldOf(error: unknown): QuorateError {
 
 /** Writes an error; without its details when they cannot be written. */
 export function writeError<T>(error: QuorateError, write: (body: ErrorBody) => T): T {
-  const { code, message, outcome } = error;
-  const { details } = error as RequestError;
+  const { code, outcome, details } = error as RequestError;
+  const message = error.message.replace(/\p{Surrogate}/gu, '\uFFFD'); // it may quote a text that was cut
+  const body = { code, message, outcome, retryAfterMs: retryAfterOf(error) };
   try {
-    return write({ code, message, outcome, ...(details === undefined ? {} : { details }) });
+    return write({ ...body, details });
   } catch {
-    return write({ code, message, outcome });
+    return write(body);
   }
 }
 
 /** The error that a server has written; `undefined` when it is none. */
 export function readError(value: unknown): RequestError | undefined {
-  const { code, message, outcome, details } = Object(value) as Readonly<Record<string, unknown>>;
+  const { code, message, outcome, details, retryAfterMs } = Object(value) as Readonly<Record<string, unknown>>;
   if (typeof code !== 'string' || typeof message !== 'string') return undefined;
-  return new RequestError(code, message, { outcome: outcome === 'failed' ? 'failed' : 'unknown', details });
+  if (outcome !== 'failed' && outcome !== 'unknown') return undefined;
+  return new RequestError(code, message, { outcome, details, retryAfterMs: parseWaitMs(retryAfterMs) });
 }
 
-/** Something between has answered, or something else listens there. */
-export function foreign({ status }: Response): RequestError {
-  const code = status >= 502 && status <= 504 ? 'unavailable' : 'not-rpc';
-  return new RequestError(code, `the answer with status ${status} did not come from an RPC server`, {
-    outcome: 'unknown',
-  });
+/**
+ * The error in an answer that is not a success. Only an RPC server can say that a call had no effect, and only of the
+ * attempt that it saw. Earlier versions send no {@link ERROR_FIELD}, and pages of other origins cannot read it: without
+ * it, the status must be one that a gateway would not make up.
+ */
+export async function errorOf(response: Response, clock: Clock): Promise<unknown> {
+  const { status, headers, redirected } = response;
+  const error = await bodyOf(response).then(readError, () => undefined);
+  if (error === undefined) return foreign(response, clock);
+  const named = parseErrorField(headers.get(ERROR_FIELD));
+  if (named === undefined && status >= 500 && status !== httpStatusOf(error)) return foreign(response, clock);
+  const isSure = named === undefined ? status !== 502 && status !== 504 : named.outcome === 'failed';
+  return isSure && !redirected ? error : afterEffect(error);
+}
+
+/** As large as an error can be over TCP. */
+const MAX_ERROR_BYTES = 8 << 20;
+
+/** The value in the body of an error, if it has a type that errors can have. */
+async function bodyOf(response: Response): Promise<unknown> {
+  const codec = COMMON_CODECS.get(typeOf(response) ?? '');
+  return codec?.decode(await readBody(response.body, MAX_ERROR_BYTES, 'send smaller details'));
+}
+
+/** What the statuses of gateways mean. None proves that the server saw nothing: some answer 413 for a large output. */
+const FOREIGN_CODES: Readonly<Record<number, string>> = {
+  413: 'too-large',
+  429: 'rate-limited',
+  502: 'unavailable',
+  503: 'unavailable',
+  504: 'unavailable',
+};
+
+/** Something between has answered, or something else listens there. Frees the connection. */
+export function foreign({ status, headers, body }: Response, clock: Clock): RequestError {
+  body?.cancel().catch(() => {}); // it rejects if the body is being read
+  const message = `the answer with status ${status} did not come from an RPC server`;
+  const retryAfterMs = parseRetryAfter(headers.get('retry-after') ?? '', clock);
+  return new RequestError(FOREIGN_CODES[status] ?? 'not-rpc', message, { outcome: 'unknown', retryAfterMs });
+}
+
+/** In milliseconds. The field has seconds or a date (RFC 9110, section 10.2.3). */
+function parseRetryAfter(text: string, clock: Clock): number | undefined {
+  if (/^\d+$/.test(text)) return parseWaitMs(Number(text) * 1000);
+  return text.endsWith('GMT') ? parseWaitMs(Math.max(0, Date.parse(text) - clock.wall())) : undefined;
 }
 
 /** What a caller is told when a request fails: why it was given up, if it was; what the server said; or that the connection is lost. */
@@ -56,6 +104,20 @@ export function callError(error: unknown, signal: AbortSignal): unknown {
 /** The content type of a request or an answer, without parameters: frameworks and proxies add `; charset=utf-8`. */
 export function typeOf({ headers }: Request | Response): string | undefined {
   return bare(headers.get('content-type') ?? undefined);
+}
+
+/** A parameter of the content type: the value is `null`. In Protobuf, no bytes would be a message with all defaults. */
+const NO_VALUE = '; value=null';
+
+/** A value as a body with its content type. @throws what the codec throws */
+export function writeValue(value: unknown, type: string, codec: Codec): { type: string; bytes: Uint8Array } {
+  const isMissing = (value === undefined || value === null) && !COMMON_CODECS.has(type);
+  return isMissing ? { type: type + NO_VALUE, bytes: new Uint8Array(0) } : { type, bytes: codec.encode(value ?? null) };
+}
+
+/** Whether {@link writeValue} has written `null` for a codec that cannot hold it. */
+export function hasNoValue({ headers }: Request | Response): boolean {
+  return headers.get('content-type')?.includes(NO_VALUE) === true;
 }
 
 /** The content type of an answer: that of the request, unless the client accepts only others. */

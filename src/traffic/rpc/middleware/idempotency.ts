@@ -7,7 +7,9 @@ import { isPlain } from '../../../base/core/is-plain.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { checkClock } from '../../../base/core/system.js';
 import { RequestError } from '../../../io/requests/request.js';
-import type { CallContext } from '../call-context.js';
+import type { CallContext, ServedCall } from '../call-context.js';
+import { streamsOutput } from '../contract.js';
+import { errorOfHandler } from '../errors.js';
 import type { Middleware } from '../middleware.js';
 
 /** Options of {@link idempotencyKeys}. */
@@ -32,6 +34,8 @@ interface Kept {
   readonly until: number;
   readonly answer: Promise<unknown>;
   isOver: boolean;
+  /** Whether the handler was called; known when it is over. */
+  hasBegun: boolean;
 }
 
 function ownerOf({ metadata, from }: CallContext): string {
@@ -46,9 +50,19 @@ function ordered(value: unknown): unknown {
   return Object.fromEntries(fields.map(([name, field]) => [name, ordered(field)]));
 }
 
+/** The answer of the first call. The server tells of its error as it did then. */
+function answerAgain(first: Kept, call: ServedCall): Promise<unknown> {
+  if (streamsOutput(call.stream)) {
+    const message = 'a stream with this idempotency key has begun before, and its items are not kept; use a new key';
+    throw new RequestError('result-not-kept', message, { outcome: 'unknown' });
+  }
+  return first.answer.finally(() => (call.hasBegun = first.hasBegun));
+}
+
 /**
  * Lets a client repeat a call without doing it twice: calls with the same metadata `idempotency-key` have one answer, also while the first is
  * under way. A call that failed without an effect runs again. The key with another input is refused with the code `key-reused`.
+ * Items of streams are not kept: a repeated call whose server streams gets `result-not-kept`, and those of clients are not compared.
  *
  * Answers are in the memory of this server, so a client must repeat the call there.
  *
@@ -79,18 +93,20 @@ export function idempotencyKeys(options: IdempotencyKeysOptions = {}): Middlewar
     const inputSum = crc32(codec.encode(ordered(input ?? null)));
     const known = calls.get(name);
     if (known !== undefined && known.until > now) {
-      if (known.inputSum === inputSum) return known.answer;
+      if (known.inputSum === inputSum) return answerAgain(known, context as ServedCall);
       throw new RequestError('key-reused', 'the idempotency key belongs to a call with another input; use a new one');
     }
     makeRoom(now);
     const answer = Promise.resolve().then(() => next(input, context));
-    const kept: Kept = { name, inputSum, until: now + ttlMs, answer, isOver: false };
+    const kept: Kept = { name, inputSum, until: now + ttlMs, answer, isOver: false, hasBegun: true };
     calls.set(name, kept);
     answer.then(
       () => (kept.isOver = true),
       (error: unknown) => {
         kept.isOver = true;
-        if (isQuorateError(error) && error.outcome === 'failed') calls.delete(name);
+        kept.hasBegun = (context as ServedCall).hasBegun;
+        const told = kept.hasBegun ? errorOfHandler(error) : error;
+        if (isQuorateError(told) && told.outcome === 'failed') calls.delete(name);
       },
     );
     return answer;

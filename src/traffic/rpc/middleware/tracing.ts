@@ -3,6 +3,7 @@ import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import { checkClock, systemRandom } from '../../../base/core/system.js';
 import { whenEnded, type Call, type CommonMiddleware } from '../middleware.js';
+import { formatTraceparent, randomId, takeParent, type TraceContext } from '../trace-context.js';
 
 /** One call as a part of a trace. */
 export interface Span extends TraceContext {
@@ -43,8 +44,7 @@ export function tracing(options: TracingOptions = {}): CommonMiddleware {
   const clock = checkClock(options.clock);
   return (next) => (input, call) => {
     const { metadata } = call;
-    const parent = parseTraceparent(metadata.traceparent);
-    if (parent === null) delete metadata.tracestate; // it belongs to what cannot be read
+    const parent = takeParent(metadata);
     const trace: TraceContext = {
       traceId: parent?.traceId ?? randomId(32, random),
       spanId: randomId(16, random),
@@ -67,45 +67,4 @@ export function tracing(options: TracingOptions = {}): CommonMiddleware {
         }),
     );
   };
-}
-
-/** Where a call belongs in a trace, as the header field `traceparent` of W3C Trace Context says it. */
-export interface TraceContext {
-  /** 32 hexadecimal digits, the same for all calls of a trace. */
-  readonly traceId: string;
-  /** 16 hexadecimal digits: the call itself. */
-  readonly spanId: string;
-  /** Whether the trace is recorded. */
-  readonly sampled: boolean;
-  /** Whether the id of the trace was drawn at random. */
-  readonly random: boolean;
-}
-
-const FORM = /^([0-9a-f]{2})-([0-9a-f]{32})-([0-9a-f]{16})-([0-9a-f]{2})(-.*)?$/;
-const ZEROS = /^0+$/;
-
-/** What a `traceparent` says; `null` when it is invalid, so that a new trace begins. */
-export function parseTraceparent(text: string | undefined): TraceContext | null {
-  const [, version, traceId = '', spanId = '', flags = '', more] = FORM.exec(text ?? '') ?? [];
-  if (version === undefined || version === 'ff' || (version === '00' && more !== undefined)) return null;
-  if (ZEROS.test(traceId) || ZEROS.test(spanId)) return null;
-  const bits = Number.parseInt(flags, 16);
-  return { traceId, spanId, sampled: (bits & 1) === 1, random: (bits & 2) === 2 };
-}
-
-/** The text form of a place in a trace. */
-export function formatTraceparent({ traceId, spanId, sampled, random }: TraceContext): string {
-  return `00-${traceId}-${spanId}-0${Number(sampled) + 2 * Number(random)}`;
-}
-
-/** So many random hexadecimal digits, a multiple of 8; never only zeros. */
-export function randomId(digits: number, random: () => number): string {
-  for (;;) {
-    let id = '';
-    while (id.length < digits)
-      id += Math.floor(random() * 2 ** 32)
-        .toString(16)
-        .padStart(8, '0');
-    if (!ZEROS.test(id)) return id;
-  }
 }

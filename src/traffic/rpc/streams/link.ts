@@ -7,6 +7,7 @@ import { isCount } from '../../../base/core/parsing.js';
 import { trySend, type Channel } from '../../../base/core/transport.js';
 import { Interruptible, pauseInBackground } from '../../../base/waiting/index.js';
 import type { ServedStreams } from '../call-context.js';
+import { afterEffect } from '../errors.js';
 import { sendEach } from './send-each.js';
 
 /**
@@ -80,7 +81,7 @@ export class Link implements ServedStreams {
     while (this.#credit <= 0 && this.#failure === null)
       await new Promise<void>((resolve) => (this.#wakeSender = resolve));
     const raw = isBytes(value);
-    const item = raw ? value : codec.encode(value);
+    const item = raw ? value : codec.encode(value ?? null);
     const message: LinkMessage = { id: this.id, n: this.sent, item, raw };
     for (;;) {
       if (this.#failure !== null) throw this.#failure.reason;
@@ -139,14 +140,16 @@ export class Link implements ServedStreams {
   #take(item: Uint8Array, raw: boolean, n: number): void {
     if (n > this.#received) return this.fail(lost(this.peer));
     if (this.#allowed <= 0)
-      return this.fail(new QuorateError('overloaded', `${this.peer} sends more than was asked for`));
+      return this.fail(
+        new QuorateError('overloaded', `${this.peer} sends more than was asked for`, { outcome: 'unknown' }),
+      );
     const bytes = ITEM_BYTES + item.length;
     this.#allowed -= bytes;
     this.#received++;
     try {
       this.#queue.push({ item: raw ? item : this.#options.codec.decode(item), bytes });
     } catch (error) {
-      this.fail(error);
+      this.fail(afterEffect(error));
     }
     this.#wakeReader();
   }

@@ -1,4 +1,3 @@
-import { messagePackCodec } from '../../../base/codec/messagepack.js';
 import type { Clock } from '../../../base/core/clock.js';
 import type { Codec } from '../../../base/core/codec.js';
 import { ClosedError, MalformedError, QuorateError } from '../../../base/core/errors.js';
@@ -9,7 +8,9 @@ import type { Transport } from '../../../base/core/transport.js';
 import { onAbort } from '../../../base/waiting/index.js';
 import type { RequestOptions, Requests } from '../../../io/requests/request.js';
 import type { MethodCodecs } from '../codecs.js';
+import { afterEffect } from '../errors.js';
 import type { OutgoingCall } from '../outgoing-call.js';
+import { messagePack } from '../whole-texts.js';
 import type { CallBody } from '../wire.js';
 import { Link, WINDOW, type LinkOptions } from './link.js';
 
@@ -40,7 +41,7 @@ export class Streams {
     if (!channel.supports.ordered) {
       throw new QuorateError('not-supported', 'streams need a transport that keeps the order of messages, such as TCP');
     }
-    this.#options = { channel, clock, codec: messagePackCodec() };
+    this.#options = { channel, clock, codec: messagePack };
     this.stop = channel.listen({
       message: (from, message) => this.#receive(from, Object(message) as Record<string, unknown>),
     });
@@ -69,7 +70,7 @@ export class Streams {
       if (kind === 'server') return;
       link.sendAll(input as AsyncIterable<unknown>).then(
         () => link.end(),
-        (error: unknown) => over.abort(error),
+        (error: unknown) => over.abort(afterEffect(error)),
       );
     };
     try {

@@ -1,0 +1,78 @@
+import { NotEncodableError, pathTo } from '../../base/codec/encode-error.js';
+import { isBytes } from '../../base/core/bytes.js';
+import type { Codec } from '../../base/core/codec.js';
+import { MalformedError } from '../../base/core/errors.js';
+
+/** JSON that refuses what would arrive as another value. Objects go through their `toJSON`. */
+export const json: Codec = {
+  encode(value) {
+    try {
+      return new TextEncoder().encode(JSON.stringify(value ?? null, refuseLoss));
+    } catch (cause) {
+      throw explain(value, cause);
+    }
+  },
+  decode(bytes) {
+    try {
+      return JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(bytes)) as unknown;
+    } catch (cause) {
+      throw new MalformedError('the value is not JSON', { cause });
+    }
+  },
+};
+
+type Holder = Readonly<Record<string, unknown>>;
+
+function refuseLoss(this: Holder, key: string, value: unknown): unknown {
+  const problem = problemOf(this, key, value);
+  if (problem !== undefined) throw new TypeError(problem);
+  return value;
+}
+
+/** A second walk, paid only on failure, so that the first one need not keep track of where it is. */
+function explain(whole: unknown, cause: unknown): NotEncodableError {
+  const paths = new Map<unknown, string>();
+  let error: NotEncodableError | undefined;
+  try {
+    JSON.stringify(whole, function (this: Holder, key, value: unknown) {
+      const path = pathTo(paths.get(this) ?? '', Array.isArray(this) ? Number(key) : key);
+      const problem = problemOf(this, key, value);
+      if (problem !== undefined) throw (error = new NotEncodableError(path, problem));
+      paths.set(value, path);
+      return value;
+    });
+  } catch {
+    // as the first time
+  }
+  return error ?? new NotEncodableError('', 'holds itself, is nested too deep, or has a toJSON that throws', cause);
+}
+
+/** @param value - what `toJSON` has returned, so a `Buffer` or a `Date` shows only in its holder */
+function problemOf(holder: Holder, key: string, value: unknown): string | undefined {
+  switch (typeof value) {
+    case 'string':
+    case 'boolean':
+      return undefined;
+    case 'number':
+      return Number.isFinite(value) ? undefined : `is ${value}; numbers must be finite`;
+    case 'undefined':
+      return Array.isArray(holder) ? 'is undefined; only fields of objects may be, and those are left out' : undefined;
+    case 'object':
+      if (value === null) return holder[key] instanceof Date ? 'is an invalid Date' : undefined;
+      return Array.isArray(value) ? undefined : problemOfObject(value, holder[key]);
+    default:
+      return `is a ${typeof value}, which JSON cannot hold`;
+  }
+}
+
+function problemOfObject(value: object, original: unknown): string | undefined {
+  const isBuffer = (value as { readonly type?: unknown }).type === 'Buffer' && isBytes(original);
+  if (!isBuffer && value.constructor === Object) return undefined; // as most are
+  if (isBuffer || ArrayBuffer.isView(value) || value instanceof ArrayBuffer) {
+    const remedy = "send base64, or use MessagePack (httpClient: type: 'application/msgpack', except in streams)";
+    return `is binary, and JSON has no bytes: ${remedy}`;
+  }
+  const type = Object.prototype.toString.call(value).slice('[object '.length, -1);
+  const keepsFields = type === 'Object' || (type !== 'Error' && Object.keys(value).length > 0);
+  return keepsFields ? undefined : `is of type ${type}, which JSON cannot hold; send an array or a plain object`;
+}

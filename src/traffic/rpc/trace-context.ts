@@ -1,0 +1,69 @@
+import type { Metadata } from './metadata.js';
+
+/** Where a call belongs in a trace, as the header field `traceparent` of W3C Trace Context says it. */
+export interface TraceContext {
+  /** 32 hexadecimal digits, the same for all calls of a trace. */
+  readonly traceId: string;
+  /** 16 hexadecimal digits: the call itself. */
+  readonly spanId: string;
+  /** Whether the trace is recorded. */
+  readonly sampled: boolean;
+  /** Whether the id of the trace was drawn at random. */
+  readonly random: boolean;
+}
+
+const FORM = /^([0-9a-f]{2})-([0-9a-f]{32})-([0-9a-f]{16})-([0-9a-f]{2})(-.*)?$/;
+const ZEROS = /^0+$/;
+
+/** What a `traceparent` says; `null` when it is invalid, so that a new trace begins. */
+export function parseTraceparent(text: string | undefined): TraceContext | null {
+  const [, version, traceId = '', spanId = '', flags = '', more] = FORM.exec(text ?? '') ?? [];
+  if (version === undefined || version === 'ff' || (version === '00' && more !== undefined)) return null;
+  if (ZEROS.test(traceId) || ZEROS.test(spanId)) return null;
+  const bits = Number.parseInt(flags, 16);
+  return { traceId, spanId, sampled: (bits & 1) === 1, random: (bits & 2) === 2 };
+}
+
+/** The text form of a place in a trace. */
+export function formatTraceparent({ traceId, spanId, sampled, random }: TraceContext): string {
+  return `00-${traceId}-${spanId}-0${Number(sampled) + 2 * Number(random)}`;
+}
+
+/** So many random hexadecimal digits, a multiple of 8; never only zeros. */
+export function randomId(digits: number, random: () => number): string {
+  for (;;) {
+    let id = '';
+    while (id.length < digits)
+      id += Math.floor(random() * 2 ** 32)
+        .toString(16)
+        .padStart(8, '0');
+    if (!ZEROS.test(id)) return id;
+  }
+}
+
+/** A member of `tracestate` (W3C Trace Context level 2, section 3.3), or an empty one. */
+const MEMBER = /^[ \t]*([a-z0-9][a-z0-9_*/@-]{0,255}=[ -<>-~]{0,255}[!-<>-~][ \t]*)?$/;
+const MAX_MEMBERS = 32;
+
+/** Half of what metadata may have. The standard asks for 512 characters. */
+const MAX_STATE_LENGTH = 4096;
+
+/** A `tracestate` as it may be passed on; `undefined` when it is empty or invalid. A long one loses its last members. */
+export function validTracestate(text: string | undefined): string | undefined {
+  const all = text?.split(',') ?? [];
+  if (!all.every((member) => MEMBER.test(member))) return undefined;
+  const members = all.map((member) => member.trim()).filter((member) => member !== '');
+  if (members.length === 0 || members.length > MAX_MEMBERS) return undefined;
+  while (members.join(',').length > MAX_STATE_LENGTH) members.pop();
+  return members.join(',');
+}
+
+/** The place of a caller in its trace. Removes a `tracestate` that is invalid, or belongs to what cannot be read. */
+export function takeParent(metadata: Metadata): TraceContext | null {
+  const parent = parseTraceparent(metadata.traceparent);
+  if (metadata.tracestate === undefined) return parent;
+  const tracestate = parent === null ? undefined : validTracestate(metadata.tracestate);
+  if (tracestate === undefined) delete metadata.tracestate;
+  else metadata.tracestate = tracestate;
+  return parent;
+}

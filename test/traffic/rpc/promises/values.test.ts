@@ -1,0 +1,112 @@
+import protobuf from 'protobufjs';
+import { describe, expect, it } from 'vitest';
+import { NotEncodableError } from '../../../../src/entries/codec.js';
+import { protobufCodec } from '../../../../src/entries/rpc.js';
+import { COMMON_CODECS } from '../../../../src/traffic/rpc/codecs.js';
+
+const INTEGERS = ['int', 'sint', 'uint', 'fixed', 'sfixed'].flatMap((kind) => [`${kind}32`, `${kind}64`]);
+const KEYS = [...INTEGERS, 'bool', 'string'];
+const TYPES = [...KEYS, 'float', 'double', 'bytes', 'Role', 'Inner'];
+
+function codecOf(fields: string, syntax = 'proto3') {
+  const { root } = protobuf.parse(`syntax = "${syntax}"; enum Role { ADMIN = 0; GUEST = 1; } message Inner {}
+    message Outer { ${fields} } service S { rpc M(Outer) returns (Outer); }`);
+  return protobufCodec(root).of('s', 'm')!.input;
+}
+
+const EDGES = [31, 32, 53, 63, 64].flatMap((bits) => [-1, 0, 1].map((step) => 2 ** bits + step));
+const VALUES: readonly unknown[] = [
+  ...[0, 1, -1, 0.5, 19.99, 2 ** 24 + 1, 1e39, 1e-50, NaN, Infinity, ...EDGES, ...EDGES.map((edge) => -edge), 1n],
+  ...['', '1', 'false', 'GUEST', 'guest', 'constructor', 'Kovač 😀', '\ufeffa', '\ud83d', `${'a'.repeat(60)}\ude00`],
+  ...[true, false, new Uint8Array([1]), new Int16Array([300]), [], [300], [undefined], {}, { unknown: 1 }],
+  ...[new Map([['a', 1]]), new Set([1]), /a/, new Error('a'), new Date(NaN), () => 1, Symbol('a')],
+];
+
+/** Those that the codec takes. Each must arrive as it is, and an error must name the path. */
+function taken(codec: ReturnType<typeof codecOf>, values: readonly unknown[], wrap: (value: unknown) => unknown) {
+  return values.filter((value) => {
+    let bytes: Uint8Array;
+    try {
+      bytes = codec.encode(wrap(value));
+    } catch (error) {
+      if (!(error instanceof NotEncodableError && error.path.startsWith('field'))) throw error;
+      return false;
+    }
+    expect(codec.decode(bytes)).toEqual(wrap(value));
+    return true;
+  });
+}
+
+describe('a value arrives as it is, or is refused with its path', () => {
+  it.each([...COMMON_CODECS])('in %s', (_, codec) => {
+    expect(taken(codec, VALUES, (field) => ({ field }))).toEqual(expect.arrayContaining([19.99, 2 ** 64, '\ud83d']));
+    taken(codec, [...VALUES, undefined, null], (item) => ({ field: [{ a: [item] }] }));
+    const keys = VALUES.filter((value) => typeof value === 'string');
+    taken(codec, keys, (key) => ({ field: { [key as string]: 1 } }));
+    expect(() => codec.encode({ a: [1, { b: NaN }] })).toThrow('a[1].b is NaN');
+  });
+
+  it.each(TYPES)('in the type %s of Protobuf', (name) => {
+    const all = [...VALUES, null];
+    const single = taken(codecOf(`${name} field = 1;`), name === 'Inner' ? VALUES : all, (field) => ({ field }));
+    expect(single).not.toEqual([]);
+    expect(taken(codecOf(`optional ${name} field = 1;`), VALUES, (field) => ({ field }))).toEqual(single);
+    expect(taken(codecOf(`repeated ${name} field = 1;`), all, (item) => ({ field: [item] }))).toEqual(single);
+    expect(taken(codecOf(`map<string, ${name}> field = 1;`), all, (a) => ({ field: { a } }))).toEqual(single);
+  });
+
+  it.each(KEYS)('in keys of the type %s', (name) => {
+    const wide = [63n, 64n].flatMap((bits) => [2n ** bits - 1n, 2n ** bits, -(2n ** bits)]);
+    const keys = [...VALUES.filter((value) => typeof value !== 'symbol'), ...wide, '01', '-0', '12345678'].map(String);
+    expect(
+      taken(codecOf(`map<${name}, bool> field = 1;`), keys, (key) => ({ field: { [key as string]: true } })),
+    ).not.toEqual([]);
+  });
+
+  it.each(['repeated int32', 'map<string, int32>'])('in place of a %s', (kind) => {
+    taken(codecOf(`${kind} field = 1;`), [...VALUES, null], (field) => ({ field }));
+  });
+
+  it.each([...COMMON_CODECS.values()])('if it holds itself', (codec) => {
+    const value: Record<string, unknown> = {};
+    Object.assign(value, { a: value, b: value });
+    expect(() => codec.encode(value)).toThrow('holds itself');
+  });
+});
+
+describe('Protobuf', () => {
+  const field = (value: unknown): unknown => ({ field: value });
+
+  it.each([
+    ['int32', -(2 ** 31), 2 ** 31 - 1],
+    ['fixed32', 0, 2 ** 32 - 1],
+    ['sfixed64', Number.MIN_SAFE_INTEGER, Number.MAX_SAFE_INTEGER],
+    ['uint64', 0, Number.MAX_SAFE_INTEGER],
+  ])('takes the whole range of %s', (name, min, max) => {
+    expect(taken(codecOf(`${name} field = 1;`), [min - 1, min, max, max + 1], field)).toEqual([min, max]);
+  });
+
+  it.each(INTEGERS.filter((name) => name.endsWith('64')))('does not round a %s that arrives', (name) => {
+    const writer = protobuf.Writer.create().uint32(name.includes('fixed') ? 9 : 8);
+    const bytes = writer[name as 'int64']('9007199254740993').finish();
+    expect(() => codecOf(`${name} field = 1;`).decode(bytes)).toThrow('beyond the safe range');
+  });
+
+  it('names the path of a nested field, and not its value', () => {
+    const codec = codecOf('repeated Outer parts = 1; Role role = 2;');
+    expect(() => codec.encode({ parts: [{}, { role: 'secret' }] })).toThrow(
+      /^parts\[1\]\.role must be one of the texts ADMIN, GUEST$/,
+    );
+  });
+
+  it('takes one field of a oneof', () => {
+    const codec = codecOf('oneof by { string card = 1; int32 account = 2; }');
+    expect(codec.decode(codec.encode({ card: null, account: 0, other: undefined }))).toEqual({ account: 0 });
+    expect(() => codec.encode({ card: '', account: 0 })).toThrow('card is in one oneof with account');
+  });
+
+  it('keeps the rules of proto2', () => {
+    const codec = codecOf('required Role field = 1;', 'proto2');
+    expect(taken(codec, [undefined, null, 7, 'GUEST'], field)).toEqual(['GUEST']);
+  });
+});

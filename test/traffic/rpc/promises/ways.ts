@@ -1,0 +1,147 @@
+import { once } from 'node:events';
+import { createServer, type RequestListener, type Server } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { onTestFinished } from 'vitest';
+import { balancedFetch, type BalancedFetch } from '../../../../src/entries/http.js';
+import { fetchListener, reverseProxy } from '../../../../src/entries/http/node.js';
+import { rpcClient, type RpcClient, type RpcClientOptions, type RpcServer } from '../../../../src/entries/rpc.js';
+import { httpClient, httpHandler } from '../../../../src/entries/rpc/http.js';
+import { openTcpTransport } from '../../../../src/entries/transport/tcp.js';
+import { openWebSocketTransport } from '../../../../src/entries/transport/websocket/node.js';
+import { RoundRobin } from '../../../../src/entries/balancer.js';
+import { startNginx } from '../../../engines/nginx.js';
+
+/** The largest input on each way, in bytes. */
+export const MAX_BYTES = 100_000;
+
+export type ClientOptions = Pick<RpcClientOptions, 'codecs' | 'middleware'>;
+
+export interface Connected {
+  readonly client: Pick<RpcClient, 'service'>;
+  /** How many attempts have counted against servers, if the way balances. */
+  readonly failures?: () => number;
+}
+
+/** How calls get to servers. All that it opens ends with the test. */
+export interface Way {
+  /** Whether it knows all servers and repeats calls. Others call the first. */
+  readonly balances: boolean;
+  /** Whether it has HTTP, where outputs have no limit. */
+  readonly isHttp: boolean;
+  connect(servers: readonly RpcServer[], options: ClientOptions): Promise<Connected>;
+}
+
+async function listen(server: Server): Promise<string> {
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+}
+
+function stop(server: Server): void {
+  server.close().closeAllConnections();
+}
+
+/** The URL of a server that ends with the test. */
+export function serve(listener: RequestListener): Promise<string> {
+  const server = createServer(listener);
+  onTestFinished(() => stop(server));
+  return listen(server);
+}
+
+const listenerOf = (server: RpcServer): RequestListener =>
+  fetchListener(httpHandler(server, { maxBodyBytes: MAX_BYTES }));
+
+export const clientOf = (url: string, options: ClientOptions = {}): Connected['client'] =>
+  httpClient({ fetch: (path, init) => fetch(url + (path as string), init), ...options });
+
+const failuresOf = (pool: Pick<BalancedFetch, 'status'>) => (): number =>
+  pool.status().reduce((sum, { failures }) => sum + failures, 0);
+
+function overTransport(open: typeof openTcpTransport | typeof openWebSocketTransport): Way {
+  const common = { cluster: 'test', maxFrameBytes: MAX_BYTES };
+  async function connect(servers: readonly RpcServer[], options: ClientOptions): Promise<Connected> {
+    const addresses: Record<string, string> = {};
+    for (const [i, server] of servers.entries()) {
+      const own = await open({ ...common, id: `s${i}`, listen: { host: '127.0.0.1', port: 0 } });
+      onTestFinished(() => own.close());
+      server.listen(own);
+      addresses[own.id] = own.address!;
+    }
+    const transport = await open({ ...common, id: 'client', listen: null, addresses });
+    onTestFinished(() => transport.close());
+    await Promise.all(Object.keys(addresses).map((id) => transport.connected(id)));
+    let failures = 0;
+    const balancer = new RoundRobin([]);
+    const pick = balancer.pick.bind(balancer);
+    balancer.pick = () => {
+      const lease = pick();
+      return {
+        node: lease.node,
+        done: (result) => ((failures += Number(result?.failed === true)), lease.done(result)),
+      };
+    };
+    const client = rpcClient({ transport, servers: Object.keys(addresses), balancer, ...options });
+    onTestFinished(() => client.close());
+    return { client, failures: () => failures };
+  }
+  return { balances: true, isHttp: false, connect };
+}
+
+export const WAYS: Readonly<Record<string, Way>> = {
+  TCP: overTransport(openTcpTransport),
+  WebSocket: overTransport(openWebSocketTransport),
+  fetch: {
+    balances: false,
+    isHttp: true,
+    connect: async ([server], options) => ({ client: clientOf(await serve(listenerOf(server!)), options) }),
+  },
+  balancedFetch: {
+    balances: true,
+    isHttp: true,
+    async connect(servers, options) {
+      const api = balancedFetch({ servers: await Promise.all(servers.map((one) => serve(listenerOf(one)))) });
+      onTestFinished(() => void api.close());
+      return { client: httpClient({ fetch: api.fetch, ...options }), failures: failuresOf(api) };
+    },
+  },
+  reverseProxy: {
+    balances: true,
+    isHttp: true,
+    async connect(servers, options) {
+      const urls = await Promise.all(servers.map((one) => serve(listenerOf(one))));
+      const proxy = reverseProxy({ servers: urls, onError: () => {} });
+      onTestFinished(() => void proxy.close());
+      return { client: clientOf(await serve(proxy), options), failures: failuresOf(proxy) };
+    },
+  },
+};
+
+/** One nginx for many tests, with a plain `proxy_pass`. Below `/impatient` it waits for 50 ms. */
+export class BehindNginx implements Way {
+  readonly balances = false;
+  readonly isHttp = true;
+  url = '';
+  /** By the first part of the path, so that one test can have several services. */
+  readonly #listeners: RequestListener[] = [];
+
+  /** @returns what stops it */
+  async start(): Promise<() => Promise<void>> {
+    const behind = createServer((request, response) => {
+      const [, number, path] = /^\/(\d+)(.*)$/.exec(request.url!)!;
+      this.#listeners[Number(number)]!(Object.assign(request, { url: path }), response);
+    });
+    const url = await listen(behind);
+    const impatient = `location /impatient/ { proxy_pass ${url}/; proxy_read_timeout 50ms; }`;
+    const nginx = await startNginx(`location / { proxy_pass ${url}; } ${impatient}`);
+    this.url = nginx.url;
+    return () => nginx.stop().finally(() => stop(behind));
+  }
+
+  /** The path below which nginx passes requests to this listener. */
+  add(listener: RequestListener): string {
+    return `/${this.#listeners.push(listener) - 1}`;
+  }
+
+  async connect([server]: readonly RpcServer[], options: ClientOptions): Promise<Connected> {
+    return { client: clientOf(this.url + this.add(listenerOf(server!)), options) };
+  }
+}
