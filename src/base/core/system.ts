@@ -45,3 +45,9 @@ export async function sha256(text: string): Promise<string> {
   const digest = await crypto.subtle.digest('SHA-256', new TextEncoder().encode(text));
   return btoa(String.fromCharCode(...new Uint8Array(digest)));
 }
+
+/** Milliseconds since the Unix epoch of a date as HTTP writes it; NaN for other text. */
+export const parseDate = (text: string): number => Date.parse(text);
+
+/** The `Date` that is so many milliseconds away, for packages that want one. */
+export const dateAfter = (ms: number): Date => new Date(Date.now() + Math.ceil(ms));

@@ -2,6 +2,7 @@ import type { Clock } from '../../base/core/clock.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import { checkClock, systemRandom } from '../../base/core/system.js';
 import { TimeWindow } from './breaker/outcome-window.js';
+import { failureIn } from './http-answers.js';
 import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from './policy.js';
 import { verdictOf, type Verdict } from './verdict.js';
 
@@ -13,7 +14,7 @@ export interface AdaptiveThrottleOptions {
   readonly multiplier?: number;
   /** How long a call counts. @defaultValue 120000 */
   readonly windowMs?: number;
-  /** Says which errors mean that the server did not accept the call. @defaultValue as `CircuitBreaker` */
+  /** Says which errors mean that the server did not accept the call. @defaultValue as `CircuitBreaker`, and its rate limit */
   readonly judge?: (error: unknown, signal: AbortSignal | undefined) => Verdict;
   /** Uniform in [0, 1). @defaultValue `Math.random` */
   readonly random?: () => number;
@@ -81,7 +82,10 @@ export class AdaptiveThrottle implements Policy {
     if (!this.allow()) throw new RefusedError('throttled', 'the server refuses too many calls');
     let isAccepted = true;
     try {
-      return await task(signal);
+      const result = await task(signal);
+      const failure = failureIn(result);
+      isAccepted = failure === undefined || this.#judge(failure, signal) === 'ignored';
+      return result;
     } catch (error) {
       isAccepted = this.#judge(error, signal) === 'ignored';
       throw error;

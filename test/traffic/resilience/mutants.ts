@@ -20,8 +20,8 @@ export const resilienceMutants: readonly Mutant[] = [
     name: 'calls pass together after a stall',
     suite: 'test/traffic/resilience/limits/leaky-queue.test.ts',
     file: 'traffic/resilience/limits/leaky-queue.ts',
-    find: 'now + this.#paceMs / 2);',
-    replace: 'now);',
+    find: 'now - Math.max(this.#paceMs / 2, LATE_MS));',
+    replace: '0);',
   },
   {
     name: 'a listener that throws hides what the call threw',
@@ -90,8 +90,8 @@ export const resilienceMutants: readonly Mutant[] = [
     name: 'the queue lets two pass at once',
     suite: 'test/traffic/resilience/limits/leaky-queue.test.ts',
     file: 'traffic/resilience/limits/leaky-queue.ts',
-    find: '    if (this.#lines.has(key) || this.#nextAt',
-    replace: '    if (this.#nextAt',
+    find: '    if (this.#lines.has(key) || numbers',
+    replace: '    if (numbers',
   },
   {
     name: 'results of an earlier state decide',
@@ -210,7 +210,7 @@ export const resilienceMutants: readonly Mutant[] = [
     name: 'retries need no budget',
     suite: 'test/traffic/resilience/calls/retry.test.ts',
     file: 'traffic/resilience/calls/retry.ts',
-    find: '        if (!this.#budget.withdraw()) throw error;\n',
+    find: '    if (!this.#budget.withdraw()) return undefined;\n',
     replace: '',
   },
   {
@@ -238,7 +238,7 @@ export const resilienceMutants: readonly Mutant[] = [
     name: 'a call that may have happened goes to the next target',
     suite: 'test/traffic/resilience/availability/failover.test.ts',
     file: 'traffic/resilience/availability/failover.ts',
-    find: '        if (pass.isUsed && !isSafeToRepeat(error, this.#options)) throw error;\n',
+    find: '          if (pass.isUsed && !this.#mayGoOn(error)) throw error;\n',
     replace: '',
   },
   {
@@ -322,7 +322,7 @@ export const resilienceMutants: readonly Mutant[] = [
     name: 'answers such as not-found open a breaker',
     suite: 'test/traffic/resilience/verdict.test.ts',
     file: 'traffic/resilience/verdict.ts',
-    find: "kind === 'refused' || ",
+    find: 'isValidNo(error) || ',
     replace: '',
   },
   {

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { MalformedError, OverloadedError, QuorateError, TimeoutError } from 'quorate/core';
+import { RequestError } from 'quorate/host';
 import {
   AdaptiveThrottle,
   CircuitBreaker,
@@ -13,6 +14,7 @@ import {
 const answer = (code: string, outcome: 'failed' | 'unknown' = 'failed'): Error =>
   new QuorateError(code, code, { outcome });
 const wrapped = (cause: Error): Error => new Error('wrapped', { cause });
+const http = (fields: object): Error => Object.assign(new Error('refused'), fields);
 const system = (code: string): Error => Object.assign(new Error(code), { code });
 
 /** What the policies do with an error by default. */
@@ -28,10 +30,10 @@ async function reactions(error: Error): Promise<string> {
   const [breaker, throttle] = [new CircuitBreaker(), new AdaptiveThrottle()];
   for (const policy of [breaker, throttle, new ConcurrencyLimiter({ algorithm, minCalls: 1 })])
     await expect(policy.run(fail)).rejects.toBe(error);
-  expect(throttle.status().accepted).toBe(1 - breaker.status().failures);
+  expect(throttle.status().accepted).toBeLessThanOrEqual(1 - breaker.status().failures);
   const fallback = new Fallback({ use: () => 'fallback', useWhenRefused: () => 'refused' });
   const all = [
-    breaker.status().failures > 0 && 'counts',
+    breaker.status().failures > 0 ? 'counts' : throttle.status().accepted === 0 && 'throttles',
     (isDrop as boolean) && 'drop',
     (await isRepeated(false)) ? 'repeats' : (await isRepeated(true)) && 'repeats-if-idempotent',
     await fallback.run(fail).catch(() => false),
@@ -51,7 +53,18 @@ describe('what policies make of an error', () => {
     ['a refused connection', system('ECONNREFUSED'), 'counts repeats-if-idempotent fallback'],
     ['a lack of files here', system('EMFILE'), 'repeats-if-idempotent fallback'],
     ['an overloaded server', answer('overloaded'), 'counts drop repeats fallback'],
-    ['a rate limit of the server', answer('rate-limited'), 'counts repeats fallback'],
+    ['a rate limit of the server', answer('rate-limited'), 'throttles repeats fallback'],
+    ["a handler's own code", new RequestError('sold-out', 'no'), 'fallback'],
+    [
+      "a handler's own code after an effect",
+      new RequestError('half-done', 'no', { outcome: 'unknown' }),
+      'counts repeats-if-idempotent fallback',
+    ],
+    ['status 404 from an HTTP client', http({ response: { status: 404 } }), 'fallback'],
+    ['status 400', http({ statusCode: 400 }), 'fallback'],
+    ['status 429', http({ status: 429 }), 'throttles repeats-if-idempotent fallback'],
+    ['status 503', http({ response: { statusCode: 503 } }), 'counts drop repeats-if-idempotent fallback'],
+    ['the exit status of a program', http({ status: 1 }), 'counts repeats-if-idempotent fallback'],
     ['a rate limit here', new RefusedError('rate-limited', 'no'), 'repeats refused'],
     ['a full queue here', new OverloadedError('it', 1), 'drop repeats refused'],
     ['a code of the program', answer('sold-out'), 'counts repeats fallback'],

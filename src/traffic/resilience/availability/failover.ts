@@ -4,7 +4,9 @@ import { checkFunction, checkList, checkOptionKeys, checkOptions } from '../../.
 import { checkSignal } from '../../../base/waiting/index.js';
 import { CircuitBreaker, type BreakerState, type CircuitBreakerOptions } from '../breaker/circuit-breaker.js';
 import { isSafeToRepeat, type RepeatRules } from '../calls/repeating.js';
+import { discard, failureIn } from '../http-answers.js';
 import type { CallOptions } from '../policy.js';
+import { isValidNo } from '../verdict.js';
 
 /** Options of {@link Failover}. */
 export interface FailoverOptions extends RepeatRules {
@@ -62,7 +64,7 @@ export class Failover {
   }
 
   /**
-   * Runs a task with a target that works.
+   * Runs a task with a target that works. If none does and one has returned a `Response`, that is the result.
    *
    * @throws what the task throws; RefusedError with code `circuit-open` when all are down; the reason of the signal
    */
@@ -71,22 +73,34 @@ export class Failover {
     options: CallOptions = {},
   ): Promise<T> {
     let earlier: { readonly error: unknown } | undefined;
-    for (const place of this.#order()) {
-      const pass = { isUsed: false };
-      try {
-        return await this.#breakers[place]!.run((signal) => {
-          pass.isUsed = true;
-          return task(this.#targets[place]!, signal);
-        }, options);
-      } catch (error) {
-        checkSignal(options.signal);
-        if (pass.isUsed && !isSafeToRepeat(error, this.#options)) throw error;
-        if (pass.isUsed || earlier === undefined) earlier = { error }; // what a target said tells more than that others are down
-      } finally {
-        if (this.#isStandby) this.#choose();
+    let response: T | undefined;
+    try {
+      for (const place of this.#order()) {
+        const pass = { isUsed: false };
+        try {
+          const result = await this.#breakers[place]!.run((signal) => {
+            pass.isUsed = true;
+            return task(this.#targets[place]!, signal);
+          }, options);
+          const failure = failureIn(result);
+          if (failure === undefined || !this.#mayGoOn(failure)) return result;
+          discard(response);
+          response = result;
+        } catch (error) {
+          checkSignal(options.signal);
+          if (pass.isUsed && !this.#mayGoOn(error)) throw error;
+          if (pass.isUsed || earlier === undefined) earlier = { error }; // what a target said tells more than that others are down
+        } finally {
+          if (this.#isStandby) this.#choose();
+        }
       }
+      if (response === undefined) throw earlier!.error;
+      const last = response;
+      response = undefined;
+      return last;
+    } finally {
+      discard(response);
     }
-    throw earlier!.error;
   }
 
   /** Sends calls to this target from now on, as long as it works. Only for `standby` with `failback: 'manual'`. */
@@ -109,6 +123,11 @@ export class Failover {
     const states = this.#breakers.map((breaker) => breaker.status().state);
     const active = this.#targets.filter((_, i) => (this.#isStandby ? i === this.#current : states[i] === 'closed'));
     return { active, targets: Object.fromEntries(this.#targets.map((target, i) => [target, states[i]!])) };
+  }
+
+  /** Whether a call goes on to the next target. */
+  #mayGoOn(error: unknown): boolean {
+    return isSafeToRepeat(error, this.#options) && !isValidNo(error);
   }
 
   /** All places in the order in which a call tries them. */

@@ -4,8 +4,9 @@ import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { checkClock, systemRandom } from '../../../base/core/system.js';
 import { doubled } from '../../../base/waiting/index.js';
+import { failureIn } from '../http-answers.js';
 import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
-import { verdictOf, type Verdict } from '../verdict.js';
+import { breakerVerdictOf, type Verdict } from '../verdict.js';
 import { CountWindow, TimeWindow, type OutcomeWindow } from './outcome-window.js';
 
 /** `closed`: calls pass. `open`: none does. `half-open`: some pass as probes. */
@@ -32,9 +33,10 @@ export interface CircuitBreakerOptions {
   /** A call that takes longer counts as failed. @defaultValue none */
   readonly slowCallMs?: number;
   /**
-   * Says what an error means: `failed`, or `ignored` when it says nothing of what was called.
+   * Says what an error means: `failed`, or `ignored` when it says nothing of what was called. A `Response` with status 408, 429 or
+   * 5xx that the task returns comes here as an error with `status` and `response`.
    *
-   * @defaultValue `ignored` if the caller gave up, is at fault, or got a valid no such as `not-found`; else `failed`
+   * @defaultValue `ignored` if the caller gave up, is at fault, or got a valid no such as `not-found` or `rate-limited`; else `failed`
    */
   readonly judge?: (error: unknown, signal: AbortSignal | undefined) => Verdict;
   /** Called after each change. */
@@ -78,7 +80,7 @@ function checkBreaker(options: CircuitBreakerOptions): BreakerSettings {
     probes: checkNumber('probes', options.probes ?? 1, { min: 1 }),
     probeTimeoutMs: checkNumber('probeTimeoutMs', options.probeTimeoutMs ?? 10_000, positive),
     slowCallMs: options.slowCallMs === undefined ? Infinity : checkNumber('slowCallMs', options.slowCallMs, positive),
-    judge: checkFunction('judge', options.judge ?? verdictOf),
+    judge: checkFunction('judge', options.judge ?? breakerVerdictOf),
     random: checkFunction('random', options.random ?? systemRandom),
     ...(onStateChange !== undefined && { onStateChange: checkFunction('onStateChange', onStateChange) }),
   };
@@ -196,19 +198,24 @@ export class CircuitBreaker implements Policy {
   #endOf(pass: number, signal?: AbortSignal): CallEnd {
     const { slowCallMs, judge } = this.#settings;
     const slowAt = slowCallMs === Infinity ? Infinity : this.#clock.now() + slowCallMs; // the clock costs more than all else
+    const learn = (error: unknown): void => {
+      let verdict: Verdict = 'ignored';
+      try {
+        verdict = judge(error, signal);
+      } finally {
+        this.leave(pass, verdict);
+      }
+    };
     return {
       succeeded: (value) => {
         const now = this.#clock.now();
-        this.leave(pass, now > slowAt ? 'failed' : 'succeeded', now);
+        const failure = failureIn(value);
+        if (failure !== undefined) learn(failure);
+        else this.leave(pass, now > slowAt ? 'failed' : 'succeeded', now);
         return value;
       },
       failed: (error) => {
-        let verdict: Verdict = 'ignored';
-        try {
-          verdict = judge(error, signal);
-        } finally {
-          this.leave(pass, verdict);
-        }
+        learn(error);
         throw error;
       },
     };

@@ -14,7 +14,11 @@ export interface FallbackOptions<T> {
   readonly useWhenRefused?: FallbackTask<T>;
   /** Whether an error has a fallback. @defaultValue all but wrong values, which the caller must hear of */
   readonly applies?: (error: unknown) => boolean;
-  /** How many may run at a time: they must not become the next overload. Further calls fail. @defaultValue 10 */
+  /**
+   * How many asynchronous fallbacks may run at a time, for those that could overload something else. Further calls fail.
+   *
+   * @defaultValue any number, since calls fail in bursts
+   */
   readonly maxConcurrent?: number;
 }
 
@@ -37,12 +41,13 @@ export class Fallback<Result> implements Policy {
 
   /** @throws InvalidOptionError */
   constructor(options: FallbackOptions<Result>) {
-    const { use, useWhenRefused = use } = checkOptions('options', options, 'an object with use');
+    const { use, useWhenRefused = use, maxConcurrent } = checkOptions('options', options, 'an object with use');
     checkOptionKeys('Fallback', options, 'use useWhenRefused applies maxConcurrent');
     this.#use = checkFunction('use', use);
     this.#useWhenRefused = checkFunction('useWhenRefused', useWhenRefused);
     this.#applies = checkFunction('applies', options.applies ?? ((error) => !isSameEverywhere(error)));
-    this.#maxConcurrent = checkNumber('maxConcurrent', options.maxConcurrent ?? 10, { min: 1 });
+    this.#maxConcurrent =
+      maxConcurrent === undefined ? Infinity : checkNumber('maxConcurrent', maxConcurrent, { min: 1 });
   }
 
   /**
@@ -61,7 +66,9 @@ export class Fallback<Result> implements Policy {
       this.#inFlight++;
       try {
         // That the types are the same only the user can say: a policy runs tasks of any type.
-        const result = (await (isRefused ? this.#useWhenRefused : this.#use)(error, signal)) as unknown as T;
+        const given = (isRefused ? this.#useWhenRefused : this.#use)(error, signal) as unknown as T | Promise<T>;
+        const isPending = typeof (given as Partial<Promise<T>> | undefined)?.then === 'function';
+        const result = isPending ? await given : given; // a plain value holds no place
         this.#used++;
         return result;
       } finally {

@@ -1,11 +1,12 @@
 import type { Clock } from '../../../base/core/clock.js';
 import { isFinal } from '../../../base/core/error-meaning.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { retryAfterOf } from '../../../base/core/reason.js';
 import { checkClock, systemRandom } from '../../../base/core/system.js';
 import { backOffMs, noteError, pause, type BackOff } from '../../../base/waiting/index.js';
+import { discard, failureIn, retryAfterOf } from '../http-answers.js';
 import { signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
 import { RetryBudget } from '../retry-budget.js';
+import { isValidNo } from '../verdict.js';
 import { isSafeToRepeat, type RepeatRules } from './repeating.js';
 
 /** Options of {@link Retry}. */
@@ -14,11 +15,16 @@ export interface RetryOptions extends RepeatRules {
   readonly maxAttempts?: number;
   /** Limits the retries of all calls together. @defaultValue one with the defaults of `RetryBudget` */
   readonly budget?: RetryBudget;
-  /** Returns false for errors that would come again. @defaultValue false for final errors, such as `not-found` */
+  /**
+   * Returns false for errors that would come again. A `Response` with status 408, 429 or 5xx that the task returns comes here as an error
+   * with `status` and `response`.
+   *
+   * @defaultValue false for final errors such as `not-found`, for a handler's own codes, and for HTTP statuses such as 404
+   */
   readonly isRetryable?: (error: unknown) => boolean;
   /** Waits half to all of this before the second attempt; each further wait doubles. @defaultValue 100 */
   readonly backoffMs?: number;
-  /** The longest such wait. When a policy inside says to wait for longer, the call fails at once. @defaultValue 2000 */
+  /** The longest such wait. When a policy inside or the server says to wait for longer, the call fails at once. @defaultValue 2000 */
   readonly maxBackoffMs?: number;
   /** Uniform in [0, 1). @defaultValue `Math.random` */
   readonly random?: () => number;
@@ -57,7 +63,10 @@ export class Retry implements Policy {
     this.#clock = checkClock(options.clock);
     this.#maxAttempts = checkNumber('maxAttempts', options.maxAttempts ?? 3, { min: 1 });
     this.#budget = options.budget ?? new RetryBudget({ now: () => this.#clock.now() });
-    this.#isRetryable = checkFunction('isRetryable', options.isRetryable ?? ((error) => !isFinal(error)));
+    this.#isRetryable = checkFunction(
+      'isRetryable',
+      options.isRetryable ?? ((error) => !isFinal(error) && !isValidNo(error)),
+    );
     this.#backOff = {
       backoffMs: checkNumber('backoffMs', options.backoffMs ?? 100, { min: 0, integer: false }),
       maxBackoffMs: checkNumber('maxBackoffMs', options.maxBackoffMs ?? 2000, { min: 0, integer: false }),
@@ -66,7 +75,7 @@ export class Retry implements Policy {
   }
 
   /**
-   * Runs a task until it succeeds.
+   * Runs a task until it succeeds. The `Response` of a last attempt is returned, whatever its status.
    *
    * @throws what the last attempt throws; the reason of the signal
    */
@@ -74,21 +83,21 @@ export class Retry implements Policy {
     const signal = signalOf(options);
     this.#budget.deposit();
     for (let attempt = 1; ; attempt++) {
-      let leastMs = 0;
+      let ms: number | undefined;
       try {
         const result = await task(signal);
-        noteError(signal);
-        return result;
+        const failure = failureIn(result);
+        ms = failure && this.#pauseAfter(failure, attempt, signal);
+        if (ms === undefined) {
+          noteError(signal);
+          return result;
+        }
+        discard(result);
       } catch (error) {
         signal?.throwIfAborted();
-        leastMs = retryAfterOf(error) ?? 0;
-        const isPossible = attempt < this.#maxAttempts && leastMs <= this.#backOff.maxBackoffMs;
-        if (!isPossible || !isSafeToRepeat(error, this.#rules) || !this.#isRetryable(error)) throw error;
-        if (!this.#budget.withdraw()) throw error;
-        noteError(signal, error);
+        ms = this.#pauseAfter(error, attempt, signal);
+        if (ms === undefined) throw error;
       }
-      this.#retries++;
-      const ms = leastMs + backOffMs(this.#backOff, attempt, this.#random);
       if (ms > 0) await pause(this.#clock, ms, signal);
     }
   }
@@ -96,5 +105,17 @@ export class Retry implements Policy {
   /** Counts since it was made, and the budget as of now. */
   status(): RetryStatus {
     return { retries: this.#retries, budget: this.#budget.balance };
+  }
+
+  /** Counts a retry and returns the pause before it; undefined if there is to be none. */
+  #pauseAfter(error: unknown, attempt: number, signal: AbortSignal | undefined): number | undefined {
+    const leastMs = retryAfterOf(error, this.#clock);
+    if (signal?.aborted === true || attempt >= this.#maxAttempts || leastMs > this.#backOff.maxBackoffMs)
+      return undefined;
+    if (!isSafeToRepeat(error, this.#rules) || !this.#isRetryable(error)) return undefined;
+    if (!this.#budget.withdraw()) return undefined;
+    noteError(signal, error);
+    this.#retries++;
+    return leastMs + backOffMs(this.#backOff, attempt, this.#random);
   }
 }

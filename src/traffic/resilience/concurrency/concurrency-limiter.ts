@@ -4,6 +4,7 @@ import { InvalidOptionError, OverloadedError } from '../../../base/core/errors.j
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { isShortage } from '../../../base/core/reason.js';
 import { checkClock } from '../../../base/core/system.js';
+import { failureIn, statusOf } from '../http-answers.js';
 import { signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
 import { isOutOfTime } from '../verdict.js';
 import { gradient2, type ConcurrencyAlgorithm } from './algorithm.js';
@@ -19,7 +20,7 @@ export interface ConcurrencyLimiterOptions {
   /**
    * Whether an error says that the server has too much to do.
    *
-   * @defaultValue errors with code `timeout` or `overloaded`, and calls that were given up because the time was up
+   * @defaultValue errors with code `timeout` or `overloaded`, HTTP status 503 or 504, and calls that were given up because the time was up
    */
   readonly isDrop?: (error: unknown, signal: AbortSignal | undefined) => boolean;
   /** @defaultValue `systemClock` */
@@ -109,7 +110,9 @@ export class ConcurrencyLimiter implements Policy {
     let result: 'succeeded' | 'dropped' | 'ignored' = 'ignored';
     try {
       const value = await task(signal);
-      result = 'succeeded';
+      const failure = failureIn(value);
+      if (failure === undefined) result = 'succeeded';
+      else if (this.#isDrop(failure, signal)) result = 'dropped';
       return value;
     } catch (error) {
       if (this.#isDrop(error, signal)) result = 'dropped';
@@ -139,5 +142,6 @@ const [DEADLINE_EXCEEDED, RESOURCE_EXHAUSTED] = [4, 8];
 function isOverload(error: unknown, signal: AbortSignal | undefined): boolean {
   if (signal?.aborted === true) return isOutOfTime(signal);
   const { kind, grpc } = meaningOf(error);
+  if (kind === 'other' && [503, 504].includes(statusOf(error) ?? 0)) return true;
   return grpc === DEADLINE_EXCEEDED || (kind === 'busy' && grpc === RESOURCE_EXHAUSTED && !isShortage(error));
 }

@@ -1,5 +1,5 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
-import { systemClock } from '../../../base/core/system.js';
+import { dateAfter, systemClock } from '../../../base/core/system.js';
 import { KeyedNumbers } from '../limits/keyed-numbers.js';
 import type { SharedRateLimiter } from './shared-rate-limiter.js';
 
@@ -46,7 +46,6 @@ export function expressRateLimitStore(limiter: SharedRateLimiter): ExpressRateLi
     const numbers = refusals.numbers.subarray(at, at + 2);
     return systemClock.wall() <= numbers[UNTIL]! ? numbers : numbers.fill(0);
   };
-  const after = (ms: number): Date => new Date(systemClock.wall() + Math.ceil(ms));
   /** The middleware refuses a request whose `totalHits` are more than this. */
   let most = rule.limit;
   return {
@@ -59,8 +58,8 @@ export function expressRateLimitStore(limiter: SharedRateLimiter): ExpressRateLi
     },
     async increment(key) {
       const { allowed, remaining, resetMs, retryAfterMs } = await limiter.consume(key);
-      if (allowed) return { totalHits: Math.max(1, most - remaining), resetTime: after(resetMs) };
-      const [numbers, resetTime] = [refusalsOf(key), after(retryAfterMs)];
+      if (allowed) return { totalHits: Math.max(1, most - remaining), resetTime: dateAfter(resetMs) };
+      const [numbers, resetTime] = [refusalsOf(key), dateAfter(retryAfterMs)];
       numbers[COUNT]!++;
       numbers[UNTIL] = Math.max(numbers[UNTIL]!, resetTime.getTime());
       return { totalHits: most + 1, resetTime };
@@ -72,7 +71,7 @@ export function expressRateLimitStore(limiter: SharedRateLimiter): ExpressRateLi
     },
     async get(key) {
       const { remaining, resetMs } = await limiter.look(key);
-      return { totalHits: Math.max(0, most - remaining), resetTime: after(resetMs) };
+      return { totalHits: Math.max(0, most - remaining), resetTime: dateAfter(resetMs) };
     },
     resetKey(key) {
       refusalsOf(key).fill(0);

@@ -14,7 +14,7 @@ export interface LeakyQueueOptions {
   readonly windowMs: number;
   /** A call that would have to wait longer is refused at once. */
   readonly maxWaitMs: number;
-  /** How many calls may wait, of all keys together. @defaultValue 1000 */
+  /** How many calls may wait, of all keys together. @defaultValue as many as one key passes in `maxWaitMs`, from 1000 to 100000 */
   readonly maxQueued?: number;
   /** How many keys are kept. @defaultValue 1000000 */
   readonly maxKeys?: number;
@@ -29,9 +29,13 @@ export interface LeakyQueueStatus {
   readonly refused: number;
 }
 
+/** How late a timer usually is at most. Node.js has none below 1 ms, and Windows none below 16. */
+const LATE_MS = 20;
+
 /**
  * A leaky bucket as a queue: calls of a key pass at an even pace, and wait for it. For what must not get bursts, such as another company's
- * API. Answers come later, so use `RateLimiter` where the caller can try again.
+ * API. Answers come later, so use `RateLimiter` where the caller can try again. Calls whose turns fall between two timers pass
+ * together: at most those of 20 ms.
  *
  * O(1) a call, with one timer for all of them.
  */
@@ -43,7 +47,7 @@ export class LeakyQueue implements Policy, AsyncDisposable {
   readonly #clock: Clock;
   /** The next turn of each key that has a line. */
   readonly #turns: Deadlines<string>;
-  /** When the next call of a key may pass. */
+  /** When the next call of a key may pass, and until when new calls may take the turns that a late timer has left over. */
   readonly #nextAt: KeyedNumbers;
   /** The calls that wait, by key, each in the order of arrival. */
   readonly #lines = new Map<string, LinkedMap<Deferred, Deferred>>();
@@ -59,9 +63,10 @@ export class LeakyQueue implements Policy, AsyncDisposable {
     const limit = checkNumber('limit', options.limit, { min: 1 });
     this.#paceMs = checkNumber('windowMs', options.windowMs, { min: 1, integer: false }) / limit;
     this.#maxWaitMs = checkNumber('maxWaitMs', options.maxWaitMs, { min: 0, integer: false });
-    this.#maxQueued = checkNumber('maxQueued', options.maxQueued ?? 1000, { min: 0 });
+    const enough = Math.min(Math.max(1000, Math.ceil(this.#maxWaitMs / this.#paceMs)), 100_000);
+    this.#maxQueued = checkNumber('maxQueued', options.maxQueued ?? enough, { min: 0 });
     const maxKeys = checkNumber('maxKeys', options.maxKeys ?? 1_000_000, { min: 1 });
-    this.#nextAt = new KeyedNumbers(1, this.#paceMs, maxKeys);
+    this.#nextAt = new KeyedNumbers(2, Math.max(this.#paceMs, LATE_MS), maxKeys);
     this.#clock = checkClock(options.clock);
     this.#turns = new Deadlines({
       clock: this.#clock,
@@ -108,8 +113,9 @@ export class LeakyQueue implements Policy, AsyncDisposable {
   #passAtOnce(key: string): boolean {
     const now = this.#clock.now();
     const at = this.#nextAt.placeOf(key, now);
-    if (this.#lines.has(key) || this.#nextAt.numbers[at]! > now) return false;
-    this.#nextAt.numbers[at] = now + this.#paceMs;
+    const { numbers } = this.#nextAt;
+    if (this.#lines.has(key) || numbers[at]! > now) return false;
+    numbers[at] = (now < numbers[at + 1]! ? numbers[at]! : now) + this.#paceMs;
     return true;
   }
 
@@ -141,17 +147,25 @@ export class LeakyQueue implements Policy, AsyncDisposable {
     return Math.max(0, this.#nextAt.get(key, now) - now);
   }
 
-  /** Lets the first call of a line pass, or ends a line that is empty. */
+  /** Lets the calls of a line pass whose turn has come, and ends a line that has a turn to spare. */
   #letPass(key: string): void {
     const line = this.#lines.get(key)!;
-    const waiter = line.first;
-    if (waiter === undefined) return void this.#lines.delete(key);
     const now = this.#clock.now();
     const at = this.#nextAt.placeOf(key, now);
+    const { numbers } = this.#nextAt;
     // A timer that is late makes the next one earlier, but after a long stall calls must not pass together.
-    this.#nextAt.numbers[at] = Math.max(this.#nextAt.numbers[at]! + this.#paceMs, now + this.#paceMs / 2);
-    line.delete(waiter);
-    waiter.resolve();
-    this.#turns.add(key, this.#nextAt.numbers[at]);
+    numbers[at] = Math.max(numbers[at]!, now - Math.max(this.#paceMs / 2, LATE_MS));
+    const hadCalls = line.size > 0;
+    do {
+      const waiter = line.first;
+      if (waiter === undefined) {
+        if (hadCalls) numbers[at + 1] = now + 1; // a caller that awaits each call comes back at once
+        return void this.#lines.delete(key);
+      }
+      numbers[at] += this.#paceMs;
+      line.delete(waiter);
+      waiter.resolve();
+    } while (numbers[at] <= now);
+    this.#turns.add(key, numbers[at]);
   }
 }

@@ -30,6 +30,16 @@ describe('Fallback', () => {
     await expect(new Fallback({ use: () => 'stored' }).run(() => 'new', { signal })).rejects.toThrow('enough');
   });
 
+  it.each([
+    ['a value', { use: (): string => 'stored' }],
+    ['a promise', { use: (): Promise<string> => Promise.resolve('stored') }],
+    ['a value, whatever maxConcurrent is', { use: (): string => 'stored', maxConcurrent: 1 }],
+  ])('serves all who share one failure with %s', async (_, options) => {
+    const [fallback, load] = [new Fallback<string>(options), fail(new Error('down'))()];
+    const results = await Promise.all(Array.from({ length: 500 }, () => fallback.run(() => load)));
+    expect(new Set(results)).toEqual(new Set(['stored']));
+  });
+
   it('runs only so many at a time', async () => {
     const fallback = new Fallback({ use: () => new Promise<string>(() => {}), maxConcurrent: 1 });
     void fallback.run(fail(new Error('first')));

@@ -1,3 +1,4 @@
+import { setImmediate as turn } from 'node:timers/promises';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { ClosedError, OverloadedError, type Clock } from 'quorate/core';
@@ -44,6 +45,30 @@ describe('LeakyQueue', () => {
     stallMs = 250;
     await virtual.run(1000);
     expect(passed).toEqual([0, 350, 400, 500]);
+  });
+
+  it.each([
+    ['all at once', 2000],
+    ['one after another', 1],
+  ])('passes 5,000 calls a second that come %s, though no timer is shorter than 2 ms', async (_, callers) => {
+    const virtual = new VirtualClock();
+    const after: Clock['after'] = (ms, callback) => virtual.after(Math.max(2, ms), callback);
+    const { queue } = make({
+      limit: 5000,
+      maxWaitMs: 500,
+      clock: { ...timersOf(virtual), now: () => virtual.now(), after },
+    });
+    let left = 2000;
+    const caller = async (): Promise<void> => {
+      while (left-- > 0) await queue.run(() => {});
+    };
+    for (let i = 0; i < callers; i++) void caller();
+    for (let ms = 0; ms < 404; ms++) {
+      await turn();
+      expect(queue.status().passed).toBeLessThanOrEqual(1 + 5 * ms);
+      virtual.advance(1);
+    }
+    expect(queue.status()).toEqual({ queued: 0, passed: 2000, refused: 0 });
   });
 
   it('has a line for each key', async () => {

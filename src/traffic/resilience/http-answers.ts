@@ -1,0 +1,58 @@
+import type { Clock } from '../../base/core/clock.js';
+import { causesOf } from '../../base/core/reason.js';
+import { parseDate } from '../../base/core/system.js';
+
+/** What is read of a `Response`, also of one from `undici` or `node-fetch`. */
+interface HttpResponse {
+  readonly ok?: unknown;
+  readonly status?: unknown;
+  readonly statusCode?: unknown;
+  readonly headers?: { get?(name: string): unknown; readonly 'retry-after'?: unknown };
+  readonly body?: { cancel?(): Promise<void>; destroy?(): void } | null;
+}
+
+/** What clients such as axios, got and ky add to their errors. */
+interface HttpError extends Error, Pick<HttpResponse, 'status' | 'statusCode'> {
+  readonly response?: HttpResponse | null;
+  readonly retryAfterMs?: unknown;
+}
+
+/** Whether the same request would get this status again, however healthy the server is. */
+export function isFinalStatus(status: number): boolean {
+  return status < 500 ? status !== 408 && status !== 429 : status === 501 || status === 505;
+}
+
+/** The error by which policies judge a task that returned the `Response` of a failure. None for any other result. */
+export function failureIn(result: unknown): Error | undefined {
+  const response = result as HttpResponse | null | undefined;
+  if (response?.ok !== false || typeof response.headers?.get !== 'function') return undefined;
+  const { status } = response;
+  if (typeof status !== 'number' || isFinalStatus(status)) return undefined;
+  return Object.assign(new Error(`the server answered with status ${status}`), { status, response });
+}
+
+/** Frees the connection of a `Response` that nobody will read. */
+export function discard(response: unknown): void {
+  const body = (response as HttpResponse | undefined)?.body;
+  body?.cancel?.().catch(() => {}); // the task may have read it
+  body?.destroy?.();
+}
+
+/** The HTTP status from 400 to 599 that an error or one of its causes has. */
+export function statusOf(error: unknown): number | undefined {
+  return (causesOf(error) as HttpError[])
+    .map(({ response, status, statusCode }) => response?.status ?? response?.statusCode ?? status ?? statusCode)
+    .find((status): status is number => typeof status === 'number' && status >= 400 && status < 600);
+}
+
+/** How long an error asks its caller to wait, by `retryAfterMs` or by the header `Retry-After`; 0 if it does not. */
+export function retryAfterOf(error: unknown, clock: Clock): number {
+  for (const { retryAfterMs, response } of causesOf(error) as HttpError[]) {
+    if (typeof retryAfterMs === 'number' && retryAfterMs >= 0) return retryAfterMs;
+    const header = response?.headers?.get?.('retry-after') ?? response?.headers?.['retry-after'];
+    if (typeof header !== 'string') continue;
+    const ms = /^[\d.]+$/.test(header) ? Number(header) * 1000 : parseDate(header) - clock.wall();
+    if (ms > 0) return ms;
+  }
+  return 0;
+}
