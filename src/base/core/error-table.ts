@@ -161,7 +161,7 @@ export const ERRORS = /* @__PURE__ */ tableOf(() => ({
 
   // ## Limits and caches
   'circuit-open': { ...LIMITED, grpc: 14 }, // The circuit breaker is open. Wait for `retryAfterMs`.
-  'limit-unavailable': { ...LIMITED, grpc: 14 }, // The store of a shared rate limit gives no answer. Check Redis.
+  'limit-unavailable': { ...LIMITED, grpc: 14 }, // The store of a shared rate limit gives no answer. Check it.
   'load-failed': OTHER, // The owner of a cached key could not load it. Its `onError` gets the reason.
   'policy-order': WRONG_CALL, // The policies are wrapped in the wrong order. The message has the right one.
   'rate-limited': { ...LIMITED, http: 429 }, // There are too many calls. Wait for `retryAfterMs`.

@@ -1,7 +1,15 @@
 import type { Clock } from '../../../base/core/clock.js';
 import { OverloadedError } from '../../../base/core/errors.js';
 import type { Report } from '../../../base/core/report.js';
-import { deferred, doubled, soon, waitAtMost, type Deferred } from '../../../base/waiting/index.js';
+import {
+  Deadlines,
+  deferred,
+  doubled,
+  holdProcess,
+  soon,
+  unlessAborted,
+  type Deferred,
+} from '../../../base/waiting/index.js';
 import { RefusedError } from '../policy.js';
 import { debtAfter, passing, type Charge, type LimitStore } from './limit-store.js';
 
@@ -27,6 +35,8 @@ interface WaitingCharge extends Charge {
   readonly debt: Deferred<number | undefined>;
 }
 
+type Batch = readonly WaitingCharge[];
+
 const MAX_WAITING_KEYS = 10_000;
 const MAX_RETRY_MS = 300_000;
 
@@ -37,32 +47,51 @@ export class JoinedRequests {
   readonly #waiting = new Map<string, Map<number, WaitingCharge>>();
   #isDue = false;
   /** Requests that are awaited, and those that were given up and have not ended. */
-  #open = 0;
-  #hanging = 0;
+  readonly #open = new Set<Batch>();
+  readonly #hanging = new Set<Batch>();
+  readonly #deadlines: Deadlines<Batch>;
   /** When the last request failed, or began while the store was away. */
   #triedAt = 0;
   isAway = false;
   lastError: unknown;
 
   constructor(settings: Settings) {
+    const { store, clock, timeoutMs } = settings;
     this.#settings = settings;
+    this.#deadlines = new Deadlines({
+      clock,
+      count: () => this.#open.size,
+      isOpen: (batch) => this.#open.has(batch),
+      expire: (batch) => {
+        if (store.isPooled) this.#hanging.add(batch);
+        this.#fail(batch, new RefusedError('limit-unavailable', `${store.name} had no answer within ${timeoutMs} ms`));
+      },
+    });
   }
 
-  /** Charges a key for a call. Resolves with undefined while the store is away. @throws OverloadedError */
-  async ask(key: string, cost: number): Promise<Answer | undefined> {
+  /** Charges a key for a call. Resolves with undefined while the store is away. @throws OverloadedError; the reason of the signal */
+  async ask(key: string, cost: number, signal?: AbortSignal): Promise<Answer | undefined> {
     const { clock, capacity } = this.#settings;
     if (this.isAway && clock.now() < this.#triedAt + this.#retryMs()) return undefined;
     const charge = this.#chargeOf(key, cost);
     const upToThis = { key, cost, times: ++charge.times };
-    const debt = await charge.debt.promise;
-    if (debt === undefined) return undefined;
-    return { allowed: passing(debt, upToThis, capacity) === upToThis.times, debt: debtAfter(debt, upToThis, capacity) };
+    const release = holdProcess(clock);
+    try {
+      const debt = await unlessAborted(charge.debt.promise, signal);
+      if (debt === undefined) return undefined;
+      return {
+        allowed: passing(debt, upToThis, capacity) === upToThis.times,
+        debt: debtAfter(debt, upToThis, capacity),
+      };
+    } finally {
+      release();
+    }
   }
 
   /** Requests that hang, as behind a lock, must not use up a pool: each doubles the pause. */
   #retryMs(): number {
-    const { store, retryMs } = this.#settings;
-    return store.isPooled && this.#hanging > 1 ? doubled(retryMs, this.#hanging - 1, MAX_RETRY_MS) : retryMs;
+    const { retryMs } = this.#settings;
+    return this.#hanging.size > 1 ? doubled(retryMs, this.#hanging.size - 1, MAX_RETRY_MS) : retryMs;
   }
 
   #chargeOf(key: string, cost: number): WaitingCharge {
@@ -89,11 +118,11 @@ export class JoinedRequests {
 
   #send(): void {
     const { store } = this.#settings;
-    while (this.#waiting.size > 0 && !(store.isPooled && this.#open > 0)) void this.#request(this.#takeBatch());
+    while (this.#waiting.size > 0 && !(store.isPooled && this.#open.size > 0)) void this.#request(this.#takeBatch());
   }
 
   /** The oldest charge of each of the oldest keys. A key with more goes to the end, so that it holds up no other. */
-  #takeBatch(): WaitingCharge[] {
+  #takeBatch(): Batch {
     const batch: WaitingCharge[] = [];
     const size = Math.min(this.#waiting.size, this.#settings.store.batchSize);
     for (const [key, charges] of this.#waiting) {
@@ -106,33 +135,28 @@ export class JoinedRequests {
     return batch;
   }
 
-  async #request(batch: readonly WaitingCharge[]): Promise<void> {
-    const isProbe = this.isAway;
-    if (isProbe) this.#triedAt = this.#settings.clock.now(); // later calls do not wait for it
-    this.#open++;
+  async #request(batch: Batch): Promise<void> {
+    const { store, capacity, clock, timeoutMs } = this.#settings;
+    const [isProbe, now] = [this.isAway, clock.now()];
+    if (isProbe) this.#triedAt = now; // later calls do not wait for it
+    this.#open.add(batch);
+    this.#deadlines.add(batch, now + timeoutMs);
     try {
-      const debts = await this.#inTime(batch);
+      const debts = await store.charge(batch, capacity);
+      if (!this.#open.delete(batch)) return;
       if (isProbe) this.isAway = false;
       for (const [at, { debt }] of batch.entries()) debt.resolve(debts[at]);
+      if (this.#waiting.size > 0) this.#sendSoon();
     } catch (error) {
       this.#fail(batch, error);
+    } finally {
+      this.#hanging.delete(batch);
     }
-    this.#open--;
-    if (this.#waiting.size > 0) this.#sendSoon();
   }
 
-  async #inTime(batch: readonly Charge[]): Promise<readonly number[]> {
-    const { store, capacity, clock, timeoutMs } = this.#settings;
-    const asked = store.charge(batch, capacity);
-    const debts = await waitAtMost({ clock, timeoutMs, letsProcessEnd: true }, asked); // the callers hold the process
-    if (debts !== undefined) return debts;
-    this.#hanging++;
-    const end = (): void => void this.#hanging--;
-    asked.then(end, end);
-    throw new RefusedError('limit-unavailable', `${store.name} had no answer within ${timeoutMs} ms`);
-  }
-
-  #fail(batch: readonly WaitingCharge[], error: unknown): void {
+  /** Ends the calls of a request, and all that wait behind it. */
+  #fail(batch: Batch, error: unknown): void {
+    if (!this.#open.delete(batch)) return;
     const wasAway = this.isAway;
     this.isAway = true;
     this.lastError = error;
