@@ -80,7 +80,7 @@ return debts`;
 
 class RedisStore implements LimitStore {
   readonly name = 'Redis';
-  readonly timeoutMs = 500;
+  readonly timeoutMs = 1000;
   readonly isPooled = false;
   readonly prefix: string;
   batchSize: number;

@@ -23,7 +23,7 @@ export interface SharedRateLimiterOptions extends DividedRateLimiterOptions {
   /**
    * The store counts as away when it does not answer a request in this time, which includes connecting.
    *
-   * @defaultValue 500 for Redis, 2000 for a database
+   * @defaultValue 1000 for Redis, 2000 for a database
    */
   readonly timeoutMs?: number;
   /** While it is away it is asked again after this time. @defaultValue 1000 */

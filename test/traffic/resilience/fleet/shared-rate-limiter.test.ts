@@ -1,9 +1,10 @@
-import { setImmediate as turn } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 import { RedisRateLimiter, SqlRateLimiter, type RedisRateLimiterOptions } from 'quorate/resilience';
 import { Database } from 'quorate/sql';
 import { VirtualClock } from 'quorate/testing';
 import { busyClock } from '../../../busy-clock.js';
+
+const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 /** The debt of a key that has used up its limit, in microseconds. */
 const FULL = 1_000_000;
@@ -137,11 +138,11 @@ describe('a shared limiter', () => {
     const limiter = fake.make();
     fake.answer = () => new Promise(() => {});
     void limiter.allow();
-    await fake.clock.run(1500);
+    await fake.clock.run(2000);
     void limiter.allow();
     await turn();
     expect([await limiter.allow(), fake.asked]).toEqual([true, 2]);
-    await fake.clock.run(500);
+    await fake.clock.run(1000);
   });
 
   it('looks at the share, and gives calls back to it, while the store is away', async () => {
@@ -168,9 +169,9 @@ describe('a shared limiter', () => {
     fake.answer = () => new Promise(() => {});
     const limiter = fake.make();
     const call = limiter.allow();
-    await fake.clock.run(500);
+    await fake.clock.run(1000);
     expect(await call).toBe(true);
-    expect(String(limiter.status().lastError)).toContain('Redis had no answer within 500 ms');
+    expect(String(limiter.status().lastError)).toContain('Redis had no answer within 1000 ms');
   });
 
   it.each([
@@ -202,7 +203,7 @@ describe('a shared limiter', () => {
     const limiter = new RedisRateLimiter({ redis, limit: 1, windowMs: 1000, whenAway: 'refuse', clock });
     const allowed = limiter.allow().catch(() => false);
     await turn();
-    await time.run(500);
+    await time.run(1000);
     expect(await allowed).toBe(true);
   });
 });

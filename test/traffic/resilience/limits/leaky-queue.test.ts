@@ -1,4 +1,3 @@
-import { setImmediate as turn } from 'node:timers/promises';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { ClosedError, OverloadedError, type Clock } from 'quorate/core';
@@ -10,6 +9,8 @@ function make(options: Partial<LeakyQueueOptions> = {}): { clock: VirtualClock; 
   const clock = new VirtualClock();
   return { clock, queue: new LeakyQueue({ limit: 10, windowMs: 1000, maxWaitMs: 350, clock, ...options }) };
 }
+
+const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 const timersOf = (clock: VirtualClock): Pick<Clock, 'after' | 'wall'> => ({
   after: (ms, callback) => clock.after(ms, callback),
