@@ -1,5 +1,6 @@
 import type { Clock } from './clock.js';
 import { InvalidOptionError } from './errors.js';
+import { parseWaitMs } from './reason.js';
 
 /**
  * The clock of the platform. Works in Node, browsers and workers. Delays above 2^31 - 1 ms, which platforms treat as
@@ -46,8 +47,11 @@ export async function sha256(text: string): Promise<string> {
   return btoa(String.fromCharCode(...new Uint8Array(digest)));
 }
 
-/** Milliseconds since the Unix epoch of a date as HTTP writes it; NaN for other text. */
-export const parseDate = (text: string): number => Date.parse(text);
+/** The HTTP field `Retry-After` in milliseconds. It has seconds or a date (RFC 9110, section 10.2.3). */
+export function parseRetryAfter(text: string, clock: Clock): number | undefined {
+  if (/^\d+$/.test(text)) return parseWaitMs(Number(text) * 1000);
+  return text.endsWith('GMT') ? parseWaitMs(Math.max(0, Date.parse(text) - clock.wall())) : undefined;
+}
 
 /** The `Date` that is so many milliseconds away, for packages that want one. */
 export const dateAfter = (ms: number): Date => new Date(Date.now() + Math.ceil(ms));

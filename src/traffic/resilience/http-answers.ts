@@ -1,6 +1,6 @@
 import type { Clock } from '../../base/core/clock.js';
-import { causesOf } from '../../base/core/reason.js';
-import { parseDate } from '../../base/core/system.js';
+import { causesOf, retryAfterOf } from '../../base/core/reason.js';
+import { parseRetryAfter } from '../../base/core/system.js';
 
 /** What is read of a `Response`, also of one from `undici` or `node-fetch`. */
 interface HttpResponse {
@@ -14,7 +14,6 @@ interface HttpResponse {
 /** What clients such as axios, got and ky add to their errors. */
 interface HttpError extends Error, Pick<HttpResponse, 'status' | 'statusCode'> {
   readonly response?: HttpResponse | null;
-  readonly retryAfterMs?: unknown;
 }
 
 /** Whether the same request would get this status again, however healthy the server is. */
@@ -46,13 +45,9 @@ export function statusOf(error: unknown): number | undefined {
 }
 
 /** How long an error asks its caller to wait, by `retryAfterMs` or by the header `Retry-After`; 0 if it does not. */
-export function retryAfterOf(error: unknown, clock: Clock): number {
-  for (const { retryAfterMs, response } of causesOf(error) as HttpError[]) {
-    if (typeof retryAfterMs === 'number' && retryAfterMs >= 0) return retryAfterMs;
-    const header = response?.headers?.get?.('retry-after') ?? response?.headers?.['retry-after'];
-    if (typeof header !== 'string') continue;
-    const ms = /^[\d.]+$/.test(header) ? Number(header) * 1000 : parseDate(header) - clock.wall();
-    if (ms > 0) return ms;
-  }
-  return 0;
+export function askedWaitOf(error: unknown, clock: Clock): number {
+  const header = (causesOf(error) as HttpError[])
+    .map(({ response }) => response?.headers?.get?.('retry-after') ?? response?.headers?.['retry-after'])
+    .find((text) => typeof text === 'string');
+  return retryAfterOf(error) ?? parseRetryAfter(header ?? '', clock) ?? 0;
 }

@@ -3,7 +3,7 @@ import { isFinal } from '../../../base/core/error-meaning.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { checkClock, systemRandom } from '../../../base/core/system.js';
 import { backOffMs, noteError, pause, type BackOff } from '../../../base/waiting/index.js';
-import { discard, failureIn, retryAfterOf } from '../http-answers.js';
+import { askedWaitOf, discard, failureIn } from '../http-answers.js';
 import { signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
 import { RetryBudget } from '../retry-budget.js';
 import { isValidNo } from '../verdict.js';
@@ -109,7 +109,7 @@ export class Retry implements Policy {
 
   /** Counts a retry and returns the pause before it; undefined if there is to be none. */
   #pauseAfter(error: unknown, attempt: number, signal: AbortSignal | undefined): number | undefined {
-    const leastMs = retryAfterOf(error, this.#clock);
+    const leastMs = askedWaitOf(error, this.#clock);
     if (signal?.aborted === true || attempt >= this.#maxAttempts || leastMs > this.#backOff.maxBackoffMs)
       return undefined;
     if (!isSafeToRepeat(error, this.#rules) || !this.#isRetryable(error)) return undefined;

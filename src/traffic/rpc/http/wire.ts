@@ -4,6 +4,7 @@ import type { Codec } from '../../../base/core/codec.js';
 import { httpStatusOf } from '../../../base/core/error-meaning.js';
 import { isQuorateError, MalformedError, QuorateError } from '../../../base/core/errors.js';
 import { causesOf, parseWaitMs, reasonOf, retryAfterOf } from '../../../base/core/reason.js';
+import { parseRetryAfter } from '../../../base/core/system.js';
 import { RequestError } from '../../../io/requests/request.js';
 import { ERROR_FIELD, parseErrorField } from '../../http/failed-calls.js';
 import { COMMON_CODECS, JSON_TYPE } from '../codecs.js';
@@ -83,12 +84,6 @@ export function foreign({ status, headers, body }: Response, clock: Clock): Requ
   const message = `the answer with status ${status} did not come from an RPC server`;
   const retryAfterMs = parseRetryAfter(headers.get('retry-after') ?? '', clock);
   return new RequestError(FOREIGN_CODES[status] ?? 'not-rpc', message, { outcome: 'unknown', retryAfterMs });
-}
-
-/** In milliseconds. The field has seconds or a date (RFC 9110, section 10.2.3). */
-function parseRetryAfter(text: string, clock: Clock): number | undefined {
-  if (/^\d+$/.test(text)) return parseWaitMs(Number(text) * 1000);
-  return text.endsWith('GMT') ? parseWaitMs(Math.max(0, Date.parse(text) - clock.wall())) : undefined;
 }
 
 /** What a caller is told when a request fails: why it was given up, if it was; what the server said; or that the connection is lost. */
