@@ -29,7 +29,7 @@ export function frontService({ start, registry, config, transport, traced }: Sur
     staleIfErrorMs: 600_000,
   });
   const paying = wrap(
-    new Fallback({ use: () => null, maxConcurrent: 1000 }),
+    new Fallback({ use: () => null }),
     new CircuitBreaker({ minCalls: 10, openMs: 500, maxOpenMs: 1000 }),
     new TimeLimit({ timeoutMs: 200 }),
   );
