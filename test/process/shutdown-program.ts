@@ -39,4 +39,10 @@ stopOnSignals(
 );
 stopOnSignals(() => say('server'));
 if (has('on')) process.on('SIGTERM', () => void finishRequests());
+if (has('raises')) {
+  process.on('SIGTERM', function raise() {
+    process.off('SIGTERM', raise).kill(process.pid, 'SIGTERM');
+    setImmediate(() => setImmediate(say, 'raised')); // when the signal has arrived
+  });
+}
 say(`ready as ${process.pid}`);

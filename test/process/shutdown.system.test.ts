@@ -83,6 +83,14 @@ describe('stopOnSignals', () => {
     expect(await ended).toMatchObject({ end: 'SIGTERM', lines: expect.not.arrayContaining(['store']) });
   });
 
+  it('finishes the parts when a handler removes itself and raises the signal again, as that of Nest does', async () => {
+    const { child, said, ended } = await start(['hangs', 'raises']);
+    child.kill('SIGTERM');
+    await said('raised');
+    child.stdin.end();
+    expect(await ended).toMatchObject({ end: 'SIGTERM', lines: expect.arrayContaining(IN_ORDER) });
+  });
+
   it.runIf(canUnshare)('ends process 1, which the system does not end by a signal', async () => {
     const { child, said, ended } = await start([], UNSHARE);
     await said('ready as 1\n');

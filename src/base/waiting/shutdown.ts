@@ -27,12 +27,16 @@ const SIGNALS = ['SIGINT', 'SIGTERM'] as const;
 /** In the order in which they were added. */
 const parts: Part[] = [];
 let isStopping = false;
+let stopped = Promise.resolve();
+/** Whether a handler stayed after the first signal. That of Nest removes itself when it is done, and raises the signal again. */
+let mayBeRaisedAgain = false;
 
 /**
  * Stops a part of the program on SIGINT and SIGTERM. Call it for any number of parts: they stop one after the other, the last one first.
  * Then the process ends, also as process 1 of a container. A second signal ends it at once.
  *
- * If the program has a handler of its own for the signal, that handler runs once, and ending the process is left to it.
+ * If the program has a handler of its own for the signal, that handler runs once, and ending the process is left to it. If it does so
+ * by raising the signal again, as Nest does, the parts finish first.
  *
  * @returns a function that removes this part
  * @throws InvalidOptionError
@@ -54,10 +58,17 @@ export function stopOnSignals(stop: () => unknown, options: StopOnSignalsOptions
 
 function onSignal(signal: NodeJS.Signals): void {
   const isOurs = process.listenerCount(signal) - passiveHandlers() <= 1;
-  if (isStopping) return isOurs ? exit(signal) : undefined;
-  isStopping = true;
-  process.on('uncaughtException', ignoreClosed);
-  void stopParts().then(() => isOurs && setImmediate(exit, signal)); // after warnings were printed
+  if (!isStopping) {
+    isStopping = true;
+    const lasting = process.rawListeners(signal).filter((handler) => !('listener' in handler)); // not those of `once`
+    mayBeRaisedAgain = lasting.length - passiveHandlers() > 1;
+    process.on('uncaughtException', ignoreClosed);
+    stopped = stopParts();
+  } else if (isOurs) {
+    if (!mayBeRaisedAgain) exit(signal);
+    mayBeRaisedAgain = false;
+  }
+  if (isOurs) void stopped.then(() => setImmediate(exit, signal)); // after warnings were printed
 }
 
 async function stopParts(): Promise<void> {

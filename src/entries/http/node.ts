@@ -1,5 +1,6 @@
 /**
- * A reverse proxy for `node:http`, on the same parts as `balancedFetch` of `quorate/http`. Needs Node.js.
+ * For servers of `node:http`: a reverse proxy on the same parts as `balancedFetch` of `quorate/http`, a listener for handlers written for
+ * `fetch`, and a shutdown that loses no request. Needs Node.js.
  *
  * @module http/node
  */
@@ -7,4 +8,6 @@ export { reverseProxy } from '../../traffic/http/node/reverse-proxy.js';
 export type { ReverseProxy, ReverseProxyOptions, StickyCookie } from '../../traffic/http/node/reverse-proxy.js';
 export type { ErrorPage, ProxyFailure } from '../../traffic/http/node/error-page.js';
 export { fetchListener, type FetchHandler } from '../../traffic/http/node/fetch-listener.js';
+export { GracefulServer } from '../../traffic/http/node/graceful-server.js';
+export type { GracefulServerOptions, GracefulServerStatus } from '../../traffic/http/node/graceful-server.js';
 export { stopOnSignals, type StopOnSignalsOptions } from '../../base/waiting/shutdown.js';

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { createServer, type RequestListener } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { balancedFetch } from '../../../src/entries/http.js';
-import { fetchListener, reverseProxy } from '../../../src/entries/http/node.js';
+import { fetchListener, GracefulServer, reverseProxy } from '../../../src/entries/http/node.js';
 import type { Scene, Tables } from '../table.js';
 
 async function* invalid(): AsyncGenerator<string[]> {
@@ -39,6 +39,15 @@ export default {
             fetchListener(() => Promise.reject(new Error('a mistake')), options),
             scene,
           ),
+      },
+      GracefulServer: {
+        make: (more) => new GracefulServer(createServer(), more),
+        fails: async (options) => {
+          const server = createServer(() => void web.close()).listen(0, '127.0.0.1');
+          const web = new GracefulServer(server, { ...options, timeoutMs: 0 });
+          await once(server, 'listening');
+          await fetch(`http://127.0.0.1:${(server.address() as AddressInfo).port}`).catch(() => {});
+        },
       },
       reverseProxy: {
         make: (more) => reverseProxy({ servers: [], ...more }),

@@ -1,0 +1,169 @@
+import type { Server, ServerResponse } from 'node:http';
+import type { Socket } from 'node:net';
+import type { Cancel, Clock } from '../../../base/core/clock.js';
+import { ClosedError, InvalidOptionError, TimeoutError } from '../../../base/core/errors.js';
+import { checkNumber, checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
+import { reporter, type Report, type ReportOptions } from '../../../base/core/report.js';
+import { checkClock } from '../../../base/core/system.js';
+import { onDeadline, pause, waitAtMost } from '../../../base/waiting/index.js';
+import { stopOnSignals } from '../../../base/waiting/shutdown.js';
+
+/** Options of {@link GracefulServer}. */
+export interface GracefulServerOptions extends ReportOptions {
+  /**
+   * How long it goes on accepting connections while its readiness fails, in milliseconds: the time that your load balancer needs to notice.
+   *
+   * @defaultValue 0
+   */
+  readonly delayMs?: number;
+  /** How long open requests, streams and WebSockets have after that, in milliseconds. Then they are cut. @defaultValue 10000 */
+  readonly timeoutMs?: number;
+  /** Whether SIGINT and SIGTERM close it. Parts that were given to `stopOnSignals` before wait for that. @defaultValue false */
+  readonly stopOnSignals?: boolean;
+  /** @defaultValue `systemClock` */
+  readonly clock?: Clock;
+}
+
+/** Where a {@link GracefulServer} stands. */
+export interface GracefulServerStatus {
+  /** `closing` once `close` was called. */
+  readonly state: 'open' | 'closing' | 'closed';
+  /** The open connections, also idle ones. */
+  readonly connections: number;
+  /** The requests that are being answered. */
+  readonly requests: number;
+}
+
+/** A client may be sending on a connection that looks idle. So those are closed only when no answer has ended for this long. */
+export const QUIET_MS = 1000;
+
+/**
+ * Closes a server of `node:http` or `node:https` without losing a request, whichever framework answers them. Make it before the server
+ * has connections. As a part of `inspect`, it makes `/readyz` fail while it closes.
+ *
+ * `server.close()` alone goes on serving connections that were busy, resets those on which a request is just arriving, and waits for
+ * streams for ever.
+ */
+export class GracefulServer implements AsyncDisposable {
+  /** For `inspect`. */
+  readonly checks = {
+    /** @throws ClosedError once `close` was called */
+    ready: (): void => {
+      if (this.#state !== 'open') throw new ClosedError('the HTTP server');
+    },
+  };
+
+  readonly #server: Server;
+  readonly #delayMs: number;
+  readonly #timeoutMs: number;
+  readonly #clock: Clock;
+  readonly #report: Report;
+  readonly #release: Cancel | undefined;
+  readonly #sockets = new Set<Socket>();
+  /** The open response of each connection that has had a request; of pipelined ones the last. */
+  readonly #latest = new Map<Socket, ServerResponse | null>();
+  readonly #stopped = new AbortController();
+  #state: GracefulServerStatus['state'] = 'open';
+  #closing: Promise<void> | undefined;
+  #stopSweeping: Cancel | undefined;
+
+  /** @throws InvalidOptionError */
+  constructor(server: Server, options: GracefulServerOptions = {}) {
+    if (typeof (server as Partial<Server> | undefined)?.closeAllConnections !== 'function') {
+      throw new InvalidOptionError('server', server, 'a server of node:http or node:https, such as app.listen() returns');
+    }
+    const keys = 'delayMs timeoutMs stopOnSignals clock onError log';
+    checkOptionKeys('GracefulServer', checkOptions('options', options), keys);
+    this.#server = server;
+    this.#delayMs = checkNumber('delayMs', options.delayMs ?? 0, { min: 0, integer: false });
+    this.#timeoutMs = checkNumber('timeoutMs', options.timeoutMs ?? 10_000, { min: 0, max: Infinity, integer: false });
+    this.#clock = checkClock(options.clock);
+    this.#report = reporter(options, 'the HTTP server closed with open requests');
+    server.on('connection', (socket) => {
+      this.#sockets.add(socket.once('close', () => this.#sockets.delete(socket)));
+    });
+    server.prependListener('request', ({ socket }, response) => this.#add(socket, response));
+    if (options.stopOnSignals === true) {
+      this.#release = stopOnSignals(() => this.close(), { ...pickOptions(options, 'onError log'), timeoutMs: Infinity });
+    }
+  }
+
+  /** Aborts when the server accepts no more connections. End your streams and WebSockets then, or they are cut after `timeoutMs`. */
+  get signal(): AbortSignal {
+    return this.#stopped.signal;
+  }
+
+  /** Where it stands now. */
+  status(): GracefulServerStatus {
+    return { state: this.#state, connections: this.#sockets.size, requests: this.#responses.length };
+  }
+
+  /**
+   * From now on, each answer closes its connection. After `delayMs` the server stops listening. Resolves when no connection is left, at
+   * most `timeoutMs` later. Requests that were cut before their answer began are reported. Closing twice is harmless.
+   */
+  close(): Promise<void> {
+    return (this.#closing ??= this.#close());
+  }
+
+  /** The same as {@link GracefulServer.close}. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  get #responses(): ServerResponse[] {
+    return [...this.#latest.values()].filter((response) => response !== null);
+  }
+
+  #add(socket: Socket, response: ServerResponse): void {
+    if (this.#state !== 'open') response.shouldKeepAlive = false;
+    if (!this.#latest.has(socket)) socket.once('close', () => this.#latest.delete(socket));
+    this.#latest.set(socket, response);
+    response.once('close', () => {
+      if (this.#latest.get(socket) === response) this.#latest.set(socket, null);
+      if (this.#stopSweeping !== undefined) this.#sweepLater();
+    });
+  }
+
+  async #close(): Promise<void> {
+    this.#state = 'closing';
+    for (const response of this.#responses) response.shouldKeepAlive = false;
+    if (this.#delayMs > 0) await pause(this.#clock, this.#delayMs);
+    const closed = stopListening(this.#server);
+    this.#sweepLater();
+    this.#stopped.abort(new ClosedError('the HTTP server', { outcome: 'unknown' }));
+    const hasClosed = await waitAtMost({ clock: this.#clock, timeoutMs: this.#timeoutMs }, closed);
+    this.#stopSweeping?.();
+    this.#stopSweeping = undefined;
+    if (hasClosed === undefined) this.#cut();
+    await closed;
+    this.#state = 'closed';
+    this.#release?.();
+  }
+
+  #sweepLater(): void {
+    this.#stopSweeping?.();
+    this.#stopSweeping = onDeadline(this.#clock, QUIET_MS, () => {
+      // Node.js takes a connection for idle while the end of its answer is still being sent, and for busy before its first request.
+      if (!this.#responses.some(({ writableEnded }) => writableEnded)) this.#server.closeIdleConnections();
+      for (const socket of this.#sockets) if (socket.bytesRead === 0) socket.destroy();
+      this.#sweepLater();
+    });
+  }
+
+  #cut(): void {
+    const { length } = this.#responses.filter(({ headersSent }) => !headersSent);
+    if (length > 0) this.#report(new TimeoutError(`${length} of its requests`, this.#timeoutMs));
+    this.#server.closeAllConnections();
+    for (const socket of this.#sockets) socket.destroy(); // those that were upgraded
+  }
+}
+
+/** As `server.close()`, but leaves idle connections open. Resolves when all connections have closed. */
+function stopListening(server: Server): Promise<true> {
+  return new Promise((resolve) => {
+    server.closeIdleConnections = () => {};
+    server.close(() => resolve(true));
+    Reflect.deleteProperty(server, 'closeIdleConnections');
+  });
+}

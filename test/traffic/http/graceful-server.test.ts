@@ -1,0 +1,127 @@
+import { once } from 'node:events';
+import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
+import type { Socket } from 'node:net';
+import { buffer, text } from 'node:stream/consumers';
+import { expect, it, vi } from 'vitest';
+import { GracefulServer, type GracefulServerOptions } from '../../../src/entries/http/node.js';
+import { inspect } from '../../../src/entries/inspect.js';
+import { VirtualClock } from '../../../src/entries/testing.js';
+import { QUIET_MS } from '../../../src/traffic/http/node/graceful-server.js';
+import { listen, send } from './serve-listener.js';
+
+const GET = 'GET / HTTP/1.1\r\nHost: a\r\n\r\n';
+
+async function start(options: GracefulServerOptions = {}) {
+  const [server, clock, onError] = [createServer({ keepAliveTimeout: 0 }), new VirtualClock(), vi.fn()];
+  const web = new GracefulServer(server, { clock, onError, ...options });
+  const url = `http://127.0.0.1:${await listen(server)}`;
+  /** Sends a request, and resolves when the server has it. */
+  const ask = async (client: Socket = send(url, '')) => {
+    client.write(GET);
+    const [, response] = (await once(server, 'request')) as [IncomingMessage, ServerResponse];
+    return { client, response };
+  };
+  /** A connection that has had its answer. */
+  const kept = async (): Promise<Socket> => {
+    const { client, response } = await ask();
+    await Promise.all([once(response.end(), 'close'), once(client, 'data')]);
+    return client;
+  };
+  return { server, clock, onError, web, url, ask, kept };
+}
+
+it('answers an open request, and closes its connection after it', async () => {
+  const { web, ask, server } = await start();
+  const { client, response } = await ask();
+  const closed = web.close();
+  expect([server.listening, web.status()]).toEqual([false, { state: 'closing', connections: 1, requests: 1 }]);
+  response.end('done');
+  expect(await text(client)).toMatch(/Connection: close.*done$/s);
+  await closed;
+  await expect.poll(() => web.status()).toEqual({ state: 'closed', connections: 0, requests: 0 });
+});
+
+it('answers all requests that were pipelined', async () => {
+  const { web, ask } = await start();
+  const first = await ask();
+  const second = await ask(first.client);
+  void web.close();
+  first.response.end('one');
+  second.response.end('two');
+  expect(await text(first.client)).toMatch(/one.*two$/s);
+});
+
+it('fails its readiness at once, and accepts connections for delayMs', async () => {
+  const { web, ask, clock, server } = await start({ delayMs: 5000 });
+  await using inspection = inspect({ web });
+  const probe = async (path: string) => (await inspection(new Request(`http://localhost/${path}`))).status;
+  expect(await probe('readyz')).toBe(200);
+  const closed = web.close();
+  expect([await probe('readyz'), await probe('livez')]).toEqual([503, 200]);
+  await clock.run(4999);
+  const { client, response } = await ask();
+  response.end();
+  expect(await text(client)).toContain('Connection: close');
+  expect(web.signal.aborted).toBe(false);
+  await clock.run(1);
+  await closed;
+  expect([server.listening, web.signal.aborted]).toEqual([false, true]);
+});
+
+it('answers a request that arrives on a kept connection as it closes', async () => {
+  const { web, ask, kept, clock } = await start();
+  const client = await kept();
+  const closed = web.close();
+  await clock.run(QUIET_MS - 1);
+  (await ask(client)).response.end('done');
+  expect(await text(client)).toMatch(/Connection: close.*done$/s);
+  await closed;
+});
+
+it('closes connections that stay idle, also those that never had a request', async () => {
+  const { web, kept, clock, url, server } = await start();
+  await kept();
+  send(url, '');
+  await once(server, 'connection');
+  const closed = web.close();
+  await clock.run(QUIET_MS);
+  await closed;
+});
+
+it('sends all of a large answer to a slow client', async () => {
+  const { web, ask, clock } = await start();
+  const { client, response } = await ask();
+  const bytes = 32 << 20;
+  response.setHeader('connection', 'close').end(new Uint8Array(bytes));
+  const closed = web.close();
+  await clock.run(2 * QUIET_MS);
+  expect((await buffer(client)).length).toBeGreaterThan(bytes);
+  await closed;
+});
+
+it('cuts streams and upgraded connections after timeoutMs, and reports nothing', async () => {
+  const { web, ask, clock, url, server, onError } = await start({ timeoutMs: 3000 });
+  const { response } = await ask();
+  response.write('first');
+  send(url, 'GET / HTTP/1.1\r\nHost: a\r\nConnection: upgrade\r\nUpgrade: websocket\r\n\r\n');
+  const [, upgraded] = (await once(server, 'upgrade')) as [IncomingMessage, Socket];
+  const closed = web.close();
+  await clock.run(2999);
+  expect([response.socket!.destroyed, upgraded.destroyed]).toEqual([false, false]);
+  await clock.run(1);
+  await closed;
+  expect(onError).not.toHaveBeenCalled();
+});
+
+it('reports requests that it cuts without an answer', async () => {
+  const { web, ask, clock, onError } = await start();
+  await ask();
+  const closed = web.close();
+  await clock.run(10_000);
+  await closed;
+  expect(String(onError.mock.calls[0]![0])).toContain('1 of its requests had no answer within 10000 ms');
+});
+
+it('refuses what is not a server, such as the app of Express', () => {
+  expect(() => new GracefulServer((() => {}) as never)).toThrow('such as app.listen() returns');
+});
