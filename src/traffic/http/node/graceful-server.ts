@@ -70,7 +70,11 @@ export class GracefulServer implements AsyncDisposable {
   /** @throws InvalidOptionError */
   constructor(server: Server, options: GracefulServerOptions = {}) {
     if (typeof (server as Partial<Server> | undefined)?.closeAllConnections !== 'function') {
-      throw new InvalidOptionError('server', server, 'a server of node:http or node:https, such as app.listen() returns');
+      throw new InvalidOptionError(
+        'server',
+        server,
+        'a server of node:http or node:https, such as app.listen() returns',
+      );
     }
     const keys = 'delayMs timeoutMs stopOnSignals clock onError log';
     checkOptionKeys('GracefulServer', checkOptions('options', options), keys);
@@ -84,7 +88,10 @@ export class GracefulServer implements AsyncDisposable {
     });
     server.prependListener('request', ({ socket }, response) => this.#add(socket, response));
     if (options.stopOnSignals === true) {
-      this.#release = stopOnSignals(() => this.close(), { ...pickOptions(options, 'onError log'), timeoutMs: Infinity });
+      this.#release = stopOnSignals(() => this.close(), {
+        ...pickOptions(options, 'onError log'),
+        timeoutMs: Infinity,
+      });
     }
   }
 
