@@ -15,6 +15,7 @@ import { dnsMutants } from './traffic/health/dns-mutants.js';
 import { healthMutants } from './traffic/health/mutants.js';
 import { outlierMutants } from './traffic/health/outlier-mutants.js';
 import { httpMutants } from './traffic/http/mutants.js';
+import { servingMutants } from './traffic/http/serving-mutants.js';
 import { inspectMutants } from './tools/inspect/mutants.js';
 import { hostMutants } from './replication/log/mutants.js';
 import { clientSessionMutants } from './replication/sessions/mutants.js';
@@ -74,7 +75,7 @@ export const allMutants: Readonly<Record<string, readonly Mutant[]>> = {
   layers: [...slowStartMutants, ...groupMutants, ...layerMutants, ...requestsMutants, ...sessionMutants],
   resilience: resilienceMutants,
   health: [...healthMutants, ...outlierMutants, ...dnsMutants],
-  http: httpMutants,
+  http: [...httpMutants, ...servingMutants],
   rpc: rpcMutants,
   inspect: inspectMutants,
   supervisor: supervisorMutants,
