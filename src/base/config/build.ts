@@ -1,17 +1,20 @@
 import type { StandardSchema } from '../core/standard-schema.js';
-import { ConfigError, type ConfigProblem } from './config-error.js';
-import { namesOf, rename, unknownNames } from './names.js';
-import { check, pathOf } from './readings.js';
-import { References } from './references.js';
+import { ConfigError, sentence, type ConfigProblem } from './config-error.js';
+import { pastFallbacks } from './fallbacks.js';
+import { Names, spellAs, type Refuse } from './names.js';
+import { check, pathOf, type Checked } from './readings.js';
+import { References, type Reference } from './references.js';
 import { Secret } from './secret.js';
 import type { ConfigLayer, ConfigValues } from './source.js';
-import { freeze, isGroup, merge, valueAt, type Path } from './tree.js';
+import { freeze, isGroup, keyOf, merge, valueAt, type Path } from './tree.js';
 
 /** Settings that the schema takes. */
 export interface Built<Value> {
   readonly value: Value;
   /** Settings that the schema does not know, with their places. */
   readonly ignored: readonly string[];
+  /** What may have been meant otherwise. */
+  readonly warnings: readonly string[];
 }
 
 /**
@@ -26,32 +29,70 @@ export async function build<Value>(
   const problems: ConfigProblem[] = [];
   const copies = given.map((layer) => copyLayer(layer, problems));
   stopAt(problems);
-  const names = await namesOf(schema, mergeLayers(copies));
-  const layers = copies.map((layer) => {
-    const refuse = (path: Path, message: string): void =>
-      void problems.push({ setting: path.join('.'), message, place: placeOf([layer], path) });
-    return { ...layer, values: rename(layer.values, names, refuse) as ConfigValues };
+  const names = new Names();
+  await names.learn(schema, mergeLayers(copies));
+  // Which names a schema asks for may depend on references and converted texts, as in a union.
+  let draft = await draftOf(copies, schema, names);
+  while (await names.learn(schema, draft.read)) draft = await draftOf(copies, schema, names);
+  const { layers, result, read, followed, warnings } = draft;
+  const refuse = noteIn(problems, layers);
+  if (result.issues !== undefined) {
+    for (const issue of result.issues) {
+      const path = pathOf(issue);
+      refuse(path, withoutValues(issue.message, valueAt(read, path)));
+    }
+    throw new ConfigError(problems);
+  }
+  const { value, replaced } = await pastFallbacks(schema, read, result.value);
+  for (const { from, to } of followed)
+    if (valueAt(value, to) instanceof Secret && typeof valueAt(value, from) === 'string')
+      refuse(from, `has the secret ${to.join('.')} in it: mark it as secret, too`);
+  stopAt(problems);
+  const empty = layers.flatMap((layer) => layer.empty ?? []);
+  const dropped = empty.filter((path) => !names.declares(path) && valueAt(read, path) === undefined);
+  const paths = new Map([...names.unknown(read), ...replaced, ...dropped].map((path) => [keyOf(path), path]));
+  const ignored = Array.from(paths.values(), (path) => `${path.join('.')} (${placeOf(layers, path)})`);
+  return { value: freeze(value), ignored, warnings };
+}
+
+/** What a schema says of the settings, with the names that are known so far. */
+interface Draft<Value> extends Checked<Value> {
+  readonly layers: readonly NamedLayer[];
+  readonly followed: readonly Reference[];
+  readonly warnings: readonly string[];
+}
+
+/** @throws ConfigError for wrong names and references */
+async function draftOf<Value>(
+  given: readonly NamedLayer[],
+  schema: StandardSchema<unknown, Value>,
+  names: Names,
+): Promise<Draft<Value>> {
+  const problems: ConfigProblem[] = [];
+  const doubts: ConfigProblem[] = [];
+  const change = (layer: NamedLayer, how: (values: unknown, refuse: Refuse) => unknown): NamedLayer => ({
+    ...layer,
+    values: how(layer.values, noteIn(problems, [layer])) as ConfigValues,
   });
-  const refuse = (path: Path, message: string): void =>
-    void problems.push({ setting: path.join('.'), message, place: placeOf(layers, path) });
-  const variables = Object.assign({}, ...layers.map((layer) => layer.variables)) as ConfigValues;
-  const references = new References(mergeLayers(layers), variables, refuse);
+  const renamed = given.map((layer) => change(layer, (values, refuse) => names.rename(values, refuse)));
+  const written = mergeLayers(renamed.filter(({ variables }) => variables === undefined));
+  const layers = renamed.map((layer) =>
+    layer.variables === undefined ? layer : change(layer, (values, refuse) => spellAs(written, values, refuse)),
+  );
+  const refuse = noteIn(problems, layers);
+  const references = new References(mergeLayers(layers), layers, refuse, noteIn(doubts, layers));
   const settings = references.resolve();
   stopAt(problems);
-  const { result, read } = await check(schema, settings);
-  if (result.issues === undefined) {
-    for (const { from, to } of references.followed)
-      if (valueAt(result.value, to) instanceof Secret && typeof valueAt(result.value, from) === 'string')
-        refuse(from, `has the secret ${to.join('.')} in it: mark it as secret, too`);
-    stopAt(problems);
-    const ignored = unknownNames(settings, names).map((path) => `${path.join('.')} (${placeOf(layers, path)})`);
-    return { value: freeze(result.value), ignored };
-  }
-  for (const issue of result.issues) {
-    const path = pathOf(issue);
-    refuse(path, withoutValues(issue.message, valueAt(read, path)));
-  }
-  throw new ConfigError(problems);
+  const rename = (value: unknown, path: Path): unknown => names.rename(value, refuse, path);
+  const checked = await check(schema, rename(settings, []) as ConfigValues, rename);
+  stopAt(problems);
+  const warnings = new Set([...layers.flatMap((layer) => layer.warnings ?? []), ...doubts.map(sentence)]);
+  return { ...checked, layers, followed: references.followed, warnings: [...warnings] };
+}
+
+/** Makes a function that adds a problem to a list, with its place. */
+function noteIn(problems: ConfigProblem[], layers: readonly NamedLayer[]): Refuse {
+  return (path, message) => void problems.push({ setting: path.join('.'), message, place: placeOf(layers, path) });
 }
 
 function stopAt(problems: readonly ConfigProblem[]): void {

@@ -23,7 +23,8 @@ export class ConfigError extends QuorateError {
   }
 }
 
-function sentence({ setting, message, place }: ConfigProblem): string {
+/** A problem in words. */
+export function sentence({ setting, message, place }: ConfigProblem): string {
   const where = place === '' ? setting : setting === '' ? place : `${setting} (${place})`;
   return where === '' ? message : `${where}: ${message}`;
 }

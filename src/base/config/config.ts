@@ -3,7 +3,7 @@ import { ClosedError, InvalidOptionError, isQuorateError } from '../core/errors.
 import { Listeners } from '../core/listeners.js';
 import { checkList, checkNumber, checkOptionKeys, checkOptions } from '../core/options.js';
 import { reasonOf } from '../core/reason.js';
-import { reporter, type Report, type ReportOptions } from '../core/report.js';
+import { reporter, warn, type LogOptions, type Report, type ReportOptions } from '../core/report.js';
 import { checkSchema, type SchemaOutput, type StandardSchema } from '../core/standard-schema.js';
 import { checkClock } from '../core/system.js';
 import { checkSignal, unlessAborted, waitAtMost, withLimit } from '../waiting/index.js';
@@ -50,7 +50,7 @@ export interface ConfigStatus {
   readonly changedAt: number;
   /** Why newer settings were refused; null when the newest ones hold. */
   readonly error: unknown;
-  /** Settings that the schema does not know, with their places: most are misspelled. */
+  /** Settings that the schema does not know or replaces by a fallback, with their places: most are misspelled. */
   readonly ignored: readonly string[];
 }
 
@@ -66,11 +66,13 @@ export class Config<Value> implements AsyncDisposable {
   readonly #sources: readonly ConfigSource[];
   readonly #clock: Clock;
   readonly #report: Report;
+  readonly #logOptions: LogOptions;
   readonly #rounds: Rounds;
   readonly #listeners = new Listeners<Parameters<ConfigListener<Value>>>();
   readonly #unwatch: (() => void)[] = [];
   #current: { readonly value: Value } | null = null;
   #status: ConfigStatus = { version: 0, changedAt: 0, error: null, ignored: [] };
+  #warned: readonly string[] = [];
   /** What was taken or refused last. */
   #decided: Reading | null = null;
   /** What was read last, and may be half written. */
@@ -85,6 +87,7 @@ export class Config<Value> implements AsyncDisposable {
     this.#sources = checkList('sources', options.sources, 'sources').map(checkSource);
     this.#clock = checkClock(options.clock);
     this.#report = reporter(options, 'the settings may be out of date');
+    this.#logOptions = { log: options.log };
     this.#rounds = new Rounds({
       clock: this.#clock,
       settleMs: checkNumber('settleMs', settleMs, { min: 0, max: LONGEST_MS, integer: false }),
@@ -157,7 +160,10 @@ export class Config<Value> implements AsyncDisposable {
     }
   }
 
-  #take({ value, ignored }: Built<Value>): void {
+  #take({ value, ignored, warnings }: Built<Value>): void {
+    for (const warning of warnings)
+      if (!this.#warned.includes(warning)) warn(this.#logOptions, 'ambiguous-setting', warning);
+    this.#warned = warnings;
     const former = this.#current;
     if (former !== null && isSame(former.value, value)) {
       this.#status = { ...this.#status, error: null, ignored };
@@ -233,7 +239,7 @@ async function readSources(sources: readonly ConfigSource[], signal: AbortSignal
 function isSameReading(one: Reading, other: Reading | null): boolean {
   const essence = ({ layers, problems }: Reading): unknown => [
     problems,
-    layers.map(({ values, variables = {} }) => [values, variables]),
+    layers.map(({ values, variables = {}, templates = [] }) => [values, variables, [...templates]]),
   ];
   return other !== null && isSame(essence(one), essence(other));
 }

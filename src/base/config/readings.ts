@@ -23,7 +23,7 @@ interface Trial {
 }
 
 /** The environment has only texts, and people put numbers in quotes. The last reading is a list. */
-function readingsOf(value: unknown): unknown[] {
+export function readingsOf(value: unknown): unknown[] {
   if (typeof value !== 'string') return [value];
   const text = value.trim();
   const number = NUMBER.test(text) ? Number(text) : NaN;
@@ -76,10 +76,13 @@ export function pathOf({ path = [] }: SchemaIssue): Path {
 /**
  * Has a schema check settings. Where it refuses a text, the text is read as a number, a boolean or a list, and checked again; where it
  * takes the text, that stays one, whatever it looks like.
+ *
+ * @param rename - gives what was read from a text the names of the schema
  */
 export async function check<Output>(
   schema: StandardSchema<unknown, Output>,
   settings: ConfigValues,
+  rename: (reading: unknown, path: Path) => unknown,
 ): Promise<Checked<Output>> {
   let read: unknown = settings;
   const trials = new Map<string, Trial>();
@@ -96,7 +99,8 @@ export async function check<Output>(
       trials.set(key, trial);
       const tried = trial.complaints.push(issue.message);
       if (trial.readings.length === 1 || tried > trial.readings.length) continue;
-      read = replaceAt(read, path, tried < trial.readings.length ? trial.readings[tried] : mostTelling(trial));
+      const reading = tried < trial.readings.length ? trial.readings[tried] : mostTelling(trial);
+      read = replaceAt(read, path, rename(reading, path));
       isOther = true;
     }
     if (!isOther) return { result, read };

@@ -1,13 +1,16 @@
-import type { ConfigValues } from './source.js';
-import { isGroup, valueAt, type Path } from './tree.js';
+import type { Refuse } from './names.js';
+import { formOf, isVariableName, type Form } from './reference-forms.js';
+import type { ConfigLayer, ConfigValues } from './source.js';
+import { isGroup, keyOf, valueAt, type Path } from './tree.js';
 
 /** How much references may make of settings, in characters and values: a few lines could grow to gigabytes. */
 const MAX_WEIGHT = 10_000_000;
 /** How many references may lead from one to the next. */
 const MAX_STEPS = 100;
 
-/** In a shell `${host:-db}` is `db`; here it would be `-db`. Before a digit the minus is a sign. */
-const SHELL_DEFAULT = 'has :- in a reference; write ${name:default}';
+/** After `:-` or `:+` it may be a number with a sign, or an offset such as `-05:00`. */
+const NUMBER = /^(?!0$)\d+(?:[.:]\d+)?$/;
+const SIGN_REMEDY = 'write ${name:5} for a default of five, or ${name: -5} for minus five';
 
 /** A reference that was followed. */
 export interface Reference {
@@ -22,21 +25,32 @@ interface Resolved {
 
 const NOTHING: Resolved = { value: undefined, weight: 0 };
 
-/** Puts settings in the place of references to them: `${database.host}`, `${port:8080}`. `$${` is the text `${`. */
+/**
+ * Puts settings and variables in the place of references to them: `${database.host}`, `${port:8080}`, `${HOST:-db}`. `$${` is the
+ * text `${`.
+ */
 export class References {
   /** Those that were followed. */
   readonly followed: Reference[] = [];
   readonly #settings: ConfigValues;
-  readonly #variables: ConfigValues;
-  readonly #refuse: (path: Path, message: string) => void;
+  /** The last source first. */
+  readonly #layers: readonly ConfigLayer[];
+  readonly #refuse: Refuse;
+  readonly #warn: Refuse;
   readonly #resolved = new Map<string, Resolved | 'open'>();
-  #steps = 0;
+  /** What the templates of variables stand for. */
+  readonly #expanded = new Map<string, Resolved>();
+  /** What `${A:=x}` has set. */
+  readonly #assigned = new Map<string, Resolved>();
+  /** The texts whose references are being followed. */
+  readonly #open: string[] = [];
 
-  /** @param refuse - called for each mistake */
-  constructor(settings: ConfigValues, variables: ConfigValues, refuse: (path: Path, message: string) => void) {
+  /** @param warn - called for each reference that has two meanings */
+  constructor(settings: ConfigValues, layers: readonly ConfigLayer[], refuse: Refuse, warn: Refuse) {
     this.#settings = settings;
-    this.#variables = variables;
+    this.#layers = layers.toReversed();
     this.#refuse = refuse;
+    this.#warn = warn;
   }
 
   /** The settings without references. */
@@ -82,10 +96,10 @@ export class References {
       }
       const end = endOf(text, at);
       if (end < 0) return this.#mistake(path, 'has a reference without its }; write $${ for the text ${');
-      if (this.#steps === MAX_STEPS) return this.#mistake(path, `has more than ${MAX_STEPS} references in a row`);
-      this.#steps++;
+      if (this.#open.length === MAX_STEPS) return this.#mistake(path, `has more than ${MAX_STEPS} references in a row`);
+      this.#open.push(text);
       const found = this.#follow(text.slice(at, end), path);
-      this.#steps--;
+      this.#open.pop();
       if (found.value === undefined || (start === 0 && end === text.length - 1)) return found;
       if (typeof found.value === 'object') return this.#mistake(path, 'puts a group or a list into a text');
       result += `${found.value as string | number}`;
@@ -95,23 +109,77 @@ export class References {
     return { value: result + text.slice(at), weight: text.length + result.length };
   }
 
-  /** What a reference stands for. `null` is taken for nothing, so that the default holds. */
+  /** What a reference stands for. */
   #follow(reference: string, from: Path): Resolved {
-    const colon = reference.indexOf(':');
-    const name = (colon < 0 ? reference : reference.slice(0, colon)).trim();
-    const to = name.split('.');
-    const setting = valueAt(this.#settings, to) ?? null;
-    // In `port: ${PORT}`, PORT is the variable and not the setting itself.
-    const isVariable = Object.hasOwn(this.#variables, name) && !Object.hasOwn(this.#settings, name);
-    if (setting !== null && !isVariable) {
-      this.followed.push({ from, to });
-      return this.#at(to, setting);
+    const form = formOf(reference, (name) => this.#settingOf(name) !== null || this.#layerOf(name) !== undefined);
+    if (form === null)
+      return this.#mistake(from, 'has a form of the shell that is not supported; write $${ for the text ${');
+    const { name, operator, word } = form;
+    const found = this.#find(form, from);
+    if (found === NOTHING) return found;
+    const isSet = found !== null && !(found.value === '' && operator.length === 2);
+    if (isSet && !operator.endsWith('+')) return found;
+    if ((operator === ':-' || operator === ':+') && NUMBER.test(word)) {
+      if (!isVariableName(name)) {
+        if (operator + word !== ':-1') this.#warn(from, `has ${operator}, which is read as a sign; ${SIGN_REMEDY}`);
+        return found ?? this.#text(operator.slice(1) + word, from);
+      }
+      if (operator + word === ':-1')
+        return this.#mistake(from, 'has :-1, which may mean one or minus one; write ${name:1} or ${name: -1}');
+      this.#warn(from, `has ${operator} before a number, and reads it as a shell does; ${SIGN_REMEDY}`);
     }
-    if (isVariable) return { value: this.#variables[name], weight: 1 };
-    if (colon >= 0 && /^:-(?!\d)/.test(reference.slice(colon))) return this.#mistake(from, SHELL_DEFAULT);
-    if (colon >= 0) return this.#text(reference.slice(colon + 1), from);
+    if (operator.endsWith('+')) return this.#text(isSet ? word : '', from);
+    if (operator.endsWith('?')) return this.#mistake(from, `needs ${name}: ${word || 'set it'}`);
     // Without the name: in a password, `${` may be by chance.
-    return this.#mistake(from, 'refers to a setting that is not there; write $${ for the text ${');
+    if (operator === '') return this.#mistake(from, 'refers to a setting that is not there; write $${ for the text ${');
+    const fallback = this.#text(word, from);
+    if (operator.endsWith('=')) this.#assigned.set(name, fallback);
+    return fallback;
+  }
+
+  /** The setting or the variable of a name; null if there is none. */
+  #find({ name, operator }: Form, from: Path): Resolved | null {
+    const to = name.split('.');
+    // In `port: ${PORT}`, PORT is the variable and not the setting itself.
+    const setting = keyOf(to) === keyOf(from) ? null : this.#settingOf(name);
+    if (setting === null || !Object.hasOwn(this.#settings, name)) {
+      const variable = this.#variable(name, from);
+      if (variable !== null || setting === null) return variable;
+      if (isVariableName(name)) {
+        if (operator !== '' && typeof setting === 'string' && setting.includes(`\${${name}`)) return null;
+        const taken = operator === '' ? 'is' : 'is not';
+        const remedy = `to refer to the setting, write \${${name.toLowerCase()}}`;
+        this.#warn(from, `the variable ${name} is not set, and the setting of that name ${taken} used; ${remedy}`);
+        if (operator !== '') return null;
+      }
+    }
+    this.followed.push({ from, to });
+    return this.#at(to, setting);
+  }
+
+  /** `null` is taken for nothing, so that the default holds. */
+  #settingOf(name: string): unknown {
+    return valueAt(this.#settings, name.split('.')) ?? null;
+  }
+
+  /** The last source that has a variable. In `PATH=${PATH}:/bin`, the reference means that of an earlier source. */
+  #layerOf(name: string): ConfigLayer | undefined {
+    return this.#layers.find(({ variables = {}, templates }) => {
+      const template = templates?.get(name);
+      return Object.hasOwn(variables, name) && (template === undefined || !this.#open.includes(template));
+    });
+  }
+
+  #variable(name: string, from: Path): Resolved | null {
+    if (this.#assigned.has(name)) return this.#assigned.get(name)!;
+    const layer = this.#layerOf(name);
+    const template = layer?.templates?.get(name);
+    if (template === undefined) {
+      const value = layer?.variables?.[name];
+      return value === undefined ? null : { value, weight: 1 };
+    }
+    if (!this.#expanded.has(template)) this.#expanded.set(template, this.#text(template, from));
+    return this.#expanded.get(template)!;
   }
 }
 

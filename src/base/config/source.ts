@@ -8,6 +8,12 @@ export interface ConfigLayer {
   readonly placeOf?: (path: readonly string[]) => string | undefined;
   /** What references may name besides settings, such as the variables of the environment. @defaultValue none */
   readonly variables?: ConfigValues;
+  /** @internal Variables whose own references are followed, written as settings are. */
+  readonly templates?: ReadonlyMap<string, string>;
+  /** @internal What may have been meant otherwise, with its place. */
+  readonly warnings?: readonly string[];
+  /** @internal Names that stand without a value, and count as not written. */
+  readonly empty?: readonly (readonly string[])[];
 }
 
 /** What a source calls while it is watched. */

@@ -98,7 +98,6 @@ describe('references', () => {
 
   it.each([
     ['a setting that is not there', { a: '${passw0rd}' }, 'a (layer 0): refers to a setting that is not there'],
-    ['a default as shells write it', { a: '${HOST:-localhost}' }, 'write ${name:default}'],
     ['itself', { a: '${b}', b: 'x${a}' }, 'refers to itself'],
     ['the group that it is in', { a: { b: '${a}' } }, 'refers to itself'],
     ['nothing, without an end', { a: 'x${b' }, 'without its }'],

@@ -69,7 +69,7 @@ export const configMutants: readonly Mutant[] = [
     name: 'a reference puts a secret into a plain setting',
     suite: 'test/base/config/build.test.ts',
     file: 'base/config/build.ts',
-    find: 'valueAt(result.value, to) instanceof Secret &&',
+    find: 'valueAt(value, to) instanceof Secret &&',
     replace: 'to.length === 0 &&',
   },
   {
@@ -161,7 +161,7 @@ export const configMutants: readonly Mutant[] = [
     name: 'references side by side count as a row',
     suite: 'test/base/config/rare-cases.test.ts',
     file: 'base/config/references.ts',
-    find: 'this.#steps--;',
+    find: 'this.#open.pop();',
     replace: '',
   },
   {

@@ -9,6 +9,8 @@ const REST = /^[^\S\n]*(?:#[^\n]*)?(?:\n|$)/;
 export interface WrittenVariable {
   readonly text: string;
   readonly line: number;
+  /** Whether it stands in single quotes. */
+  readonly isLiteral: boolean;
 }
 
 /**
@@ -28,11 +30,31 @@ export function parseDotenv(text: string): ReadonlyMap<string, WrittenVariable> 
     const [start, name] = NAME.exec(left) ?? [];
     if (start === undefined || name === undefined) throw new LineError(line, 'a line has no NAME=value');
     const { value, length } = valueOf(left.slice(start.length), line);
-    variables.set(name, { text: value, line });
+    variables.set(name, { text: value, line, isLiteral: left[start.length] === "'" });
     line += left.slice(0, start.length + length).split('\n').length - 1;
     left = left.slice(start.length + length);
   }
   return variables;
+}
+
+/**
+ * A variable as a setting would be written: nothing in single quotes is a reference. Elsewhere `$NAME` is one if that variable is set, and
+ * otherwise stays, since it may be a part of a password.
+ */
+export function templateOf({ text, isLiteral }: WrittenVariable): string {
+  if (isLiteral) return text.replaceAll('${', () => '$${');
+  return text.replace(/(?<![$\\])\$([A-Z][A-Z\d_]*)\b/g, (bare, name: string) => `\${${name}-${bare}}`);
+}
+
+/** A warning for a value that Compose, dotenv and Node.js read differently. */
+export function doubtOf({ text, isLiteral }: WrittenVariable): string | undefined {
+  if (isLiteral)
+    return /\$\$\{|\$\{.+\}/.test(text)
+      ? 'single quotes keep ${ as it is; use double quotes, with ${NAME} for a reference or $${ for the text ${'
+      : undefined;
+  return /\$[a-z]|\$\$(?!\{)|\\\$/i.test(text)
+    ? 'programs differ on a $ without {; write ${NAME} for a variable, or put the value in single quotes'
+    : undefined;
 }
 
 /** The value at the start of a text, and how much of the text is gone with it. */

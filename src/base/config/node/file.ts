@@ -7,9 +7,9 @@ import { checkBoolean, checkOptionKeys } from '../../core/options.js';
 import { reasonOf } from '../../core/reason.js';
 import { ConfigError } from '../config-error.js';
 import type { ConfigLayer, ConfigSource, ConfigSourceListener } from '../source.js';
-import { parseDotenv } from './dotenv.js';
+import { doubtOf, parseDotenv, templateOf } from './dotenv.js';
 import { parseJson } from './json.js';
-import { LineError, type ParsedFile } from './lines.js';
+import { explained, LineError, type ParsedFile } from './lines.js';
 import { readTextFile } from './text-file.js';
 import { parseToml } from './toml.js';
 import { checkVariables, settingsOf, type VariablesOptions } from './variables.js';
@@ -63,12 +63,17 @@ export function file(path: string | URL, options: FileOptions = {}): ConfigSourc
         const text = await readTextFile(name, MAX_BYTES);
         // A full disk leaves such files. Read as no settings, it would undo them all.
         if (text.trim() === '') throw refused(name, 'the file is empty; if that is meant, write a comment into it');
-        const { lineOf, ...layer } = await parseText(text, format, variables);
+        const { lineOf, doubts, ...layer } = await parseText(text, format, variables).catch((error: unknown) => {
+          throw error instanceof LineError ? explained(error, text) : error;
+        });
         const placeOf = (at: readonly string[]): string | undefined => {
           const line = lineOf(at);
           return line === undefined ? undefined : `${name}:${line}`;
         };
-        return { ...layer, placeOf } as ConfigLayer;
+        const warnings = doubts.flatMap((doubt) =>
+          doubt.message === undefined ? [] : `${name}:${doubt.line}: ${doubt.message}`,
+        );
+        return { ...layer, placeOf, warnings } as ConfigLayer;
       } catch (error) {
         const isMissing = (error as { readonly code?: unknown }).code === 'ENOENT';
         if (isMissing && isOptional) return { values: {} };
@@ -101,16 +106,34 @@ function refused(place: string, message: string): ConfigError {
   return new ConfigError([{ setting: '', message, place }]);
 }
 
-type ParsedLayer = ParsedFile & Pick<ConfigLayer, 'variables'>;
+interface ParsedLayer extends ParsedFile, Pick<ConfigLayer, 'variables' | 'templates'> {
+  /** Warnings, for the lines that have one. */
+  readonly doubts: readonly { readonly line: number; readonly message: string | undefined }[];
+}
 
 const PARSERS = { json: parseJson, yaml: parseYaml, toml: parseToml };
 
+/** `$$` and `$NAME`, which Compose would replace, before any comment. */
+const BARE_DOLLAR = /^(?!\s*\/\/)[^#]*\$(?:\$(?![${])|[A-Z][A-Z\d_]+\b)/;
+const DOLLAR_STAYS = 'a $ without { stays as it is; write ${NAME} for a variable, and pass passwords in variables';
+
 async function parseText(text: string, format: ConfigFormat, options: VariablesOptions): Promise<ParsedLayer> {
-  if (format !== 'env') return await PARSERS[format](text);
+  if (format !== 'env') {
+    const doubts = text
+      .split('\n')
+      .flatMap((line, i) => (BARE_DOLLAR.test(line) ? { line: i + 1, message: DOLLAR_STAYS } : []));
+    return { ...(await PARSERS[format](text)), doubts };
+  }
   const written = parseDotenv(text);
-  const variables = Object.fromEntries(Array.from(written, ([variable, { text: value }]) => [variable, value]));
-  const { values, variableOf } = settingsOf(variables, options);
-  return { values, variables, lineOf: (path) => written.get(variableOf(path) ?? '')?.line };
+  const templates = new Map(Array.from(written, ([name, variable]) => [name, templateOf(variable)]));
+  const { values, variableOf } = settingsOf(Object.fromEntries(templates), options);
+  return {
+    values,
+    variables: Object.fromEntries(Array.from(written, ([name, variable]) => [name, variable.text])),
+    templates,
+    doubts: Array.from(written.values(), (variable) => ({ line: variable.line, message: doubtOf(variable) })),
+    lineOf: (path) => written.get(variableOf(path) ?? '')?.line,
+  };
 }
 
 /** More symbolic links than a system follows. */

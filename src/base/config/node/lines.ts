@@ -10,9 +10,24 @@ export class LineError extends Error {
   }
 }
 
+/** Spaces that come with text from web pages and documents. */
+export const ODD_SPACE = /[\u00a0\u2007\u202f]/;
+
+/** An error with its likely cause, if the line has something that was copied along with the settings. */
+export function explained(error: LineError, text: string): LineError {
+  const { line, message } = error;
+  const written = text.split('\n')[line - 1] ?? '';
+  const fence = text.split('\n').findIndex((each) => /^(?:```|~~~)/.test(each)) + 1;
+  if (fence > 0 && fence <= line) return new LineError(fence, 'a line is a code fence of Markdown: remove it');
+  if (ODD_SPACE.test(written)) return new LineError(line, `a line has a no-break space: type a plain one (${message})`);
+  return error;
+}
+
 /** What a file says, and the line of each setting. */
 export interface ParsedFile {
   readonly values: unknown;
+  /** Names that stand without a value. */
+  readonly empty?: readonly Path[];
   readonly lineOf: (path: Path) => number | undefined;
 }
 

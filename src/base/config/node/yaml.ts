@@ -1,5 +1,5 @@
 import type { Path } from '../tree.js';
-import { checkWritten, LineError, Lines, type ParsedFile } from './lines.js';
+import { checkWritten, LineError, Lines, ODD_SPACE, type ParsedFile } from './lines.js';
 import { loadYaml, type YamlNode, type YamlPair } from './load.js';
 
 const NO_SETTING = 'a line is not a setting such as port: 80; there must be a space after the colon';
@@ -32,8 +32,12 @@ export async function parseYaml(text: string): Promise<ParsedFile> {
   }
 
   const lines = new Lines();
+  const empty: Path[] = [];
   const isEmpty = (node: unknown): boolean =>
-    node === null || (isScalar(node) && node.value === null && !node.source && node.tag === undefined);
+    node === null ||
+    (isScalar(node) && node.value === null && !node.source && node.tag === undefined && !isAliased(node));
+  const isAliased = ({ anchor }: { readonly anchor?: string }): boolean =>
+    anchor !== undefined && text.includes(`*${anchor}`);
   const walk = (node: unknown, path: Path): void => {
     if (isMap(node)) {
       const names = new Set<unknown>();
@@ -41,8 +45,11 @@ export async function parseYaml(text: string): Promise<ParsedFile> {
         const name = isScalar(key) ? key.value : key;
         if (names.has(name)) throw new LineError(lineAt(key.range?.[0] ?? 0), 'a name is there twice');
         names.add(name);
+        if (isScalar(key) && [key.source?.at(0), key.source?.at(-1)].some((sign = '') => ODD_SPACE.test(sign)))
+          throw new LineError(lineAt(key.range?.[0] ?? 0), 'a name begins or ends with it');
         const child = [...path, isScalar(key) ? String(key.value) : String(key)];
         lines.set(child, lineAt(key.range?.[0] ?? 0));
+        if (isEmpty(value)) empty.push(child);
         walk(value, child);
       }
       node.items = node.items.filter(({ value }) => !isEmpty(value));
@@ -55,7 +62,7 @@ export async function parseYaml(text: string): Promise<ParsedFile> {
     }
   };
   walk(contents, []);
-  return { values: valuesOf(document) ?? {}, lineOf: (path) => lines.get(path) };
+  return { values: valuesOf(document) ?? {}, empty, lineOf: (path) => lines.get(path) };
 }
 
 function valuesOf(document: { toJS(): unknown }): unknown {

@@ -128,12 +128,21 @@ describe('a file that is not what its ending says', () => {
     ['a.yaml', 'a: 1\n---\na: 2', 'a.yaml:2: there is more than one document'],
     ['a.yaml', 'a: 0644', 'a.yaml:1: a number begins with 0: put it in quotes, or remove the 0'],
     ['a.yaml', 'a: 12345678901234567890', 'a.yaml:1: a number has too many digits to be exact'],
-    ['a.yaml', 'port:\u00a08080', 'a.yaml:1: a line is not a setting such as port: 80; there must be a space after'],
+    ['a.yaml', 'port:\u00a08080', 'a.yaml:1: a line has a no-break space'],
+    ['a.yaml', 'port:8080', 'a.yaml:1: a line is not a setting such as port: 80; there must be a space after'],
     [
       'a.yaml',
       'a: [\nb: hunter2',
       'a.yaml:2: a line is indented differently from those beside it, or a bracket before it',
     ],
+    ['a.yaml', 'a: 1\nb:\u00a0hunter2\nc: 1', 'a.yaml:2: a line has a no-break space'],
+    ['a.yaml', 'a:\n\u00a0\u00a0b: hunter2', 'a.yaml:2: a line has a no-break space'],
+    ['a.toml', 'a = 1\nb\u00a0= 2', 'a.toml:2: a line has a no-break space'],
+    ...['a.json', 'a.yaml', 'a.toml', '.env'].map((name) => [
+      name,
+      '```\n{}\n```',
+      `${name}:1: a line is a code fence`,
+    ]),
     ['a.toml', 'a = 1\nb = hunter2', 'a.toml:2: invalid value'],
     ['a.toml', 'a = 1\na = 2', 'a.toml:2: trying to redefine'],
     ['a.toml', 'a = 12345678901234567890', 'a.toml:1: integer value cannot be represented losslessly'],
@@ -177,6 +186,12 @@ describe('a file', () => {
     });
     expect(config.value).toMatchObject({ x: { a: 1, b: 'no' }, y: { z: 2 } });
     await config.close();
+  });
+
+  it('in YAML may have an alias of an empty value', async () => {
+    const sources = [file(write('a.yaml', 'a: &none\nb: *none\n'))];
+    await using config = await openConfig({ schema: z.record(z.string(), z.null()), sources });
+    expect(config.value).toEqual({ a: null, b: null });
   });
 
   it('in YAML cannot grow by its aliases', async () => {

@@ -1,0 +1,87 @@
+import type { SchemaResult, StandardSchema } from '../core/standard-schema.js';
+import { pathOf, readingsOf } from './readings.js';
+import { isGroup, isSame, keyOf, replacerOf, valueAt, type Path } from './tree.js';
+
+/** A text among the settings, and what the schema made of it. */
+interface Text {
+  readonly path: Path;
+  /** The text itself, what it may mean, and last a list. */
+  readonly readings: readonly unknown[];
+  readonly output: unknown;
+}
+
+/** Which reading is tried in each round. */
+const ROUNDS: readonly ((readings: readonly unknown[]) => unknown)[] = [
+  (readings) => readings.slice(0, -1)[1] ?? readings[0],
+  (readings) => readings.slice(0, -1)[2] ?? readings[0],
+  (readings) => readings.at(-1),
+];
+
+/**
+ * `z.number().catch(80)` does not refuse the text `9000`: it answers 80. This finds such texts, and tries what they may mean.
+ *
+ * @param read - settings that the schema takes
+ * @param value - what it made of them
+ * @returns the settings with the readings that the schema takes, and the texts that it replaces however they are read
+ */
+export async function pastFallbacks<Value>(
+  schema: StandardSchema<unknown, Value>,
+  read: unknown,
+  value: Value,
+): Promise<{ readonly value: Value; readonly replaced: readonly Path[] }> {
+  let left = await swallowed(schema, read, changedTexts(read, value, []));
+  for (const pick of ROUNDS) {
+    if (left.length === 0) break;
+    const tried = await attempt(schema, replaced(read, left, pick));
+    if (tried.issues !== undefined) continue;
+    const isStuck = ({ path, output }: Text): boolean => isSame(valueAt(tried.value, path), output);
+    read = replaced(
+      read,
+      left.filter((text) => !isStuck(text)),
+      pick,
+    );
+    left = left.filter(isStuck);
+    const result = await attempt(schema, read);
+    if (result.issues === undefined) value = result.value;
+  }
+  // Without an output, the schema may have moved the setting elsewhere.
+  const lost = left.filter(
+    ({ readings, output }) => output !== undefined && !readings.some((one) => isSame(one, output)),
+  );
+  return { value, replaced: lost.map(({ path }) => path) };
+}
+
+/** The texts that are something else in the output. */
+function changedTexts(read: unknown, output: unknown, path: Path): Text[] {
+  if (typeof read === 'string') return read === output ? [] : [{ path, readings: readingsOf(read), output }];
+  if (!Array.isArray(read) && !isGroup(read)) return [];
+  return Object.entries(read).flatMap(([name, part]) => changedTexts(part, valueAt(output, [name]), [...path, name]));
+}
+
+/** Those texts for which nonsense gives the same output. The others were transformed. */
+async function swallowed(schema: StandardSchema, read: unknown, texts: readonly Text[]): Promise<readonly Text[]> {
+  if (texts.length === 0) return [];
+  const result = await attempt(
+    schema,
+    replaced(read, texts, () => Symbol()),
+  );
+  if (result.issues === undefined)
+    return texts.filter(({ path, output }) => isSame(valueAt(result.value, path), output));
+  const refused = new Set(result.issues.map((issue) => keyOf(pathOf(issue))));
+  const others = texts.filter(({ path }) => !path.some((_, i) => refused.has(keyOf(path.slice(0, i + 1)))));
+  return others.length === texts.length ? [] : swallowed(schema, read, others);
+}
+
+function replaced(read: unknown, texts: readonly Text[], pick: (readings: readonly unknown[]) => unknown): unknown {
+  const replaceAt = replacerOf();
+  return texts.reduce((all, { path, readings }) => replaceAt(all, path, pick(readings)), read);
+}
+
+/** A transform may throw when it gets another type than it expects. */
+async function attempt<Value>(schema: StandardSchema<unknown, Value>, read: unknown): Promise<SchemaResult<Value>> {
+  try {
+    return await schema['~standard'].validate(read);
+  } catch {
+    return { issues: [] };
+  }
+}

@@ -1,0 +1,80 @@
+import { describe, expect, it } from 'vitest';
+import { z } from 'zod';
+import { defaults, openConfig, type ConfigSource } from '../../../src/entries/config.js';
+import { environment, file } from '../../../src/entries/config/node.js';
+import { temporaryFiles } from './node/temporary-folder.js';
+
+const write = temporaryFiles();
+const limits = z.object({ maxSize: z.number().default(1) });
+const variables = (all: Record<string, string>): ConfigSource => environment({ prefix: 'S_', variables: all });
+
+/** The setting `a`, and the names that are ignored. */
+async function read(a: z.ZodType, ...sources: ConfigSource[]): Promise<[unknown, string[]]> {
+  await using config = await openConfig({ schema: z.object({ a }), sources });
+  return [config.value.a, config.status().ignored.map((name) => name.split(' ')[0]!)];
+}
+
+describe('names match, and ignored ones are listed', () => {
+  const [given, wanted] = [{ max_size: 9, typo: 1 }, { maxSize: 9 }];
+
+  it.each<[string, z.ZodType, unknown, unknown, string]>([
+    ['a record', z.record(z.string(), limits), { x_y: given }, { x_y: wanted }, 'a.x_y.typo'],
+    ['a list', z.array(limits), [given], [wanted], 'a.0.typo'],
+    ['both', z.record(z.string(), z.array(limits)), { x: [given] }, { x: [wanted] }, 'a.x.0.typo'],
+    ['a catchall', z.object({}).catchall(limits), { x: given }, { x: wanted }, 'a.x.typo'],
+    ['a union', z.union([z.strictObject({ url: z.string() }), limits]), given, wanted, 'a.typo'],
+    ['JSON in a text', z.array(limits), JSON.stringify([given]), [wanted], 'a.0.typo'],
+  ])('in %s', async (_, schema, a, value, ignored) => {
+    expect(await read(schema, defaults({ a }))).toEqual([value, [ignored]]);
+  });
+
+  it('in a union whose kind is a reference', async () => {
+    const union = z.discriminatedUnion('kind', [limits.extend({ kind: z.literal('x') })]);
+    const low = defaults({ a: { kind: '${KIND:x}', ...given } });
+    expect(await read(union, low, variables({ S_A__MAX_SIZE: '5' }))).toEqual([{ kind: 'x', maxSize: 5 }, ['a.typo']]);
+  });
+
+  it('in a group that a reference copies', async () => {
+    expect(await read(limits, defaults({ a: '${b}', b: given }))).toEqual([wanted, ['a.typo', 'b']]);
+  });
+
+  it('where YAML has a name without a value', async () => {
+    const yaml = file(write('a.yaml', 'a:\n  x:\n  y:\n    max_size:\n    typo:\n'));
+    expect(await read(z.record(z.string(), limits), yaml)).toEqual([{ y: { maxSize: 1 } }, ['a.x', 'a.y.typo']]);
+  });
+});
+
+describe('the keys of a record', () => {
+  const tenants = z.record(z.string(), limits);
+  const variable = variables({ S_A__BIG_CORP__MAX_SIZE: '5' });
+
+  it('are reached by variables, from above and below', async () => {
+    const written = defaults({ a: { 'big-corp': {} } });
+    expect(await read(tenants, written, variable)).toEqual([{ 'big-corp': { maxSize: 5 } }, []]);
+    expect(await read(tenants, variable, written)).toEqual([{ 'big-corp': { maxSize: 5 } }, []]);
+  });
+
+  it('stay apart in other sources, and a variable must not fit two', async () => {
+    const two = [defaults({ a: { 'big-corp': {} } }), defaults({ a: { big_corp: {} } })];
+    expect(Object.keys((await read(tenants, ...two))[0] as object)).toEqual(['big-corp', 'big_corp']);
+    await expect(read(tenants, ...two, variable)).rejects.toThrow('fits several names');
+  });
+});
+
+describe('a fallback of the schema', () => {
+  const group = z.object({ host: z.string(), port: z.number() }).catch({ host: 'h', port: 1 });
+  const seconds = z.union([z.number(), z.string().transform((text) => Number(text) * 1000)]);
+
+  it.each<[z.ZodType, unknown, unknown, string[]]>([
+    [z.number().catch(80), '9000', 9000, []],
+    [z.number().catch(80), '80', 80, []],
+    [z.boolean().catch(false), '1', true, []],
+    [z.array(z.string()).catch([]), 'x,y', ['x', 'y'], []],
+    [z.number().optional().catch(undefined), '5', 5, []],
+    [group, { host: 'db', port: '5' }, { host: 'db', port: 5 }, []],
+    [z.number().catch(80), 'many', 80, ['a']],
+    [seconds, '5', 5000, []],
+  ])('does not swallow a text in silence (%#)', async (schema, a, value, ignored) => {
+    expect(await read(schema, defaults({ a }))).toEqual([value, ignored]);
+  });
+});
