@@ -5,7 +5,6 @@ import { reporter, type Report } from '../../base/core/report.js';
 import { checkSignal, Deadlines, deferred, soon, watchLimit } from '../../base/waiting/index.js';
 import { Entry, type EvictionPolicy } from './entry.js';
 import {
-  checkTtl,
   resolveOptions,
   type CacheOptions,
   type CacheStatus,
@@ -15,6 +14,9 @@ import {
   type SetOptions,
   type Settings,
 } from './options.js';
+
+/** The time to live of one value: negative if it has expired already. */
+const TIME_LEFT = { min: -Infinity, max: Infinity, integer: false };
 
 /**
  * Keeps values in memory, within limits of number, size and age. `fetch` loads what is missing, once for all callers who ask for it at the same
@@ -32,6 +34,7 @@ export class Cache<Key, Value> {
   readonly #entries = new Map<Key, Entry>();
   readonly #loads: Loads<Key, Value> | null;
   readonly #report: Report<[key: Key]>;
+  readonly #reportNotKept: Report<[key: Key]>;
   #policy: EvictionPolicy;
   #bytes = 0;
   #hits = 0;
@@ -48,9 +51,10 @@ export class Cache<Key, Value> {
     this.#settings = settings;
     this.#options = options;
     this.#report = reporter(options, 'a cache could not load a value, and serves the old one');
+    this.#reportNotKept = reporter(options, 'a cache could not keep a value that it loaded');
     this.#time = new TurnTime(clock);
     this.#policy = new Policy(random);
-    const store = this.#store.bind(this);
+    const store = this.#storeLoaded.bind(this);
     this.#loads = load === undefined ? null : new Loads({ load, timeoutMs, maxLoads, clock, store });
   }
 
@@ -107,7 +111,7 @@ export class Cache<Key, Value> {
   set(key: Key, value: Value | undefined, options?: SetOptions): void {
     const ttlMs = checkOptionKeys('set', options, 'ttlMs')?.ttlMs;
     this.#loads?.void(key);
-    this.#store(key, value, 0, ttlMs === undefined ? undefined : checkTtl('ttlMs', ttlMs));
+    this.#store(key, value, 0, ttlMs === undefined ? undefined : checkNumber('ttlMs', ttlMs, TIME_LEFT));
   }
 
   /** Forgets a key, also what is being loaded for it: the next `fetch` loads it again. Returns whether it was there. */
@@ -174,6 +178,17 @@ export class Cache<Key, Value> {
     this.#report(error, key);
   }
 
+  /** The load has succeeded, even if `ttlMs` or `sizeOf` fails for its value. */
+  #storeLoaded(key: Key, value: Value | undefined, loadMs: number): void {
+    try {
+      this.#store(key, value, loadMs);
+    } catch (error) {
+      const outdated = this.#entries.get(key);
+      if (outdated !== undefined) this.#remove(outdated);
+      this.#reportNotKept(error, key);
+    }
+  }
+
   #store(key: Key, value: Value | undefined, loadMs: number, ttlMs = this.#ttlOf(value, key)): void {
     const { maxBytes } = this.#settings;
     const size = this.#sizeOf(value, key);
@@ -209,13 +224,14 @@ export class Cache<Key, Value> {
   #ttlOf(value: Value | undefined, key: Key): number {
     const { ttlMs, notFoundTtlMs } = this.#settings;
     if (value === undefined) return notFoundTtlMs;
-    return typeof ttlMs === 'function' ? checkTtl('ttlMs(value)', ttlMs(value, key)) : ttlMs;
+    return typeof ttlMs === 'function' ? checkNumber('ttlMs(value)', ttlMs(value, key), TIME_LEFT) : ttlMs;
   }
 
   #sizeOf(value: Value | undefined, key: Key): number {
     const { sizeOf } = this.#options;
     if (value === undefined || sizeOf === undefined) return 1;
-    return Math.max(1, checkNumber('sizeOf(value)', sizeOf(value, key), { min: 0 })); // 0 is that of an empty text
+    const size = checkNumber('sizeOf(value)', sizeOf(value, key), { min: 0, integer: false });
+    return Math.max(1, Math.ceil(size)); // 0 is that of an empty text
   }
 
   #evict(): Entry {

@@ -46,7 +46,8 @@ export interface CacheOptions<Key, Value> extends LogOptions {
    */
   readonly policy?: EvictionPolicyClass;
   /**
-   * How long a value is fresh, in milliseconds: a number, or a function of value and key.
+   * How long a value is fresh, in milliseconds: a number, or a function of value and key. A negative result says that the value
+   * has expired already.
    *
    * @defaultValue `Infinity`: until it is deleted or evicted
    */
@@ -84,7 +85,12 @@ export interface CacheOptions<Key, Value> extends LogOptions {
   readonly loadTimeoutMs?: number;
   /** How many loads may be under way; more are refused with code `overloaded`. @defaultValue 4096 */
   readonly maxLoads?: number;
-  /** Called when a load fails and callers get an expired value in place of the error. @defaultValue `log` gets it */
+  /**
+   * Called when a load fails and callers get an expired value in place of the error, and when `ttlMs` or `sizeOf` fails for a loaded
+   * value, which callers then get without its being kept.
+   *
+   * @defaultValue `log` gets it
+   */
   readonly onError?: (error: unknown, key: Key) => void;
   /** Tells the time. @defaultValue `systemClock` */
   readonly clock?: Clock;
@@ -155,8 +161,8 @@ export function resolveOptions<Key, Value>(options: CacheOptions<Key, Value>): S
   return {
     maxEntries: checkNumber('maxEntries', maxEntries, { min: 1, max: MOST_ENTRIES }),
     maxBytes: maxBytes === undefined ? Infinity : checkNumber('maxBytes', maxBytes, { min: 1 }),
-    ttlMs: typeof ttlMs === 'function' ? ttlMs : checkTtl('ttlMs', ttlMs),
-    notFoundTtlMs: checkTtl('notFoundTtlMs', notFoundTtlMs),
+    ttlMs: typeof ttlMs === 'function' ? ttlMs : checkNumber('ttlMs', ttlMs, DURATION),
+    notFoundTtlMs: checkNumber('notFoundTtlMs', notFoundTtlMs, DURATION),
     staleWhileRevalidateMs: duration('staleWhileRevalidateMs'),
     staleIfErrorMs: duration('staleIfErrorMs'),
     earlyRefresh: duration('earlyRefresh'),
@@ -166,9 +172,4 @@ export function resolveOptions<Key, Value>(options: CacheOptions<Key, Value>): S
     policy,
     random,
   };
-}
-
-/** How long a value is fresh. @throws InvalidOptionError */
-export function checkTtl(name: string, ttlMs: unknown): number {
-  return checkNumber(name, ttlMs, DURATION);
 }

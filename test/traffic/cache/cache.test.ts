@@ -315,12 +315,33 @@ it.each([
   expect(() => new Cache(options as never)).toThrow(message);
 });
 
-it('refuses a size that is none, and tells who waits for the value', async () => {
-  const { cache, loads } = setUp({ sizeOf: () => NaN });
-  const fetched = cache.fetch('a');
-  loads[0]!.resolve('A');
-  await expect(fetched).rejects.toThrow('sizeOf(value) is NaN');
-  expect(cache.status()).toMatchObject({ loading: 0, entries: 0 });
+describe('a value that was loaded', () => {
+  const fail = (): never => {
+    throw new Error('broken');
+  };
+
+  it.each([
+    [{ sizeOf: () => NaN }, 'sizeOf(value) is NaN'],
+    [{ sizeOf: fail }, 'broken'],
+    [{ ttlMs: () => NaN }, 'ttlMs(value) is NaN'],
+    [{ ttlMs: fail }, 'broken'],
+  ])('is returned and not kept if a callback fails, which is reported (%#)', async (options, message) => {
+    const errors: unknown[] = [];
+    const { cache, loads } = setUp({ ...options, onError: (error) => errors.push(String(error)) });
+    const fetched = cache.fetch('a');
+    loads[0]!.resolve('A');
+    expect(await fetched).toBe('A');
+    expect(errors).toEqual([expect.stringContaining(message)]);
+    expect(cache.status()).toMatchObject({ loading: 0, entries: 0, failedLoads: 0 });
+  });
+
+  it('has expired already if its time to live is negative', async () => {
+    const cache = new Cache({ ttlMs: () => -30, staleWhileRevalidateMs: 30, sizeOf: () => 1.5, load: () => 'A' });
+    expect([await cache.fetch('a'), await cache.fetch('a'), cache.get('a')]).toEqual(['A', 'A', undefined]);
+    expect(cache.status()).toMatchObject({ loads: 2, staleHits: 0, bytes: 2 });
+    cache.set('b', 'B', { ttlMs: -1 });
+    expect(cache.get('b')).toBeUndefined();
+  });
 });
 
 describe('a load that fails', () => {
