@@ -14,25 +14,57 @@ export type Log = (level: LogLevel, event: string, fields?: Readonly<Record<stri
 /** What the option `log` takes: a logger of pino or winston, `console`, another object with such methods, or a {@link Log}. */
 export type Logger = Log | Readonly<Record<'warn' | 'error', (...values: never[]) => unknown>>;
 
+type Fields = Readonly<Record<string, unknown>>;
 type Methods = Partial<Record<LogLevel, (...values: unknown[]) => unknown>>;
 
 /** For a logger of pino, or another one that takes the fields before the text. Pino shows an `Error` by the name `err`. */
 export function pinoLog(logger: Readonly<Record<LogLevel, (fields: object, text: string) => void>>): Log {
-  return (level, event, { error, ...fields } = {}) =>
+  return (level, event, { error, ...others } = {}) => {
+    const fields = visibleFields(others, 'msg');
     logger[level](error === undefined ? fields : { ...fields, err: error }, event);
+  };
 }
 
 /** For a logger of winston with its own levels, which has neither `fatal` nor `trace`. */
 export function winstonLog(logger: { log(level: string, text: string, fields?: object): unknown }): Log {
   const levels: Partial<Record<LogLevel, string>> = { fatal: 'error', trace: 'silly' };
-  return (level, event, fields) => void logger.log(levels[level] ?? level, event, fields && withVisibleError(fields));
+  return (given, message, fields) => {
+    const level = levels[given] ?? given;
+    const shown = fields && visibleFields(fields, 'message');
+    // Behind a text with a placeholder winston drops the fields, but it takes a whole line as it is.
+    if (PLACEHOLDER.test(message)) (logger as unknown as { log(line: object): unknown }).log({ ...shown, level, message });
+    else logger.log(level, message, shown);
+  };
 }
 
-/** JSON leaves out the message and the stack of an `Error`. */
-function withVisibleError(fields: Readonly<Record<string, unknown>>): object {
-  const { error } = fields;
-  if (!(error instanceof Error)) return fields;
-  return { ...fields, error: { ...error, name: error.name, message: error.message, stack: error.stack } };
+/** What `console` and winston replace by the next argument. */
+const PLACEHOLDER = /%[scdjifoO%]/;
+
+/** The arguments for a method of `console`. */
+export function consoleValues(text: string, fields: Fields | undefined): unknown[] {
+  if (fields === undefined) return [text];
+  return PLACEHOLDER.test(text) ? ['%s', text, fields] : [text, fields];
+}
+
+/** Fields for a line of JSON. Those that are named as its level or its text get a `_` in front. */
+function visibleFields(fields: Fields, textName: string): Fields {
+  const nameOf = (name: string): string => (name === 'level' || name === textName ? `_${name}` : name);
+  return Object.fromEntries(Object.entries(fields).map(([name, value]) => [nameOf(name), visible(value, [])]));
+}
+
+/** JSON leaves out the message, the stack and the causes of an `Error`. */
+function visible(value: unknown, outer: readonly unknown[]): unknown {
+  // Under Jest, the errors of Node.js are of another realm.
+  if (!(value instanceof Error) && Object.prototype.toString.call(value) !== '[object Error]') return value;
+  const { name, message, stack, cause, errors } = value as AggregateError;
+  if (outer.includes(value)) return message;
+  const inner = (part: unknown): unknown => visible(part, [...outer, value]);
+  return {
+    ...(value as object),
+    ...{ name, message, stack },
+    ...(cause !== undefined && { cause: inner(cause) }),
+    ...(Array.isArray(errors) && { errors: errors.map(inner) }),
+  };
 }
 
 /** The {@link Log} of the option `log`. @throws InvalidOptionError */
@@ -45,6 +77,6 @@ export function toLog(logger: Logger): Log {
   if ('child' in methods) return pinoLog(logger as never);
   return (level, event, fields) => {
     const name = level === 'fatal' ? 'error' : level === 'trace' ? 'debug' : level; // `console.trace` prints a stack
-    methods[name]?.(event, ...(fields === undefined ? [] : [fields]));
+    methods[name]?.(...consoleValues(event, fields));
   };
 }

@@ -1,4 +1,4 @@
-import { toLog, type Log, type Logger, type LogLevel } from '../../base/core/log.js';
+import { consoleValues, toLog, type Log, type Logger, type LogLevel } from '../../base/core/log.js';
 import type { MultiPaxosNode } from '../../replication/paxos/multi-paxos/node.js';
 import type { RaftNode } from '../../replication/raft/node.js';
 import { collector, type Collector } from './metrics.js';
@@ -8,7 +8,7 @@ export { pinoLog, winstonLog } from '../../base/core/log.js';
 
 /** For `console`. All goes to the standard error output: programs may have JSON on the other one. */
 export function consoleLog(output: { error(...values: readonly unknown[]): void }): Log {
-  return (level, event, fields) => output.error(`${level}: ${event}`, ...(fields === undefined ? [] : [fields]));
+  return (level, event, fields) => output.error(...consoleValues(`${level}: ${event}`, fields));
 }
 
 /** A {@link Log} that counts its lines. */
