@@ -26,4 +26,5 @@ export type { OpenTelemetryApi, OpenTelemetryOptions } from '../tools/metrics/op
 export { channelSpans } from '../tools/metrics/opentelemetry/channels.js';
 export { exportMetrics } from '../tools/metrics/opentelemetry/metrics.js';
 export { callSpans, type CallSpansOptions } from '../tools/metrics/opentelemetry/spans.js';
+export { registerMetrics, type PromClientRegistry } from '../tools/metrics/prom-client.js';
 export { renderMetrics, type RenderedMetrics } from '../tools/metrics/render.js';

@@ -1,3 +1,5 @@
+import { InvalidOptionError } from './errors.js';
+
 /** What a {@link Histogram} counted. Plain numbers. */
 export interface HistogramStatus {
   /** The upper limits of the buckets, ascending. */
@@ -20,10 +22,12 @@ export class Histogram {
   readonly #counts: Float64Array;
   #sum = 0;
 
-  /** @param limits - ascending */
+  /** @param limits - in any order @throws InvalidOptionError */
   constructor(limits: readonly number[]) {
-    this.#limits = limits;
-    this.#counts = new Float64Array(limits.length + 1);
+    if (limits.some((limit) => typeof limit !== 'number' || Number.isNaN(limit)))
+ throw new InvalidOptionError('limits', limits, 'numbers');
+    this.#limits = [...new Set(limits)].sort((a, b) => a - b);
+    this.#counts = new Float64Array(this.#limits.length + 1);
   }
 
   /** Counts a value. Ignores what is not a finite number, which would spoil the sum for ever. */

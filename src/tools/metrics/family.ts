@@ -1,5 +1,8 @@
+import { InvalidOptionError } from '../../base/core/errors.js';
 import type { HistogramStatus } from '../../base/core/histogram.js';
-import type { Metric, MetricValue } from './metric.js';
+import { limitText } from './format.js';
+import type { Metric } from './metric.js';
+import { checkedValue, checkNotPromised } from './values.js';
 
 /** Labels by name. */
 export type Labels = Readonly<Record<string, string>>;
@@ -15,14 +18,32 @@ export interface MetricFamily extends Pick<Metric, 'type' | 'name' | 'help'> {
   readonly samples: readonly MetricSample[];
 }
 
-/** The values that a metric has now. Leaves out what is not a value of its type. @throws what its `read` throws */
-export function readFamily<Source>(metric: Metric<Source>, source: Source, constant: Labels): MetricFamily {
+/**
+ * The values that a metric has now.
+ *
+ * @param failed - gets the error of the first row that is left out
+ * @throws what its `read` throws
+ */
+export function readFamily<Source>(
+  metric: Metric<Source>,
+  source: Source,
+  constant: Labels,
+  failed: (error: unknown) => void,
+): MetricFamily {
   const { type, name, help, labels, read } = metric;
   const samples: MetricSample[] = [];
-  for (const row of read(source)) {
-    const value = checkedValue(type, row[labels.length] as MetricValue);
-    if (value !== undefined) samples.push({ labels: labelsOf(labels, row, constant), value });
+  const errors: unknown[] = [];
+  for (const row of checkNotPromised(name, read(source))) {
+    try {
+      if (checkNotPromised(name, row).length !== labels.length + 1)
+        throw new InvalidOptionError(`a row of ${name}`, row, `[${[...labels, 'value'].join(', ')}]`);
+      const value = checkedValue(metric, row[labels.length]);
+      if (value !== undefined) samples.push({ labels: labelsOf(labels, row, constant), value });
+    } catch (error) {
+      errors.push(error);
+    }
   }
+  if (errors.length > 0) failed(errors[0]);
   return { type, name, help, samples };
 }
 
@@ -33,9 +54,20 @@ function labelsOf(names: readonly string[], row: readonly unknown[], constant: L
   return all;
 }
 
-function checkedValue(type: Metric['type'], value: MetricValue): MetricSample['value'] | undefined {
-  if (type === 'histogram') return typeof value === 'object' && value !== null ? value : undefined;
-  const number = typeof value === 'boolean' ? Number(value) : value;
-  if (typeof number !== 'number') return undefined;
-  return type === 'gauge' || number >= 0 ? number : undefined; // a counter is never NaN or negative
+/** The series of a sample: one, or the buckets, sum and count of a histogram. */
+export function* seriesOf(
+  name: string,
+  { labels, value }: MetricSample,
+  hasSum: (histogram: HistogramStatus) => boolean = () => true,
+): Generator<[name: string, value: number, labels: Labels]> {
+  if (typeof value === 'number') {
+    yield [name, value, labels];
+    return;
+  }
+  const { limits, within, count, sum } = value;
+  for (const [i, limit] of limits.entries()) yield [`${name}_bucket`, within[i]!, { ...labels, le: limitText(limit) }];
+  yield [`${name}_bucket`, count, { ...labels, le: '+Inf' }];
+  if (!hasSum(value)) return;
+  yield [`${name}_sum`, sum, labels];
+  yield [`${name}_count`, count, labels];
 }

@@ -1,12 +1,18 @@
 import type { HistogramStatus } from '../../base/core/histogram.js';
 import { wellFormed } from '../../base/core/key.js';
-import type { MetricFamily } from './family.js';
+import type { Metric } from './metric.js';
+
+/** A metric, as far as its names depend on it. */
+export type Named = Pick<Metric, 'name' | 'type'>;
 
 /** How metrics are written. */
 export interface Format {
   readonly contentType: string;
-  /** The lines before the samples of a metric. */
-  header(family: MetricFamily): string;
+  /** Makes a function that gives name and type for the lines before the samples of one of these metrics. */
+  heads(all: readonly Named[]): (metric: Named) => { readonly name: string; readonly type: string };
+  helpText(help: string): string;
+  /** Whether `_sum` and `_count` are written. */
+  readonly hasSum: (histogram: HistogramStatus) => boolean;
   /** The last line. */
   readonly end: string;
 }
@@ -14,20 +20,43 @@ export interface Format {
 /** The text format of Prometheus, version 0.0.4, which all scrapers take. */
 const textFormat: Format = {
   contentType: 'text/plain; version=0.0.4; charset=utf-8',
-  header: ({ name, help, type }) =>
-    `# HELP ${name} ${help.replaceAll('\\', '\\\\').replaceAll('\n', '\\n')}\n# TYPE ${name} ${type}\n`,
+  heads: () => ({ name, type }) => ({ name, type }),
+  helpText: (help) => help.replaceAll('\\', '\\\\').replaceAll('\n', '\\n'),
+  hasSum: () => true,
   end: '',
 };
 
 /** OpenMetrics 1.0, which Prometheus prefers. */
 const openMetricsFormat: Format = {
   contentType: 'application/openmetrics-text; version=1.0.0; charset=utf-8',
-  header: ({ name, help, type }) => {
-    const family = type === 'counter' ? name.slice(0, -'_total'.length) : name;
-    return `# HELP ${family} ${escapeText(help)}\n# TYPE ${family} ${type}\n`;
+  heads(all) {
+    const kept = new Set(['', ...all.flatMap(namesKept)]);
+    // As a counter, `jobs_total` would be a second family `jobs` beside a gauge of that name. Without a type it has the same series.
+    return (metric) =>
+      metric.type === 'counter' && kept.has(familyName(metric))
+        ? { name: metric.name, type: 'unknown' }
+        : { name: familyName(metric), type: metric.type };
   },
+  helpText: escapeText,
+  hasSum: ({ limits: [lowest = 0], sum }) => lowest >= 0 && sum >= 0, // a sum is a counter there
   end: '# EOF\n',
 };
+
+/** What OpenMetrics calls a metric. */
+export function familyName({ name, type }: Named): string {
+  return type === 'counter' ? name.replace(/_total$/, '') : name;
+}
+
+const ENDINGS: Readonly<Record<string, readonly string[]>> = {
+  counter: ['_total', '_created'],
+  histogram: ['', '_bucket', '_sum', '_count', '_created'],
+  summary: ['', '_sum', '_count', '_created'],
+};
+
+/** The names that OpenMetrics keeps for the samples of a metric. */
+export function namesKept(metric: Named): string[] {
+  return (ENDINGS[metric.type] ?? ['']).map((ending) => familyName(metric) + ending);
+}
 
 /** A label as both formats write it. */
 export function labelText(name: string, value: string): string {
@@ -47,11 +76,12 @@ export function numberText(value: number): string {
 
 /** A limit of a histogram. It always has a point, as Prometheus stores it: so all formats give the same series. */
 export function limitText(limit: number): string {
-  return Number.isInteger(limit) ? `${limit}.0` : String(limit);
+  return Number.isSafeInteger(limit) ? `${limit}.0` : numberText(limit);
 }
 
 /** The lines of a histogram. */
-export function histogramText(name: string, labels: string, { limits, within, count, sum }: HistogramStatus): string {
+export function histogramText(name: string, labels: string, histogram: HistogramStatus, format: Format): string {
+  const { limits, within, count, sum } = histogram;
   const before = labels === '' ? '{' : `{${labels},`;
   const own = labels === '' ? '' : `{${labels}}`;
   let text = '';
@@ -59,6 +89,7 @@ export function histogramText(name: string, labels: string, { limits, within, co
     text += `${name}_bucket${before}le="${limitText(limit)}"} ${within[i]}\n`;
   }
   text += `${name}_bucket${before}le="+Inf"} ${count}\n`;
+  if (!format.hasSum(histogram)) return text;
   return `${text}${name}_sum${own} ${numberText(sum)}\n${name}_count${own} ${count}\n`;
 }
 

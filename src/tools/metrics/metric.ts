@@ -1,9 +1,10 @@
-import type { HistogramStatus } from '../../base/core/histogram.js';
+import type { Histogram, HistogramStatus } from '../../base/core/histogram.js';
 
 /**
- * A value to show: true is 1, false is 0. Without one (`null`, `undefined`) nothing is shown. Histograms have a `HistogramStatus`.
+ * A value to show: true is 1, false is 0, and a text must be a number, such as `'42'`. Without one (`null`, `undefined`) nothing is shown.
+ * Histograms have a `Histogram` or its status. Anything else, such as a promise, is reported as an error.
  */
-export type MetricValue = number | boolean | HistogramStatus | null | undefined;
+export type MetricValue = number | bigint | string | boolean | Histogram | HistogramStatus | null | undefined;
 
 /** A value and its labels, in the order in which the metric names them. */
 export type MetricRow = readonly [...labels: string[], value: MetricValue];
@@ -29,6 +30,7 @@ export interface Metric<Source = unknown> {
  *
  * @example gauge('jobs_waiting', 'Jobs that wait for a worker.', (queue) => queue.length)
  * @example gauge('jobs', 'Jobs by state.', ['state'], (queue) => [['waiting', 5], ['running', 1]])
+ * @example gauge('shop_build_info', 'The version.', ['version'], () => [['1.4.0', 1]])
  */
 export function gauge<Source>(name: string, help: string, read: (source: Source) => MetricValue): Metric<Source>;
 export function gauge<Source>(

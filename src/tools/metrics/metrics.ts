@@ -5,6 +5,7 @@ import { shareSeries } from './fair-share.js';
 import { readFamily, type Labels, type MetricFamily } from './family.js';
 import { counter, gauge, type Metric } from './metric.js';
 import { renderMetrics, type RenderedMetrics } from './render.js';
+import { checkNotPromised } from './values.js';
 
 /** Where metrics come from. The library has one for each of its parts, such as `raftMetrics`; {@link collector} makes others. */
 export interface Collector<Source = unknown> {
@@ -43,6 +44,9 @@ interface Entry {
   readonly key: string;
 }
 
+/** Gets all metrics by their names. It may throw to refuse new ones. */
+type Follower = (metrics: ReadonlyMap<string, Omit<MetricFamily, 'samples'>>) => void;
+
 /** The metrics of {@link Metrics} itself. */
 export const ownMetrics: readonly Metric<{ readonly errors: number; readonly missing: number }>[] = [
   counter(
@@ -55,10 +59,11 @@ export const ownMetrics: readonly Metric<{ readonly errors: number; readonly mis
 
 /**
  * The metrics of a process, for Prometheus and what else reads its format. Collectors are asked at each scrape, so metrics cost nothing
- * in between. Not for `process_*` and `nodejs_*`: the client of Prometheus has those, and the two texts can be joined.
+ * in between. Not for `process_*` and `nodejs_*`: `prom-client` has those, and `registerMetrics` adds these to its registry.
  */
 export class Metrics {
   readonly #entries = new Set<Entry>();
+  readonly #followers = new Set<Follower>();
   readonly #labels: Labels;
   readonly #maxSeries: number;
   readonly #report: Report;
@@ -92,11 +97,30 @@ export class Metrics {
     };
     for (const metric of entry.collector.metrics) {
       checkMetric(metric);
+      const { type } = entry.collector.metrics.find(({ name }) => name === metric.name)!;
+      if (type !== metric.type) throw new InvalidOptionError('type', metric.type, `${type}: ${metric.name} is there twice`);
       checkLabels([...Object.keys(entry.labels), ...metric.labels]);
       this.#checkOthers(metric, entry.key);
     }
+    this.#tell(this.#followers, [...this.#entries, entry]);
     this.#entries.add(entry);
-    return () => void this.#entries.delete(entry);
+    return () => {
+      if (this.#entries.delete(entry)) this.#tell(this.#followers, [...this.#entries]);
+    };
+  }
+
+  /** @internal Calls a function now and whenever collectors change, until the returned one is called. */
+  follow(follower: Follower): () => void {
+    this.#tell([follower], [...this.#entries]);
+    this.#followers.add(follower);
+    return () => void this.#followers.delete(follower);
+  }
+
+  #tell(followers: Iterable<Follower>, entries: readonly Entry[]): void {
+    for (const follower of followers) {
+      const all = [...entries.flatMap(({ collector }) => collector.metrics), ...ownMetrics];
+      follower(new Map(all.map((metric) => [metric.name, metric])));
+    }
   }
 
   #checkOthers({ name, type }: Metric, key: string): void {
@@ -131,7 +155,7 @@ export class Metrics {
         return { ...family, samples };
       });
     const health = { errors: this.#errors, missing };
-    return [...families, ...ownMetrics.map((metric) => readFamily(metric, health, this.#labels))];
+    return [...families, ...ownMetrics.map((metric) => readFamily(metric, health, this.#labels, this.#failed))];
   }
 
   /** What a scraper gets whose header `Accept` is this. Does not throw. */
@@ -139,20 +163,24 @@ export class Metrics {
     return renderMetrics(this.collect(), accept);
   }
 
+  readonly #failed = (error: unknown): void => {
+    this.#errors++;
+    this.#report(error);
+  };
+
   /** One metric that cannot be read takes no other with it. */
   #read({ read, metrics }: Collector, labels: Labels): MetricFamily[] {
     const attempt = (job: () => MetricFamily[]): MetricFamily[] => {
       try {
         return job();
       } catch (error) {
-        this.#errors++;
-        this.#report(error);
+        this.#failed(error);
         return [];
       }
     };
     return attempt(() => {
-      const source = read();
-      return metrics.flatMap((metric) => attempt(() => [readFamily(metric, source, labels)]));
+      const source = checkNotPromised(`the source of ${metrics[0]?.name}`, read());
+      return metrics.flatMap((metric) => attempt(() => [readFamily(metric, source, labels, this.#failed)]));
     });
   }
 }
@@ -160,10 +188,11 @@ export class Metrics {
 const NAME = /^[a-zA-Z_][a-zA-Z0-9_]*$/;
 
 /** Endings that parsers of OpenMetrics keep for samples. */
-const RESERVED = /_(total|created|bucket|count|sum|info)$/;
+const RESERVED = /_(total|created|bucket|count|sum)$/;
 
 /** @throws InvalidOptionError when Prometheus would refuse the name of a metric or of its labels, or take it for another one */
-function checkMetric({ type, name, labels }: Metric): void {
+function checkMetric({ type, name, help, labels }: Metric): void {
+  if (typeof help !== 'string') throw new InvalidOptionError('help', help, `a sentence about ${name}`);
   if (!NAME.test(name)) throw new InvalidOptionError('name', name, 'letters, digits and _, the first one not a digit');
   const [, ending] = RESERVED.exec(name) ?? [];
   if (type === 'counter' && ending !== 'total') throw new InvalidOptionError('name', name, 'with the ending _total');

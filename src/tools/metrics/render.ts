@@ -16,31 +16,38 @@ export interface RenderedMetrics {
  */
 export function renderMetrics(families: Iterable<MetricFamily>, accept?: string | null): RenderedMetrics {
   const format = chooseFormat(accept);
-  const byName = new Map<string, MetricFamily[]>();
-  for (const family of families) {
-    const same = byName.get(family.name);
-    if (same === undefined) byName.set(family.name, [family]);
-    else if (same[0]!.type === family.type) same.push(family);
-  }
+  const joined = [...joinFamilies(families).values()];
+  const headOf = format.heads(joined);
   let body = '';
-  for (const [name, same] of byName) {
-    const samples = same.flatMap((family) => family.samples);
-    if (samples.length > 0) body += format.header(same[0]!) + samplesText(name, samples);
+  for (const family of joined) {
+    if (family.samples.size === 0) continue;
+    const { name, type } = headOf(family);
+    body += `# HELP ${name} ${format.helpText(family.help)}\n# TYPE ${name} ${type}\n`;
+    for (const [labels, { value }] of family.samples) {
+      if (typeof value === 'object') body += histogramText(family.name, labels, value, format);
+      else body += `${family.name}${labels === '' ? '' : `{${labels}}`} ${numberText(value)}\n`;
+    }
   }
   return { contentType: format.contentType, body: body + format.end };
 }
 
-/** A series that comes twice would make Prometheus refuse all: the first one counts. */
-function samplesText(name: string, samples: readonly MetricSample[]): string {
-  const seen = new Set<string>();
-  let text = '';
-  for (const { labels, value } of samples) {
-    let own = '';
-    for (const label in labels) own += `${own === '' ? '' : ','}${labelText(label, labels[label]!)}`;
-    if (seen.has(own) || (value as unknown) === null) continue; // JSON has null for Infinity
-    seen.add(own);
-    if (typeof value === 'object') text += histogramText(name, own, value);
-    else text += `${name}${own === '' ? '' : `{${own}}`} ${numberText(value)}\n`;
+/** All samples of a name, by the text of their labels. */
+interface JoinedFamily extends Omit<MetricFamily, 'samples'> {
+  readonly samples: Map<string, MetricSample>;
+}
+
+/** One family for each name. A series that comes twice would make Prometheus refuse all: the first one counts. */
+export function joinFamilies(families: Iterable<MetricFamily>): ReadonlyMap<string, JoinedFamily> {
+  const byName = new Map<string, JoinedFamily>();
+  for (const family of families) {
+    if (!byName.has(family.name)) byName.set(family.name, { ...family, samples: new Map() });
+    const { type, samples } = byName.get(family.name)!;
+    if (type !== family.type) continue;
+    for (const sample of family.samples) {
+      let own = '';
+      for (const label in sample.labels) own += `${own === '' ? '' : ','}${labelText(label, sample.labels[label]!)}`;
+      if (!samples.has(own) && (sample.value as unknown) !== null) samples.set(own, sample); // JSON has null for Infinity
+    }
   }
-  return text;
+  return byName;
 }

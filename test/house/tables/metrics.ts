@@ -7,7 +7,7 @@ const { api } = new FakeOpenTelemetry();
 export default {
   'quorate/metrics': {
     plain: `breakerMetrics cacheMetrics collector commitMetrics consoleLog countLines counter gauge histogram
-      limitMetrics logEvents logMetrics membershipMetrics pinoLog raftMetrics renderMetrics rpcMetrics
+      limitMetrics logEvents logMetrics membershipMetrics pinoLog raftMetrics registerMetrics renderMetrics rpcMetrics
       serverMetrics sessionMetrics storeMetrics transactionMetrics transportMetrics winstonLog`,
     rows: {
       Metrics: {

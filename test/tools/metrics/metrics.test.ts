@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { Histogram } from '../../../src/entries/core.js';
 import {
   collector,
   counter,
@@ -7,6 +8,7 @@ import {
   Metrics,
   renderMetrics,
   type Collector,
+  type Metric,
 } from '../../../src/entries/metrics.js';
 
 const jobs = (count: number): Collector<number> => ({
@@ -120,7 +122,7 @@ describe('Metrics', () => {
   });
 
   it('leaves out a counter that is NaN or negative, which OpenMetrics forbids', () => {
-    const metrics = new Metrics();
+    const metrics = new Metrics({ onError: () => {} });
     metrics.add(collector(() => NaN, [counter('a_total', 'A.', (a) => a), counter('b_total', 'B.', () => -1)]));
     expect(metrics.render().body).not.toMatch(/^[ab]_total/m);
   });
@@ -204,4 +206,88 @@ it('a name has one type, and a label stands once', () => {
   expect(() => metrics.add(collector(() => 1, [counter('runs_total', 'Runs.', ['worker'], () => [])]))).toThrow(
     'different names',
   );
+});
+
+describe('what a collector gives', () => {
+  const OPEN = 'application/openmetrics-text';
+  const counted = (limits: readonly number[], value = 3): Histogram => {
+    const values = new Histogram(limits);
+    values.add(value);
+    return values;
+  };
+
+  function scrape(shown: Metric[], accept?: string, read = (): unknown => 0) {
+    const errors: string[] = [];
+    const metrics = new Metrics({ onError: (error) => errors.push(String(error)) });
+    metrics.add(collector(read, shown));
+    const { body } = metrics.render(accept);
+    expect(body).toContain(`quorate_metrics_errors_total ${errors.length}\n`);
+    return { body, lines: linesOf(body).slice(0, -2), errors };
+  }
+
+  it.each(['42', '42.00', 42n])('may be the number %o', (value) => {
+    expect(scrape([gauge('a', 'A.', () => value)])).toMatchObject({ lines: ['a 42'], errors: [] });
+  });
+
+  it.each<[typeof gauge, string, () => unknown]>([
+    [gauge, 'a', () => ''],
+    [gauge, 'a', () => 'many'],
+    [gauge, 'a', () => new Date(0)],
+    [gauge, 'a', () => Promise.resolve(1)],
+    [gauge, 'a', () => Promise.reject(new Error('broken'))],
+    [counter, 'a_total', () => -1],
+    [counter, 'a_total', () => NaN],
+    [histogram, 'a', () => 1],
+    [histogram, 'a', () => ({})],
+    [histogram, 'a', () => ({ limits: [2, 1], within: [0, 0], count: 0, sum: 0 })],
+    [histogram, 'a', () => ({ limits: [1, 2], within: [2, 1], count: 3, sum: 0 })],
+  ])('is reported if it is not a value, and the other series stay (%#)', (make, name, read) => {
+    const wrong = make(name, 'A.', ['p'], () => [['x', read() as never], ['y', read() as never], ['z', null]]);
+    const { lines, errors } = scrape([wrong, gauge('b', 'B.', () => 1)]);
+    expect([lines, errors]).toEqual([['b 1'], [expect.stringContaining(`${name} is `)]]);
+  });
+
+  it('is reported if source or rows are promised, or a row has too few labels', () => {
+    const rejected = (): never => Promise.reject(new Error('broken')) as never;
+    expect(scrape([gauge('a', 'A.', () => null)], OPEN, rejected).errors).toEqual([expect.stringContaining('promise')]);
+    expect(scrape([gauge('a', 'A.', ['p'], rejected)]).errors).toEqual([expect.stringContaining('promise')]);
+    const { lines, errors } = scrape([gauge('a', 'A.', ['p'], () => [[1], ['x', 2]])]);
+    expect([lines, errors]).toEqual([['a{p="x"} 2'], [expect.stringContaining('a row of a')]]);
+  });
+
+  it('may be an info', () => {
+    expect(scrape([gauge('a_info', 'A.', ['version'], () => [['1.4', 1]])]).lines).toEqual(['a_info{version="1.4"} 1']);
+  });
+
+  it('may be a Histogram itself, with limits in any order, twice, and Infinity', () => {
+    expect(scrape([histogram('a', 'A.', () => counted([1e21, Infinity, 2.5, 5, 5]))]).lines).toEqual([
+      ...['2.5"} 0', '5.0"} 1', '1e+21"} 1', '+Inf"} 1'].map((end) => `a_bucket{le="${end}`),
+      'a_sum 3',
+      'a_count 1',
+    ]);
+    expect(() => new Histogram([NaN])).toThrow('limits');
+  });
+
+  it.each([counted([-1]), counted([1], -3)])('has no sum in OpenMetrics if that may shrink (%#)', (values) => {
+    const shown = [histogram('a', 'A.', () => values)];
+    expect(scrape(shown, OPEN).body).not.toMatch(/a_sum|a_count/);
+    expect(scrape(shown).body).toMatch(/a_sum .*\na_count 1/);
+  });
+
+  it.each([
+    ['a_total', gauge('a', 'A.', () => 1)],
+    ['a_total', histogram('a', 'A.', () => counted([1]))],
+    ['a_count_total', histogram('a', 'A.', () => counted([1]))],
+    ['a_total_total', counter('a_total', 'A.', () => 1)],
+    ['a_created_total', counter('a_total', 'A.', () => 1)],
+  ])('keeps the series %s where OpenMetrics would take it for a part of another metric (%#)', (name, other) => {
+    const shown = [counter(name, 'B.', () => 7), other];
+    expect(scrape(shown, OPEN).body).toContain(`# TYPE ${name} unknown\n${name} 7\n`);
+    expect(scrape(shown).body).toContain(`# TYPE ${name} counter\n`);
+  });
+
+  it('is refused without help, or with two types for a name', () => {
+    expect(() => scrape([gauge('a', undefined as never, () => 1)])).toThrow('help is undefined');
+    expect(() => scrape([gauge('a', 'A.', () => 1), histogram('a', 'A.', () => null)])).toThrow('must be gauge');
+  });
 });

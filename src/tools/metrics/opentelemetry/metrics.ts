@@ -1,6 +1,5 @@
 import { checkOptionKeys } from '../../../base/core/options.js';
-import type { MetricFamily, MetricSample } from '../family.js';
-import { limitText } from '../format.js';
+import { seriesOf, type MetricFamily } from '../family.js';
 import type { Metrics } from '../metrics.js';
 import { checkOpenTelemetry, type Attributes, type OpenTelemetryApi, type OpenTelemetryOptions } from './api.js';
 
@@ -37,7 +36,7 @@ export function exportMetrics(metrics: Metrics, api: OpenTelemetryApi, options?:
     (result) => {
       for (const { name, samples } of metrics.collect()) {
         for (const sample of samples) {
-          for (const [part, value, labels] of valuesOf(name, sample)) {
+          for (const [part, value, labels] of seriesOf(name, sample)) {
             const instrument = instruments.get(part);
             if (instrument !== undefined) result.observe(instrument, value, labels);
           }
@@ -50,16 +49,4 @@ export function exportMetrics(metrics: Metrics, api: OpenTelemetryApi, options?:
 
 function namesOf({ type, name }: MetricFamily): readonly string[] {
   return type === 'histogram' ? [`${name}_bucket`, `${name}_sum`, `${name}_count`] : [name];
-}
-
-function* valuesOf(name: string, { labels, value }: MetricSample): Generator<[string, number, Attributes]> {
-  if (typeof value === 'number') {
-    yield [name, value, labels];
-    return;
-  }
-  const { limits, within, count, sum } = value;
-  for (const [i, limit] of limits.entries()) yield [`${name}_bucket`, within[i]!, { ...labels, le: limitText(limit) }];
-  yield [`${name}_bucket`, count, { ...labels, le: '+Inf' }];
-  yield [`${name}_sum`, sum, labels];
-  yield [`${name}_count`, count, labels];
 }

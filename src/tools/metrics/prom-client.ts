@@ -1,0 +1,101 @@
+import { InvalidOptionError } from '../../base/core/errors.js';
+import { seriesOf, type Labels, type MetricFamily } from './family.js';
+import { chooseFormat, familyName, namesKept, type Format, type Named } from './format.js';
+import type { Metrics } from './metrics.js';
+import { joinFamilies } from './render.js';
+
+/** A `Registry` of the package `prom-client`, as far as it is used here. */
+export interface PromClientRegistry {
+  readonly contentType: string;
+  registerMetric(metric: never): void;
+  removeSingleMetric(name: string): void;
+  getMetricsAsArray(): readonly { readonly name: string; readonly type: unknown }[];
+}
+
+/**
+ * Shows all metrics in a registry of `prom-client`, too: `registerMetrics(metrics, register)`. Collectors that are added or removed later
+ * follow. They are read once for each scrape.
+ *
+ * @returns a function that takes them out of the registry
+ * @throws InvalidOptionError if the registry has one of the names; `metrics.add` then throws likewise
+ */
+export function registerMetrics(metrics: Metrics, registry: PromClientRegistry): () => void {
+  if (typeof (registry as Partial<PromClientRegistry> | undefined)?.registerMetric !== 'function')
+    throw new InvalidOptionError('registry', registry, 'a Registry of prom-client, such as its export register');
+  const registered = new Map<string, object>();
+  let scrape: Promise<Scrape> | undefined;
+  // The registry asks for all its metrics in one turn.
+  const read = (): Promise<Scrape> =>
+    (scrape ??= Promise.resolve().then(() => {
+      scrape = undefined;
+      const families = joinFamilies(metrics.collect());
+      const format = chooseFormat(registry.contentType);
+      return { families, format, headOf: format.heads([...families.values()]) };
+    }));
+  const show = (wanted: ReadonlyMap<string, Described>): void => {
+    const added = [...wanted.values()].filter(({ name }) => !registered.has(name));
+    const ours = new Set(registered.values());
+    checkNames(added, registry.getMetricsAsArray().filter((metric) => !ours.has(metric)) as Named[]);
+    for (const name of registered.keys()) {
+      if (wanted.has(name)) continue;
+      registered.delete(name);
+      registry.removeSingleMetric(name);
+    }
+    for (const metric of added) {
+      registered.set(metric.name, standIn(metric, read));
+      registry.registerMetric(registered.get(metric.name) as never);
+    }
+  };
+  const stop = metrics.follow(show);
+  return () => {
+    stop();
+    show(new Map());
+  };
+}
+
+type Described = Omit<MetricFamily, 'samples'>;
+
+/** All values at one time, and how the registry writes them. */
+interface Scrape {
+  readonly families: ReturnType<typeof joinFamilies>;
+  readonly format: Format;
+  readonly headOf: ReturnType<Format['heads']>;
+}
+
+/** @throws InvalidOptionError */
+function checkNames(added: readonly Named[], others: readonly Named[]): void {
+  const namesOf = (metric: Named): string[] => [familyName(metric), ...namesKept(metric)];
+  const taken = new Map(others.flatMap((other) => namesOf(other).map((name) => [name, other.name])));
+  for (const metric of added) {
+    const other = taken.get(namesOf(metric).find((name) => taken.has(name)) ?? '');
+    if (other !== undefined) throw new InvalidOptionError('name', metric.name, `another name: the registry has ${other}`);
+  }
+}
+
+/** What a registry takes for a metric of its own. */
+function standIn(metric: Described, read: () => Promise<Scrape>): object {
+  const { name, help, type } = metric;
+  const valuesOf = ({ families }: Scrape, format?: Format): { metricName?: string; labels: Labels; value: number }[] =>
+    Array.from(families.get(name)?.samples.values() ?? []).flatMap((sample) =>
+      Array.from(seriesOf(name, sample, format?.hasSum), ([metricName, value, labels]) => ({
+        ...(type === 'histogram' && { metricName }),
+        labels,
+        value,
+      })),
+    );
+  return {
+    type,
+    help,
+    get name() {
+      return name;
+    },
+    // For OpenMetrics the registry cuts `_total` from the name of a counter, for good.
+    set name(_) {},
+    get: async () => ({ name, help, type, aggregator: 'sum', values: valuesOf(await read()) }),
+    async getForPromString() {
+      const scrape = await read();
+      return { ...scrape.headOf(metric), help, values: valuesOf(scrape, scrape.format) };
+    },
+    reset() {},
+  };
+}
