@@ -1,6 +1,6 @@
-import type { SchemaResult, StandardSchema } from '../core/standard-schema.js';
-import { pathOf, readingsOf } from './readings.js';
-import { isGroup, isSame, keyOf, replacerOf, valueAt, type Path } from './tree.js';
+import type { StandardSchema } from '../core/standard-schema.js';
+import { attempt, pathOf, readingsOf, textsIn } from './readings.js';
+import { isSame, keyOf, replacerOf, valueAt, type Path } from './tree.js';
 
 /** A text among the settings, and what the schema made of it. */
 interface Text {
@@ -29,7 +29,8 @@ export async function pastFallbacks<Value>(
   read: unknown,
   value: Value,
 ): Promise<{ readonly value: Value; readonly replaced: readonly Path[] }> {
-  let left = await swallowed(schema, read, changedTexts(read, value, []));
+  const texts = textsIn(read, []).map(([path, text]) => ({ path, readings: readingsOf(text), output: valueAt(value, path) }));
+  let left = await swallowed(schema, read, texts.filter(({ readings, output }) => readings[0] !== output));
   for (const pick of ROUNDS) {
     if (left.length === 0) break;
     const tried = await attempt(schema, replaced(read, left, pick));
@@ -51,13 +52,6 @@ export async function pastFallbacks<Value>(
   return { value, replaced: lost.map(({ path }) => path) };
 }
 
-/** The texts that are something else in the output. */
-function changedTexts(read: unknown, output: unknown, path: Path): Text[] {
-  if (typeof read === 'string') return read === output ? [] : [{ path, readings: readingsOf(read), output }];
-  if (!Array.isArray(read) && !isGroup(read)) return [];
-  return Object.entries(read).flatMap(([name, part]) => changedTexts(part, valueAt(output, [name]), [...path, name]));
-}
-
 /** Those texts for which nonsense gives the same output. The others were transformed. */
 async function swallowed(schema: StandardSchema, read: unknown, texts: readonly Text[]): Promise<readonly Text[]> {
   if (texts.length === 0) return [];
@@ -69,19 +63,14 @@ async function swallowed(schema: StandardSchema, read: unknown, texts: readonly 
     return texts.filter(({ path, output }) => isSame(valueAt(result.value, path), output));
   const refused = new Set(result.issues.map((issue) => keyOf(pathOf(issue))));
   const others = texts.filter(({ path }) => !path.some((_, i) => refused.has(keyOf(path.slice(0, i + 1)))));
-  return others.length === texts.length ? [] : swallowed(schema, read, others);
+  if (others.length < texts.length) return swallowed(schema, read, others);
+  if (texts.length === 1) return [];
+  // It threw, or did not say where.
+  const half = texts.length >> 1;
+  return [...(await swallowed(schema, read, texts.slice(0, half))), ...(await swallowed(schema, read, texts.slice(half)))];
 }
 
 function replaced(read: unknown, texts: readonly Text[], pick: (readings: readonly unknown[]) => unknown): unknown {
   const replaceAt = replacerOf();
   return texts.reduce((all, { path, readings }) => replaceAt(all, path, pick(readings)), read);
-}
-
-/** A transform may throw when it gets another type than it expects. */
-async function attempt<Value>(schema: StandardSchema<unknown, Value>, read: unknown): Promise<SchemaResult<Value>> {
-  try {
-    return await schema['~standard'].validate(read);
-  } catch {
-    return { issues: [] };
-  }
 }

@@ -1,6 +1,6 @@
 import type { SchemaIssue, SchemaResult, StandardSchema } from '../core/standard-schema.js';
 import type { ConfigValues } from './source.js';
-import { replacerOf, valueAt, type Path } from './tree.js';
+import { isGroup, replacerOf, valueAt, type Path } from './tree.js';
 
 const NUMBER = /^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i;
 const SWITCHES: Readonly<Record<string, boolean>> = {
@@ -86,6 +86,7 @@ export async function check<Output>(
 ): Promise<Checked<Output>> {
   let read: unknown = settings;
   const trials = new Map<string, Trial>();
+  const fitted = new Set<string>();
   for (;;) {
     // A schema may answer with any thenable.
     const result = await schema['~standard'].validate(read);
@@ -103,6 +104,63 @@ export async function check<Output>(
       read = replaceAt(read, path, rename(reading, path));
       isOther = true;
     }
-    if (!isOther) return { result, read };
+    if (isOther) continue;
+    const [first = ''] = complaints.keys();
+    const fitting = first === '' || fitted.has(first) ? undefined : await fitGroup(schema, read, pathOf(complaints.get(first)!));
+    fitted.add(first);
+    if (fitting === undefined) return { result, read };
+    read = fitting;
+  }
+}
+
+/** How many combinations of readings are tried for one group. */
+const MAX_COMBINATIONS = 1024;
+
+/** A union refuses a group as a whole, and does not say which text is wrong. Finds readings of its texts with which the group fits. */
+async function fitGroup(schema: StandardSchema, read: unknown, group: Path): Promise<unknown> {
+  const value = valueAt(read, group);
+  if (typeof value === 'string') return undefined;
+  const texts = textsIn(value, group).map(([path, text]) => ({ path, readings: likeliestFirst(readingsOf(text)) }));
+  if (texts.length === 0) return undefined;
+  const isInGroup = (issue: SchemaIssue): boolean => group.every((name, i) => (pathOf(issue)[i] ?? name) === name);
+  let left = MAX_COMBINATIONS;
+  for (let changes = 0; changes <= texts.length; changes++) {
+    for (const combination of combinations(texts.map(({ readings }) => readings), changes)) {
+      if (left-- === 0) return undefined;
+      const replaceAt = replacerOf();
+      const tried = texts.reduce((all, { path }, i) => replaceAt(all, path, combination.get(i) ?? texts[i]!.readings[0]), read);
+      const { issues } = await attempt(schema, tried);
+      if (issues === undefined || (issues.length > 0 && !issues.some(isInGroup))) return tried;
+    }
+  }
+  return undefined;
+}
+
+/** What looks like a number or a boolean most often is one. */
+function likeliestFirst([text, ...others]: readonly unknown[]): unknown[] {
+  return [...others.slice(0, -1), text, others.at(-1)];
+}
+
+/** All ways to take another reading than the first for so many texts, by the index of the text. */
+function* combinations(texts: readonly unknown[][], changes: number, from = 0): Generator<Map<number, unknown>> {
+  if (changes === 0) return yield new Map();
+  for (let at = from; at < texts.length; at++)
+    for (const reading of texts[at]!.slice(1))
+      for (const others of combinations(texts, changes - 1, at + 1)) yield others.set(at, reading);
+}
+
+/** All texts in a value, with their paths. */
+export function textsIn(value: unknown, path: Path): [Path, string][] {
+  if (typeof value === 'string') return [[path, value]];
+  if (!Array.isArray(value) && !isGroup(value)) return [];
+  return Object.entries(value).flatMap(([name, part]) => textsIn(part, [...path, name]));
+}
+
+/** What a schema says of a guess. A transform may throw when it gets another type than it expects. */
+export async function attempt<Value>(schema: StandardSchema<unknown, Value>, read: unknown): Promise<SchemaResult<Value>> {
+  try {
+    return await schema['~standard'].validate(read);
+  } catch {
+    return { issues: [] };
   }
 }

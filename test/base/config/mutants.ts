@@ -165,6 +165,20 @@ export const configMutants: readonly Mutant[] = [
     replace: '',
   },
   {
+    name: 'a variable with a default takes a setting of a similar name',
+    suite: 'test/base/config/shell-forms.test.ts',
+    file: 'base/config/references.ts',
+    find: "if (operator !== '') return null;",
+    replace: '',
+  },
+  {
+    name: 'a transformed text is taken for one that a fallback swallowed',
+    suite: 'test/base/config/names.test.ts',
+    file: 'base/config/fallbacks.ts',
+    find: 'if (texts.length === 0) return [];',
+    replace: 'if (texts.length >= 0) return texts;',
+  },
+  {
     name: 'a long value stays in a message the second time',
     suite: 'test/base/config/rare-cases.test.ts',
     file: 'base/config/build.ts',

@@ -44,6 +44,22 @@ describe('names match, and ignored ones are listed', () => {
   });
 });
 
+describe('texts in a union of groups', () => {
+  const server = z.object({ port: z.number(), pin: z.string(), isOn: z.boolean(), hosts: z.array(z.string()) });
+  const union = z.union([z.object({ url: z.string() }), server]);
+  const given = { S_A__PORT: '80', S_A__PIN: '1234', S_A__IS_ON: '1', S_A__HOSTS: 'x' };
+
+  it('are converted where the schema wants no text', async () => {
+    expect(await read(union, variables(given))).toEqual([{ port: 80, pin: '1234', isOn: true, hosts: ['x'] }, []]);
+    await expect(read(union, variables({ ...given, S_A__PORT: 'many' }))).rejects.toThrow('a (environment)');
+  });
+
+  it('are tried in a limited number of ways', async () => {
+    const texts = Array.from({ length: 50 }, () => '1');
+    await expect(read(union, defaults({ a: { texts } }))).rejects.toThrow('a (defaults)');
+  });
+});
+
 describe('the keys of a record', () => {
   const tenants = z.record(z.string(), limits);
   const variable = variables({ S_A__BIG_CORP__MAX_SIZE: '5' });
@@ -72,6 +88,12 @@ describe('a fallback of the schema', () => {
     [z.array(z.string()).catch([]), 'x,y', ['x', 'y'], []],
     [z.number().optional().catch(undefined), '5', 5, []],
     [group, { host: 'db', port: '5' }, { host: 'db', port: 5 }, []],
+    [
+      z.object({ port: z.number().catch(80), name: z.preprocess((text: string) => text.trim(), z.string()) }),
+      { port: '5', name: ' x' },
+      { port: 5, name: 'x' },
+      [],
+    ],
     [z.number().catch(80), 'many', 80, ['a']],
     [seconds, '5', 5000, []],
   ])('does not swallow a text in silence (%#)', async (schema, a, value, ignored) => {
