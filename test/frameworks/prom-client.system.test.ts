@@ -19,7 +19,11 @@ installFrameworks();
 const { AggregatorRegistry, Counter, Gauge, Registry } = await import('prom-client');
 
 const of = (...shown: Metric[]) => collector((): unknown => 0, shown);
-const seriesOf = (text: string): string[] => text.split('\n').filter((line) => !/^(#|$)/.test(line)).sort();
+const seriesOf = (text: string): string[] =>
+  text
+    .split('\n')
+    .filter((line) => !/^(#|$)/.test(line))
+    .sort();
 
 function setUp(contentType: string = Registry.PROMETHEUS_CONTENT_TYPE) {
   const registry = new Registry();
@@ -38,7 +42,12 @@ describe.each([Registry.PROMETHEUS_CONTENT_TYPE, Registry.OPENMETRICS_CONTENT_TY
   it('has its own series and those of render, at each scrape', async () => {
     const { registry, metrics } = setUp(type);
     metrics.add(cacheMetrics(new Cache()), { cache: 'b' });
-    metrics.add(of(gauge('jobs', 'Now.', () => 1), counter('jobs_total', 'Ever.', () => 2)));
+    metrics.add(
+      of(
+        gauge('jobs', 'Now.', () => 1),
+        counter('jobs_total', 'Ever.', () => 2),
+      ),
+    );
     metrics.add(of(histogram('skew_seconds', 'Skew.', () => new Histogram([-1, 1]))));
     const { body } = metrics.render(type);
     for (const text of [await registry.metrics(), await registry.metrics()]) {
@@ -77,7 +86,10 @@ describe.each([Registry.PROMETHEUS_CONTENT_TYPE, Registry.OPENMETRICS_CONTENT_TY
     async (metric) => {
       const { registry, metrics, unregister } = setUp(type);
       const before = await registry.metrics();
-      const both = of(gauge('harmless', 'A.', () => 1), metric);
+      const both = of(
+        gauge('harmless', 'A.', () => 1),
+        metric,
+      );
       expect(() => metrics.add(both)).toThrow('the registry has orders');
       expect(await registry.metrics()).toBe(before);
       unregister();

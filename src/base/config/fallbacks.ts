@@ -29,8 +29,16 @@ export async function pastFallbacks<Value>(
   read: unknown,
   value: Value,
 ): Promise<{ readonly value: Value; readonly replaced: readonly Path[] }> {
-  const texts = textsIn(read, []).map(([path, text]) => ({ path, readings: readingsOf(text), output: valueAt(value, path) }));
-  let left = await swallowed(schema, read, texts.filter(({ readings, output }) => readings[0] !== output));
+  const texts = textsIn(read, []).map(([path, text]) => ({
+    path,
+    readings: readingsOf(text),
+    output: valueAt(value, path),
+  }));
+  let left = await swallowed(
+    schema,
+    read,
+    texts.filter(({ readings, output }) => readings[0] !== output),
+  );
   for (const pick of ROUNDS) {
     if (left.length === 0) break;
     const tried = await attempt(schema, replaced(read, left, pick));
@@ -67,7 +75,10 @@ async function swallowed(schema: StandardSchema, read: unknown, texts: readonly 
   if (texts.length === 1) return [];
   // It threw, or did not say where.
   const half = texts.length >> 1;
-  return [...(await swallowed(schema, read, texts.slice(0, half))), ...(await swallowed(schema, read, texts.slice(half)))];
+  return [
+    ...(await swallowed(schema, read, texts.slice(0, half))),
+    ...(await swallowed(schema, read, texts.slice(half))),
+  ];
 }
 
 function replaced(read: unknown, texts: readonly Text[], pick: (readings: readonly unknown[]) => unknown): unknown {

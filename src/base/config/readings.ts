@@ -106,7 +106,8 @@ export async function check<Output>(
     }
     if (isOther) continue;
     const [first = ''] = complaints.keys();
-    const fitting = first === '' || fitted.has(first) ? undefined : await fitGroup(schema, read, pathOf(complaints.get(first)!));
+    const fitting =
+      first === '' || fitted.has(first) ? undefined : await fitGroup(schema, read, pathOf(complaints.get(first)!));
     fitted.add(first);
     if (fitting === undefined) return { result, read };
     read = fitting;
@@ -125,10 +126,16 @@ async function fitGroup(schema: StandardSchema, read: unknown, group: Path): Pro
   const isInGroup = (issue: SchemaIssue): boolean => group.every((name, i) => (pathOf(issue)[i] ?? name) === name);
   let left = MAX_COMBINATIONS;
   for (let changes = 0; changes <= texts.length; changes++) {
-    for (const combination of combinations(texts.map(({ readings }) => readings), changes)) {
+    for (const combination of combinations(
+      texts.map(({ readings }) => readings),
+      changes,
+    )) {
       if (left-- === 0) return undefined;
       const replaceAt = replacerOf();
-      const tried = texts.reduce((all, { path }, i) => replaceAt(all, path, combination.get(i) ?? texts[i]!.readings[0]), read);
+      const tried = texts.reduce(
+        (all, { path }, i) => replaceAt(all, path, combination.get(i) ?? texts[i]!.readings[0]),
+        read,
+      );
       const { issues } = await attempt(schema, tried);
       if (issues === undefined || (issues.length > 0 && !issues.some(isInGroup))) return tried;
     }
@@ -143,8 +150,8 @@ function likeliestFirst([text, ...others]: readonly unknown[]): unknown[] {
 
 /** All ways to take another reading than the first for so many texts, by the index of the text. */
 function* combinations(texts: readonly unknown[][], changes: number, from = 0): Generator<Map<number, unknown>> {
-  if (changes === 0) return yield new Map();
-  for (let at = from; at < texts.length; at++)
+  if (changes === 0) yield new Map();
+  for (let at = from; changes > 0 && at < texts.length; at++)
     for (const reading of texts[at]!.slice(1))
       for (const others of combinations(texts, changes - 1, at + 1)) yield others.set(at, reading);
 }
@@ -157,7 +164,10 @@ export function textsIn(value: unknown, path: Path): [Path, string][] {
 }
 
 /** What a schema says of a guess. A transform may throw when it gets another type than it expects. */
-export async function attempt<Value>(schema: StandardSchema<unknown, Value>, read: unknown): Promise<SchemaResult<Value>> {
+export async function attempt<Value>(
+  schema: StandardSchema<unknown, Value>,
+  read: unknown,
+): Promise<SchemaResult<Value>> {
   try {
     return await schema['~standard'].validate(read);
   } catch {

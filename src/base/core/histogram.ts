@@ -25,7 +25,7 @@ export class Histogram {
   /** @param limits - in any order @throws InvalidOptionError */
   constructor(limits: readonly number[]) {
     if (limits.some((limit) => typeof limit !== 'number' || Number.isNaN(limit)))
- throw new InvalidOptionError('limits', limits, 'numbers');
+      throw new InvalidOptionError('limits', limits, 'numbers');
     this.#limits = [...new Set(limits)].sort((a, b) => a - b);
     this.#counts = new Float64Array(this.#limits.length + 1);
   }

@@ -32,7 +32,8 @@ export function winstonLog(logger: { log(level: string, text: string, fields?: o
     const level = levels[given] ?? given;
     const shown = fields && visibleFields(fields, 'message');
     // Behind a text with a placeholder winston drops the fields, but it takes a whole line as it is.
-    if (PLACEHOLDER.test(message)) (logger as unknown as { log(line: object): unknown }).log({ ...shown, level, message });
+    if (PLACEHOLDER.test(message))
+      (logger as unknown as { log(line: object): unknown }).log({ ...shown, level, message });
     else logger.log(level, message, shown);
   };
 }

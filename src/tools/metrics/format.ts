@@ -20,7 +20,9 @@ export interface Format {
 /** The text format of Prometheus, version 0.0.4, which all scrapers take. */
 const textFormat: Format = {
   contentType: 'text/plain; version=0.0.4; charset=utf-8',
-  heads: () => ({ name, type }) => ({ name, type }),
+  heads:
+    () =>
+    ({ name, type }) => ({ name, type }),
   helpText: (help) => help.replaceAll('\\', '\\\\').replaceAll('\n', '\\n'),
   hasSum: () => true,
   end: '',

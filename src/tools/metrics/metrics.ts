@@ -98,7 +98,8 @@ export class Metrics {
     for (const metric of entry.collector.metrics) {
       checkMetric(metric);
       const { type } = entry.collector.metrics.find(({ name }) => name === metric.name)!;
-      if (type !== metric.type) throw new InvalidOptionError('type', metric.type, `${type}: ${metric.name} is there twice`);
+      if (type !== metric.type)
+        throw new InvalidOptionError('type', metric.type, `${type}: ${metric.name} is there twice`);
       checkLabels([...Object.keys(entry.labels), ...metric.labels]);
       this.#checkOthers(metric, entry.key);
     }

@@ -68,7 +68,8 @@ function checkNames(added: readonly Named[], others: readonly Named[]): void {
   const taken = new Map(others.flatMap((other) => namesOf(other).map((name) => [name, other.name])));
   for (const metric of added) {
     const other = taken.get(namesOf(metric).find((name) => taken.has(name)) ?? '');
-    if (other !== undefined) throw new InvalidOptionError('name', metric.name, `another name: the registry has ${other}`);
+    if (other !== undefined)
+      throw new InvalidOptionError('name', metric.name, `another name: the registry has ${other}`);
   }
 }
 

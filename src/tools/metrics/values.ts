@@ -6,7 +6,10 @@ import type { Metric } from './metric.js';
 const DECIMAL = /^\s*[-+]?(?:\d+\.?\d*|\.\d+)(?:e[-+]?\d+)?\s*$/i;
 
 /** What a metric shows of a value; nothing for `null` and `undefined`. @throws InvalidOptionError */
-export function checkedValue({ type, name }: Pick<Metric, 'type' | 'name'>, value: unknown): number | HistogramStatus | undefined {
+export function checkedValue(
+  { type, name }: Pick<Metric, 'type' | 'name'>,
+  value: unknown,
+): number | HistogramStatus | undefined {
   if (value === null || value === undefined) return undefined;
   checkNotPromised(name, value);
   if (type === 'histogram') return checkedHistogram(name, value);
@@ -21,7 +24,11 @@ export function checkNotPromised<Value>(name: string, value: Value): Value {
   if (typeof (value as Partial<PromiseLike<unknown>> | null | undefined)?.then !== 'function') return value;
   // Other thenables, such as the queries of an ORM, would start now.
   if (Object.prototype.toString.call(value) === '[object Promise]') (value as Promise<unknown>).catch(() => {});
-  throw new InvalidOptionError(name, value, 'known at once, not a promise: load it in the background, and return the last result');
+  throw new InvalidOptionError(
+    name,
+    value,
+    'known at once, not a promise: load it in the background, and return the last result',
+  );
 }
 
 function checkedHistogram(name: string, value: object & { status?: () => unknown }): HistogramStatus {
@@ -34,7 +41,8 @@ function checkedHistogram(name: string, value: object & { status?: () => unknown
     [...within, count].every((each, i) => Number.isInteger(each) && each >= (within[i - 1] ?? 0)) &&
     typeof sum === 'number' &&
     !Number.isNaN(sum);
-  if (!isValid) throw new InvalidOptionError(name, value, 'a Histogram or its status(), with ascending limits and counts');
+  if (!isValid)
+    throw new InvalidOptionError(name, value, 'a Histogram or its status(), with ascending limits and counts');
   // The bucket +Inf is always written.
   const end = limits.at(-1) === Infinity ? -1 : limits.length;
   return { limits: limits.slice(0, end), within: within.slice(0, end), count, sum };

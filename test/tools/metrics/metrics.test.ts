@@ -242,7 +242,11 @@ describe('what a collector gives', () => {
     [histogram, 'a', () => ({ limits: [2, 1], within: [0, 0], count: 0, sum: 0 })],
     [histogram, 'a', () => ({ limits: [1, 2], within: [2, 1], count: 3, sum: 0 })],
   ])('is reported if it is not a value, and the other series stay (%#)', (make, name, read) => {
-    const wrong = make(name, 'A.', ['p'], () => [['x', read() as never], ['y', read() as never], ['z', null]]);
+    const wrong = make(name, 'A.', ['p'], () => [
+      ['x', read() as never],
+      ['y', read() as never],
+      ['z', null],
+    ]);
     const { lines, errors } = scrape([wrong, gauge('b', 'B.', () => 1)]);
     expect([lines, errors]).toEqual([['b 1'], [expect.stringContaining(`${name} is `)]]);
   });
