@@ -50,7 +50,12 @@ export function encodeKeepingSurrogates(text: string, bytes: Uint8Array, start: 
 
 /** Whether {@link encodeKeepingSurrogates} changes a text. */
 export function losesSurrogate(text: string): boolean {
-  return text.length > MAX_SURROGATE_TEXT && LONE_SURROGATE.test(text);
+  return text.length > MAX_SURROGATE_TEXT && !isWellFormed(text);
+}
+
+/** Whether a text has no lone surrogate. The method of the platform is faster, and older browsers lack it. */
+export function isWellFormed(text: string & { isWellFormed?(): boolean }): boolean {
+  return text.isWellFormed?.() ?? !LONE_SURROGATE.test(text);
 }
 
 /** The text of the bytes from `start` to `end`; undefined when they are neither UTF-8 nor what our encoder writes. */

@@ -58,7 +58,7 @@ function problemOf(holder: Holder, key: string, value: unknown): string | undefi
     case 'undefined':
       return Array.isArray(holder) ? 'is undefined; only fields of objects may be, and those are left out' : undefined;
     case 'object':
-      if (value === null) return holder[key] instanceof Date ? 'is an invalid Date' : undefined;
+      if (value === null) return typeOf(holder[key]) === 'Date' ? 'is an invalid Date' : undefined;
       return Array.isArray(value) ? undefined : problemOfObject(value, holder[key]);
     default:
       return `is a ${typeof value}, which JSON cannot hold`;
@@ -72,7 +72,12 @@ function problemOfObject(value: object, original: unknown): string | undefined {
     const remedy = "send base64, or use MessagePack (httpClient: type: 'application/msgpack', except in streams)";
     return `is binary, and JSON has no bytes: ${remedy}`;
   }
-  const type = Object.prototype.toString.call(value).slice('[object '.length, -1);
+  const type = typeOf(value);
   const keepsFields = type === 'Object' || (type !== 'Error' && Object.keys(value).length > 0);
   return keepsFields ? undefined : `is of type ${type}, which JSON cannot hold; send an array or a plain object`;
+}
+
+/** Such as `Map`, also for objects of another realm. */
+function typeOf(value: unknown): string {
+  return Object.prototype.toString.call(value).slice('[object '.length, -1);
 }

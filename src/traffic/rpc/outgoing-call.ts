@@ -45,6 +45,13 @@ export interface CalledMethod {
   readonly method: Method;
 }
 
+/** Who reads what a server streams. */
+export interface ItemReader {
+  readonly onItems: (items: AsyncIterable<unknown>) => void;
+  /** Settles when it has ended, with the error that it got. */
+  readonly done: Promise<void>;
+}
+
 /** A call on its way out, as the middleware of a client sees it. */
 export class OutgoingCall implements Call {
   readonly service: string;
@@ -60,7 +67,7 @@ export class OutgoingCall implements Call {
   /** Which side sends a stream. */
   readonly stream: StreamKind;
   /** Takes what the server streams. @internal */
-  onItems: ((items: AsyncIterable<unknown>) => void) | undefined = undefined;
+  reader: ItemReader | undefined = undefined;
   /** Whether a server has begun with its streams, so that it cannot be repeated. @internal */
   isTaken = false;
 

@@ -1,4 +1,5 @@
 import { NotEncodableError, pathTo } from '../../base/codec/encode-error.js';
+import { isWellFormed } from '../../base/codec/utf8.js';
 import { isBytes } from '../../base/core/bytes.js';
 import { isPlain } from '../../base/core/is-plain.js';
 import { LONE_SURROGATE } from './whole-texts.js';
@@ -102,7 +103,7 @@ function problemOfScalar(type: string, value: unknown): string | undefined {
       return isBytes(value) ? undefined : 'must be a Uint8Array';
     case 'string':
       if (typeof value !== 'string') return 'must be a string';
-      return /\p{Surrogate}/u.test(value) ? LONE_SURROGATE : undefined;
+      return isWellFormed(value) ? undefined : LONE_SURROGATE;
     case 'double':
     case 'float':
       if (typeof value !== 'number') return 'must be a number';

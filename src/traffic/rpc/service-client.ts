@@ -1,6 +1,6 @@
 import { ClosedError, InvalidOptionError } from '../../base/core/errors.js';
 import { checkOptionKeys, checkOptions } from '../../base/core/options.js';
-import { checkSignal, withAnySignal } from '../../base/waiting/index.js';
+import { checkSignal, deferred, withAnySignal } from '../../base/waiting/index.js';
 import { isPromise } from '../../io/driver/check-methods.js';
 import {
   checkedItems,
@@ -8,14 +8,16 @@ import {
   isUnchecked,
   streamsInput,
   streamsOutput,
+  type AnySchema,
   type CheckedOutputOf,
   type InputOf,
   type Method,
   type Methods,
   type ServiceDefinition,
 } from './contract.js';
+import { noteCallError } from './errors.js';
 import { compose, type Handler, type Middleware } from './middleware.js';
-import { OutgoingCall, type CallOptions } from './outgoing-call.js';
+import { OutgoingCall, type CallOptions, type ItemReader } from './outgoing-call.js';
 import { Head } from './wire.js';
 
 /** A function for each method of a service: `await stock.reserve({ item: 'a' }, { timeoutMs: 100 })`. */
@@ -58,14 +60,14 @@ function callOf(service: string, name: string, method: Method, settings: ClientS
   const { timeoutMs, middleware, send } = settings;
   const { output, stream } = method;
   const isStream = streamsOutput(stream);
-  const handler = compose(middleware, isStream ? send : checked(method, send));
+  const handler = compose(middleware, isStream ? untilRead(send) : checked(method, send));
   const path = `${service}/${name}`;
   const called = { service, name, head: new Head(path), method };
-  const begin: Begin = (input, options, onItems) => {
+  const begin: Begin = (input, options, reader) => {
     try {
       const call = new OutgoingCall(called, timeoutMs, options);
       if (streamsInput(stream)) checkItems(input);
-      call.onItems = onItems;
+      call.reader = reader;
       const result = handler(input, call);
       return result instanceof Promise ? result : Promise.resolve(result); // middleware may have answered
     } catch (error) {
@@ -80,11 +82,10 @@ function callOf(service: string, name: string, method: Method, settings: ClientS
       return hasTwo ? withBothSignals(begin, input, options) : begin(input, options);
     };
   }
-  return (input, options) =>
-    checkedItems(itemsOf(begin, input, checkOptionKeys(path, options, CALL_KEYS)), output, 'output');
+  return (input, options) => itemsOf(begin, output, input, checkOptionKeys(path, options, CALL_KEYS));
 }
 
-type Begin = (input: unknown, options?: CallOptions, onItems?: OutgoingCall['onItems']) => Promise<unknown>;
+type Begin = (input: unknown, options?: CallOptions, reader?: ItemReader) => Promise<unknown>;
 
 /** A call that has a signal of its own, and belongs to another one, ends with the first of them. */
 async function withBothSignals(begin: Begin, input: unknown, options: CallOptions): Promise<unknown> {
@@ -93,20 +94,43 @@ async function withBothSignals(begin: Begin, input: unknown, options: CallOption
 }
 
 /** What a server streams, from when it is first read. */
-async function* itemsOf(begin: Begin, input: unknown, options: CallOptions = {}): AsyncGenerator<unknown, void> {
+async function* itemsOf(
+  begin: Begin,
+  schema: AnySchema,
+  input: unknown,
+  options: CallOptions = {},
+): AsyncGenerator<unknown, void> {
   const left = new AbortController();
+  const read = deferred();
   let ended: Promise<unknown>;
-  const opened = new Promise<AsyncIterable<unknown>>((resolve, reject) => {
+  const opened = new Promise<AsyncIterable<unknown>>((onItems, reject) => {
     const signals = [checkSignal(options.signal), checkSignal(options.within?.signal), left.signal];
-    ended = withAnySignal(signals, (signal) => begin(input, { ...options, signal }, resolve));
+    const reader = { onItems, done: read.promise };
+    ended = withAnySignal(signals, (signal) => begin(input, { ...options, signal }, reader));
     ended.catch(reject);
   });
   try {
-    yield* await opened;
+    yield* checkedItems(await opened, schema, 'output');
+    read.resolve();
     await ended!;
+  } catch (error) {
+    noteCallError(error);
+    read.promise.catch(() => {}); // nobody waits for it if the call has failed first
+    read.reject(error);
+    left.abort(error);
+    throw error;
   } finally {
+    read.resolve();
     left.abort(new ClosedError('the stream, whose reader has left,'));
   }
+}
+
+/** For middleware, a stream ends when its reader has all items: one of them may yet be refused. */
+function untilRead(send: ClientSettings['send']): Handler<OutgoingCall> {
+  return async (input, call) => {
+    await send(input, call);
+    await call.reader!.done;
+  };
 }
 
 function checkItems(items: unknown): void {
@@ -120,7 +144,12 @@ function checkItems(items: unknown): void {
 function checked({ output: schema }: Method, send: ClientSettings['send']): Handler<OutgoingCall> {
   if (isUnchecked(schema)) return send;
   return async (input, call) => {
-    const value = checkValue(schema, await send(input, call), 'output');
-    return isPromise(value) ? await value : value;
+    try {
+      const value = checkValue(schema, await send(input, call), 'output');
+      return isPromise(value) ? await value : value;
+    } catch (error) {
+      noteCallError(error);
+      throw error;
+    }
   };
 }

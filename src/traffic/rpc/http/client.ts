@@ -181,7 +181,7 @@ async function callWithStreams(
   sender: Sender,
   over: AbortController,
 ): Promise<unknown> {
-  const { stream: kind, onItems } = call;
+  const [kind, onItems] = [call.stream, call.reader?.onItems];
   const { signal } = over;
   const sendsItems = streamsInput(kind);
   const body = sendsItems

@@ -58,7 +58,7 @@ export class Streams {
     to: NodeId,
     { body, input, call, options, codecs }: StreamRequest,
   ): Promise<unknown> {
-    const { onItems, stream: kind } = call;
+    const [kind, onItems] = [call.stream, call.reader?.onItems];
     const linkOptions = this.#optionsWith(codecs?.input, codecs?.output);
     const link = this.#add(new Link(this.#nextId++, to, linkOptions, { allowed: onItems === undefined ? 0 : WINDOW }));
     const over = new AbortController();

@@ -52,7 +52,7 @@ type More = Pick<RpcServerOptions, 'middleware'> & Pick<ClientOptions, 'codecs'>
 
 /** Servers whose methods all run `handle`, a client, and the codes that logs, spans and metrics have seen. */
 async function scene(way: Way, handle: Handle, { middleware = [], codecs = [], servers = 3 }: More = {}) {
-  const seen = { runs: 0, logs: [] as string[], spans: [] as string[] };
+  const seen = { runs: 0, logs: [] as string[], spans: [] as string[], client: [] as string[] };
   const metrics = callMetrics();
   const watchers = [
     tracing({ onSpan: ({ code = 'ok' }) => seen.spans.push(code) }),
@@ -63,7 +63,10 @@ async function scene(way: Way, handle: Handle, { middleware = [], codecs = [], s
   const services = [implement(shop, { pay: run, read: run, count: run, list: run, counts: run, take: run })];
   const options = { services, codecs, middleware: [...watchers, ...middleware], onError: () => {} };
   const all = Array.from({ length: servers }, () => rpcServer(options));
-  const { client, failures } = await way.connect(all, { codecs });
+  const { client, failures } = await way.connect(all, {
+    codecs,
+    middleware: [logging(({ code }) => seen.client.push(code))],
+  });
   /** Waits until all three say that each call ended with one of these codes. */
   const expectRecorded = async (...codes: string[]): Promise<void> => {
     await expect.poll(() => seen.logs.length).toBeGreaterThan(0);
@@ -144,6 +147,7 @@ function promises(way: Way): void {
     expect([`${code} ${outcome}`, seen.runs]).toEqual([expected, attempts(runs)]);
     expect(message).not.toContain('secret');
     await expectRecorded(code);
+    await expect.poll(() => seen.client).toEqual([code]);
     if (failures !== undefined && isFailure !== null) await expect.poll(failures).toBe(isFailure ? runs : 0);
   });
 
@@ -166,7 +170,7 @@ function promises(way: Way): void {
   it('refuses metadata that it cannot hold, without showing it', async () => {
     const { client } = await scene(way, () => 1);
     for (const metadata of [{ authorization: 'secret\n' }, { authorization: 'secreté' }, { 'token: secret': '' }]) {
-      const error = await failure(client.pay(1, { metadata: metadata as never }));
+      const error = await failure(client.pay(1, { metadata }));
       expect(error).toMatchObject({ code: 'invalid-option', outcome: 'failed' });
       expect(error.message).not.toContain('secret');
     }
@@ -179,9 +183,10 @@ function promises(way: Way): void {
   });
 
   it('does not say failed of an output or an item that fails its schema', async () => {
-    const { client } = await scene(way, () => ['1']);
+    const { client, seen } = await scene(way, () => ['1']);
     for (const call of [() => client.count(1), () => read(client.counts())])
       expect(await failure(call())).toMatchObject({ code: 'invalid-output', outcome: 'unknown' });
+    await expect.poll(() => seen.client).toEqual(['invalid-output', 'invalid-output']);
   });
 
   it('refuses an input that is too large', async () => {
@@ -233,6 +238,13 @@ function promises(way: Way): void {
     const expected = { code: 'dependency-failed', outcome: 'unknown', details: { code: 'unavailable' } };
     expect(await failure(get(first.client))).toMatchObject({ ...expected, retryAfterMs: 120_000 });
     expect([first, middle, last].map(({ seen }) => seen.runs)).toEqual([1, 1, attempts(3)]);
+  });
+
+  it('does not take the wrong output of a nested call for its own', async () => {
+    const inner = await scene(way, () => ['1']);
+    const { client } = await scene(way, (isStream) => (isStream ? read(inner.client.counts()) : inner.client.count(1)));
+    const expected = { code: 'dependency-failed', details: { code: 'invalid-output' } };
+    for (const isStream of [false, true]) expect(await failure(client.pay(isStream))).toMatchObject(expected);
   });
 
   it('ends a call on both sides when its time is up', async () => {
