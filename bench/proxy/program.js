@@ -1,6 +1,6 @@
 // A server or a proxy of one kind, in plain JavaScript, so that no loader is in its memory: `node program.js KIND SERVER`. Says its port.
-import { createServer } from 'node:http';
-import { connect, createServer as createTcpServer } from 'node:net';
+import { Agent, createServer, request } from 'node:http';
+import { createServer as createTcpServer } from 'node:net';
 
 const [kind = '', server = ''] = process.argv.slice(2);
 
@@ -22,22 +22,14 @@ const kinds = {
     createServer((request, response) => {
       response.writeHead(200, { 'Content-Type': 'application/json', 'Content-Length': BODY.length }).end(BODY);
     }),
-  /** Copies heads and short answers, and checks nothing: the least that a proxy on `node:http` can do. */
+  /** Copies heads and short answers, and checks nothing: the least that a proxy on the client of `node:http` can do. */
   copying: () => {
     const { hostname: host, port } = new URL(server);
-    /** @type {import('node:net').Socket[]} */
-    const idle = [];
-    return createServer(({ method, url, rawHeaders }, response) => {
-      const socket = idle.pop() ?? connect({ host, port: Number(port), noDelay: true });
-      let head = `${method} ${url} HTTP/1.1\r\n`;
-      for (let i = 0; i < rawHeaders.length; i += 2) head += `${rawHeaders[i]}: ${rawHeaders[i + 1]}\r\n`;
-      socket.once('data', (data) => {
-        idle.push(socket);
-        const [answer = '', body] = data.toString('latin1').split('\r\n\r\n');
-        const fields = answer.split(/\r\n|: /).slice(1);
-        response.writeHead(200, fields).end(body, 'latin1');
-      });
-      socket.write(`${head}\r\n`, 'latin1');
+    const agent = new Agent({ keepAlive: true });
+    return createServer(({ method, url: path, rawHeaders: headers }, response) => {
+      request({ agent, host, port, method, path, headers }, (answer) => {
+        answer.on('data', (data) => response.writeHead(200, answer.rawHeaders).end(data.toString('latin1'), 'latin1'));
+      }).end();
     });
   },
   quorate: async () => {
@@ -45,7 +37,6 @@ const kinds = {
     return createServer(reverseProxy({ servers: [server] }));
   },
   'http-proxy': async () => {
-    const { Agent } = await import('node:http');
     const { default: httpProxy } = await import('http-proxy');
     // Without an agent it opens a connection for each request.
     const proxy = httpProxy.createProxyServer({ target: server, xfwd: true, agent: new Agent({ keepAlive: true }) });

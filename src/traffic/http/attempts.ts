@@ -32,6 +32,8 @@ export class Attempts {
   readonly #request: Repeatable;
   readonly #nodes: AttemptNodes<HttpRequest>;
   readonly #failed: FailedAttempt[] = [];
+  /** Servers that got the request, and did not answer in time. */
+  readonly #tooSlow = new Set<string>();
   #mayHaveHappened = false;
 
   /** @param deadline - when the time of the request is up, by the clock of the pool */
@@ -56,10 +58,10 @@ export class Attempts {
    */
   afterError(turn: Turn, error: unknown, notSent: boolean): Turn | undefined {
     this.#mayHaveHappened ||= !notSent;
+    if (!notSent && isQuorateError(error, 'timeout')) this.#tooSlow.add(turn.server.url);
     this.#note(turn, error);
     if (!(notSent ? this.#request.canRepeat : isRepeatable(this.#request))) return undefined;
-    const tooSlow = this.#failed.filter((one) => isQuorateError(one.error, 'timeout')).map(({ server }) => server);
-    return this.#another(() => this.#nodes.tryOther() ?? this.#nodes.tryOther(new Set(tooSlow)));
+    return this.#another(() => this.#nodes.tryOther() ?? this.#nodes.tryOther(this.#tooSlow));
   }
 
   /**

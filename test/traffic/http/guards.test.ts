@@ -3,7 +3,7 @@ import type { IncomingMessage } from 'node:http';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { balancedFetch, type BalancedFetchOptions, type HttpServer } from 'quorate/http';
 import { VirtualClock } from 'quorate/testing';
-import { requestBody, requestHead } from '../../../src/traffic/http/node/request-head.js';
+import { requestBody, requestHead } from '../../../src/traffic/http/node/request.js';
 import { Authority } from '../../io/transport/certificates.js';
 import { catchWarnings } from '../../warnings.js';
 import { SmallServer } from '../health/node/small-server.js';
@@ -132,10 +132,20 @@ describe('balancedFetch', () => {
 
 describe('the proxy refuses a request that a lenient parser let through', () => {
   const client = { address: '::1', proto: 'http', isTrusted: true } as const;
-  const options = { client, host: 'server', preserveHost: true, forwarded: true, cookie: undefined };
-  const headOf = (fields: object): string => {
-    const request = { method: 'GET', url: '/', headers: {}, ...fields } as IncomingMessage;
-    return requestHead(request, requestBody(request), options);
+  const options = {
+    client,
+    host: 'server',
+    preserveHost: true,
+    forwarded: true,
+    cookie: undefined,
+    changes: undefined,
+    own: [],
+  };
+  const headOf = (parts: { method?: string; url?: string; headers?: object }): string => {
+    const rawHeaders = Object.entries(parts.headers ?? {}).flat() as string[];
+    const request = { method: 'GET', url: '/', headers: {}, rawHeaders, ...parts } as IncomingMessage;
+    const { method, path, fields } = requestHead(request, requestBody(request), options);
+    return [method, path, ...fields].join(' ');
   };
 
   it.each([
@@ -152,9 +162,9 @@ describe('the proxy refuses a request that a lenient parser let through', () => 
   });
 
   it('but passes on what is only unusual', () => {
-    expect(headOf({ method: 'OPTIONS', url: '*' })).toMatch(/^OPTIONS \* HTTP.*for="\[::1\]"/s);
+    expect(headOf({ method: 'OPTIONS', url: '*' })).toMatch(/^OPTIONS \* .*for="\[::1\]"/s);
     expect(headOf({ url: 'http://other?q', headers: { te: 'trailers' } })).toMatch(
-      /^GET \/\?q .*host: other.*te: trailers/s,
+      /^GET \/\?q .*host other.*te trailers/s,
     );
   });
 });
@@ -166,7 +176,7 @@ describe('the proxy', () => {
   it.each([
     ['200 OK\r\nTransfer-Encoding: gzip', 502],
     ['200 OK\r\nContent-Length: 2, 3', 502],
-    ['200 OK\r\nContent-Length: 2, 2', 200],
+    ['200 OK\r\nContent-Length: 2, 2', 502],
     ['101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: websocket', 502],
   ])('answers %j with %d', async (head, status) => {
     const proxy = await ProxyBench.start([await answering(`HTTP/1.1 ${head}\r\n\r\nok`)]);

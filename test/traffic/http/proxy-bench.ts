@@ -9,6 +9,7 @@ import {
   type RequestOptions,
   type Server,
   type ServerOptions,
+  type ServerResponse,
 } from 'node:http';
 import { connect, type AddressInfo, type Socket } from 'node:net';
 import { onTestFinished } from 'vitest';
@@ -109,4 +110,33 @@ export async function answerTo(request: ClientRequest): Promise<Answer> {
   const [message] = (await once(request, 'response')) as [IncomingMessage];
   const body = Buffer.concat((await message.toArray()) as Buffer[]).toString('latin1');
   return { status: message.statusCode!, headers: message.headers, body, message };
+}
+
+/** A server that answers each request with these bytes. */
+export function saying(text: string): Promise<SmallServer> {
+  return SmallServer.tcp((socket) => void socket.on('data', () => socket.write(text, 'latin1')));
+}
+
+/** The bytes of a text in UTF-8, as `node:http` shows them. */
+export function utf8(text: string): string {
+  return Buffer.from(text).toString('latin1');
+}
+
+/** Has the program do something with each request before the proxy gets it. */
+export function prepare(
+  bench: ProxyBench,
+  step: (request: IncomingMessage, response: ServerResponse) => unknown,
+): void {
+  bench.server.removeAllListeners('request').on('request', (request: IncomingMessage, response: ServerResponse) => {
+    void Promise.resolve(step(request, response)).then(() => bench.proxy(request, response));
+  });
+}
+
+export async function headOf(bench: ProxyBench): Promise<IncomingMessage> {
+  const [message] = (await once(bench.open().end(), 'response')) as [IncomingMessage];
+  return message.on('error', () => {});
+}
+
+export async function until(condition: () => boolean): Promise<void> {
+  while (!condition()) await new Promise((resolve) => setImmediate(resolve));
 }

@@ -5,36 +5,10 @@ import { Duplex } from 'node:stream';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { VirtualClock } from 'quorate/testing';
 import { SmallServer } from '../health/node/small-server.js';
-import { answerTo, ProxyBench } from './proxy-bench.js';
+import { answerTo, headOf, prepare, ProxyBench, saying, until, utf8 } from './proxy-bench.js';
 
 const OK = 'HTTP/1.1 200 OK\r\n';
 const CHUNKED = `${OK}Transfer-Encoding: chunked\r\n`;
-
-/** A server that answers each request with these bytes. */
-function saying(text: string): Promise<SmallServer> {
-  return SmallServer.tcp((socket) => void socket.on('data', () => socket.write(text, 'latin1')));
-}
-
-/** The bytes of a text in UTF-8, as `node:http` shows them. */
-function utf8(text: string): string {
-  return Buffer.from(text).toString('latin1');
-}
-
-/** Has the program do something with each request before the proxy gets it. */
-function prepare(bench: ProxyBench, step: (request: IncomingMessage, response: ServerResponse) => unknown): void {
-  bench.server.removeAllListeners('request').on('request', (request: IncomingMessage, response: ServerResponse) => {
-    void Promise.resolve(step(request, response)).then(() => bench.proxy(request, response));
-  });
-}
-
-async function headOf(bench: ProxyBench): Promise<IncomingMessage> {
-  const [message] = (await once(bench.open().end(), 'response')) as [IncomingMessage];
-  return message.on('error', () => {});
-}
-
-async function until(condition: () => boolean): Promise<void> {
-  while (!condition()) await new Promise((resolve) => setImmediate(resolve));
-}
 
 const mirror: RequestListener = (request, response) => void request.pipe(response);
 
@@ -106,7 +80,7 @@ describe('early hints', () => {
     expect(hints).toEqual([link]);
   });
 
-  it('that Node.js cannot write do not cost the answer', async () => {
+  it('that Node.js has no method for do not cost the answer', async () => {
     const bench = await hinting('</a.png>; rel=preload; imagesrcset="a.png 1x, b.png 2x"');
     expect((await bench.ask()).status).toBe(200);
   });
@@ -129,11 +103,13 @@ describe('an answer that comes faster than it can be written', () => {
   });
 
   it('waits with one listener, however many chunks have come', async () => {
-    const bench = await ProxyBench.start([await saying(`${burst}0\r\n\r\n`)], {}, narrow);
-    let listeners = 0;
-    prepare(bench, (_, response) => response.on('newListener', (name) => (listeners += Number(name === 'drain'))));
-    await bench.ask();
-    expect(listeners).toBe(1);
+    const bench = await ProxyBench.start([await saying(burst)], {}, narrow);
+    bench.server.on('connection', (socket: Socket) => socket.cork()); // as if the network took no more
+    bench.connect().write('GET / HTTP/1.1\r\nHost: a\r\n\r\n');
+    const [, response] = (await once(bench.server, 'request')) as [unknown, ServerResponse];
+    await until(() => response.writableNeedDrain);
+    expect(response.listenerCount('drain')).toBe(1);
+    response.destroy();
   });
 });
 
@@ -148,6 +124,7 @@ describe('a time limit', () => {
     await until(() => response.writableNeedDrain);
     await clock.run(5000);
     expect(bench.proxy.status()[0]).toMatchObject({ inFlight: 0, failures: 0 });
+    expect(String(bench.errors)).toContain('a slow client');
   });
 
   it.each([

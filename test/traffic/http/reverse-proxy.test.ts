@@ -99,8 +99,8 @@ describe('a request', () => {
     const { headers } = got(
       await bench.ask({ headers: { ...own, connection: 'X-Hop, close', 'x-hop': '1', 'x-end': '2' } }),
     );
-    for (const name of [...Object.keys(own), 'x-hop', 'connection']) expect(headers).not.toHaveProperty(name);
-    expect(headers['x-end']).toBe('2');
+    for (const name of [...Object.keys(own), 'x-hop']) expect(headers).not.toHaveProperty(name);
+    expect(headers).toMatchObject({ 'x-end': '2', connection: 'keep-alive' });
   });
 
   it('has the Host that the client asked for, or that of the server', async () => {
@@ -249,7 +249,7 @@ describe('an answer', () => {
     const bench = await ProxyBench.before((_, response) => {
       response.writeHead(200, { trailer: 'x-sum' });
       response.write('body');
-      response.addTrailers({ 'x-sum': '42', 'content-length': '1' });
+      response.addTrailers({ 'x-sum': '42', 'content-type': 'text/html' });
       response.end();
     });
     const { message, headers } = await bench.ask();
@@ -870,6 +870,12 @@ describe('reverseProxy', () => {
     ['trustedProxies[0] is "10.1.0.0/8"', { servers: [], trustedProxies: ['10.1.0.0/8'] }],
     ['errorPage is 1', { servers: [], errorPage: 1 }],
     ['silenceTimeoutMs is 0', { servers: [], silenceTimeoutMs: 0 }],
+    ['connectTimeoutMs is 0', { servers: [], connectTimeoutMs: 0 }],
+    ['idleTimeoutMs is -1', { servers: [], idleTimeoutMs: -1 }],
+    ['maxHeaderBytes is 0', { servers: [], maxHeaderBytes: 0 }],
+    ['requestHeaders is "a"', { servers: [], requestHeaders: 'a' }],
+    ['x-user in requestHeaders has the character U+010D', { servers: [], requestHeaders: { 'x-user': 'Kovač' } }],
+    ['Content-Length in responseHeaders is up to the proxy', { servers: [], responseHeaders: { 'Content-Length': 1 } }],
     ['preserveHost is "a"', { servers: [], preserveHost: 'a' }],
     ['sticky is an object', { servers: [], sticky: {} }],
     ['length of secret is 5', { servers: [], sticky: { cookie: 'a', secret: 'short' } }],

@@ -1,182 +1,169 @@
-import type { IncomingMessage, ServerResponse } from 'node:http';
-import { MalformedError, QuorateError } from '../../../base/core/errors.js';
+import { STATUS_CODES, type IncomingMessage, type InformationEvent, type ServerResponse } from 'node:http';
+import type { Cancel } from '../../../base/core/clock.js';
+import { QuorateError } from '../../../base/core/errors.js';
 import type { RequestResult } from '../../balancer/balancer.js';
 import { ABORTED, ANSWERED, FAILED } from '../../balancer/layers/attempts.js';
 import { ERROR_FIELD, isFailure } from '../failed-calls.js';
 import type { Turn } from '../server.js';
-import type { ConnectionUser } from './connection.js';
+import { awaitsContinue, http2StreamOf, writeHead, writeInformation, type AnswerHead } from './answer.js';
+import { NO_BYTES, type Call } from './call.js';
+import type { ProxyFailure } from './error-page.js';
+import { trailersOf, type Fields } from './fields.js';
 import { Proxied } from './proxied.js';
-import { requestBody, trailerLines, trailerPairs, type RequestBody } from './request-head.js';
-import type { ResponseHead } from './response-head.js';
-import type { ProxyHost } from './reverse-proxy.js';
-import { writeEarlyHints, writeResponseHead } from './write-response-head.js';
+import type { ProxyHost } from './proxy-host.js';
+import { forwardsLeft, requestBody } from './request.js';
 
 /** Bodies up to this size are written together with the head, as a text, which costs less than two pieces. */
 const SMALL_BYTES = 4096;
 
+/** How long a server has to refuse a body before the client is asked for it anyway. Some never send `100 Continue`. */
+const CONTINUE_MS = 1000;
+
+const WAS_READ =
+  'the body of the request was read already; call the proxy before any body parser, such as express.json()';
+
 /** A request of a client, and the answer of a server to it. */
-export class Exchange extends Proxied implements ConnectionUser {
-  readonly response: ServerResponse;
-  readonly #body: RequestBody;
-  /** Whether some of the body was read, which is gone then. */
-  #isBodyBegun = false;
-  #isClientSlow = false;
-  #isOver = false;
+export class Exchange extends Proxied {
+  readonly #response: ServerResponse;
   /** What the balancer learns when the whole answer has come. */
   #result = ANSWERED;
+  #awaitsContinue = false;
+  #cancelContinue: Cancel | undefined;
 
-  /** @throws MalformedError; QuorateError when the program has read the body */
-  constructor(request: IncomingMessage, response: ServerResponse, parts: ProxyHost) {
-    super(request, parts);
-    this.response = response;
-    this.#body = requestBody(request);
-    if (this.#body === undefined || this.#body === 0) return;
-    if (request.readableDidRead || request.readableEnded)
-      throw new QuorateError(
-        'invalid-option',
-        'the body of the request was read already; call the proxy before any body parser',
-      );
-    request.pause(); // until there is a connection, also when the program listens to it
+  constructor(request: IncomingMessage, response: ServerResponse, host: ProxyHost) {
+    super(request, host);
+    this.#response = response;
+    response.on('close', () => this.abandon(ABORTED));
   }
 
-  get canRepeat(): boolean {
-    return !this.#isBodyBegun;
+  protected get isAnswered(): boolean {
+    return this.#response.headersSent;
   }
 
-  /** Sends the request to a server. @throws NoServerError and others, when there is none; MalformedError */
-  begin(): void {
-    this.sendFirst();
-    this.response.on('close', () => this.#clientLeft());
+  protected get isClientSlow(): boolean {
+    return this.call!.isPaused || (this.call!.lacksBody && !this.#awaitsContinue);
   }
 
-  protected send(turn: Turn): void {
-    const head = this.headFor(turn, this.#body);
-    const connection = this.parts.connections.take(turn.server);
-    this.turn = turn;
-    this.connection = connection;
-    this.awaitAnswer();
-    connection.begin(this.method, head, this);
-    if (this.#body === undefined || this.#body === 0) connection.sent();
-    else if (connection.isConnected) this.#sendBody();
+  protected prepare(): void {
+    const { request } = this;
+    const response = this.#response;
+    if ((http2StreamOf(response) ?? response).destroyed) return this.end(ABORTED);
+    this.body = requestBody(request);
+    if (forwardsLeft(request) === 0) {
+      this.end(ABORTED);
+      response.writeHead(this.method === 'OPTIONS' ? 200 : 501, { 'Content-Length': 0 }).end();
+    } else if (this.body) {
+      if (request.readableDidRead || request.readableEnded || request.readableEncoding !== null)
+        throw new QuorateError('invalid-option', WAS_READ);
+      request.pause(); // until there is a connection, also when the program listens to it
+      request.on('data', (data: Buffer) => this.#bodyRead(data)).on('end', () => this.#bodyEnded());
+      this.#awaitsContinue = awaitsContinue(response);
+      if (this.#awaitsContinue) this.ownFields = ['expect', '100-continue'];
+    }
+  }
+
+  protected override send(turn: Turn): void {
+    this.#cancelContinue?.();
+    if (this.body) this.request.pause();
+    super.send(turn);
   }
 
   /** The body is read once there is a connection: until then another server can be asked. */
-  #sendBody(): void {
-    this.#isBodyBegun = true;
-    this.connection!.beginBody();
-    this.request.on('data', (data: Buffer) => this.#bodyRead(data));
-    this.request.on('end', () => this.#bodyEnded());
+  onReady({ outgoing }: Call): void {
+    if (!this.body) return void outgoing.end();
+    if (this.request.readableEnded) return this.#bodyEnded(); // it was empty
     this.request.resume();
+    outgoing.on('drain', () => this.call?.outgoing === outgoing && this.request.resume()).write(NO_BYTES);
+    if (this.#awaitsContinue) this.#cancelContinue = this.host.pool.clock.after(CONTINUE_MS, () => this.#continue());
+  }
+
+  #continue(): void {
+    if (this.#awaitsContinue && !this.isAnswered) this.#response.writeContinue();
+    this.#awaitsContinue = false;
   }
 
   #bodyRead(data: Buffer): void {
-    const connection = this.connection;
-    if (connection === undefined) return; // the answer came before the end of the request; the rest is read and dropped
-    const { socket } = connection;
-    if (this.response.headersSent) this.awaitRest();
-    else this.awaitAnswer(this.parts.pool.timeoutMs);
-    if (this.#body === 'chunked') {
-      socket.cork();
-      socket.write(`${data.length.toString(16)}\r\n`, 'latin1');
-      socket.write(data);
-      socket.write('\r\n', 'latin1');
-      socket.uncork();
-    } else socket.write(data);
-    if (socket.writableNeedDrain) this.request.pause();
+    if (this.call === undefined) return; // the answer came before the end of the request; the rest is read and dropped
+    this.isBodyBegun = true;
+    if (this.isAnswered) this.onProgress();
+    else this.awaitAnswer(this.host.pool.timeoutMs);
+    if (!this.call.outgoing.write(data)) this.request.pause();
   }
 
   #bodyEnded(): void {
-    const connection = this.connection;
-    if (connection === undefined) return;
-    if (this.#body === 'chunked')
-      connection.socket.write(`0\r\n${trailerLines(this.request.rawTrailers)}\r\n`, 'latin1');
-    connection.sent();
+    const { call, request } = this;
+    if (http2StreamOf(this.#response)?.aborted === true) return this.abandon(ABORTED); // it ends, but is not whole
+    if (call?.isSent !== true) return;
+    if (request.rawTrailers.length > 0) call.outgoing.addTrailers(trailersOf(request.rawTrailers));
+    call.outgoing.end();
   }
 
-  onWritable(): void {
-    if (this.#body === undefined || this.#body === 0) return;
-    if (this.#isBodyBegun) this.request.resume();
-    else this.#sendBody();
+  onInformation(information: InformationEvent): void {
+    if (information.statusCode === 100) this.#continue();
+    else writeInformation(this.#response, information);
   }
 
-  onInformation(head: ResponseHead): void {
-    if (head.status === 103) writeEarlyHints(this.response, head); // a 100 was sent by Node.js when the request came
+  onAnswer(head: AnswerHead, answer: IncomingMessage): void {
+    const response = this.#response;
+    if (head.status >= 400 && this.#asksAnother(head)) return;
+    if (this.host.isClosing) response.shouldKeepAlive = false;
+    try {
+      writeHead(response, head, this.changeFields(head, answer));
+    } catch (error) {
+      return this.fail(ABORTED, error, { status: 502, error });
+    }
+    this.call!.passBody(response);
   }
 
-  onUpgrade(): void {
-    this.connection!.destroy(new MalformedError('the server changes to another protocol, which nobody asked for'));
-  }
-
-  onHead(head: ResponseHead): void {
+  /** Judges an answer that tells of an error. Returns whether the request goes to another server. */
+  #asksAnother(head: AnswerHead): boolean {
     const turn = this.turn!;
     const { status, fields } = head;
-    if (status >= 400) {
-      const at = fields.findIndex((name, i) => i % 2 === 0 && name.toLowerCase() === ERROR_FIELD);
-      const errorField = at === -1 ? undefined : fields[at + 1];
-      const result = isFailure(status, errorField) ? FAILED : ANSWERED;
-      const next = this.attempts.afterAnswer(turn, status, errorField);
-      if (next !== undefined) {
-        this.connection!.abandon();
-        turn.done(result);
-        return this.send(next);
-      }
+    const at = fields.findIndex((name, i) => i % 2 === 0 && name.toLowerCase() === ERROR_FIELD);
+    const errorField = at === -1 ? undefined : fields[at + 1];
+    const result = isFailure(status, errorField) ? FAILED : ANSWERED;
+    const next = this.attempts.afterAnswer(turn, status, errorField);
+    if (next === undefined) {
       this.#result = result;
-      if (errorField !== undefined) fields[at + 1] = this.attempts.errorField(errorField);
+      if (errorField !== undefined) head.fields = fields.with(at + 1, this.attempts.errorField(errorField));
+      return false;
     }
-    writeResponseHead(this.response, head, {
-      isLast: this.parts.isClosing,
-      setCookies: this.session && ((fields) => this.session!.respond(fields, turn.server.url)),
-    });
-    this.awaitRest();
+    this.call!.abandon();
+    turn.done(result);
+    this.send(next);
+    return true;
   }
 
-  onData(data: Buffer): void {
-    this.awaitRest();
-    this.connection!.pass(data, this.response);
-  }
-
-  onEnd(last: Buffer | string | undefined, trailers: readonly string[]): void {
-    const { response } = this;
-    this.#over(this.#result);
-    if (trailers.length > 0) response.addTrailers(trailerPairs(trailers));
-    if (last === undefined || last === '') response.end();
-    else if (typeof last === 'string') response.end(last, 'latin1');
+  onEnd(last: Buffer | null, trailers: Fields): void {
+    const response = this.#response;
+    this.end(this.#result);
+    if (trailers.length > 0) response.addTrailers(trailersOf(trailers));
+    if (last === null) response.end();
     else if (last.length <= SMALL_BYTES) response.end(last.toString('latin1'), 'latin1');
     else response.end(last);
   }
 
-  onFailure(error: Error): void {
-    if (this.response.headersSent) {
-      this.#over(FAILED);
-      this.response.destroy(); // so that nobody takes a part for the whole
-      if (!this.#isClientSlow) this.parts.report(error, this.request);
-    } else if (!this.sendAgain(error)) {
-      this.#over(FAILED);
-      this.parts.failed(this.request, this.response, this.attempts.error());
-    }
+  protected refuse(failure: ProxyFailure): void {
+    const response = this.#response;
+    const { status } = failure;
+    const { headers, body } = this.host.pageFor(failure, this.request);
+    // Where a malformed request ends is not certain.
+    if (status === 400 || this.host.isClosing) response.shouldKeepAlive = false;
+    if (http2StreamOf(response) === undefined) response.statusMessage = STATUS_CODES[status]!;
+    response.writeHead(status, headers).end(body);
+    this.host.refused(failure, this.request);
   }
 
-  protected giveUp(error: Error): void {
-    const { connection } = this;
-    if (connection === undefined) return;
-    this.#isClientSlow = connection.isPaused || connection.lacksBody;
-    if (this.#isClientSlow) this.turn!.done(ABORTED);
-    connection.destroy(error);
+  protected cut(error: unknown): void {
+    // Without an error, a stream of HTTP/2 would end as if all were well.
+    this.#response.destroy(http2StreamOf(this.#response) && new Error('the answer broke off', { cause: error }));
   }
 
-  #clientLeft(): void {
-    if (this.#isOver) return;
-    const connection = this.connection;
-    this.#over(ABORTED);
-    connection?.abandon();
-  }
-
-  #over(result: RequestResult): void {
-    this.#isOver = true;
-    this.connection = undefined;
-    this.due = Infinity;
-    this.turn!.done(result);
-    if (this.#body !== undefined) this.request.resume(); // what is left of it is dropped
-    this.parts.ended();
+  protected override end(result: RequestResult): void {
+    if (this.isOver) return;
+    super.end(result);
+    this.host.ended(this);
+    this.#cancelContinue?.();
+    this.request.resume(); // what is left of its body is dropped
   }
 }

@@ -1,25 +1,37 @@
 import type { IncomingMessage } from 'node:http';
-import { wasNotSent } from '../../../base/core/error-meaning.js';
 import { TimeoutError } from '../../../base/core/errors.js';
 import { isShortage } from '../../../base/core/reason.js';
+import type { RequestResult } from '../../balancer/balancer.js';
 import { ABORTED, FAILED } from '../../balancer/layers/attempts.js';
 import type { CookiePick } from '../../balancer/layers/sessions/cookie-sessions.js';
-import { Attempts, type Repeatable } from '../attempts.js';
+import { Attempts, isRepeatable, type Repeatable } from '../attempts.js';
 import type { Turn } from '../server.js';
-import type { Connection } from './connection.js';
-import { requestHead, type RequestBody } from './request-head.js';
-import type { ProxyHost } from './reverse-proxy.js';
+import { withSetCookies, type AnswerHead } from './answer.js';
+import { Call, type CallListener } from './call.js';
+import { failureOf, type ProxyFailure } from './error-page.js';
+import { filterFields, type Changes, type Fields } from './fields.js';
+import type { Placed } from './open-list.js';
+import type { ProxyHost } from './proxy-host.js';
+import { requestHead, type RequestBody } from './request.js';
 
-/** A request that has come, with what both kinds share: its time limit, and its attempts. */
-export abstract class Proxied implements Repeatable {
+/** A request that has come, with what both kinds share: its time limit, its attempts, and how it ends. */
+export abstract class Proxied implements Repeatable, CallListener, Placed {
   readonly request: IncomingMessage;
   /** When it is given up, by the clock of the pool. */
   due = Infinity;
-  protected readonly parts: ProxyHost;
-  /** What becomes of the cookies, where these name the server. */
-  protected session: CookiePick | undefined;
+  place = 0;
+  protected readonly host: ProxyHost;
+  protected body: RequestBody;
+  /** What the proxy asks of the server for its own connection. */
+  protected ownFields: Fields = [];
+  /** Whether some of the body was read, which is gone then. */
+  protected isBodyBegun = false;
+  protected isOver = false;
   protected turn: Turn | undefined;
-  protected connection: Connection | undefined;
+  protected call: Call | undefined;
+  /** What becomes of the cookies, where these name the server. */
+  #session: CookiePick | undefined;
+  #changes: Changes | undefined;
   #attempts: Attempts | undefined;
   /** When there is no time left for an answer to begin. */
   #until = 0;
@@ -27,9 +39,9 @@ export abstract class Proxied implements Repeatable {
   #what = '';
   #limitMs = 0;
 
-  constructor(request: IncomingMessage, parts: ProxyHost) {
+  constructor(request: IncomingMessage, host: ProxyHost) {
     this.request = request;
-    this.parts = parts;
+    this.host = host;
   }
 
   get url(): string {
@@ -44,71 +56,145 @@ export abstract class Proxied implements Repeatable {
     return this.request.headers;
   }
 
-  abstract readonly canRepeat: boolean;
-
-  /** Sends the request to the server of a turn. */
-  protected abstract send(turn: Turn): void;
-
-  /** Ends what takes too long. */
-  protected abstract giveUp(error: Error): void;
-
-  /** Picks a server, and sends the request there. The server is free again when that throws. */
-  protected sendFirst(): void {
-    const { pool, sessions } = this.parts;
-    this.#until = pool.clock.now() + pool.timeoutMs;
-    pool.budget.deposit();
-    const turn = pool.pick(this, sessions && { pick: () => (this.session = sessions.pick(this)) });
-    try {
-      this.send(turn);
-    } catch (error) {
-      turn.done(ABORTED);
-      throw error;
-    }
+  get canRepeat(): boolean {
+    return !this.isBodyBegun && this.call?.isTooLarge !== true;
   }
 
-  /** The head of the request as it goes to the server of a turn. @throws MalformedError */
-  protected headFor({ server }: Turn, body: RequestBody, upgrade?: string): string {
-    const { clientOf, preserveHost, forwarded } = this.parts;
-    const [client, cookie] = [clientOf(this.request), this.session?.forward];
-    return requestHead(this.request, body, { client, host: server.host, preserveHost, forwarded, cookie, upgrade });
+  /** Whether the client has been given the head of an answer. */
+  protected abstract readonly isAnswered: boolean;
+
+  /** Whether it is the client that everything waits for. */
+  protected abstract readonly isClientSlow: boolean;
+
+  /** Looks at the request before a server is picked. @throws when it cannot be passed on */
+  protected abstract prepare(): void;
+
+  /** Answers in place of a server. */
+  protected abstract refuse(failure: ProxyFailure): void;
+
+  /** Breaks off an answer, so that nobody takes a part for the whole. */
+  protected abstract cut(error: unknown): void;
+
+  abstract onReady(call: Call): void;
+  abstract onAnswer(head: AnswerHead, answer: IncomingMessage): void;
+  abstract onEnd(last: Buffer | null, trailers: Fields): void;
+
+  /** Picks a server, and sends the request there. */
+  begin(): void {
+    const { pool, sessions, requestHeaders } = this.host;
+    let turn: Turn;
+    try {
+      if (!this.isOver) this.prepare();
+      if (this.isOver) return;
+      this.#changes = requestHeaders?.(this.request);
+      this.#until = pool.clock.now() + pool.timeoutMs;
+      pool.budget.deposit();
+      turn = pool.pick(this, sessions && { pick: () => (this.#session = sessions.pick(this)) });
+    } catch (error) {
+      return this.fail(ABORTED, error);
+    }
+    this.send(turn);
+  }
+
+  /** Sends the request to the server of a turn. */
+  protected send(turn: Turn): void {
+    const { agents, preserveHost, forwarded, pool } = this.host;
+    this.turn = turn;
+    try {
+      const head = requestHead(this.request, this.body, {
+        client: this.host.clientOf(this.request),
+        host: turn.server.host,
+        preserveHost,
+        forwarded,
+        cookie: this.#session?.forward,
+        changes: this.#changes,
+        own: this.ownFields,
+      });
+      this.call = new Call(agents.of(turn.server), head, this);
+    } catch (error) {
+      return this.fail(ABORTED, error);
+    }
+    this.awaitAnswer(pool.attemptMs(this, this.#attempts?.leftMs));
+    this.call.begin(Boolean(this.body) || !isRepeatable(this));
   }
 
   protected get attempts(): Attempts {
-    return (this.#attempts ??= new Attempts(this.parts.pool, this, this.#until, this.turn!));
+    return (this.#attempts ??= new Attempts(this.host.pool, this, this.#until, this.turn!));
   }
 
-  /**
-   * An attempt has failed without an answer. Sends the request to another server if it may, and returns whether it did.
-   */
-  protected sendAgain(error: Error): boolean {
-    const isOurs = isShortage(error);
-    const notSent = isOurs || !this.connection!.isConnected || wasNotSent(error);
-    this.turn!.done(isOurs ? ABORTED : FAILED);
-    const next = this.attempts.afterError(this.turn!, error, notSent);
-    if (next !== undefined) this.send(next);
-    return next !== undefined;
+  onProgress(): void {
+    this.#limit('the rest of the answer', this.host.silenceTimeoutMs);
   }
 
-  /** From now on the answer has so long to begin. @defaultValue the time of this attempt */
-  protected awaitAnswer(ms = this.parts.pool.attemptMs(this, this.#attempts?.leftMs)): void {
+  onFailure(error: Error): void {
+    const [call, turn] = [this.call!, this.turn!];
+    if (this.isAnswered) return this.fail(FAILED, error);
+    if (call.wasStale && this.canRepeat) return this.send(turn);
+    turn.done(isShortage(error) || call.isTooLarge ? ABORTED : FAILED);
+    const next = this.attempts.afterError(turn, error, !call.isSent);
+    if (next === undefined) this.fail(FAILED, this.attempts.error());
+    else this.send(next);
+  }
+
+  /** Gives an answer the fields that the client is to get. Returns what the program asks for. @throws its mistakes */
+  protected changeFields(head: AnswerHead, answer: IncomingMessage): Changes | undefined {
+    const changes = this.host.responseHeaders?.(answer, this.request);
+    if (changes !== undefined)
+      head.fields = [...filterFields(head.fields, (name) => !changes.removed.has(name)), ...changes.added];
+    const session = this.#session;
+    if (session !== undefined)
+      head.fields = withSetCookies(head.fields, (cookies) => session.respond(cookies, this.turn!.server.url));
+    return changes;
+  }
+
+  /** From now on the answer has so long to begin. */
+  protected awaitAnswer(ms: number): void {
     this.#limit('the server', ms);
-  }
-
-  /** From now on the next part of the answer is awaited. */
-  protected awaitRest(): void {
-    this.#limit('the rest of the answer', this.parts.silenceTimeoutMs);
   }
 
   #limit(what: string, ms: number): void {
     this.#what = what;
     this.#limitMs = ms;
-    this.due = this.parts.pool.clock.now() + ms;
-    this.parts.deadlines.add(this, this.due);
+    this.due = this.host.pool.clock.now() + ms;
+    this.host.deadlines.add(this, this.due);
   }
 
   /** Its time is up. */
   expire(): void {
+    const limitMs = Math.round(this.#limitMs);
     this.due = Infinity;
-    this.giveUp(new TimeoutError(this.#what, Math.round(this.#limitMs)));
+    if (this.isClientSlow && this.isAnswered)
+      return this.drop(new TimeoutError('the proxy, waiting for a slow client,', limitMs));
+    if (this.isClientSlow) this.turn!.done(ABORTED);
+    this.call!.fail(new TimeoutError(this.#what, limitMs, { outcome: this.call!.isSent ? 'unknown' : 'failed' }));
+  }
+
+  /** Ends it without the whole answer, and reports why. */
+  fail(result: RequestResult, error: unknown, failure = failureOf(error)): void {
+    this.abandon(result);
+    if (!this.isAnswered) return this.refuse(failure);
+    this.cut(error);
+    this.host.report(error, this.request);
+  }
+
+  /** Cuts the connection for a reason that is part of everyday life, so that only `onError` hears of it. */
+  drop(error: unknown): void {
+    this.abandon(ABORTED);
+    this.cut(error);
+    this.host.mention(error, this.request);
+  }
+
+  /** Ends it, and with it what the server is doing. More than once is harmless. */
+  protected abandon(result: RequestResult): void {
+    this.call?.abandon();
+    this.end(result);
+  }
+
+  /** Frees the server. More than once is harmless. */
+  protected end(result: RequestResult): void {
+    this.isOver = true;
+    this.call = undefined;
+    this.due = Infinity;
+    this.turn?.done(result);
   }
 }

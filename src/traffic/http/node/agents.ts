@@ -1,0 +1,151 @@
+import { Agent, type ClientRequest } from 'node:http';
+import { isIP, type Socket, type TcpSocketConnectOpts } from 'node:net';
+import { connect as connectSecurely, type ConnectionOptions } from 'node:tls';
+import type { Clock } from '../../../base/core/clock.js';
+import { TimeoutError } from '../../../base/core/errors.js';
+import { Deadlines, onDeadline } from '../../../base/waiting/index.js';
+import type { Server } from '../server.js';
+import { asStream, PatientSocket } from './patient-socket.js';
+
+/** The most connections that wait for another request, at one server. */
+const MAX_IDLE = 1000;
+
+/** How much sooner than its server announces a connection is closed: a request sent just then may not arrive in time. */
+const MARGIN_MS = 1000;
+
+/** How connections to servers are made and kept. */
+export interface AgentSettings {
+  readonly clock: Clock;
+  readonly tls: ConnectionOptions | undefined;
+  readonly connectTimeoutMs: number;
+  readonly idleTimeoutMs: number;
+  readonly maxHeaderBytes: number;
+}
+
+/** An agent for each server, and one timer for the idle connections of all. */
+export class Agents {
+  readonly settings: AgentSettings;
+  readonly #agents = new WeakMap<Server, ServerAgent>();
+  /** When each connection is closed for being idle; `Infinity` while it is used. */
+  readonly #until = new Map<Socket, number>();
+  readonly #deadlines: Deadlines<Socket>;
+  #isClosed = false;
+
+  constructor(settings: AgentSettings) {
+    this.settings = settings;
+    this.#deadlines = new Deadlines({
+      clock: settings.clock,
+      count: () => this.#until.size,
+      isOpen: (socket, deadline) => this.#until.get(socket) === deadline,
+      expire: (socket) => socket.destroy(),
+    });
+  }
+
+  of(server: Server): ServerAgent {
+    let agent = this.#agents.get(server);
+    if (agent === undefined) this.#agents.set(server, (agent = new ServerAgent(server.url, this)));
+    return agent;
+  }
+
+  /** Closes a connection unless it is used within this time. Returns whether it is kept at all. */
+  keep(socket: Socket, ms: number): boolean {
+    if (ms <= 0 || this.#isClosed) return false;
+    const deadline = this.settings.clock.now() + ms;
+    this.#until.set(socket, deadline);
+    this.#deadlines.add(socket, deadline);
+    return true;
+  }
+
+  isIdle(socket: Socket): boolean {
+    return (this.#until.get(socket) ?? Infinity) !== Infinity;
+  }
+
+  use(socket: Socket): void {
+    this.#until.set(socket, Infinity);
+  }
+
+  /** A connection has closed. */
+  forget(socket: Socket): void {
+    this.#until.delete(socket);
+  }
+
+  /** Closes the connections that nobody uses, and keeps no more. */
+  close(): void {
+    this.#isClosed = true;
+    this.#deadlines.close();
+    for (const socket of this.#until.keys()) if (this.isIdle(socket)) socket.destroy();
+  }
+}
+
+/** The connections to one server. */
+export class ServerAgent extends Agent {
+  readonly address: Address;
+  readonly settings: AgentSettings;
+  /** The event after which a new connection takes a request. */
+  readonly connected: 'connect' | 'secureConnect';
+  /** The field `Keep-Alive` of the server's last answer. */
+  keepAliveHint: string | undefined;
+  readonly #all: Agents;
+
+  constructor(url: string, all: Agents) {
+    super({ keepAlive: true, maxFreeSockets: MAX_IDLE });
+    this.address = addressOf(url);
+    this.settings = all.settings;
+    this.connected = url.startsWith('https:') ? 'secureConnect' : 'connect';
+    this.#all = all;
+  }
+
+  override getName(): string {
+    return 'server';
+  }
+
+  override createConnection(): Socket {
+    const { clock, connectTimeoutMs } = this.settings;
+    const socket = this.#connect();
+    const inTime = onDeadline(clock, connectTimeoutMs, () =>
+      socket.destroy(new TimeoutError('the attempt to connect', connectTimeoutMs, { outcome: 'failed' })),
+    );
+    socket.once(this.connected, inTime).once('close', () => {
+      inTime();
+      this.#all.forget(socket);
+    });
+    socket.on('data', () => {
+      if (this.#all.isIdle(socket)) socket.destroy(); // it would be taken for the answer to the next request
+    });
+    // Node.js writes a head with `Expect` in the default encoding.
+    return socket.setDefaultEncoding('latin1');
+  }
+
+  #connect(): Socket {
+    const { host, port } = this.address;
+    const socket = new PatientSocket().setNoDelay();
+    if (this.connected === 'connect') return socket.connect({ host, port });
+    // The certificate must name the server, whatever `Host` a client sends.
+    const name = isIP(host) === 0 && { servername: host };
+    const options = { host, port, ...name, ALPNProtocols: ['http/1.1'], ...this.settings.tls };
+    return connectSecurely({ ...options, socket: asStream(socket.connect(options as TcpSocketConnectOpts)) });
+  }
+
+  override keepSocketAlive(socket: Socket): boolean {
+    const seconds = this.keepAliveHint && /\btimeout=(\d+)/i.exec(this.keepAliveHint)?.[1];
+    const announcedMs = seconds ? Number(seconds) * 1000 - MARGIN_MS : Infinity;
+    return this.#all.keep(socket, Math.min(this.settings.idleTimeoutMs, announcedMs));
+  }
+
+  override reuseSocket(socket: Socket, request: ClientRequest): void {
+    this.#all.use(socket);
+    super.reuseSocket(socket, request);
+  }
+}
+
+/** Where a server listens. */
+export interface Address {
+  readonly host: string;
+  readonly port: number;
+}
+
+/** Where a URL leads. */
+export function addressOf(url: string): Address {
+  const { protocol, hostname, port } = new URL(url);
+  return { host: hostname.replace(/^\[|\]$/g, ''), port: Number(port) || (protocol === 'https:' ? 443 : 80) };
+}

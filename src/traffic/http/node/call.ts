@@ -1,0 +1,192 @@
+import { request, type ClientRequest, type IncomingMessage, type InformationEvent } from 'node:http';
+import type { Socket } from 'node:net';
+import type { Writable } from 'node:stream';
+import { MalformedError, QuorateError } from '../../../base/core/errors.js';
+import { soon } from '../../../base/waiting/index.js';
+import type { ServerAgent } from './agents.js';
+import { answerHead, type AnswerHead } from './answer.js';
+import type { Fields } from './fields.js';
+import type { RequestHead } from './request.js';
+
+/** Hears what becomes of a call. After `onEnd`, `onFailure` or `onUpgrade` nothing follows. */
+export interface CallListener {
+  /** There is a connection: the request can be written. */
+  onReady(call: Call): void;
+  /** The server says something before it answers: a status from 100 to 199. */
+  onInformation?(information: InformationEvent): void;
+  /** The answer begins. The listener calls `passBody` or `abandon`. */
+  onAnswer(head: AnswerHead, answer: IncomingMessage): void;
+  /** The server goes on with another protocol, of which these are the first bytes. */
+  onUpgrade?(head: AnswerHead, answer: IncomingMessage, socket: Socket, first: Buffer): void;
+  /** A part of the body was passed on, and more is awaited. */
+  onProgress(): void;
+  /** The answer is complete. `last` is the part of its body that was not passed on yet. */
+  onEnd(last: Buffer | null, trailers: Fields): void;
+  /** There will be no answer, or not all of it. */
+  onFailure(error: Error): void;
+}
+
+/** Writing it sends a head that waits for its body. `flushHeaders` would change bytes beyond ASCII. */
+export const NO_BYTES = Buffer.alloc(0);
+
+/** One request to one server, by the client of `node:http`. */
+export class Call {
+  readonly outgoing: ClientRequest;
+  /** Whether the server may have seen any of the request. Nothing is written before the connection is there. */
+  isSent = false;
+  /** Whether the head of the answer is over the limit, as it would be from any other server. */
+  isTooLarge = false;
+  readonly #agent: ServerAgent;
+  readonly #own: Fields;
+  #listener: CallListener | undefined;
+  #answer: IncomingMessage | undefined;
+
+  constructor(agent: ServerAgent, { method, path, fields, own }: RequestHead, listener: CallListener) {
+    const { address, settings } = agent;
+    this.#agent = agent;
+    this.#own = own;
+    this.#listener = listener;
+    this.outgoing = request({
+      agent,
+      host: address.host,
+      port: address.port,
+      method,
+      path,
+      headers: fields,
+      maxHeaderSize: settings.maxHeaderBytes,
+      insecureHTTPParser: false, // whatever flags the process has
+    });
+    this.outgoing.maxHeadersCount = 0; // or those beyond a thousand would be dropped silently
+    this.outgoing
+      .on('information', (information) => this.#listener?.onInformation?.(information))
+      .on('response', (answer) => this.#answered(answer))
+      .on('upgrade', (answer, socket, first) => this.#upgraded(answer, socket, first))
+      .on('error', (error) => this.#broke(error))
+      .on('close', () => this.#broke());
+  }
+
+  /**
+   * Tells the listener when it can write.
+   *
+   * @param checksFirst - whether to read what has arrived before a kept connection is used: its server may have closed it
+   */
+  begin(checksFirst: boolean): void {
+    const { outgoing } = this;
+    const { connected, settings } = this.#agent;
+    if (!outgoing.reusedSocket) outgoing.once('socket', (socket) => socket.once(connected, () => this.#ready()));
+    // Node.js sends a head with `Expect` by itself, so that it is too late to check.
+    else if (checksFirst && !this.#own.includes('expect'))
+      soon(settings.clock, () => soon(settings.clock, () => this.#ready()));
+    else this.#ready();
+  }
+
+  #ready(): void {
+    if (this.#listener === undefined) return;
+    this.isSent = true;
+    this.#listener.onReady(this);
+  }
+
+  /** Whether it has failed only because its server had closed the kept connection before. */
+  get wasStale(): boolean {
+    return this.outgoing.reusedSocket && !this.isSent;
+  }
+
+  /** Whether the answer waits for the client to read. */
+  get isPaused(): boolean {
+    return this.#answer?.isPaused() === true;
+  }
+
+  /** Whether the server has taken all that there is of the request, and that is not all. */
+  get lacksBody(): boolean {
+    return this.isSent && !this.outgoing.writableEnded && this.outgoing.writableLength === 0;
+  }
+
+  #answered(answer: IncomingMessage): void {
+    if (!this.isSent || answer.statusCode === 101) return this.fail(unasked());
+    const head = answerHead(answer);
+    if (head.flaw !== undefined) return this.fail(new MalformedError(`the answer has ${head.flaw}`));
+    this.#answer = answer;
+    this.#agent.keepAliveHint = head.keepAlive;
+    this.#listener?.onAnswer(head, answer);
+  }
+
+  #upgraded(answer: IncomingMessage, socket: Socket, first: Buffer): void {
+    const listener = this.#listener;
+    const head = answerHead(answer);
+    if (head.flaw !== undefined) return this.fail(new MalformedError(`the answer has ${head.flaw}`));
+    if (listener?.onUpgrade === undefined || !this.isSent || !this.#own.includes('upgrade'))
+      return this.fail(unasked());
+    this.#listener = undefined;
+    listener.onUpgrade(head, answer, socket, first);
+  }
+
+  /** Writes the body of the answer to a client, no faster than that reads. */
+  passBody(client: Writable): void {
+    const answer = this.#answer!;
+    // By then the parser has seen all that came with the head, which for most answers is all.
+    process.nextTick(() => {
+      if (this.#listener === undefined) return;
+      const last = answer.complete ? (answer.read() as Buffer | null) : null;
+      answer.on('end', () => this.#ended(last));
+      if (answer.complete) return;
+      const pass = (data: Buffer): void => {
+        this.#listener?.onProgress();
+        if (client.write(data) || answer.isPaused()) return;
+        answer.pause();
+        client.once('drain', () => answer.resume());
+      };
+      answer.on('data', pass);
+      pass(NO_BYTES);
+    });
+  }
+
+  #ended(last: Buffer | null): void {
+    const listener = this.#listener;
+    this.#listener = undefined;
+    if (!this.outgoing.writableFinished) this.outgoing.destroy(); // the server would wait for the rest of the request
+    listener?.onEnd(last, this.#answer!.rawTrailers);
+  }
+
+  #broke(error?: NodeJS.ErrnoException): void {
+    if (this.#listener === undefined || this.#answer?.complete === true) return;
+    const { code = '', syscall } = error ?? {};
+    this.isTooLarge = code === 'HPE_HEADER_OVERFLOW';
+    if (this.isTooLarge) {
+      const limit = this.#agent.settings.maxHeaderBytes;
+      this.fail(new MalformedError(`the head of the answer has more than ${limit} bytes; raise maxHeaderBytes`));
+    } else if (code.startsWith('HPE_')) {
+      this.fail(new MalformedError(`the answer is not valid HTTP/1.1 (${error!.message})`, { cause: error }));
+    } else if (error === undefined || (this.isSent && code === 'ECONNRESET' && syscall === undefined)) {
+      this.fail(new ConnectionLostError());
+    } else this.fail(error);
+  }
+
+  /** Closes the connection, and tells the listener. */
+  fail(error: Error): void {
+    const listener = this.#listener;
+    this.abandon();
+    listener?.onFailure(error);
+  }
+
+  /** Closes the connection: nobody waits for the answer any more. */
+  abandon(): void {
+    this.#listener = undefined;
+    this.outgoing.destroy();
+    this.outgoing.socket?.destroy(); // also when the answer has just ended
+  }
+}
+
+function unasked(): MalformedError {
+  return new MalformedError('the server has sent an answer or changed to a protocol that nobody asked for');
+}
+
+/** A connection has ended before the answer. Code `connection-lost`. */
+class ConnectionLostError extends QuorateError {
+  static override get name(): string {
+    return 'ConnectionLostError';
+  }
+
+  constructor() {
+    super('connection-lost', 'the connection was closed before the answer was complete', { outcome: 'unknown' });
+  }
+}

@@ -1,0 +1,39 @@
+import { Socket } from 'node:net';
+import { Duplex } from 'node:stream';
+
+type Done = (error?: NodeJS.ErrnoException | null) => void;
+
+/**
+ * A socket that stays open for reading when a write finds that the other side has closed. A server may answer early and
+ * close, as when a body is too large. A plain socket is destroyed by the next write, and drops that answer unread.
+ */
+export class PatientSocket extends Socket {
+  override _write(chunk: unknown, encoding: BufferEncoding, done: Done): void {
+    super._write(chunk, encoding, patiently(done));
+  }
+
+  override _writev(chunks: { chunk: unknown; encoding: BufferEncoding }[], done: Done): void {
+    super._writev!(chunks, patiently(done));
+  }
+}
+
+/** Nothing is hidden: reading ends too, behind what has come. */
+function patiently(done: Done): Done {
+  return (error) => done(error?.code === 'EPIPE' || error?.code === 'ECONNRESET' ? null : error);
+}
+
+/** A socket as a plain stream, for TLS to run on. Given the socket itself, TLS would write past its methods. */
+export function asStream(socket: Socket): Duplex {
+  const stream = new Duplex({
+    read: () => socket.resume(),
+    write: (data: Buffer, _, done) => socket.write(data, done),
+    final: (done) => socket.end(done),
+    destroy(error, done) {
+      socket.destroy();
+      done(error);
+    },
+  });
+  socket.on('data', (data) => stream.push(data) || socket.pause());
+  socket.on('end', () => stream.push(null)).on('error', (error) => stream.destroy(error));
+  return stream;
+}

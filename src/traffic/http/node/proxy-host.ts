@@ -1,0 +1,228 @@
+import { randomBytes } from 'node:crypto';
+import { maxHeaderSize, type IncomingMessage, type ServerResponse } from 'node:http';
+import type { Socket } from 'node:net';
+import type { Duplex } from 'node:stream';
+import type { ConnectionOptions, TLSSocket } from 'node:tls';
+import type { Cancel } from '../../../base/core/clock.js';
+import { ClosedError } from '../../../base/core/errors.js';
+import {
+  checkBoolean,
+  checkFunction,
+  checkNumber,
+  checkOptionKeys,
+  checkOptions,
+  checkTlsKeys,
+  pickOptions,
+} from '../../../base/core/options.js';
+import { reporter } from '../../../base/core/report.js';
+import { canonicalIp } from '../../../base/id/ip.js';
+import { Deadlines, deferred, onAbort, waitAtMost } from '../../../base/waiting/index.js';
+import { trustedProxies } from '../../balancer/keys/client-address.js';
+import { headerKey, type HttpRequest } from '../../balancer/keys/http-request.js';
+import { ABORTED } from '../../balancer/layers/attempts.js';
+import { CookieSessions } from '../../balancer/layers/sessions/cookie-sessions.js';
+import { hmacSigner } from '../../balancer/node.js';
+import type { HealthCheck } from '../../health/health-checks.js';
+import { httpCheck } from '../../health/node/http-check.js';
+import { checkSticky, SERVERS_KEYS } from '../server-options.js';
+import { ServerPool } from '../server-pool.js';
+import { addressOf, Agents, type AgentSettings } from './agents.js';
+import { checkPage, errorPage, type ErrorPage, type ProxyFailure } from './error-page.js';
+import { Exchange } from './exchange.js';
+import { changesOption, type Changes } from './fields.js';
+import { OpenList } from './open-list.js';
+import type { Proxied } from './proxied.js';
+import type { ReverseProxyOptions, StickyCookie } from './proxy-options.js';
+import type { Client } from './request.js';
+import { Upgrade } from './upgrade.js';
+
+const NAME = 'this reverse proxy';
+const KEYS = `${SERVERS_KEYS} sticky trustedProxies forwarded preserveHost tls silenceTimeoutMs errorPage
+  requestHeaders responseHeaders connectTimeoutMs idleTimeoutMs maxHeaderBytes` as const;
+const COOKIE_KEYS = 'maxIdleMs maxLifeMs path domain secure sameSite whenUnavailable';
+
+/** The servers, the connections to them, and what is under way. */
+export class ProxyHost {
+  readonly pool: ServerPool;
+  readonly sessions: CookieSessions<HttpRequest> | undefined;
+  readonly agents: Agents;
+  readonly deadlines: Deadlines<Proxied>;
+  readonly silenceTimeoutMs: number;
+  readonly report: (error: unknown, request: IncomingMessage) => void;
+  readonly preserveHost: boolean;
+  readonly forwarded: boolean;
+  readonly requestHeaders: ((request: IncomingMessage) => Changes) | undefined;
+  readonly responseHeaders: ((answer: IncomingMessage, request: IncomingMessage) => Changes) | undefined;
+  isClosing = false;
+  /** Each connection is looked at once. */
+  readonly #clients = new WeakMap<Socket, Client>();
+  readonly #trusted: (address: string) => boolean;
+  readonly #page: NonNullable<ReverseProxyOptions['errorPage']>;
+  /** Whether the program wants to hear of what any stranger can cause, too. */
+  readonly #hearsAll: boolean;
+  readonly #unwatch: Cancel | undefined;
+  readonly #exchanges = new OpenList<Proxied>();
+  readonly #upgrades = new OpenList<Proxied>();
+  #whenIdle = (): void => {};
+  #closed: Promise<void> | undefined;
+
+  constructor(options: ReverseProxyOptions) {
+    checkOptions('options', options, 'an object with servers');
+    checkOptionKeys('reverseProxy', options, KEYS);
+    const { sticky, tls, signal, ...others } = options;
+    checkTlsKeys(tls, options);
+    const { trustedProxies: trusted = [], errorPage: page = errorPage, silenceTimeoutMs = 300_000 } = options;
+    this.silenceTimeoutMs = checkNumber('silenceTimeoutMs', silenceTimeoutMs, { min: 1 });
+    this.preserveHost = checkBoolean('preserveHost', options.preserveHost ?? true);
+    this.forwarded = checkBoolean('forwarded', options.forwarded ?? false);
+    this.requestHeaders = changesOption('requestHeaders', options.requestHeaders);
+    this.responseHeaders = changesOption('responseHeaders', options.responseHeaders);
+    this.#trusted = trustedProxies(trusted);
+    this.#page = checkFunction('errorPage', page);
+    this.report = reporter(options, 'the reverse proxy could not answer a request');
+    this.#hearsAll = options.onError !== undefined;
+    this.pool = new ServerPool(others, {
+      name: NAME,
+      check: (path) => checkServers(path, tls),
+      stickyKey: stickyHeader(sticky),
+    });
+    const { clock } = this.pool;
+    try {
+      this.agents = new Agents(agentSettings(options, this.pool));
+      this.sessions = sticky !== undefined && 'cookie' in sticky ? sessionsOf(this.pool, sticky) : undefined;
+    } catch (error) {
+      void this.pool.close(); // its checks and its source have begun
+      throw error;
+    }
+    this.deadlines = new Deadlines({
+      clock,
+      count: () => this.#exchanges.size + this.#upgrades.size,
+      isOpen: ({ due }, deadline) => due === deadline,
+      expire: (one) => one.expire(),
+    });
+    this.#unwatch = signal && onAbort(signal, () => void this.close());
+    if (signal?.aborted) void this.close();
+  }
+
+  answer(request: IncomingMessage, response: ServerResponse): void {
+    this.#begin(new Exchange(request, response, this), this.#exchanges);
+  }
+
+  upgrade(request: IncomingMessage, socket: Duplex, first: Buffer): void {
+    this.#begin(new Upgrade(request, socket, first, this), this.#upgrades);
+  }
+
+  #begin(one: Proxied, open: OpenList<Proxied>): void {
+    open.add(one);
+    const { firstList } = this.pool;
+    if (firstList === undefined) return one.begin();
+    one.request.pause(); // the program may listen to its body, which would be gone
+    void firstList.then(() => one.begin());
+  }
+
+  ended(one: Proxied): void {
+    if (!this.#exchanges.delete(one)) this.#upgrades.delete(one);
+    else if (this.#exchanges.size === 0) this.#whenIdle();
+  }
+
+  clientOf({ socket }: IncomingMessage): Client {
+    let client = this.#clients.get(socket);
+    if (client === undefined) {
+      const remote = socket.remoteAddress ?? '';
+      const address = canonicalIp(remote.split('%', 1)[0]!) ?? 'unknown'; // as on a UNIX socket
+      const proto = (socket as Partial<TLSSocket>).encrypted === true ? 'https' : 'http';
+      client = { address, proto, isTrusted: this.#trusted(address) };
+      this.#clients.set(socket, client);
+    }
+    return client;
+  }
+
+  /** Reports what needs no warning, such as a malformed request. */
+  mention(error: unknown, request: IncomingMessage): void {
+    if (this.#hearsAll) this.report(error, request);
+  }
+
+  /** Reports why a client got the page for errors. */
+  refused({ status, error }: ProxyFailure, request: IncomingMessage): void {
+    if (status === 400) this.mention(error, request);
+    else this.report(error, request);
+  }
+
+  /** What a client gets when no server has answered. */
+  pageFor(failure: ProxyFailure, request: IncomingMessage): { headers: Record<string, string>; body: string } {
+    const { type, body } = this.#ownPage(failure, request) ?? errorPage(failure, request);
+    const length = String(Buffer.byteLength(body));
+    return { headers: { 'Content-Type': type, 'Content-Length': length, 'Cache-Control': 'no-store' }, body };
+  }
+
+  /** The page of the program; undefined when there is an error in it. */
+  #ownPage(failure: ProxyFailure, request: IncomingMessage): ErrorPage | undefined {
+    try {
+      return checkPage(this.#page(failure, request));
+    } catch (error) {
+      this.report(error, request);
+      return undefined;
+    }
+  }
+
+  close(): Promise<void> {
+    return (this.#closed ??= this.#close());
+  }
+
+  async #close(): Promise<void> {
+    this.isClosing = true;
+    this.#unwatch?.();
+    const idle = deferred();
+    this.#whenIdle = idle.resolve;
+    const { clock, timeoutMs } = this.pool;
+    if (this.#exchanges.size > 0) await waitAtMost({ clock, timeoutMs }, idle.promise);
+    const closed = this.pool.close();
+    const error = new ClosedError(NAME, { outcome: 'unknown' });
+    for (const exchange of this.#exchanges.all()) exchange.fail(ABORTED, error, { status: 504, error });
+    for (const upgrade of this.#upgrades.all()) upgrade.drop(error);
+    this.agents.close();
+    this.deadlines.close();
+    await closed;
+  }
+}
+
+function agentSettings(options: ReverseProxyOptions, { clock, timeoutMs }: ServerPool): AgentSettings {
+  const { tls, attemptTimeoutMs = Infinity, idleTimeoutMs = 4000, maxHeaderBytes = maxHeaderSize } = options;
+  const { connectTimeoutMs = Math.min(5000, attemptTimeoutMs, Math.ceil(timeoutMs / 2)) } = options;
+  return {
+    clock,
+    tls,
+    connectTimeoutMs: checkNumber('connectTimeoutMs', connectTimeoutMs, { min: 1 }),
+    idleTimeoutMs: checkNumber('idleTimeoutMs', idleTimeoutMs, { min: 0 }),
+    maxHeaderBytes: checkNumber('maxHeaderBytes', maxHeaderBytes, { min: 1 }),
+  };
+}
+
+function sessionsOf(
+  pool: ServerPool,
+  { cookie, secret = randomBytes(32), ...options }: StickyCookie,
+): CookieSessions<HttpRequest> {
+  const signer = hmacSigner(secret);
+  // An id is signed for another purpose than a cookie, so that neither can stand for the other.
+  return new CookieSessions(pool.balancer, {
+    ...pickOptions(options, COOKIE_KEYS),
+    name: cookie,
+    signer,
+    idOf: (url) => signer.sign(`server ${url}`),
+  });
+}
+
+function checkServers(path: string, tls: ConnectionOptions | undefined): HealthCheck {
+  const by = { path, address: addressOf };
+  const [plain, secure] = [httpCheck(by), httpCheck({ ...by, tls: tls ?? {} })];
+  return (url, options) => (url.startsWith('https:') ? secure : plain)(url, options);
+}
+
+function stickyHeader(
+  sticky: ReverseProxyOptions['sticky'],
+): ((request: HttpRequest) => string | undefined) | undefined {
+  if (sticky === undefined) return undefined;
+  const { header } = checkSticky(sticky);
+  checkOptionKeys('sticky', sticky, `header cookie secret ${COOKIE_KEYS}`);
+  return header === undefined ? undefined : headerKey(header);
+}

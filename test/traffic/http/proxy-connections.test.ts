@@ -1,0 +1,229 @@
+import { once } from 'node:events';
+import type { ClientRequest, RequestListener } from 'node:http';
+import type { Socket } from 'node:net';
+import { describe, expect, it } from 'vitest';
+import type { ReverseProxyOptions } from 'quorate/http/node';
+import { VirtualClock } from 'quorate/testing';
+import { freePort, SmallServer } from '../health/node/small-server.js';
+import { Authority } from '../../io/transport/certificates.js';
+import { answerTo, headOf, prepare, ProxyBench, saying, until } from './proxy-bench.js';
+
+const mirror: RequestListener = (request, response) => void request.pipe(response);
+const EMPTY = 'HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n';
+
+describe('a server with which no connection comes about', () => {
+  it.each<[number, Partial<ReverseProxyOptions>]>([
+    [5000, {}],
+    [700, { connectTimeoutMs: 700 }],
+    [300, { attemptTimeoutMs: 300 }],
+    [1000, { timeoutMs: 2000 }],
+  ])('has %i ms with %j, and then another one gets the POST', async (ms, options) => {
+    const clock = new VirtualClock();
+    const silent = await SmallServer.tcp(); // it never answers the handshake
+    const servers = [`https://${silent.node}`, await SmallServer.http(mirror)];
+    const bench = await ProxyBench.start(servers, { clock, ...options });
+    const answer = bench.ask({ method: 'POST' }, 'body');
+    await until(() => silent.accepted === 1);
+    await clock.run(ms - 1);
+    expect(bench.proxy.status()).toMatchObject([{ inFlight: 1 }, { requests: 0 }]);
+    await clock.run(1);
+    expect(await answer).toMatchObject({ status: 200, body: 'body' });
+    expect(bench.proxy.status()).toMatchObject([{ failures: 1 }, { failures: 0 }]);
+  });
+
+  it('gives 504 when it is the only one, and the request has had no effect', async () => {
+    const clock = new VirtualClock();
+    const silent = await SmallServer.tcp();
+    const bench = await ProxyBench.start([`https://${silent.node}`], { clock, maxAttempts: 2 });
+    const answer = bench.ask({ method: 'POST' }, 'body');
+    for (const attempts of [1, 2]) {
+      await until(() => silent.accepted === attempts);
+      await clock.run(5000);
+    }
+    expect((await answer).status).toBe(504);
+    expect(bench.errors).toMatchObject([{ outcome: 'failed', message: expect.stringContaining('to connect') }]);
+  });
+
+  it('is also one that refuses TLS, or whose certificate names only the Host of the client', async () => {
+    const authority = await Authority.create('test');
+    const misnamed = await SmallServer.https(await authority.identity('shop'), (_, response) => response.end('wrong'));
+    const servers = [
+      `https://127.0.0.1:${await freePort()}`,
+      `https://${misnamed.node}`,
+      await SmallServer.http(mirror),
+    ];
+    const bench = await ProxyBench.start(servers, { tls: { ca: authority.pem } });
+    expect((await bench.ask({ method: 'POST', headers: { host: 'shop' } }, 'body')).body).toBe('body');
+    const codes = ['ECONNREFUSED', 'ERR_TLS_CERT_ALTNAME_INVALID'];
+    expect(bench.proxy.status()).toMatchObject([...codes.map((code) => ({ lastError: { code } })), { failures: 0 }]);
+  });
+
+  it('is not one that takes long to answer', async () => {
+    const clock = new VirtualClock();
+    let answerNow: (() => void) | undefined;
+    const bench = await ProxyBench.before((_, response) => (answerNow = () => response.end()), { clock });
+    const answer = bench.ask({ method: 'POST' });
+    await until(() => answerNow !== undefined);
+    await clock.run(29_000);
+    answerNow!();
+    expect((await answer).status).toBe(200);
+  });
+});
+
+describe('a kept connection', () => {
+  it.each([
+    [500, { idleTimeoutMs: 500 }, ''],
+    [2000, {}, 'Keep-Alive: max=9, timeout=3\r\n'],
+    [4000, {}, 'Keep-Alive: timeout=60\r\n'],
+  ])('is closed after %i ms with %j and %j', async (ms, options, hint) => {
+    const clock = new VirtualClock();
+    const server = await saying(`HTTP/1.1 200 OK\r\n${hint}Content-Length: 0\r\n\r\n`);
+    const bench = await ProxyBench.start([server], { clock, ...options });
+    await bench.ask();
+    await clock.run(ms - 1);
+    await bench.ask();
+    expect(server.accepted).toBe(1);
+    await clock.run(ms);
+    await server.idle();
+  });
+
+  it('is not there with idleTimeoutMs 0', async () => {
+    const server = await saying(EMPTY);
+    const bench = await ProxyBench.start([server], { idleTimeoutMs: 0 });
+    for (let i = 0; i < 2; i++) await bench.ask();
+    expect(server.accepted).toBe(2);
+  });
+
+  it('is closed when its server sends something unasked', async () => {
+    let kept!: Socket;
+    const server = await SmallServer.http(({ socket }, response) => ((kept = socket), response.end()));
+    await (await ProxyBench.start([server], { clock: new VirtualClock() })).ask();
+    kept.write('HTTP/1.1 200 OK\r\n');
+    await server.idle();
+  });
+
+  it.each(['', 'HTTP/1.1 408 Timeout\r\n\r\n'])(
+    'that its server has just closed with %j costs no POST',
+    async (last) => {
+      let kept: Socket | undefined;
+      const server = await SmallServer.http(
+        (request, response) => ((kept = request.socket), mirror(request, response)),
+      );
+      const bench = await ProxyBench.start([server], { maxAttempts: 1 });
+      await bench.ask();
+      bench.server.prependListener('request', () => (kept!.write(last), kept!.destroy()));
+      expect(await bench.ask({ method: 'POST' }, 'body')).toMatchObject({ status: 200, body: 'body' });
+      expect(bench.proxy.status()).toMatchObject([{ requests: 2, failures: 0 }]);
+    },
+  );
+});
+
+describe('a client that waits for 100 Continue, with the proxy as the listener for checkContinue', () => {
+  async function expecting(server: SmallServer, clock = new VirtualClock()) {
+    const bench = await ProxyBench.start([server], { clock });
+    bench.server.on('checkContinue', bench.proxy);
+    const request: ClientRequest = bench.open({
+      method: 'POST',
+      headers: { expect: '100-continue', 'content-length': 4 },
+    });
+    const heard = { continues: 0 };
+    request.on('continue', () => (heard.continues++, request.end('body'))).on('error', () => {});
+    return { bench, heard, answer: answerTo(request) };
+  }
+
+  it('gets that of the server', async () => {
+    const { heard, answer } = await expecting(await SmallServer.http(mirror));
+    expect([(await answer).body, heard.continues]).toEqual(['body', 1]);
+  });
+
+  it('sends no body that the server refuses', async () => {
+    const server = await saying('HTTP/1.1 413 Too Large\r\nContent-Length: 0\r\n\r\n');
+    const { heard, answer } = await expecting(server);
+    expect([(await answer).status, heard.continues]).toEqual([413, 0]);
+    await server.idle();
+  });
+
+  it('gets one after a second if the server sends none', async () => {
+    const clock = new VirtualClock();
+    let received = '';
+    const server = await SmallServer.tcp((socket) =>
+      socket.on('data', (data) => (received += String(data)).endsWith('body') && socket.write(EMPTY)),
+    );
+    const { heard, answer } = await expecting(server, clock);
+    await until(() => received.includes('expect: 100-continue'));
+    await clock.run(1000);
+    expect([(await answer).status, heard.continues]).toEqual([200, 1]);
+  });
+});
+
+describe('a head whose body comes later', () => {
+  it('reaches the client', async () => {
+    const bench = await ProxyBench.start([await saying('HTTP/1.1 200 OK\r\nContent-Length: 4\r\n\r\n')]);
+    expect((await headOf(bench)).statusCode).toBe(200);
+  });
+
+  it('reaches the server', async () => {
+    const bench = await ProxyBench.before((_, response) => response.end('early'));
+    const request = bench.open({ method: 'POST', headers: { 'content-length': 4 } }).on('error', () => {});
+    request.flushHeaders();
+    expect((await answerTo(request)).body).toBe('early');
+  });
+});
+
+describe('a connection that the proxy cuts is reported', () => {
+  const UPGRADE = 'GET / HTTP/1.1\r\nHost: a\r\nConnection: Upgrade\r\nUpgrade: chat\r\n\r\n';
+  const AGREED = 'HTTP/1.1 101 OK\r\nConnection: Upgrade\r\nUpgrade: chat\r\n\r\n';
+
+  it('when a chunk is malformed', async () => {
+    const server = await saying('HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\nxyz\r\n');
+    const bench = await ProxyBench.start([server]);
+    await expect(bench.ask()).rejects.toThrow();
+    expect(bench.errors).toMatchObject([{ code: 'malformed' }]);
+  });
+
+  it('when the server resets a tunnel', async () => {
+    const server = await SmallServer.tcp((socket) =>
+      socket.once('data', () => socket.once('data', () => socket.resetAndDestroy()).write(AGREED)),
+    );
+    const bench = await ProxyBench.start([server]);
+    const client = bench.connect();
+    client.write(UPGRADE);
+    await once(client, 'data');
+    client.write('hello');
+    await once(client, 'close');
+    expect(bench.errors).toMatchObject([{ code: 'ECONNRESET' }]);
+  });
+
+  it('when close has waited timeoutMs for an event stream, and no longer', async () => {
+    const clock = new VirtualClock();
+    const server = await SmallServer.http((_, response) => void response.write('data: 1\n\n'));
+    const bench = await ProxyBench.start([server], { clock, timeoutMs: 1000 });
+    const stream = await headOf(bench);
+    const closed = bench.proxy.close();
+    await clock.run(999);
+    expect(bench.errors).toEqual([]);
+    await clock.run(1);
+    await closed;
+    await expect(stream.toArray()).rejects.toThrow('aborted');
+    await server.idle();
+    expect(bench.errors).toMatchObject([{ code: 'closed' }]);
+  });
+});
+
+describe('a body of no chunks', () => {
+  it('is sent again like none', async () => {
+    const full = await SmallServer.http((request, response) =>
+      request.resume().on('end', () => response.writeHead(503).end()),
+    );
+    const bench = await ProxyBench.start([full, await SmallServer.http(mirror)]);
+    expect((await bench.ask({ method: 'PUT', headers: { 'transfer-encoding': 'chunked' } })).status).toBe(200);
+  });
+});
+
+describe('a body that the program has turned into text', () => {
+  it('is refused, since its bytes would change', async () => {
+    const bench = await ProxyBench.before(mirror);
+    prepare(bench, (request) => request.setEncoding('utf8'));
+    expect((await bench.ask({ method: 'POST' }, Buffer.of(255))).status).toBe(503);
+  });
+});

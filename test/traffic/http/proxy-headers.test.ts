@@ -1,0 +1,213 @@
+import { once } from 'node:events';
+import type { IncomingHttpHeaders, RequestListener } from 'node:http';
+import { describe, expect, it } from 'vitest';
+import type { HeaderChanges } from 'quorate/http/node';
+import { SmallServer } from '../health/node/small-server.js';
+import { answerTo, prepare, ProxyBench, saying, utf8 } from './proxy-bench.js';
+
+const echo: RequestListener = ({ headers }, response) => void response.end(JSON.stringify(headers), 'latin1');
+const seen = ({ body }: { readonly body: string }): IncomingHttpHeaders => JSON.parse(body) as IncomingHttpHeaders;
+
+const UPGRADE = 'GET / HTTP/1.1\r\nHost: a\r\nConnection: Upgrade\r\nUpgrade: chat\r\n\r\n';
+
+describe('requestHeaders', () => {
+  it('sets, replaces and removes, also what the proxy adds', async () => {
+    const requestHeaders = { 'X-Key': 7, 'x-user': ['a', 'b'], cookie: null, via: null, Host: 'inner' };
+    const bench = await ProxyBench.before(echo, { requestHeaders });
+    const headers = seen(await bench.ask({ headers: { 'x-user': 'admin', cookie: 'a=1', 'x-other': '1' } }));
+    expect(headers).toMatchObject({ 'x-key': '7', 'x-user': 'a, b', host: 'inner', 'x-other': '1' });
+    for (const name of ['cookie', 'via']) expect(headers).not.toHaveProperty(name);
+  });
+
+  it('cannot be undone by a client with Connection or an underscore', async () => {
+    const bench = await ProxyBench.before(echo, { requestHeaders: { 'x-user': 'ann' } });
+    const headers = seen(await bench.ask({ headers: { connection: 'x-user', x_user: 'admin' } }));
+    expect([headers['x-user'], headers['x_user']]).toEqual(['ann', undefined]);
+  });
+
+  it('is called once for all attempts of a request', async () => {
+    let calls = 0;
+    const servers = [await saying('HTTP/1.1 503 Full\r\n\r\n'), await SmallServer.http(echo)];
+    const bench = await ProxyBench.start(servers, { requestHeaders: ({ url }) => ({ 'x-id': `${url} ${++calls}` }) });
+    expect(seen(await bench.ask({ path: '/a' }))['x-id']).toBe('/a 1');
+  });
+
+  it.each<[string, () => unknown]>([
+    ['a plain object', () => Promise.reject(new Error('too late'))],
+    ['a plain object', () => new Headers({ a: '1' })],
+    ['a plain object', () => undefined],
+    ['up to the proxy', () => ({ 'Transfer-Encoding': 'chunked' })],
+    ['up to the proxy', () => ({ host: null })],
+    ['JSON', () => JSON.parse('{') as unknown],
+  ])('that goes wrong is reported: %s', async (reason, requestHeaders) => {
+    const bench = await ProxyBench.before(echo, { requestHeaders: requestHeaders as () => HeaderChanges });
+    expect((await bench.ask()).status).toBe(503);
+    expect(String(bench.errors)).toContain(reason);
+  });
+});
+
+describe.each<[string, string, unknown]>([
+  ['U+010D', 'x-user', 'secret Kovač'],
+  ['U+4E95', 'x-user', ['a', 'secret 井上']],
+  ['U+000D', 'x-user', 'secret\r\nx-admin: 1'],
+  ['U+000A', 'x-user', 'secret\nx-admin: 1'],
+  ['U+0000', 'x-user', 'secret\0'],
+  ['is undefined', 'x-user', undefined],
+  ['is NaN', 'x-user', NaN],
+  ['of type object', 'x-user', { name: 'secret' }],
+  ['a name in', 'x-č', 'secret'],
+  ['a name in', 'x: 1\r\ny', 'secret'],
+])('a header that cannot be sent is refused with "%s"', (reason, name, value) => {
+  const changes = (): HeaderChanges => ({ [name]: value }) as HeaderChanges;
+
+  function expectReported({ errors, proxy }: ProxyBench): void {
+    expect(errors).toMatchObject([{ code: 'invalid-option', message: expect.stringContaining(reason) }]);
+    expect(String(errors)).not.toContain('secret');
+    expect(proxy.status()).toMatchObject([{ inFlight: 0, failures: 0 }]);
+  }
+
+  it.each(['requestHeaders', 'request.headers'])('in %s', async (way) => {
+    const server = await SmallServer.http(echo);
+    const bench = await ProxyBench.start([server], way === 'requestHeaders' ? { requestHeaders: changes } : {});
+    if (way === 'request.headers') prepare(bench, ({ headers }) => Object.assign(headers, changes()));
+    expect([(await bench.ask()).status, server.accepted]).toEqual([503, 0]);
+    expectReported(bench);
+  });
+
+  it('in responseHeaders', async () => {
+    const bench = await ProxyBench.before(echo, { responseHeaders: changes });
+    expect((await bench.ask()).status).toBe(502);
+    expectReported(bench);
+  });
+});
+
+describe('responseHeaders', () => {
+  it('sets and removes, by what the server and the client have sent', async () => {
+    const server = await saying('HTTP/1.1 201 Made\r\nServer: a\r\nX-A: 1\r\nX-B: 1\r\nContent-Length: 0\r\n\r\n');
+    const bench = await ProxyBench.start([server], {
+      responseHeaders: ({ statusCode }, { url }) => ({ server: null, 'x-front': null, 'x-a': `${statusCode} ${url}` }),
+    });
+    prepare(bench, (_, response) => response.setHeader('x-front', '1').setHeader('x-a', '0'));
+    const { headers } = await bench.ask({ path: '/a' });
+    expect(headers).toMatchObject({ 'x-a': '201 /a', 'x-b': '1' });
+    for (const name of ['server', 'x-front']) expect(headers).not.toHaveProperty(name);
+  });
+
+  it('and requestHeaders hold for an upgrade', async () => {
+    const server = await SmallServer.http(echo);
+    server.onUpgrade(({ headers }, socket) =>
+      socket.end(`HTTP/1.1 101 OK\r\nConnection: Upgrade\r\nUpgrade: chat\r\n\r\n${String(headers['x-in'])}`),
+    );
+    const bench = await ProxyBench.start([server], { requestHeaders: { 'x-in': 1 }, responseHeaders: { 'x-out': 2 } });
+    expect(await bench.raw(UPGRADE)).toMatch(/\r\nx-out: 2\r\n.*\r\n\r\n1$/s);
+  });
+});
+
+describe('a header that middleware has set, and the server too', () => {
+  it.each([
+    ['access-control-allow-origin', ['front']],
+    ['x-frame-options', ['front']],
+    ['content-type', ['back']],
+    ['vary', ['front', 'back']],
+    ['set-cookie', ['front', 'back']],
+  ])('%s is %j', async (name, values) => {
+    const bench = await ProxyBench.before((_, response) => response.setHeader(name, 'back').end());
+    prepare(bench, (_, response) => response.setHeader(name, 'front'));
+    expect((await bench.ask()).message.headersDistinct[name]).toEqual(values);
+  });
+});
+
+it('several cookies of a server stay when middleware has removed its only header', async () => {
+  const bench = await ProxyBench.before((_, response) => response.setHeader('set-cookie', ['a=1', 'b=2']).end());
+  prepare(bench, (_, response) => response.setHeader('x-powered-by', 'a').removeHeader('x-powered-by'));
+  expect((await bench.ask()).headers['set-cookie']).toEqual(['a=1', 'b=2']);
+});
+
+describe('a request', () => {
+  it('has one length, however the program spells another', async () => {
+    const bench = await ProxyBench.before(echo);
+    prepare(bench, ({ headers }) => (headers['Content-Length'] = '9'));
+    expect(seen(await bench.ask({ method: 'POST' }, 'body'))['content-length']).toBe('4');
+  });
+
+  it('without a body gets no chunks', async () => {
+    const bench = await ProxyBench.before(echo);
+    expect(await bench.raw('POST / HTTP/1.0\r\n\r\n')).toContain('"content-length":"0"');
+  });
+
+  it.each(['', 'Expect: 100-continue\r\n'])('keeps the bytes of its headers: %j', async (expecting) => {
+    const name = utf8('attachment; filename="文à"');
+    const bench = await ProxyBench.before(echo);
+    bench.server.on('checkContinue', bench.proxy);
+    const fields = `Host: a\r\nConnection: close\r\nContent-Length: 1\r\nContent-Disposition: ${name}\r\n`;
+    expect(await bench.raw(`POST / HTTP/1.1\r\n${fields}${expecting}\r\na`)).toContain(JSON.stringify(name));
+  });
+
+  it('names the proxy in Via, behind the others', async () => {
+    const bench = await ProxyBench.before(echo);
+    expect(seen(await bench.ask({ headers: { via: '1.0 edge' } })).via).toBe('1.0 edge, 1.1 quorate');
+  });
+
+  it.each([
+    ['OPTIONS', '1', '0'],
+    ['TRACE', '5', '4'],
+    ['OPTIONS', 'many', 'many'],
+    ['GET', '0', '0'],
+  ])('%s with Max-Forwards %s has %s left', async (method, before, after) => {
+    const bench = await ProxyBench.before(echo);
+    expect(seen(await bench.ask({ method, headers: { 'max-forwards': before } }))['max-forwards']).toBe(after);
+  });
+
+  it.each([
+    ['OPTIONS', 200],
+    ['TRACE', 501],
+  ])('%s with Max-Forwards 0 is answered by the proxy with %i', async (method, status) => {
+    const bench = await ProxyBench.start([]);
+    expect((await bench.ask({ method, headers: { 'max-forwards': '0' } })).status).toBe(status);
+  });
+});
+
+describe('an answer', () => {
+  const OK = 'HTTP/1.1 200 OK\r\n';
+  const withHead = (bytes: number): string => `${OK}X-A: ${'a'.repeat(bytes)}\r\nContent-Length: 0\r\n\r\n`;
+
+  it('over maxHeaderBytes gets 502 after one attempt, which does not count against the server', async () => {
+    const bench = await ProxyBench.start([await saying(withHead(17_000)), await saying(withHead(17_000))]);
+    expect((await bench.ask()).status).toBe(502);
+    expect(String(bench.errors)).toContain('more than 16384 bytes; raise maxHeaderBytes');
+    expect(bench.proxy.status()).toMatchObject([{ requests: 1, failures: 0 }, { requests: 0 }]);
+  });
+
+  it('within maxHeaderBytes is passed on', async () => {
+    const bench = await ProxyBench.start([await saying(withHead(20_000))], { maxHeaderBytes: 20_100 });
+    expect((await bench.ask({ maxHeaderSize: 65_536 })).headers['x-a']).toHaveLength(20_000);
+  });
+
+  it('keeps all of very many headers', async () => {
+    const bench = await ProxyBench.start([await saying(`${OK}${'a: 1\r\n'.repeat(2100)}Content-Length: 0\r\n\r\n`)]);
+    expect((await bench.raw('GET / HTTP/1.0\r\n\r\n')).match(/^a: 1/gm)).toHaveLength(2100);
+  });
+
+  it('may pad the size of a chunk', async () => {
+    const server = await saying(`${OK}Transfer-Encoding: chunked\r\n\r\n0000000000000002\r\nhi\r\n0\r\n\r\n`);
+    expect((await (await ProxyBench.start([server])).ask()).body).toBe('hi');
+  });
+
+  it.each([
+    'HTTP/1.1 200 OK\nContent-Length: 0\n\n',
+    'HTTP/1.1 099 Low\r\nContent-Length: 0\r\n\r\n',
+    'HTTP/1.1 101 Switching\r\n\r\n',
+    'SSH-2.0-OpenSSH\r\n',
+  ])('%j gets 502 while its connection is open', async (text) => {
+    const bench = await ProxyBench.start([await saying(text)]);
+    expect((await bench.ask()).status).toBe(502);
+    expect(bench.errors).toMatchObject([{ cause: { code: 'malformed' } }]);
+  });
+
+  it.each([102, 103, 104])('may follow a %i with all its headers', async (status) => {
+    const server = await saying(`HTTP/1.1 ${status} Wait\r\nX-A: 1\r\n\r\n${OK}Content-Length: 0\r\n\r\n`);
+    const request = (await ProxyBench.start([server])).open().end();
+    const [information, answer] = await Promise.all([once(request, 'information'), answerTo(request)]);
+    expect([information, answer.status]).toMatchObject([[{ statusCode: status, headers: { 'x-a': '1' } }], 200]);
+  });
+});
