@@ -11,8 +11,7 @@ import { peer } from '../peers.js';
 
 /*
  * Calls of a limit that a fleet shares, with one key and with 10,000, from 1 and from 64 callers. Both limiters use the same server and the
- * same client, or pool of 10. All calls are allowed, so each must reach the server. PostgreSQL has fsync on: the peer's commits wait
- * for the disk, and ours do not.
+ * same client, or pool of 10. All calls are allowed, so each must reach the server. PostgreSQL has fsync on.
  */
 
 const DAY_S = 86_400;

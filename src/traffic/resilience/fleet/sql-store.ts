@@ -147,10 +147,7 @@ const ON_CONFLICT = {
   sqlite: ['ON CONFLICT DO NOTHING', 'ON CONFLICT (id) DO UPDATE SET full_at = excluded.full_at'],
 } as const;
 
-/**
- * {@link LimitStore.charge} in one statement of PostgreSQL. `$1` has cost and times by id, as JSON, and `$2` is the capacity. Its commit
- * does not wait for the disk, since all members would wait behind the lock of a busy key.
- */
+/** {@link LimitStore.charge} in one statement of PostgreSQL. `$1` has cost and times by id, as JSON, and `$2` is the capacity. */
 function upsertOf(table: string): string {
   const after = (debt: string, charge: string): string => {
     const [cost, times] = [`(${charge} -> 0)::float8`, `(${charge} -> 1)::float8`];
@@ -163,5 +160,5 @@ function upsertOf(table: string): string {
       SELECT owed, moment + ${after('owed', '$1::text::jsonb -> stored.id')}
       FROM (SELECT ${NOW.postgres} AS moment) clock,
         LATERAL (SELECT least(greatest(0, stored.full_at - moment), floor($2::float8)::bigint) AS owed) debts)
-    RETURNING id, debt, set_config('synchronous_commit', 'off', true)`;
+    RETURNING id, debt`;
 }
