@@ -1,4 +1,5 @@
 import { InvalidOptionError } from './errors.js';
+import { isError } from './reason.js';
 
 /** How much a line of a {@link Log} matters, from the least. */
 export type LogLevel = 'trace' | 'debug' | 'info' | 'warn' | 'error' | 'fatal';
@@ -56,7 +57,7 @@ function visibleFields(fields: Fields, textName: string): Fields {
 /** JSON leaves out the message, the stack and the causes of an `Error`. */
 function visible(value: unknown, outer: readonly unknown[]): unknown {
   // Under Jest, the errors of Node.js are of another realm.
-  if (!(value instanceof Error) && Object.prototype.toString.call(value) !== '[object Error]') return value;
+  if (!isError(value)) return value;
   const { name, message, stack, cause, errors } = value as AggregateError;
   if (outer.includes(value)) return message;
   const inner = (part: unknown): unknown => visible(part, [...outer, value]);

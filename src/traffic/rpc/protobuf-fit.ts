@@ -107,8 +107,7 @@ function problemOfScalar(type: string, value: unknown): string | undefined {
     case 'double':
     case 'float':
       if (typeof value !== 'number') return 'must be a number';
-      if (type === 'double' || Object.is(Math.fround(value), value)) return undefined;
-      return 'does not fit a float; round it with Math.fround, or use a double';
+      return type === 'double' || fitsFloat(value) ? undefined : 'does not fit a float; use a double';
     default: {
       const max = type.endsWith('64') ? Number.MAX_SAFE_INTEGER : 2 ** (isUnsigned(type) ? 32 : 31) - 1;
       const min = isUnsigned(type) ? 0 : Math.max(-max - 1, Number.MIN_SAFE_INTEGER);
@@ -116,6 +115,12 @@ function problemOfScalar(type: string, value: unknown): string | undefined {
       return fits ? undefined : `must be a whole number from ${min} to ${max} (${type})`;
     }
   }
+}
+
+/** To round a fraction is what the type is for. But it must keep 24 bits, and a safe integer all. */
+function fitsFloat(value: number): boolean {
+  const rounded = Math.fround(value);
+  return Number.isSafeInteger(value) ? rounded === value : !(Math.abs(rounded / value - 1) > 2 ** -24);
 }
 
 function isUnsigned(type: string): boolean {

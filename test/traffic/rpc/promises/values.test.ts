@@ -47,10 +47,11 @@ describe('a value arrives as it is, or is refused with its path', () => {
   });
 
   it.each(TYPES)('in the type %s of Protobuf', (name) => {
-    const all = [...VALUES, null];
-    const single = taken(codecOf(`${name} field = 1;`), name === 'Inner' ? VALUES : all, (field) => ({ field }));
+    const values = VALUES.filter((value) => name !== 'float' || value !== 19.99);
+    const all = [...values, null];
+    const single = taken(codecOf(`${name} field = 1;`), name === 'Inner' ? values : all, (field) => ({ field }));
     expect(single).not.toEqual([]);
-    expect(taken(codecOf(`optional ${name} field = 1;`), VALUES, (field) => ({ field }))).toEqual(single);
+    expect(taken(codecOf(`optional ${name} field = 1;`), values, (field) => ({ field }))).toEqual(single);
     expect(taken(codecOf(`repeated ${name} field = 1;`), all, (item) => ({ field: [item] }))).toEqual(single);
     expect(taken(codecOf(`map<string, ${name}> field = 1;`), all, (a) => ({ field: { a } }))).toEqual(single);
   });
@@ -90,6 +91,11 @@ describe('Protobuf', () => {
     const writer = protobuf.Writer.create().uint32(name.includes('fixed') ? 9 : 8);
     const bytes = writer[name as 'int64']('9007199254740993').finish();
     expect(() => codecOf(`${name} field = 1;`).decode(bytes)).toThrow('beyond the safe range');
+  });
+
+  it.each([19.99, 1 / 3, 1e30])('rounds %d to the nearest float', (value) => {
+    const codec = codecOf('float field = 1;');
+    expect(codec.decode(codec.encode(field(value)))).toEqual(field(Math.fround(value)));
   });
 
   it('names the path of a nested field, and not its value', () => {
