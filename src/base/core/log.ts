@@ -56,7 +56,6 @@ function visibleFields(fields: Fields, textName: string): Fields {
 
 /** JSON leaves out the message, the stack and the causes of an `Error`. */
 function visible(value: unknown, outer: readonly unknown[]): unknown {
-  // Under Jest, the errors of Node.js are of another realm.
   if (!isError(value)) return value;
   const { name, message, stack, cause, errors } = value as AggregateError;
   if (outer.includes(value)) return message;
