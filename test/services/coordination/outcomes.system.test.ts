@@ -26,7 +26,9 @@ interface Engine {
   readonly afterRestart: 'all' | 'nothing';
 }
 
-const engines: Readonly<Record<Exclude<EngineName, 'mariadb' | 'mysql' | 'prometheus' | 'chromium'>, Engine>> = {
+const engines: Readonly<
+  Record<Exclude<EngineName, 'mariadb' | 'mysql' | 'nginx' | 'prometheus' | 'chromium'>, Engine>
+> = {
   etcd: {
     start: startEtcd,
     connect: (port, clock) => connectEtcd({ endpoints: `http://127.0.0.1:${port}`, ...clock }),
