@@ -45,4 +45,5 @@ if (has('raises')) {
     setImmediate(() => setImmediate(say, 'raised')); // when the signal has arrived
   });
 }
+if (has('exit')) process.on('exit', () => say('flushed'));
 say(`ready as ${process.pid}`);

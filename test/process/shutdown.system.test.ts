@@ -33,6 +33,12 @@ describe('stopOnSignals', () => {
     expect(await ended).toEqual({ end: signal, lines: IN_ORDER, errors: '' });
   });
 
+  it('runs the listeners for exit, in which loggers write their last lines', async () => {
+    const { child, ended } = await start(['exit']);
+    child.kill('SIGTERM');
+    expect(await ended).toMatchObject({ end: 'SIGTERM', lines: [...IN_ORDER, 'flushed'] });
+  });
+
   it.each(['once', 'on'])('lets a handler that was added by %s run once, and finish its request', async (how) => {
     const { child, said, ended } = await start([how]);
     child.kill('SIGTERM');

@@ -110,6 +110,7 @@ function stopListening(): void {
 
 function exit(signal: NodeJS.Signals): void {
   stopListening();
-  process.kill(process.pid, signal); // so that the parent sees the signal
+  // After the other listeners, in which loggers write their last lines. So that the parent sees the signal.
+  process.once('exit', () => process.kill(process.pid, signal));
   process.exit(128 + constants.signals[signal]); // process 1 ignores signals for which it has no handler
 }

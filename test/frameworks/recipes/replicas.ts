@@ -6,7 +6,7 @@ import { SqlRateLimiter } from 'quorate/resilience';
 import { postgresDatabase } from 'quorate/sql';
 
 const pool = new pg.Pool({ connectionString: process.env['DATABASE_URL'] });
-const limiter = new SqlRateLimiter({ database: postgresDatabase(pool), name: 'api', limit: 30, windowMs: 60_000 });
+const limiter = new SqlRateLimiter({ database: postgresDatabase(pool), limit: 30, windowMs: 60_000, members: 3 });
 const app = Fastify();
 app.addHook('onRequest', async (request, reply) => {
   const { allowed, headers } = await limiter.consume(String(request.headers['x-api-key']));

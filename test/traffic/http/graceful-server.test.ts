@@ -34,11 +34,22 @@ it('answers an open request, and closes its connection after it', async () => {
   const { web, ask, server } = await start();
   const { client, response } = await ask();
   const closed = web.close();
+  await once(web.signal, 'abort');
   expect([server.listening, web.status()]).toEqual([false, { state: 'closing', connections: 1, requests: 1 }]);
   response.end('done');
   expect(await text(client)).toMatch(/Connection: close.*done$/s);
   await closed;
   await expect.poll(() => web.status()).toEqual({ state: 'closed', connections: 0, requests: 0 });
+});
+
+it('answers the connections that waited to be accepted', async () => {
+  const server = createServer((_, response) => response.end('done'));
+  const web = new GracefulServer(server);
+  const url = `http://127.0.0.1:${await listen(server)}`;
+  const answers = Array.from({ length: 20 }, () => text(send(url, GET)));
+  await new Promise((resolve) => process.nextTick(resolve)); // the system has them now, and the server none
+  await web.close();
+  for (const answer of await Promise.all(answers)) expect(answer).toMatch(/done$/);
 });
 
 it('answers all requests that were pipelined', async () => {

@@ -5,7 +5,7 @@ import { ClosedError, InvalidOptionError, TimeoutError } from '../../../base/cor
 import { checkNumber, checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
 import { reporter, type Report, type ReportOptions } from '../../../base/core/report.js';
 import { checkClock } from '../../../base/core/system.js';
-import { onDeadline, pause, waitAtMost } from '../../../base/waiting/index.js';
+import { onDeadline, pause, soon, waitAtMost } from '../../../base/waiting/index.js';
 import { stopOnSignals } from '../../../base/waiting/shutdown.js';
 
 /** Options of {@link GracefulServer}. */
@@ -37,6 +37,9 @@ export interface GracefulServerStatus {
 /** A client may be sending on a connection that looks idle. So those are closed only when no answer has ended for this long. */
 export const QUIET_MS = 1000;
 
+/** Twice the connections that the system keeps waiting by default. Each turn of the event loop accepts at least one. */
+const MAX_ACCEPT_TURNS = 1024;
+
 /**
  * Closes a server of `node:http` or `node:https` without losing a request, whichever framework answers them. Make it before the server
  * has connections. As a part of `inspect`, it makes `/readyz` fail while it closes.
@@ -64,6 +67,7 @@ export class GracefulServer implements AsyncDisposable {
   readonly #latest = new Map<Socket, ServerResponse | null>();
   readonly #stopped = new AbortController();
   #state: GracefulServerStatus['state'] = 'open';
+  #accepted = 0;
   #closing: Promise<void> | undefined;
   #stopSweeping: Cancel | undefined;
 
@@ -84,6 +88,7 @@ export class GracefulServer implements AsyncDisposable {
     this.#clock = checkClock(options.clock);
     this.#report = reporter(options, 'the HTTP server closed with open requests');
     server.on('connection', (socket) => {
+      this.#accepted++;
       this.#sockets.add(socket.once('close', () => this.#sockets.delete(socket)));
     });
     server.prependListener('request', ({ socket }, response) => this.#add(socket, response));
@@ -136,6 +141,7 @@ export class GracefulServer implements AsyncDisposable {
     this.#state = 'closing';
     for (const response of this.#responses) response.shouldKeepAlive = false;
     if (this.#delayMs > 0) await pause(this.#clock, this.#delayMs);
+    await this.#acceptWaiting();
     const closed = stopListening(this.#server);
     this.#sweepLater();
     this.#stopped.abort(new ClosedError('the HTTP server', { outcome: 'unknown' }));
@@ -146,6 +152,16 @@ export class GracefulServer implements AsyncDisposable {
     await closed;
     this.#state = 'closed';
     this.#release?.();
+  }
+
+  /** Clients have sent their requests on connections that wait to be accepted, and the system would reset these. */
+  async #acceptWaiting(): Promise<void> {
+    const nextTurn = (): Promise<void> => new Promise((resolve) => soon(this.#clock, resolve));
+    await nextTurn(); // the present one may have looked already
+    for (let turn = 0, before = -1; turn < MAX_ACCEPT_TURNS && before < this.#accepted; turn++) {
+      before = this.#accepted;
+      await nextTurn();
+    }
   }
 
   #sweepLater(): void {
