@@ -2,9 +2,9 @@ import type { StandardSchema } from '../core/standard-schema.js';
 import { ConfigError, sentence, type ConfigProblem } from './config-error.js';
 import { pastFallbacks } from './fallbacks.js';
 import { Names, spellAs, type Refuse } from './names.js';
-import { check, pathOf, type Checked } from './readings.js';
-import { References, type Reference } from './references.js';
-import { Secret } from './secret.js';
+import { check, pathOf, textsIn, type Checked } from './readings.js';
+import { References } from './references.js';
+import { checkSecrets } from './revealed.js';
 import type { ConfigLayer, ConfigValues } from './source.js';
 import { freeze, isGroup, keyOf, merge, valueAt, type Path } from './tree.js';
 
@@ -34,7 +34,7 @@ export async function build<Value>(
   // Which names a schema asks for may depend on references and converted texts, as in a union.
   let draft = await draftOf(copies, schema, names);
   while (await names.learn(schema, draft.read)) draft = await draftOf(copies, schema, names);
-  const { layers, result, read, followed, warnings } = draft;
+  const { layers, result, read, references, doubts } = draft;
   const refuse = noteIn(problems, layers);
   if (result.issues !== undefined) {
     for (const issue of result.issues) {
@@ -44,22 +44,21 @@ export async function build<Value>(
     throw new ConfigError(problems);
   }
   const { value, replaced } = await pastFallbacks(schema, read, result.value);
-  for (const { from, to } of followed)
-    if (valueAt(value, to) instanceof Secret && typeof valueAt(value, from) === 'string')
-      refuse(from, `has the secret ${to.join('.')} in it: mark it as secret, too`);
+  checkSecrets(value, references, refuse, noteIn(doubts, layers));
   stopAt(problems);
   const empty = layers.flatMap((layer) => layer.empty ?? []);
   const dropped = empty.filter((path) => !names.declares(path) && valueAt(read, path) === undefined);
   const paths = new Map([...names.unknown(read), ...replaced, ...dropped].map((path) => [keyOf(path), path]));
   const ignored = Array.from(paths.values(), (path) => `${path.join('.')} (${placeOf(layers, path)})`);
-  return { value: freeze(value), ignored, warnings };
+  const warnings = new Set([...layers.flatMap((layer) => layer.warnings ?? []), ...doubts.map(sentence)]);
+  return { value: freeze(value), ignored, warnings: [...warnings] };
 }
 
 /** What a schema says of the settings, with the names that are known so far. */
 interface Draft<Value> extends Checked<Value> {
   readonly layers: readonly NamedLayer[];
-  readonly followed: readonly Reference[];
-  readonly warnings: readonly string[];
+  readonly references: References;
+  readonly doubts: ConfigProblem[];
 }
 
 /** @throws ConfigError for wrong names and references */
@@ -80,14 +79,22 @@ async function draftOf<Value>(
     layer.variables === undefined ? layer : change(layer, (values, refuse) => spellAs(written, values, refuse)),
   );
   const refuse = noteIn(problems, layers);
-  const references = new References(mergeLayers(layers), layers, refuse, noteIn(doubts, layers));
+  const merged = mergeLayers(layers);
+  for (const layer of layers) checkReplaced(layer, merged, noteIn(doubts, [layer]));
+  const references = new References(merged, layers, refuse, noteIn(doubts, layers));
   const settings = references.resolve();
   stopAt(problems);
   const rename = (value: unknown, path: Path): unknown => names.rename(value, refuse, path);
   const checked = await check(schema, rename(settings, []) as ConfigValues, rename);
   stopAt(problems);
-  const warnings = new Set([...layers.flatMap((layer) => layer.warnings ?? []), ...doubts.map(sentence)]);
-  return { ...checked, layers, followed: references.followed, warnings: [...warnings] };
+  return { ...checked, layers, references, doubts };
+}
+
+/** Sources are merged before their texts are read: `DB__PORT` does not add to `db: ${base}`, but takes its place. */
+function checkReplaced({ values }: NamedLayer, merged: ConfigValues, warn: Refuse): void {
+  for (const [path, text] of textsIn(values, []))
+    if (/^\s*(?:\$?\{|\[)/.test(text) && isGroup(valueAt(merged, path)))
+      warn(path, 'is replaced by the group of a later source; to merge them, write it as a group, too');
 }
 
 /** Makes a function that adds a problem to a list, with its place. */

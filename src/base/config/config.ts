@@ -72,7 +72,7 @@ export class Config<Value> implements AsyncDisposable {
   readonly #unwatch: (() => void)[] = [];
   #current: { readonly value: Value } | null = null;
   #status: ConfigStatus = { version: 0, changedAt: 0, error: null, ignored: [] };
-  #warned: readonly string[] = [];
+  #warned: ReadonlySet<string> = new Set();
   /** What was taken or refused last. */
   #decided: Reading | null = null;
   /** What was read last, and may be half written. */
@@ -162,8 +162,8 @@ export class Config<Value> implements AsyncDisposable {
 
   #take({ value, ignored, warnings }: Built<Value>): void {
     for (const warning of warnings)
-      if (!this.#warned.includes(warning)) warn(this.#logOptions, 'ambiguous-setting', warning);
-    this.#warned = warnings;
+      if (!this.#warned.has(warning)) warn(this.#logOptions, 'ambiguous-setting', warning);
+    this.#warned = new Set(warnings);
     const former = this.#current;
     if (former !== null && isSame(former.value, value)) {
       this.#status = { ...this.#status, error: null, ignored };
@@ -239,7 +239,7 @@ async function readSources(sources: readonly ConfigSource[], signal: AbortSignal
 function isSameReading(one: Reading, other: Reading | null): boolean {
   const essence = ({ layers, problems }: Reading): unknown => [
     problems,
-    layers.map(({ values, variables = {}, templates = [] }) => [values, variables, [...templates]]),
+    layers.map(({ values, variables = {}, definitions = [] }) => [values, variables, [...definitions]]),
   ];
   return other !== null && isSame(essence(one), essence(other));
 }

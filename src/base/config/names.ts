@@ -102,7 +102,7 @@ function isSetting(value: object, key: string): boolean {
 
 /** A variable cannot say whether a key of a record is `big_corp` or `big-corp`: so it gets the spelling of the other sources. */
 export function spellAs(written: unknown, value: unknown, refuse: Refuse, path: Path = []): unknown {
-  if (!isGroup(written) || !isGroup(value)) return value;
+  if (!(isGroup(written) || Array.isArray(written)) || !isGroup(value)) return value;
   const parts = Object.entries(value).map(([name, part]) => {
     const alike = Object.hasOwn(written, name) ? [name] : namesAlike(name, written, () => Object.keys(written));
     if (alike.length > 1) refuse([...path, name], `fits several names: ${alike.join(', ')}; set it in a file`);

@@ -143,8 +143,9 @@ async function fitGroup(schema: StandardSchema, read: unknown, group: Path): Pro
   return undefined;
 }
 
-/** What looks like a number or a boolean most often is one. */
+/** What looks like a number or a boolean most often is one, unless it would lose digits, as `007` and `1.10` do. */
 function likeliestFirst([text, ...others]: readonly unknown[]): unknown[] {
+  if (typeof others[0] === 'number' && `${others[0]}` !== text) return [text, ...others];
   return [...others.slice(0, -1), text, others.at(-1)];
 }
 

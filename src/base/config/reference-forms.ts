@@ -12,8 +12,10 @@ export function isVariableName(name: string): boolean {
   return /^[A-Z_][A-Z\d_]*$/.test(name);
 }
 
-/** `${SHA:0:7}` cuts a text. Times and pairs of ports, such as `12:30` and `80:8080`, are defaults. */
-const SUBSTRING = /^(?: ?-?\d\d?: ?-?\d|0:[1-9]\d)$/;
+/** `${SHA:0:7}` cuts a text. Times, pairs of ports and ratios, such as `12:30`, `80:8080` and `${ratio:16:9}`, are defaults. */
+function isSubstring(name: string, word: string): boolean {
+  return /^0:[1-9]\d?$/.test(word) || (isVariableName(name) && /^ ?-?\d\d?: ?-?\d$/.test(word));
+}
 
 /**
  * Splits a reference; null for a form of the shell that changes a value, such as `${A%x}`.
@@ -25,7 +27,7 @@ export function formOf(reference: string, exists: (name: string) => boolean): Fo
   const name = written.trim();
   const [start, head = '', sign = ''] = /^\s*(\w*)([-+=?#%/^,@[!*])/.exec(written) ?? [];
   if (start === undefined || exists(name) || (sign === '-' && isHyphenated(name, head, word)))
-    return operator === ':' && SUBSTRING.test(word) ? null : { name, operator, word };
+    return operator === ':' && isSubstring(name, word) ? null : { name, operator, word };
   return head !== '' && '-+=?'.includes(sign)
     ? { name: head, operator: sign, word: reference.slice(start.length) }
     : null;

@@ -1,6 +1,6 @@
 import type { Refuse } from './names.js';
 import { formOf, isVariableName, type Form } from './reference-forms.js';
-import type { ConfigLayer, ConfigValues } from './source.js';
+import type { ConfigLayer, ConfigValues, Definition } from './source.js';
 import { isGroup, keyOf, valueAt, type Path } from './tree.js';
 
 /** How much references may make of settings, in characters and values: a few lines could grow to gigabytes. */
@@ -18,6 +18,19 @@ export interface Reference {
   readonly to: Path;
 }
 
+/** A setting that has the value of a variable, or of another name, in it. */
+export interface Use {
+  readonly path: Path;
+  readonly name: string;
+  readonly value: unknown;
+}
+
+/** Where a text stands whose references are followed. */
+interface Origin {
+  readonly layer: ConfigLayer | undefined;
+  readonly definition: Definition | undefined;
+}
+
 interface Resolved {
   readonly value: unknown;
   readonly weight: number;
@@ -32,18 +45,20 @@ const NOTHING: Resolved = { value: undefined, weight: 0 };
 export class References {
   /** Those that were followed. */
   readonly followed: Reference[] = [];
+  readonly uses: Use[] = [];
   readonly #settings: ConfigValues;
   /** The last source first. */
   readonly #layers: readonly ConfigLayer[];
   readonly #refuse: Refuse;
   readonly #warn: Refuse;
   readonly #resolved = new Map<string, Resolved | 'open'>();
-  /** What the templates of variables stand for. */
-  readonly #expanded = new Map<string, Resolved>();
+  /** What the definitions of variables stand for. */
+  readonly #expanded = new Map<Definition, Resolved>();
   /** What `${A:=x}` has set. */
   readonly #assigned = new Map<string, Resolved>();
-  /** The texts whose references are being followed. */
-  readonly #open: string[] = [];
+  /** The settings and variables whose references are being followed, the innermost last. */
+  readonly #open: Origin[] = [];
+  #steps = 0;
 
   /** @param warn - called for each reference that has two meanings */
   constructor(settings: ConfigValues, layers: readonly ConfigLayer[], refuse: Refuse, warn: Refuse) {
@@ -64,7 +79,7 @@ export class References {
     if (known === 'open') return this.#mistake(path, 'refers to itself');
     if (known !== undefined) return known;
     this.#resolved.set(key, 'open');
-    const found = typeof value === 'string' ? this.#text(value, path) : this.#parts(value, path);
+    const found = typeof value === 'string' ? this.#setting(value, path) : this.#parts(value, path);
     const resolved = found.weight > MAX_WEIGHT ? this.#mistake(path, 'grows too large by its references') : found;
     this.#resolved.set(key, resolved);
     return resolved;
@@ -83,6 +98,21 @@ export class References {
     return { value: Object.fromEntries(parts.map(([name, part]) => [name, part.value])), weight };
   }
 
+  #setting(text: string, path: Path): Resolved {
+    const layer = this.#layers.find(({ values }) => valueAt(values, path) !== undefined);
+    const name = layer?.variableOf?.(path);
+    const resolved = this.#textAt({ layer, definition: layer?.definitions?.get(name ?? '')?.at(-1) }, text, path);
+    if (name !== undefined) this.uses.push({ path, name, value: resolved.value });
+    return resolved;
+  }
+
+  #textAt(origin: Origin, text: string, path: Path): Resolved {
+    this.#open.push(origin);
+    const resolved = this.#text(text, path);
+    this.#open.pop();
+    return resolved;
+  }
+
   #text(text: string, path: Path): Resolved {
     let result = '';
     let at = 0;
@@ -96,10 +126,10 @@ export class References {
       }
       const end = endOf(text, at);
       if (end < 0) return this.#mistake(path, 'has a reference without its }; write $${ for the text ${');
-      if (this.#open.length === MAX_STEPS) return this.#mistake(path, `has more than ${MAX_STEPS} references in a row`);
-      this.#open.push(text);
+      if (this.#steps === MAX_STEPS) return this.#mistake(path, `has more than ${MAX_STEPS} references in a row`);
+      this.#steps++;
       const found = this.#follow(text.slice(at, end), path);
-      this.#open.pop();
+      this.#steps--;
       if (found.value === undefined || (start === 0 && end === text.length - 1)) return found;
       if (typeof found.value === 'object') return this.#mistake(path, 'puts a group or a list into a text');
       result += `${found.value as string | number}`;
@@ -111,21 +141,25 @@ export class References {
 
   /** What a reference stands for. */
   #follow(reference: string, from: Path): Resolved {
-    const form = formOf(reference, (name) => this.#settingOf(name) !== null || this.#layerOf(name) !== undefined);
+    const form = formOf(reference, (name) => this.#settingOf(name) !== null || this.#originOf(name) !== undefined);
     if (form === null)
       return this.#mistake(from, 'has a form of the shell that is not supported; write $${ for the text ${');
     const { name, operator, word } = form;
     const found = this.#find(form, from);
     if (found === NOTHING) return found;
     const isSet = found !== null && !(found.value === '' && operator.length === 2);
-    if (isSet && !operator.endsWith('+')) return found;
+    if (isSet && !operator.endsWith('+')) {
+      this.uses.push({ path: from, name, value: found.value });
+      return found;
+    }
     if ((operator === ':-' || operator === ':+') && NUMBER.test(word)) {
-      if (!isVariableName(name)) {
-        if (operator + word !== ':-1') this.#warn(from, `has ${operator}, which is read as a sign; ${SIGN_REMEDY}`);
+      const isMinusOne = operator + word === ':-1';
+      if (!isVariableName(name) && (isMinusOne || operator === ':+')) {
+        if (!isMinusOne) this.#warn(from, `has :+, which is read as a sign; ${SIGN_REMEDY}`);
         return found ?? this.#text(operator.slice(1) + word, from);
       }
-      if (operator + word === ':-1')
-        return this.#mistake(from, 'has :-1, which may mean one or minus one; write ${name:1} or ${name: -1}');
+      if (!isVariableName(name) || isMinusOne)
+        return this.#mistake(from, `has :- before a number, which may be a minus sign; ${SIGN_REMEDY}`);
       this.#warn(from, `has ${operator} before a number, and reads it as a shell does; ${SIGN_REMEDY}`);
     }
     if (operator.endsWith('+')) return this.#text(isSet ? word : '', from);
@@ -138,11 +172,12 @@ export class References {
   }
 
   /** The setting or the variable of a name; null if there is none. */
-  #find({ name, operator }: Form, from: Path): Resolved | null {
+  #find({ name, operator, word }: Form, from: Path): Resolved | null {
     const to = name.split('.');
     // In `port: ${PORT}`, PORT is the variable and not the setting itself.
     const setting = keyOf(to) === keyOf(from) ? null : this.#settingOf(name);
-    if (setting === null || !Object.hasOwn(this.#settings, name)) {
+    const isRedefined = (this.#open.at(-1)?.layer?.definitions?.get(name)?.length ?? 0) > 1;
+    if (setting === null || isRedefined || !Object.hasOwn(this.#settings, name)) {
       const variable = this.#variable(name, from);
       if (variable !== null || setting === null) return variable;
       if (isVariableName(name)) {
@@ -153,7 +188,7 @@ export class References {
         if (operator !== '') return null;
       }
     }
-    this.followed.push({ from, to });
+    if (!operator.endsWith('+') || NUMBER.test(word)) this.followed.push({ from, to });
     return this.#at(to, setting);
   }
 
@@ -162,24 +197,34 @@ export class References {
     return valueAt(this.#settings, name.split('.')) ?? null;
   }
 
-  /** The last source that has a variable. In `PATH=${PATH}:/bin`, the reference means that of an earlier source. */
-  #layerOf(name: string): ConfigLayer | undefined {
-    return this.#layers.find(({ variables = {}, templates }) => {
-      const template = templates?.get(name);
-      return Object.hasOwn(variables, name) && (template === undefined || !this.#open.includes(template));
-    });
+  /**
+   * The last source that has a variable. Within one file it is the nearest definition above, as in a shell, or else the last one. In
+   * `PATH=${PATH}:/bin`, the reference never means the line itself.
+   */
+  #originOf(name: string): Origin | undefined {
+    const here = this.#open.at(-1);
+    for (const layer of this.#layers) {
+      if (!Object.hasOwn(layer.variables ?? {}, name)) continue;
+      const all = layer.definitions?.get(name);
+      if (all === undefined) return { layer, definition: undefined };
+      const line = (layer === here?.layer ? here.definition?.line : undefined) ?? Infinity;
+      if (all[0]!.line === line) continue;
+      const definition = all.findLast((one) => one.line < line) ?? all.at(-1);
+      if (!this.#open.some((origin) => origin.definition === definition)) return { layer, definition };
+    }
+    return undefined;
   }
 
   #variable(name: string, from: Path): Resolved | null {
     if (this.#assigned.has(name)) return this.#assigned.get(name)!;
-    const layer = this.#layerOf(name);
-    const template = layer?.templates?.get(name);
-    if (template === undefined) {
+    const { layer, definition } = this.#originOf(name) ?? {};
+    if (definition === undefined) {
       const value = layer?.variables?.[name];
       return value === undefined ? null : { value, weight: 1 };
     }
-    if (!this.#expanded.has(template)) this.#expanded.set(template, this.#text(template, from));
-    return this.#expanded.get(template)!;
+    if (!this.#expanded.has(definition))
+      this.#expanded.set(definition, this.#textAt({ layer, definition }, definition.template, from));
+    return this.#expanded.get(definition)!;
   }
 }
 

@@ -8,12 +8,21 @@ export interface ConfigLayer {
   readonly placeOf?: (path: readonly string[]) => string | undefined;
   /** What references may name besides settings, such as the variables of the environment. @defaultValue none */
   readonly variables?: ConfigValues;
-  /** @internal Variables whose own references are followed, written as settings are. */
-  readonly templates?: ReadonlyMap<string, string>;
+  /** @internal Variables whose own references are followed, each with all its definitions in their order. */
+  readonly definitions?: ReadonlyMap<string, readonly Definition[]>;
+  /** @internal The variable that makes a setting. */
+  readonly variableOf?: (path: readonly string[]) => string | undefined;
   /** @internal What may have been meant otherwise, with its place. */
   readonly warnings?: readonly string[];
   /** @internal Names that stand without a value, and count as not written. */
   readonly empty?: readonly (readonly string[])[];
+}
+
+/** @internal A line that sets a variable. */
+export interface Definition {
+  /** Written as settings are. */
+  readonly template: string;
+  readonly line: number;
 }
 
 /** What a source calls while it is watched. */

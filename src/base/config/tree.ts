@@ -38,7 +38,7 @@ export function namesAlike(name: string, owner: object, namesOf: () => readonly 
 }
 
 /** The values of each name. */
-function collect<Value>(entries: readonly (readonly [string, Value])[]): Map<string, Value[]> {
+export function collect<Value>(entries: readonly (readonly [string, Value])[]): Map<string, Value[]> {
   const collected = new Map<string, Value[]>();
   for (const [name, value] of entries) {
     if (!collected.has(name)) collected.set(name, []);
@@ -67,13 +67,22 @@ export function replacerOf(): (value: unknown, path: Path, replacement: unknown)
   };
 }
 
-/** Later values win. Groups are merged; lists are replaced as a whole, like all else. */
+/** Later values win. Groups are merged; lists are replaced as a whole, like all else, unless a group names their items. */
 export function merge(values: readonly unknown[]): unknown {
-  const groups = values.slice(values.findLastIndex((value) => !isGroup(value)) + 1) as ConfigValues[];
+  const last = values.findLastIndex((value) => !isGroup(value));
+  const [list, groups] = [values[last], values.slice(last + 1) as ConfigValues[]];
+  if (Array.isArray(list) && groups.length > 0 && groups.every((group) => namesItems(group, list)))
+    return Object.values(merge([{ ...list }, ...groups]) as ConfigValues);
   if (groups.length <= 1) return values.at(-1);
   const parts = collect(groups.flatMap((group) => Object.entries(group)));
   // It takes __proto__ for a name as others.
   return Object.fromEntries(Array.from(parts, ([name, part]) => [name, merge(part)]));
+}
+
+/** As `POOLS__0__SIZE` does. */
+function namesItems(group: ConfigValues, list: readonly unknown[]): boolean {
+  const names = Object.keys(group);
+  return names.length > 0 && names.every((name) => name !== 'length' && Object.hasOwn(list, name));
 }
 
 /** Whether settings are equal: two readings of the same sources, or what a schema made of them. */

@@ -68,9 +68,9 @@ export const configMutants: readonly Mutant[] = [
   {
     name: 'a reference puts a secret into a plain setting',
     suite: 'test/base/config/build.test.ts',
-    file: 'base/config/build.ts',
-    find: 'valueAt(value, to) instanceof Secret &&',
-    replace: 'to.length === 0 &&',
+    file: 'base/config/revealed.ts',
+    find: 'valueAt(settings, [...to, ...part]) instanceof Secret',
+    replace: 'to.length === 0',
   },
   {
     name: 'references that lead in a circle are followed for ever',
@@ -161,7 +161,7 @@ export const configMutants: readonly Mutant[] = [
     name: 'references side by side count as a row',
     suite: 'test/base/config/rare-cases.test.ts',
     file: 'base/config/references.ts',
-    find: 'this.#open.pop();',
+    find: 'this.#steps--;',
     replace: '',
   },
   {

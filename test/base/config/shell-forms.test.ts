@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { defaults, openConfig, type ConfigSource } from '../../../src/entries/config.js';
+import { defaults, openConfig, secret, type ConfigSource } from '../../../src/entries/config.js';
 import { environment, file } from '../../../src/entries/config/node.js';
 import { temporaryFiles } from './node/temporary-folder.js';
 
@@ -54,12 +54,13 @@ describe('a reference', () => {
     ['${A: -5}', ' -5'],
     ['${A:12:30}', '12:30'],
     ['${A:1000:1000}', '1000:1000'],
+    ['${ratio:16:9}', '16:9'],
   ])('%s is %j', async (a, wanted) => {
     expect(await read(defaults({ a, maxSize: 5 }), shell)).toEqual({ value: { a: wanted, maxSize: 5 }, warnings: [] });
   });
 
   it.each(
-    '#SET !SET SET#x SET%x SET/x/y SET^^ SET,, SET@Q SET[0] SET:1:2 SET:0:12 A#*: A%:* A/:/x'.split(' '), //
+    '#SET !SET SET#x SET%x SET/x/y SET^^ SET,, SET@Q SET[0] SET:1:2 SET:0:12 sha:0:7 A#*: A%:* A/:/x'.split(' '), //
   )('${%s} is refused', async (form) => {
     await expect(read(defaults({ a: `\${${form}}` }), shell)).rejects.toThrow('a form of the shell');
   });
@@ -73,11 +74,12 @@ describe('a reference', () => {
   });
 
   it('is loud where :- could be a minus sign', async () => {
-    expect(await read(defaults({ a: '${PORT:-8080}', b: '${offset:-5}' }))).toEqual({
-      value: { a: '8080', b: '-5' },
+    expect(await read(defaults({ a: '${PORT:-8080}', b: '${zone:+01:00}' }))).toEqual({
+      value: { a: '8080', b: '+01:00' },
       warnings: [expect.stringMatching(/^a \(defaults\): .*as a shell does/), expect.stringMatching(/^b .*as a sign/)],
     });
-    await expect(read(defaults({ a: '${RETRIES:-1}' }))).rejects.toThrow('write ${name:1} or ${name: -1}');
+    for (const a of ['${RETRIES:-1}', '${port:-8080}'])
+      await expect(read(defaults({ a }))).rejects.toThrow('or ${name: -5} for minus five');
     expect(await read(defaults({ a: '${SET:-1}' }), shell)).toEqual({ value: { a: 'v' }, warnings: [] });
   });
 
@@ -111,6 +113,26 @@ describe('a .env file', () => {
     expect(value).toEqual({ set: 'v:x', a: 'v:x', b: 'b', c: 'b' });
   });
 
+  it.each([
+    ['A=1\nB=${A}\nA=2\nC=${A}', { A: '2', B: '1', C: '2' }],
+    ['A=x\nA=${A}y\nB=$A\nA=${A}y', { A: 'xyy', B: 'xy' }],
+    ['SET=${SET}1\nB=${SET}\nSET=${SET}2\nC=${B}', { B: 'v1', C: 'v1' }],
+    ['B=${A}\nA=1\nA=2', { A: '2', B: '2' }],
+    ['SET=${SET}:x\nA=${SET}:x', { A: 'v:x:x' }],
+  ])('%j gives each reference the definition above it', async (text, wanted) => {
+    const name = z.string().optional();
+    const sources = [shell, dotenv(text)];
+    await using upper = await openConfig({ schema: z.object({ A: name, B: name, C: name }), sources, log: () => {} });
+    await using lower = await openConfig({ schema: z.object({ a: name, b: name, c: name }), sources, log: () => {} });
+    expect(upper.value).toEqual(wanted);
+    expect(Object.values(lower.value)).toEqual(Object.values(wanted));
+  });
+
+  it('extends a variable that an earlier file extends in the same words', async () => {
+    const sources = [shell, dotenv('SET=${SET}:x'), file(write('.env.local', 'SET=${SET}:x'))];
+    expect((await read(...sources)).value).toEqual({ set: 'v:x:x' });
+  });
+
   it('takes single quotes literally', async () => {
     const { value, warnings } = await read(dotenv("A='$SET$$ ${x'\nB=${A}\nC='${SET}$${'"), shell);
     expect(value).toEqual({ a: '$SET$$ ${x', b: '$SET$$ ${x', c: '${SET}$${' });
@@ -141,5 +163,61 @@ it('other files keep $$ and $NAME, and warn', async () => {
   expect(await read(file(write('a.yaml', '# $SET\na: x$$y\nb: $SET\nc: $${x}')), shell)).toEqual({
     value: { a: 'x$$y', b: '$SET', c: '${x}' },
     warnings: [expect.stringContaining('a.yaml:2: '), expect.stringContaining('a.yaml:3: ')],
+  });
+});
+
+describe('a secret', () => {
+  const password = z.string().transform(secret);
+  const schema = z.object({ password, url: z.string() });
+
+  it.each<[string, () => ConfigSource, number]>([
+    ['is a setting', () => file(write('.env', 'PASSWORD=hunter2\nURL=pg://${PASSWORD}@db')), 1],
+    ['is given to a setting', () => defaults({ url: 'pg://${SET}@db', password: '${SET}' }), 1],
+    ['is only a part of it', () => defaults({ url: 'pg://${SET}', password: 'x${SET}' }), 0],
+    ['is only tested', () => defaults({ url: '${SET:+a}${password:+b}', password: '${SET}' }), 0],
+  ])('is followed through a variable that %s', async (_, source, count) => {
+    const warnings: string[] = [];
+    await using _config = await openConfig({
+      schema,
+      sources: [source(), shell],
+      log: (_, text) => warnings.push(text),
+    });
+    expect(warnings).toEqual(Array(count).fill(expect.stringMatching(/^url .*mark it as secret, too$/)));
+  });
+
+  it('is not copied with its group', async () => {
+    const schema = z.object({ db: z.object({ password }), copy: z.object({ password: z.string() }) });
+    const sources = [defaults({ db: { password: 'hunter2' }, copy: '${db}' })];
+    await expect(openConfig({ schema, sources })).rejects.toThrow(
+      'copy.password (defaults): has the secret db.password',
+    );
+  });
+});
+
+describe('a variable', () => {
+  const set = (variables: Record<string, string>): ConfigSource => environment({ prefix: '', variables });
+
+  it('changes one item of a list', async () => {
+    const pool = z.object({ maxSize: z.number(), by: z.record(z.string(), z.number()).optional() });
+    const sources = [
+      defaults({ pools: [{ max_size: 1, by: { big_corp: 1 } }, { max_size: 2 }], hosts: ['a', 'b'] }),
+      set({ POOLS__0__BY__BIG_CORP: '3', POOLS__1__MAX_SIZE: '4', HOSTS__1: 'c' }),
+    ];
+    const schema = z.object({ pools: z.array(pool), hosts: z.array(z.string()) });
+    await using config = await openConfig({ schema, sources });
+    expect(config.value).toEqual({ pools: [{ maxSize: 1, by: { big_corp: 3 } }, { maxSize: 4 }], hosts: ['a', 'c'] });
+    await expect(openConfig({ schema, sources: [...sources, set({ HOSTS__2: 'd' })] })).rejects.toThrow('hosts (');
+  });
+
+  it.each(['${base}', '{"host":"h"}'])('does not replace the group in %s in silence', async (db) => {
+    const { warnings } = await read(defaults({ base: { host: 'h' }, db }), set({ DB__PORT: '1' }));
+    expect(warnings).toEqual([expect.stringMatching(/^db \(defaults\): is replaced/)]);
+  });
+
+  it('keeps its digits in a union that takes a text', async () => {
+    const login = z.object({ pin: z.union([z.string(), z.number()]), port: z.number() });
+    const schema = z.object({ a: z.union([login, z.object({ x: z.number() })]) });
+    await using config = await openConfig({ schema, sources: [set({ A__PIN: '007', A__PORT: '080' })] });
+    expect(config.value).toEqual({ a: { pin: '007', port: 80 } });
   });
 });

@@ -7,6 +7,7 @@ const REST = /^[^\S\n]*(?:#[^\n]*)?(?:\n|$)/;
 
 /** A variable of a file, and the line where it stands. */
 export interface WrittenVariable {
+  readonly name: string;
   readonly text: string;
   readonly line: number;
   /** Whether it stands in single quotes. */
@@ -17,8 +18,8 @@ export interface WrittenVariable {
  * Reads `.env` files as dotenv and Node.js do: `#` begins a comment, `"a\nb"` has two lines, and `$B` stays as it is. Where the two
  * differ, it refuses the file.
  */
-export function parseDotenv(text: string): ReadonlyMap<string, WrittenVariable> {
-  const variables = new Map<string, WrittenVariable>();
+export function parseDotenv(text: string): WrittenVariable[] {
+  const variables: WrittenVariable[] = [];
   let line = 1;
   for (let left = text; left !== '';) {
     const [blank = ''] = REST.exec(left) ?? [];
@@ -30,7 +31,7 @@ export function parseDotenv(text: string): ReadonlyMap<string, WrittenVariable> 
     const [start, name] = NAME.exec(left) ?? [];
     if (start === undefined || name === undefined) throw new LineError(line, 'a line has no NAME=value');
     const { value, length } = valueOf(left.slice(start.length), line);
-    variables.set(name, { text: value, line, isLiteral: left[start.length] === "'" });
+    variables.push({ name, text: value, line, isLiteral: left[start.length] === "'" });
     line += left.slice(0, start.length + length).split('\n').length - 1;
     left = left.slice(start.length + length);
   }

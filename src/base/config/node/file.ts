@@ -7,6 +7,7 @@ import { checkBoolean, checkOptionKeys } from '../../core/options.js';
 import { reasonOf } from '../../core/reason.js';
 import { ConfigError } from '../config-error.js';
 import type { ConfigLayer, ConfigSource, ConfigSourceListener } from '../source.js';
+import { collect } from '../tree.js';
 import { doubtOf, parseDotenv, templateOf } from './dotenv.js';
 import { parseJson } from './json.js';
 import { explained, LineError, type ParsedFile } from './lines.js';
@@ -106,7 +107,7 @@ function refused(place: string, message: string): ConfigError {
   return new ConfigError([{ setting: '', message, place }]);
 }
 
-interface ParsedLayer extends ParsedFile, Pick<ConfigLayer, 'variables' | 'templates'> {
+interface ParsedLayer extends ParsedFile, Pick<ConfigLayer, 'variables' | 'definitions' | 'variableOf'> {
   /** Warnings, for the lines that have one. */
   readonly doubts: readonly { readonly line: number; readonly message: string | undefined }[];
 }
@@ -125,14 +126,18 @@ async function parseText(text: string, format: ConfigFormat, options: VariablesO
     return { ...(await PARSERS[format](text)), doubts };
   }
   const written = parseDotenv(text);
-  const templates = new Map(Array.from(written, ([name, variable]) => [name, templateOf(variable)]));
-  const { values, variableOf } = settingsOf(Object.fromEntries(templates), options);
+  const definitions = collect(written.map((one) => [one.name, { template: templateOf(one), line: one.line }]));
+  const { values, variableOf } = settingsOf(
+    Object.fromEntries(written.map((one) => [one.name, templateOf(one)])),
+    options,
+  );
   return {
     values,
-    variables: Object.fromEntries(Array.from(written, ([name, variable]) => [name, variable.text])),
-    templates,
-    doubts: Array.from(written.values(), (variable) => ({ line: variable.line, message: doubtOf(variable) })),
-    lineOf: (path) => written.get(variableOf(path) ?? '')?.line,
+    variables: Object.fromEntries(written.map(({ name, text }) => [name, text])),
+    definitions,
+    variableOf,
+    doubts: written.map((one) => ({ line: one.line, message: doubtOf(one) })),
+    lineOf: (path) => definitions.get(variableOf(path) ?? '')?.at(-1)?.line,
   };
 }
 

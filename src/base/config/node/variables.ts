@@ -103,7 +103,7 @@ export function environment(options: EnvironmentOptions = {}): ConfigSource {
       const links = prefix === undefined ? new Set() : serviceLinks(variables, prefix);
       const own = Object.entries(variables).filter(([name]) => !links.has(name) || Object.hasOwn(names, name));
       const { values, variableOf } = settingsOf(Object.fromEntries(own), checked);
-      return { values, placeOf: variableOf, variables };
+      return { values, placeOf: variableOf, variableOf, variables };
     },
   };
 }

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { parseDotenv } from '../../../../src/base/config/node/dotenv.js';
 
 const read = (text: string): Record<string, string> =>
-  Object.fromEntries(Array.from(parseDotenv(text), ([name, variable]) => [name, variable.text]));
+  Object.fromEntries(parseDotenv(text).map(({ name, text }) => [name, text]));
 
 describe('a .env file', () => {
   it.each([
@@ -33,7 +33,7 @@ describe('a .env file', () => {
   });
 
   it('has the line of each variable', () => {
-    const lines = Array.from(parseDotenv('\n# a\nA="x\ny"\n\nB=1 # b\nC=2'), ([name, { line }]) => [name, line]);
+    const lines = Array.from(parseDotenv('\n# a\nA="x\ny"\n\nB=1 # b\nC=2'), ({ name, line }) => [name, line]);
     expect(lines).toEqual([
       ['A', 3],
       ['B', 6],

@@ -1,0 +1,26 @@
+import type { Refuse } from './names.js';
+import { textsIn } from './readings.js';
+import type { References, Use } from './references.js';
+import { Secret } from './secret.js';
+import { valueAt } from './tree.js';
+
+/**
+ * Finds plain settings into which references have put a secret.
+ *
+ * @param settings - what the schema made
+ * @param warn - called where a secret and a plain setting share a variable, which may be meant
+ */
+export function checkSecrets(settings: unknown, { followed, uses }: References, refuse: Refuse, warn: Refuse): void {
+  for (const { from, to } of followed)
+    for (const [part] of textsIn(valueAt(settings, from), []))
+      if (valueAt(settings, [...to, ...part]) instanceof Secret)
+        refuse([...from, ...part], `has the secret ${[...to, ...part].join('.')} in it: mark it as secret, too`);
+  const isSecret = ({ path, value }: Use): boolean => {
+    const setting = valueAt(settings, path);
+    return value !== '' && setting instanceof Secret && setting.reveal() === value;
+  };
+  const secrets = new Set(uses.filter(isSecret).map(({ name }) => name));
+  for (const { path, name } of uses)
+    if (secrets.has(name) && typeof valueAt(settings, path) === 'string')
+      warn(path, `has the secret ${name} in it: mark it as secret, too`);
+}
