@@ -20,9 +20,9 @@ type Methods = Partial<Record<LogLevel, (...values: unknown[]) => unknown>>;
 
 /** For a logger of pino, or another one that takes the fields before the text. Pino shows an `Error` by the name `err`. */
 export function pinoLog(logger: Readonly<Record<LogLevel, (fields: object, text: string) => void>>): Log {
-  return (level, event, { error, ...others } = {}) => {
-    const fields = visibleFields(others, 'msg');
-    logger[level](error === undefined ? fields : { ...fields, err: error }, event);
+  return (level, event, { error, err = error, ...others } = {}) => {
+    const fields = visibleFields(err === error || error === undefined ? others : { ...others, error }, 'msg');
+    logger[level](err === undefined ? fields : { ...fields, err }, event);
   };
 }
 
@@ -54,9 +54,9 @@ function visibleFields(fields: Fields, textName: string): Fields {
   return Object.fromEntries(Object.entries(fields).map(([name, value]) => [nameOf(name), visible(value, [])]));
 }
 
-/** JSON leaves out the message, the stack and the causes of an `Error`. */
+/** JSON leaves out the message, the stack and the causes of an `Error`. One with `toJSON` decides itself, and may hide secrets. */
 function visible(value: unknown, outer: readonly unknown[]): unknown {
-  if (!isError(value)) return value;
+  if (!isError(value) || 'toJSON' in value) return value;
   const { name, message, stack, cause, errors } = value as AggregateError;
   if (outer.includes(value)) return message;
   const inner = (part: unknown): unknown => visible(part, [...outer, value]);

@@ -54,6 +54,16 @@ describe('a log', () => {
     ]);
   });
 
+  it('leaves an error to pino under its own name err, and one with toJSON to hide what it hides', () => {
+    const { calls, record } = recorded();
+    const careful = Object.assign(new Error('refused'), { token: 'hunter2' });
+    Object.defineProperty(careful, 'toJSON', { value: () => ({ status: 401 }) });
+    pinoLog({ warn: record('warn') } as never)('warn', 'a', { err: error, other: careful });
+    winstonLog({ log: record('log') })('warn', 'a', { error: new Error('outer', { cause: careful }) });
+    expect((calls[0]![1] as { err: unknown }).err).toBe(error);
+    expect(JSON.stringify(calls).match(/hunter2|"status":401/g)).toEqual(['"status":401', '"status":401']);
+  });
+
   it('on the console leaves the standard output to the JSON of the program', () => {
     const written = { stdout: '', stderr: '' };
     const stream = (name: keyof typeof written): Writable =>
