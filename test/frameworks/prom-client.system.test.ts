@@ -121,6 +121,18 @@ describe('a registry', () => {
     expect(() => new Gauge({ name: 'wait_seconds', help: 'A.', registers: [registry] })).toThrow('already');
   });
 
+  it('can be cleared, as tests do, and used again', async () => {
+    const { registry, metrics, unregister } = setUp();
+    registry.clear();
+    registerMetrics(metrics, registry);
+    metrics.add(of(gauge('late', 'Late.', () => 1)));
+    expect(await registry.metrics()).toContain('late{worker="1"} 1');
+    registry.clear();
+    new Gauge({ name: 'late', help: 'Its own.', registers: [registry] }).set(2);
+    unregister();
+    expect(seriesOf(await registry.metrics())).toEqual(['late 2']);
+  });
+
   it.runIf(isInstalled('prometheus'))('gives a text that promtool takes', async () => {
     expect(promtool(['check', 'metrics'], await setUp().registry.metrics())).toBe('');
   });

@@ -41,7 +41,6 @@ export interface MetricsOptions extends ReportOptions {
 interface Entry {
   readonly collector: Collector;
   readonly labels: Labels;
-  readonly key: string;
 }
 
 /** Gets all metrics by their names. It may throw to refuse new ones. */
@@ -63,6 +62,8 @@ export const ownMetrics: readonly Metric<{ readonly errors: number; readonly mis
  */
 export class Metrics {
   readonly #entries = new Set<Entry>();
+  /** For each name, the first metric, and the labels of all collectors that have it. */
+  readonly #named = new Map<string, { readonly metric: Metric; readonly keys: Set<string> }>();
   readonly #followers = new Set<Follower>();
   readonly #labels: Labels;
   readonly #maxSeries: number;
@@ -90,49 +91,58 @@ export class Metrics {
   add<Source>(collector: Collector<Source>, labels: Labels = {}): () => void {
     checkRecord('labels', labels, 'an object with a text for each name');
     const own = Object.entries(labels).sort(([a], [b]) => (a < b ? -1 : 1));
-    const entry: Entry = {
-      collector: collector as Collector,
-      labels: { ...this.#labels, ...labels },
-      key: own.map((label) => label.join('=')).join(', '),
-    };
-    for (const metric of entry.collector.metrics) {
+    const key = own.map((label) => label.join('=')).join(', ');
+    const entry: Entry = { collector: collector as Collector, labels: { ...this.#labels, ...labels } };
+    const metrics = [...entry.collector.metrics];
+    for (const metric of metrics) {
       checkMetric(metric);
-      const { type } = entry.collector.metrics.find(({ name }) => name === metric.name)!;
+      const { type } = metrics.find(({ name }) => name === metric.name)!;
       if (type !== metric.type)
         throw new InvalidOptionError('type', metric.type, `${type}: ${metric.name} is there twice`);
       checkLabels([...Object.keys(entry.labels), ...metric.labels]);
-      this.#checkOthers(metric, entry.key);
+      this.#checkOthers(metric, key);
     }
-    this.#tell(this.#followers, [...this.#entries, entry]);
+    this.#tell(this.#followers, metrics);
     this.#entries.add(entry);
+    for (const metric of metrics) {
+      if (!this.#named.has(metric.name)) this.#named.set(metric.name, { metric, keys: new Set() });
+      this.#named.get(metric.name)!.keys.add(key);
+    }
     return () => {
-      if (this.#entries.delete(entry)) this.#tell(this.#followers, [...this.#entries]);
+      if (!this.#entries.delete(entry)) return;
+      for (const { name } of metrics) {
+        const keys = this.#named.get(name)?.keys;
+        if (keys?.delete(key) && keys.size === 0) this.#named.delete(name);
+      }
+      this.#tell(this.#followers);
     };
   }
 
   /** @internal Calls a function now and whenever collectors change, until the returned one is called. */
   follow(follower: Follower): () => void {
-    this.#tell([follower], [...this.#entries]);
+    this.#tell([follower]);
     this.#followers.add(follower);
     return () => void this.#followers.delete(follower);
   }
 
-  #tell(followers: Iterable<Follower>, entries: readonly Entry[]): void {
+  #tell(followers: Iterable<Follower>, added: readonly Metric[] = []): void {
     for (const follower of followers) {
-      const all = [...entries.flatMap(({ collector }) => collector.metrics), ...ownMetrics];
+      const all = [...Array.from(this.#named.values(), ({ metric }) => metric), ...added, ...ownMetrics];
       follower(new Map(all.map((metric) => [metric.name, metric])));
     }
   }
 
   #checkOthers({ name, type }: Metric, key: string): void {
-    for (const { collector, key: otherKey } of this.#entries) {
-      const same = collector.metrics.find((metric) => metric.name === name);
-      if (same === undefined) continue;
-      if (same.type !== type) throw new InvalidOptionError('type', type, `${same.type}: another collector has ${name}`);
-      if (otherKey !== key) continue;
-      const allowed = `different for each collector with ${name}, such as { name: 'users' }`;
-      throw new InvalidOptionError('labels', key, allowed);
-    }
+    const same = this.#named.get(name);
+    if (same === undefined) return;
+    if (same.metric.type !== type)
+      throw new InvalidOptionError('type', type, `${same.metric.type}: another collector has ${name}`);
+    if (same.keys.has(key))
+      throw new InvalidOptionError(
+        'labels',
+        key,
+        `different for each collector with ${name}, such as { name: 'users' }`,
+      );
   }
 
   /** All values now, those of each collector by themselves. Does not throw: errors of collectors go to `onError`. */

@@ -22,7 +22,6 @@ export interface PromClientRegistry {
 export function registerMetrics(metrics: Metrics, registry: PromClientRegistry): () => void {
   if (typeof (registry as Partial<PromClientRegistry> | undefined)?.registerMetric !== 'function')
     throw new InvalidOptionError('registry', registry, 'a Registry of prom-client, such as its export register');
-  const registered = new Map<string, object>();
   let scrape: Promise<Scrape> | undefined;
   // The registry asks for all its metrics in one turn.
   const read = (): Promise<Scrape> =>
@@ -33,18 +32,16 @@ export function registerMetrics(metrics: Metrics, registry: PromClientRegistry):
       return { families, format, headOf: format.heads([...families.values()]) };
     }));
   const show = (wanted: ReadonlyMap<string, Described>): void => {
-    const added = [...wanted.values()].filter(({ name }) => !registered.has(name));
-    const ours = new Set(registered.values());
-    checkNames(added, registry.getMetricsAsArray().filter((metric) => !ours.has(metric)) as Named[]);
-    for (const name of registered.keys()) {
-      if (wanted.has(name)) continue;
-      registered.delete(name);
-      registry.removeSingleMetric(name);
-    }
-    for (const metric of added) {
-      registered.set(metric.name, standIn(metric, read));
-      registry.registerMetric(registered.get(metric.name) as never);
-    }
+    // Only the registry knows what it has: the program may have cleared it.
+    const all = registry.getMetricsAsArray() as readonly (Named & { readonly owner?: Metrics })[];
+    const ours = new Set(all.filter(({ owner }) => owner === metrics).map(({ name }) => name));
+    const added = [...wanted.values()].filter(({ name }) => !ours.has(name));
+    checkNames(
+      added,
+      all.filter(({ owner }) => owner !== metrics),
+    );
+    for (const name of ours) if (!wanted.has(name)) registry.removeSingleMetric(name);
+    for (const metric of added) registry.registerMetric(standIn(metric, metrics, read) as never);
   };
   const stop = metrics.follow(show);
   return () => {
@@ -74,7 +71,7 @@ function checkNames(added: readonly Named[], others: readonly Named[]): void {
 }
 
 /** What a registry takes for a metric of its own. */
-function standIn(metric: Described, read: () => Promise<Scrape>): object {
+function standIn(metric: Described, owner: Metrics, read: () => Promise<Scrape>): object {
   const { name, help, type } = metric;
   const valuesOf = ({ families }: Scrape, format?: Format): { metricName?: string; labels: Labels; value: number }[] =>
     Array.from(families.get(name)?.samples.values() ?? []).flatMap((sample) =>
@@ -85,6 +82,7 @@ function standIn(metric: Described, read: () => Promise<Scrape>): object {
       })),
     );
   return {
+    owner,
     type,
     help,
     get name() {

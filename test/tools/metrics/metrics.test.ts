@@ -295,3 +295,20 @@ describe('what a collector gives', () => {
     expect(() => scrape([gauge('a', 'A.', () => 1), histogram('a', 'A.', () => null)])).toThrow('must be gauge');
   });
 });
+
+it('adding a collector does not look at the others', () => {
+  const metrics = new Metrics();
+  let looks = 0;
+  const { read, metrics: shown } = jobs(1);
+  metrics.follow(() => {});
+  metrics.add({
+    read,
+    get metrics() {
+      looks++;
+      return shown;
+    },
+  });
+  looks = 0;
+  metrics.add(jobs(2), { queue: 'mail' })();
+  expect(looks).toBe(0);
+});
