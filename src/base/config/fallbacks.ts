@@ -60,8 +60,16 @@ export async function pastFallbacks<Value>(
   return { value, replaced: lost.map(({ path }) => path) };
 }
 
+/** How often texts are halved to find those for which the schema throws: each time it checks all settings. */
+const MAX_SPLITS = 110;
+
 /** Those texts for which nonsense gives the same output. The others were transformed. */
-async function swallowed(schema: StandardSchema, read: unknown, texts: readonly Text[]): Promise<readonly Text[]> {
+async function swallowed(
+  schema: StandardSchema,
+  read: unknown,
+  texts: readonly Text[],
+  splits = { left: MAX_SPLITS },
+): Promise<readonly Text[]> {
   if (texts.length === 0) return [];
   const result = await attempt(
     schema,
@@ -71,13 +79,13 @@ async function swallowed(schema: StandardSchema, read: unknown, texts: readonly 
     return texts.filter(({ path, output }) => isSame(valueAt(result.value, path), output));
   const refused = new Set(result.issues.map((issue) => keyOf(pathOf(issue))));
   const others = texts.filter(({ path }) => !path.some((_, i) => refused.has(keyOf(path.slice(0, i + 1)))));
-  if (others.length < texts.length) return swallowed(schema, read, others);
-  if (texts.length === 1) return [];
+  if (others.length < texts.length) return swallowed(schema, read, others, splits);
+  if (texts.length === 1 || splits.left-- <= 0) return [];
   // It threw, or did not say where.
   const half = texts.length >> 1;
   return [
-    ...(await swallowed(schema, read, texts.slice(0, half))),
-    ...(await swallowed(schema, read, texts.slice(half))),
+    ...(await swallowed(schema, read, texts.slice(0, half), splits)),
+    ...(await swallowed(schema, read, texts.slice(half), splits)),
   ];
 }
 

@@ -27,6 +27,17 @@ describe('ten times the settings', () => {
     expect(await namesListed(200, sourceOf)).toBeLessThan(12 * (await namesListed(20, sourceOf)));
   });
 
+  it('whose preprocessing throws for other types are not checked more often', async () => {
+    const checksOf = async (count: number): Promise<number> => {
+      let checks = 0;
+      const trimmed = z.preprocess((text: string) => text.trim(), z.string());
+      const schema = z.preprocess((all) => (checks++, all), z.record(z.string(), trimmed));
+      await openConfig({ schema, sources: [defaults(group(count, (at) => `name${at}`, ' x'))] });
+      return checks;
+    };
+    expect(await checksOf(400)).toBeLessThan(1.1 * (await checksOf(120)));
+  });
+
   it('are converted in one copy of their group, and the original stays', () => {
     const given = Object.freeze({ all: Object.freeze({ a: '1', b: Object.freeze(['2']) }) });
     const replaceAt = replacerOf();

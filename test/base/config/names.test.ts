@@ -77,6 +77,13 @@ describe('the keys of a record', () => {
   });
 });
 
+it('finds a fallback behind 100 settings whose preprocessing throws for other types', async () => {
+  const names = z.array(z.preprocess((text: string) => text.trim(), z.string()));
+  const a = { names: Array(100).fill(' x'), port: '9000' };
+  const [value] = await read(z.object({ names, port: z.number().catch(80) }), defaults({ a }));
+  expect(value).toMatchObject({ port: 9000 });
+});
+
 describe('a fallback of the schema', () => {
   const group = z.object({ host: z.string(), port: z.number() }).catch({ host: 'h', port: 1 });
   const seconds = z.union([z.number(), z.string().transform((text) => Number(text) * 1000)]);
