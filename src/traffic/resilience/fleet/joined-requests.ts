@@ -37,7 +37,7 @@ interface WaitingCharge extends Charge {
 
 type Batch = readonly WaitingCharge[];
 
-const MAX_WAITING_KEYS = 10_000;
+const MAX_WAITING_CHARGES = 10_000;
 const MAX_RETRY_MS = 300_000;
 
 /** Joins the calls of one turn into one request to a store, and knows whether the store is away. */
@@ -45,6 +45,7 @@ export class JoinedRequests {
   readonly #settings: Settings;
   /** What is not sent yet, by key and cost. */
   readonly #waiting = new Map<string, Map<number, WaitingCharge>>();
+  #waitingCharges = 0;
   #isDue = false;
   /** Requests that are awaited, and those that were given up and have not ended. */
   readonly #open = new Set<Batch>();
@@ -95,14 +96,13 @@ export class JoinedRequests {
   }
 
   #chargeOf(key: string, cost: number): WaitingCharge {
-    let charges = this.#waiting.get(key);
-    if (charges === undefined) {
-      if (this.#waiting.size >= MAX_WAITING_KEYS) this.#send();
-      if (this.#waiting.size >= MAX_WAITING_KEYS) throw new OverloadedError('the rate limiter', MAX_WAITING_KEYS);
-      this.#waiting.set(key, (charges = new Map<number, WaitingCharge>()));
-    }
-    let charge = charges.get(cost);
-    if (charge === undefined) charges.set(cost, (charge = { key, cost, times: 0, debt: deferred() }));
+    let charge = this.#waiting.get(key)?.get(cost);
+    if (charge !== undefined) return charge;
+    if (this.#waitingCharges >= MAX_WAITING_CHARGES) this.#send();
+    if (this.#waitingCharges >= MAX_WAITING_CHARGES) throw new OverloadedError('the rate limiter', MAX_WAITING_CHARGES);
+    charge = { key, cost, times: 0, debt: deferred() };
+    this.#waiting.set(key, (this.#waiting.get(key) ?? new Map<number, WaitingCharge>()).set(cost, charge));
+    this.#waitingCharges++;
     this.#sendSoon();
     return charge;
   }
@@ -121,17 +121,17 @@ export class JoinedRequests {
     while (this.#waiting.size > 0 && !(store.isPooled && this.#open.size > 0)) void this.#request(this.#takeBatch());
   }
 
-  /** The oldest charge of each of the oldest keys. A key with more goes to the end, so that it holds up no other. */
+  /** The keys take turns with their oldest charge, so that a key with many holds up no other. */
   #takeBatch(): Batch {
     const batch: WaitingCharge[] = [];
-    const size = Math.min(this.#waiting.size, this.#settings.store.batchSize);
     for (const [key, charges] of this.#waiting) {
       const charge = charges.values().next().value!;
       charges.delete(charge.cost);
       this.#waiting.delete(key);
       if (charges.size > 0) this.#waiting.set(key, charges);
-      if (batch.push(charge) === size) break;
+      if (batch.push(charge) === this.#settings.store.batchSize) break;
     }
+    this.#waitingCharges -= batch.length;
     return batch;
   }
 
@@ -164,6 +164,7 @@ export class JoinedRequests {
     for (const charges of [batch, ...this.#waiting.values()])
       for (const { debt } of charges.values()) debt.resolve(undefined);
     this.#waiting.clear();
+    this.#waitingCharges = 0;
     if (!wasAway) this.#settings.report(error);
   }
 }

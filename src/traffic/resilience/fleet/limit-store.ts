@@ -22,14 +22,14 @@ export interface LimitStore {
   readonly prefix: string;
   /** The default of the option. */
   readonly timeoutMs: number;
-  /** How many keys one request may have. */
+  /** How many charges one request may have. */
   readonly batchSize: number;
   /** Whether a request takes a connection out of the user's pool. Then only one is sent at a time. */
   readonly isPooled: boolean;
   /**
-   * Changes the debt of each key to {@link debtAfter}, rounded down, atomically for each. No key comes twice.
+   * Changes the debt of each key to {@link debtAfter}, rounded down, atomically for each. Charges of one key apply in their order.
    *
-   * @returns the debts before: whole numbers from 0 to `capacity`, also if the clock of the store went back
+   * @returns the debt before each charge: whole numbers from 0 to `capacity`, also if the clock of the store went back
    */
   charge(charges: readonly Charge[], capacity: number): Promise<readonly number[]>;
 }

@@ -119,7 +119,9 @@ class RedisStore implements LimitStore {
       ? redis.eval(SCRIPT, { keys, arguments: values })
       : redis.eval(SCRIPT, keys.length, ...keys, ...values));
     const debts = [answer].flat();
-    return keys.map((_, at) => checkNumber('the answer of Redis', Number(debts[at]), { min: 0 }));
+    return keys.map((_, at) =>
+      checkNumber('the answer of Redis', Number(debts[at]), { min: 0, max: 2 ** 63, integer: false }),
+    );
   }
 }
 

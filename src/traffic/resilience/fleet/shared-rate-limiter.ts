@@ -115,7 +115,7 @@ export abstract class SharedRateLimiter implements Policy {
    * Whether calls may pass; if so they are counted. Says what is left, also as HTTP headers.
    *
    * @throws RefusedError with code `limit-unavailable` while the store is away, with `whenAway: 'refuse'`
-   * @throws OverloadedError when 10,000 keys wait for a database; InvalidOptionError
+   * @throws OverloadedError when 10,000 calls with different keys or costs wait for a database; InvalidOptionError
    */
   consume(key = '', calls = 1): Promise<RateLimitResult> {
     return this.#consume(key, calls);
@@ -140,8 +140,9 @@ export abstract class SharedRateLimiter implements Policy {
    */
   async refund(key = '', calls = 1): Promise<void> {
     checkNumber('calls', calls, { min: 0 });
-    this.#refusals.set(key, -Infinity, this.#clock.now());
+    this.#forget(key);
     if ((await this.#ask(key, -calls)) === undefined) this.#standIn.refund(key, calls);
+    this.#forget(key); // a refusal may have been under way
   }
 
   /** Gives a key its whole limit again, as {@link SharedRateLimiter.refund} of all its calls. */
@@ -203,14 +204,23 @@ export abstract class SharedRateLimiter implements Policy {
   #remember(key: string, debt: number): void {
     const now = this.#clock.now();
     const { retryAfterMs, resetMs } = this.#stateOf(debt, 1);
-    const at = this.#refusals.placeOf(key, now);
+    const at = this.#placeOf(key, now);
     this.#refusals.numbers[at + UNTIL] = now + Math.min(retryAfterMs, REMEMBER_MS);
     this.#refusals.numbers[at + FULL_AT] = now + resetMs;
   }
 
+  #forget(key: string): void {
+    const at = this.#placeOf(key, this.#clock.now());
+    this.#refusals.numbers[at + UNTIL] = -Infinity;
+  }
+
+  #placeOf(key: unknown, now: number): number {
+    return this.#refusals.placeOf(String(key), now);
+  }
+
   #recall(key: string): Answer | undefined {
     const now = this.#clock.now();
-    const at = this.#refusals.placeOf(key, now);
+    const at = this.#placeOf(key, now);
     const { numbers } = this.#refusals;
     return now < numbers[at + UNTIL]! ? { allowed: false, debt: (numbers[at + FULL_AT]! - now) * 1000 } : undefined;
   }

@@ -4,6 +4,7 @@ import { reporter, type Report, type ReportOptions } from '../../../base/core/re
 import { checkClock, sha256 } from '../../../base/core/system.js';
 import { writeAlone } from '../../../io/sql/autocommit.js';
 import type { Database, SqlDialect } from '../../../io/sql/database.js';
+import { faultOf } from '../../../io/sql/errors.js';
 import type { Query, Row } from '../../../io/sql/query.js';
 import { statement, type Statement } from '../../../io/sql/statement.js';
 import { MAX_NAME_LENGTH, SqlTable } from '../../../io/sql/table.js';
@@ -31,7 +32,7 @@ export function limitTable(database: Database, name: string): SqlTable {
 }
 
 /** The charges of a request by the ids of their rows. */
-type Charges = ReadonlyMap<string, Charge>;
+type Charges = ReadonlyMap<string, readonly Charge[]>;
 
 /**
  * Keeps debts in a table. All requests lock their rows in the order of the ids, so they cannot deadlock. They read the clock when they have
@@ -44,9 +45,11 @@ export class SqlStore implements LimitStore {
   readonly isPooled = true;
   readonly prefix: string;
   readonly #table: SqlTable;
-  readonly #upsert: Statement;
+  readonly #upserts: Readonly<Record<'one' | 'many', Statement>>;
   readonly #clock: Clock;
   readonly #report: Report;
+  /** Whether PostgreSQL has shown that its default isolation is stricter than READ COMMITTED. */
+  #isStrict = false;
   #sweptUpTo = '';
   #sweepAt = -Infinity;
   #chargesToSweep = 0;
@@ -54,16 +57,19 @@ export class SqlStore implements LimitStore {
   constructor(table: SqlTable, prefix: string, options: ReportOptions & { readonly clock?: Clock }) {
     this.prefix = prefix;
     this.#table = table;
-    this.#upsert = statement('postgres', upsertOf(table.name));
+    this.#upserts = { one: upsertOf(table.name, afterOne), many: upsertOf(table.name, afterMany) };
     this.#clock = checkClock(options.clock);
     this.#report = reporter(options, `old rows of ${table.name} were not removed`);
   }
 
   async charge(charges: readonly Charge[], capacity: number): Promise<readonly number[]> {
-    const byId = new Map<string, Charge>();
+    const ids: string[] = [];
+    const byId = new Map<string, Charge[]>();
     for (const charge of charges) {
-      const id = this.prefix + escaped(charge.key);
-      byId.set(id.length <= MAX_NAME_LENGTH ? id : `#${await sha256(id)}`, charge); // no prefix begins with #
+      const whole = this.prefix + escaped(charge.key);
+      const id = whole.length <= MAX_NAME_LENGTH ? whole : `#${await sha256(whole)}`; // no prefix begins with #
+      ids.push(id);
+      if (byId.get(id)?.push(charge) === undefined) byId.set(id, [charge]);
     }
     const rows = await this.#write(byId, capacity).catch(async (error: unknown) => {
       if (!isQuorateError(error, 'missing-table')) throw error;
@@ -73,7 +79,11 @@ export class SqlStore implements LimitStore {
     this.#chargesToSweep -= charges.length;
     if (this.#chargesToSweep <= 0 || this.#clock.now() >= this.#sweepAt) await this.#sweep();
     const debts = new Map(rows.map((row) => [String(row['id']), Number(row['debt'])]));
-    return [...byId.keys()].map((id) => debts.get(id)!);
+    return ids.map((id, at) => {
+      const debt = debts.get(id)!;
+      debts.set(id, Math.floor(debtAfter(debt, charges[at]!, capacity)));
+      return debt;
+    });
   }
 
   /** Resolves with `id` and `debt` of each row. */
@@ -81,8 +91,29 @@ export class SqlStore implements LimitStore {
     const { database } = this.#table;
     if (database.dialect !== 'postgres')
       return database.transaction((query) => this.#readAndWrite(query, charges, capacity));
-    const json = [...charges].map(([id, { cost, times }]) => `${JSON.stringify(id)}:[${cost},${times}]`).join();
-    return writeAlone(database, (query) => this.#upsert(query, `{${json}}`, capacity));
+    const lists = [...charges].map(
+      ([id, list]) => `${JSON.stringify(id)}:[${list.map(({ cost, times }) => `${cost},${times}`).join()}]`,
+    );
+    const upsert = this.#upserts[[...charges.values()].some((list) => list.length > 1) ? 'many' : 'one'];
+    return this.#readCommitted((query) => upsert(query, `{${lists.join()}}`, capacity));
+  }
+
+  /**
+   * Runs one statement of PostgreSQL. At a stricter level it fails whenever it has waited for a row, and a busy key would make the
+   * database seem away. Only a transaction can choose its level, also behind a pooler.
+   */
+  async #readCommitted(work: (query: Query) => Promise<readonly Row[]>): Promise<readonly Row[]> {
+    const { database } = this.#table;
+    try {
+      if (!this.#isStrict) return await database.connection(work);
+    } catch (error) {
+      if (faultOf(error) !== 'conflict') throw error;
+      this.#isStrict = true;
+    }
+    return database.transaction(async (query) => {
+      await query('SET TRANSACTION ISOLATION LEVEL READ COMMITTED');
+      return work(query);
+    });
   }
 
   /** MySQL has no RETURNING, and reads its clock before a statement waits for locks. */
@@ -106,7 +137,8 @@ export class SqlStore implements LimitStore {
     const rows = found.map((row) => {
       const [id, now] = [String(row['id']), Number(row['moment'])];
       const debt = Math.min(Math.max(0, Number(row['full_at']) - now), Math.floor(capacity));
-      return { id, debt, fullAt: now + Math.floor(debtAfter(debt, charges.get(id)!, capacity)) };
+      const after = charges.get(id)!.reduce((owed, charge) => Math.floor(debtAfter(owed, charge, capacity)), debt);
+      return { id, debt, fullAt: now + after };
     });
     await insert(
       rows.map(({ id, fullAt }) => [id, fullAt]),
@@ -147,18 +179,29 @@ const ON_CONFLICT = {
   sqlite: ['ON CONFLICT DO NOTHING', 'ON CONFLICT (id) DO UPDATE SET full_at = excluded.full_at'],
 } as const;
 
-/** {@link LimitStore.charge} in one statement of PostgreSQL. `$1` has cost and times by id, as JSON, and `$2` is the capacity. */
-function upsertOf(table: string): string {
-  const after = (debt: string, charge: string): string => {
-    const [cost, times] = [`(${charge} -> 0)::float8`, `(${charge} -> 1)::float8`];
-    const fitting = `floor(($2::float8 - ${debt}) / nullif(greatest(${cost}, 0), 0))`; // `least` ignores null
-    return `greatest(0, floor(${debt} + ${cost} * least(${times}, ${fitting})))::bigint`;
-  };
-  return `INSERT INTO ${table} AS stored (id, full_at)
+/** {@link debtAfter} in PostgreSQL, for the charge that begins at a place of a list. `$2` is the capacity. */
+function afterOne(debt: string, list: string, at = '0'): string {
+  const [cost, times] = [`(${list} -> ${at})::float8`, `(${list} -> (${at} + 1))::float8`];
+  const fitting = `floor(($2::float8 - ${debt}) / nullif(greatest(${cost}, 0), 0))`; // `least` ignores null
+  return `greatest(0, floor(${debt} + ${cost} * least(${times}, ${fitting})))::bigint`;
+}
+
+/** The same for all charges of a list. It takes longer to plan. */
+function afterMany(debt: string, list: string): string {
+  return `(WITH RECURSIVE steps (place, total) AS (
+      SELECT 0, ${debt}::bigint UNION ALL
+      SELECT place + 2, ${afterOne('total', list, 'place')} FROM steps WHERE place < jsonb_array_length(${list}))
+    SELECT total FROM steps ORDER BY place DESC LIMIT 1)`;
+}
+
+/** {@link LimitStore.charge} in one statement of PostgreSQL. `$1` is JSON with a list for each id: cost and times of each charge. */
+function upsertOf(table: string, after: (debt: string, list: string) => string): Statement {
+  const text = `INSERT INTO ${table} AS stored (id, full_at)
     SELECT key, ${NOW.postgres} + ${after('0', 'value')} FROM jsonb_each($1::text::jsonb) ORDER BY key COLLATE "C"
     ON CONFLICT (id) DO UPDATE SET (debt, full_at) = (
       SELECT owed, moment + ${after('owed', '$1::text::jsonb -> stored.id')}
       FROM (SELECT ${NOW.postgres} AS moment) clock,
         LATERAL (SELECT least(greatest(0, stored.full_at - moment), floor($2::float8)::bigint) AS owed) debts)
     RETURNING id, debt`;
+  return statement('postgres', text);
 }

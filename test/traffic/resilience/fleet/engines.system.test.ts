@@ -1,6 +1,6 @@
 import { Cluster, Redis } from 'ioredis';
 import postgres from 'postgres';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import {
   RedisRateLimiter,
   SqlRateLimiter,
@@ -59,6 +59,25 @@ function sharesLimits(make: Make): void {
     for (let i = 0; i < 2; i++)
       expect(await limiter.look('ann')).toMatchObject({ limit: 10, remaining: 1, retryAfterMs: 0 });
     expect(await limiter.look('bob')).toEqual({ limit: 10, remaining: 10, resetMs: 0, retryAfterMs: 0 });
+  });
+
+  it('is exact for calls of many different costs, also on a key that it knows', async () => {
+    const limiter = make({ name: 'costs', limit: 1000, windowMs: 3_600_000_000 });
+    await limiter.allow('bob', 100);
+    const costs = [500, 600, 300, 250, ...times(300, (i) => 400 - i).filter((cost) => cost < 250), 60, 50, 40];
+    for (const [key, expected] of [
+      ['ann', [500, 300, 200]],
+      ['bob', [500, 300, 60, 40]],
+    ] as const) {
+      const verdicts = await Promise.all(costs.map((cost) => limiter.allow(key, cost)));
+      expect(costs.filter((_, at) => verdicts[at])).toEqual(expected);
+      expect(await limiter.look(key)).toMatchObject({ remaining: 0 });
+    }
+  });
+
+  it('takes the longest window', async () => {
+    const limiter = make({ limit: 3, windowMs: Number.MAX_SAFE_INTEGER });
+    for (let i = 0; i < 5; i++) expect(await limiter.allow()).toBe(i < 3);
   });
 
   it('allows the whole of a limit that does not divide the window', async () => {
@@ -225,6 +244,21 @@ onEachDatabase('a limit', (here) => {
   });
 
   if (here.dialect !== 'postgres') return;
+
+  it.each(['serializable', 'repeatable read'])('is exact where transactions are %s by default', async (level) => {
+    const url = postgresUrl(here.server!.port);
+    const connection = { default_transaction_isolation: level as 'serializable' };
+    const pools = times(4, () => postgres(url, { max: 1, connection }));
+    onTestFinished(async () => void (await Promise.all(pools.map((pool) => pool.end()))));
+    const counts = pools.map(async (pool) => {
+      const database = postgresDatabase(pool, { maxRetries: 0 });
+      const limiter = new SqlRateLimiter({ ...RULE, database, name: level.slice(0, 5), limit: 100 });
+      let count = 0;
+      for (let i = 0; i < 40; i++) count += Number(await limiter.allow());
+      return count;
+    });
+    expect((await Promise.all(counts)).reduce((sum, count) => sum + count)).toBe(100);
+  });
 
   it('needs no right to create, and reports that it may not delete; with the package postgres', async () => {
     await new SqlRateLimiter({ ...RULE, database: here.database, table: 'few' }).createTable();

@@ -121,6 +121,22 @@ describe('a shared limiter', () => {
     expect([fake.asked, results.filter(Boolean).length]).toEqual([3, 21 * 12]);
   });
 
+  it('joins the calls of a key that differ in their cost', async () => {
+    const fake = new Fake();
+    const limiter = fake.make();
+    await Promise.all([1, 2, 3].map((calls) => limiter.allow('a', calls)));
+    expect(fake.asked).toBe(1);
+  });
+
+  it('forgets a refusal that was under way when its key was reset, also if the key was a number', async () => {
+    const fake = new Fake();
+    const limiter = fake.make();
+    fake.answer = () => Promise.resolve(FULL);
+    await Promise.all([limiter.allow(7 as never), limiter.reset('7')]);
+    fake.answer = () => Promise.resolve(0);
+    expect(await limiter.allow(7 as never)).toBe(true);
+  });
+
   it('asks again after a second for a key that must wait longer, since it may have been reset', async () => {
     const fake = new Fake();
     const limiter = fake.make({ limit: 1, windowMs: 60_000 });
@@ -221,9 +237,12 @@ describe('a limiter on a database that hangs', () => {
     expect(pool.taken).toBeLessThan(10);
   });
 
-  it('lets 10,000 keys wait behind its one request', async () => {
+  it.each([
+    ['keys', (i: number): [string, number] => [`${i}`, 1]],
+    ['costs of one key', (i: number): [string, number] => ['a', i]],
+  ])('lets 10,000 %s wait behind its one request', async (_, callOf) => {
     const { clock, pool, limiter } = hanging();
-    for (let i = 0; i < 10_250; i++) void limiter.look(`${i}`);
+    for (let i = 0; i < 10_250; i++) void limiter.refund(...callOf(i));
     await expect(limiter.allow('one more')).rejects.toMatchObject({ code: 'overloaded' });
     expect(pool.taken).toBe(1);
     await clock.run(2000);
