@@ -89,3 +89,14 @@ it('Failover takes the no of a healthy target for the answer', async () => {
   };
   await expect(new Failover({ targets: ['eu', 'us'] }).run(task)).rejects.toMatchObject({ code: 'sold-out' });
 });
+
+it.each([new RequestError('standing-by', 'ask another'), Object.assign(new Error('misdirected'), { status: 421 })])(
+  'Retry and Failover go on after a no for which wasNotDone is true: %s',
+  async (no) => {
+    const wasNotDone = (error: unknown): boolean => error === no;
+    let calls = 0;
+    const task = (): Promise<number> => (++calls % 2 === 1 ? Promise.reject(no) : Promise.resolve(calls));
+    expect(await new Retry({ wasNotDone, backoffMs: 0 }).run(task)).toBe(2);
+    expect(await new Failover({ targets: ['eu', 'us'], wasNotDone }).run(task)).toBe(4);
+  },
+);

@@ -3,10 +3,9 @@ import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkFunction, checkList, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { checkSignal } from '../../../base/waiting/index.js';
 import { CircuitBreaker, type BreakerState, type CircuitBreakerOptions } from '../breaker/circuit-breaker.js';
-import { isSafeToRepeat, type RepeatRules } from '../calls/repeating.js';
+import { isLastWord, isSafeToRepeat, type RepeatRules } from '../calls/repeating.js';
 import { discard, failureIn } from '../http-answers.js';
 import type { CallOptions } from '../policy.js';
-import { isValidNo } from '../verdict.js';
 
 /** Options of {@link Failover}. */
 export interface FailoverOptions extends RepeatRules {
@@ -127,7 +126,7 @@ export class Failover {
 
   /** Whether a call goes on to the next target. */
   #mayGoOn(error: unknown): boolean {
-    return isSafeToRepeat(error, this.#options) && !isValidNo(error);
+    return isSafeToRepeat(error, this.#options) && !isLastWord(error, this.#options);
   }
 
   /** All places in the order in which a call tries them. */

@@ -3,7 +3,7 @@ import { isQuorateError } from '../../../base/core/errors.js';
 import { causesOf } from '../../../base/core/reason.js';
 import { checkClock, systemRandom } from '../../../base/core/system.js';
 import { checkSignal, pause } from '../../../base/waiting/index.js';
-import { isSameEverywhere } from '../verdict.js';
+import { isSameEverywhere, isValidNo } from '../verdict.js';
 
 /** What decides whether a request may be sent again. */
 export interface RepeatRules {
@@ -15,7 +15,10 @@ export interface RepeatRules {
    */
   readonly idempotent?: boolean;
   /**
-   * Returns true for further errors after which nothing has happened, such as a refused connection. @defaultValue none
+   * Returns true for further errors after which nothing has happened, such as a refused connection. They are repeated even if they
+   * have a handler's own code or a status such as 409.
+   *
+   * @defaultValue none
    */
   readonly wasNotDone?: (error: unknown) => boolean;
 }
@@ -26,6 +29,11 @@ export function isSafeToRepeat(error: unknown, { idempotent = false, wasNotDone 
   // A refused connection alone is not enough: the task may have sent other requests before.
   const own = causesOf(error).find((cause) => isQuorateError(cause));
   return idempotent || own?.outcome === 'failed' || wasNotDone?.(error) === true;
+}
+
+/** Whether a healthy server said no, and the rules do not name that as a reason to try again. */
+export function isLastWord(error: unknown, { wasNotDone }: RepeatRules): boolean {
+  return isValidNo(error) && wasNotDone?.(error) !== true;
 }
 
 /** What {@link backOff} needs besides the time. */

@@ -6,8 +6,7 @@ import { backOffMs, noteError, pause, type BackOff } from '../../../base/waiting
 import { askedWaitOf, discard, failureIn } from '../http-answers.js';
 import { signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
 import { RetryBudget } from '../retry-budget.js';
-import { isValidNo } from '../verdict.js';
-import { isSafeToRepeat, type RepeatRules } from './repeating.js';
+import { isLastWord, isSafeToRepeat, type RepeatRules } from './repeating.js';
 
 /** Options of {@link Retry}. */
 export interface RetryOptions extends RepeatRules {
@@ -65,7 +64,7 @@ export class Retry implements Policy {
     this.#budget = options.budget ?? new RetryBudget({ now: () => this.#clock.now() });
     this.#isRetryable = checkFunction(
       'isRetryable',
-      options.isRetryable ?? ((error) => !isFinal(error) && !isValidNo(error)),
+      options.isRetryable ?? ((error) => !isFinal(error) && !isLastWord(error, options)),
     );
     this.#backOff = {
       backoffMs: checkNumber('backoffMs', options.backoffMs ?? 100, { min: 0, integer: false }),
