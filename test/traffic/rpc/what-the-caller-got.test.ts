@@ -122,6 +122,12 @@ describe.each<Way>(['a transport', 'a transport with a codec'])('log, span and m
   });
 });
 
+it('log, span and metrics over HTTP say that an item is too large for the client', async () => {
+  const length = (8 << 20) - '{"result":""}'.length;
+  expect(await (await scene('HTTP', () => 'x'.repeat(length))).codes('list')).toEqual(all('ok'));
+  expect(await (await scene('HTTP', () => 'x'.repeat(length + 1))).codes('list')).toEqual(all('too-large'));
+});
+
 describe('the log of a server', () => {
   it('says what the caller got, also when middleware further out has changed it', async () => {
     const records: CallRecord[] = [];

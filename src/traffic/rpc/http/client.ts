@@ -14,7 +14,7 @@ import { Negotiation } from '../negotiation.js';
 import type { OutgoingCall } from '../outgoing-call.js';
 import { serviceClient, type ServiceClient } from '../service-client.js';
 import { sendEach } from '../streams/send-each.js';
-import { LineReader, LINES_TYPE, LineWriter } from './lines.js';
+import { LIMITED_LINES, LineReader, LINES_TYPE, LineWriter, MAX_ITEM_BYTES } from './lines.js';
 import {
   callError,
   errorOf,
@@ -141,11 +141,12 @@ const OWN_FIELDS = /^(connection|content-(encoding|length)|expect|keep-alive|tim
 async function post(call: OutgoingCall, { fetch, prefix, clock }: Sender, request: Post): Promise<Response> {
   const { service, method, metadata, timeoutMs, idempotent } = call;
   const { type, accept, body, signal } = request;
+  const asked = accept === LINES_TYPE ? LIMITED_LINES : accept;
   const init: RequestInit & { readonly duplex?: 'half' } = {
     method: idempotent ? 'PUT' : 'POST',
     headers: {
       ...Object.fromEntries(Object.entries(metadata).filter(([name]) => !OWN_FIELDS.test(name))),
-      accept: COMMON_CODECS.has(accept) ? accept : `${accept}, ${JSON_TYPE}`, // for errors
+      accept: COMMON_CODECS.has(accept) ? accept : `${asked}, ${JSON_TYPE}`, // for errors
       'content-type': type,
       ...(timeoutMs <= MAX_TIMEOUT && { [TIMEOUT]: String(Math.ceil(timeoutMs)) }),
     },
@@ -165,9 +166,6 @@ async function post(call: OutgoingCall, { fetch, prefix, clock }: Sender, reques
 async function bytesOf(response: Response): Promise<Uint8Array> {
   return new Uint8Array(await response.arrayBuffer());
 }
-
-/** The largest item that a client takes, in bytes, as over TCP. */
-const MAX_ITEM_BYTES = 8 << 20;
 
 /**
  * Makes a call with streams. Resolves when it is over, with the output that is not streamed, if there is one.

@@ -18,7 +18,7 @@ import type { Metadata } from '../metadata.js';
 import type { Route } from '../routes.js';
 import type { RpcServer } from '../server.js';
 import { sendEach } from '../streams/send-each.js';
-import { LineReader, LINES_TYPE, LineWriter } from './lines.js';
+import { LineReader, LINES_TYPE, LineWriter, maxItemBytesOf } from './lines.js';
 import { answerType, hasNoValue, parseTimeout, TIMEOUT, toldOf, typeOf, writeError, writeValue } from './wire.js';
 
 /** Options of {@link httpHandler}. */
@@ -144,7 +144,8 @@ function bodyIsGone(): TypeError {
 function streamsOf(request: Request, kind: StreamKind, maxItemBytes: number, clock: Clock): HttpStreams {
   const type = typeOf(request);
   if (streamsInput(kind) && type !== LINES_TYPE) throw unsupported(type ?? 'none', new Map([[LINES_TYPE, null]]));
-  return new HttpStreams(streamsInput(kind) ? bodyOf(request) : null, maxItemBytes, clock);
+  const input = new LineReader(streamsInput(kind) ? bodyOf(request) : null, maxItemBytes);
+  return new HttpStreams(input, maxItemBytesOf(request), clock);
 }
 
 /** The call has happened, also when its output cannot be sent. */
@@ -191,12 +192,14 @@ class HttpStreams implements ServedStreams {
   /** Resolves when the handler has begun to answer. */
   readonly #begun = deferred();
   readonly #input: LineReader;
+  readonly #maxOutputBytes: number;
   readonly #clock: Clock;
   readonly #sending = new Interruptible();
   #stopTouching: Cancel | undefined;
 
-  constructor(body: Request['body'], maxItemBytes: number, clock: Clock) {
-    this.#input = new LineReader(body, maxItemBytes);
+  constructor(input: LineReader, maxOutputBytes: number, clock: Clock) {
+    this.#input = input;
+    this.#maxOutputBytes = maxOutputBytes;
     this.#clock = clock;
     this.#output = new LineWriter(clock, () => this.fail(cancelled()));
   }
@@ -232,7 +235,7 @@ class HttpStreams implements ServedStreams {
   }
 
   async #send(item: unknown): Promise<void> {
-    await this.#sending.wait(() => this.#output.write({ result: item ?? null }));
+    await this.#sending.wait(() => this.#output.write({ result: item ?? null }, this.#maxOutputBytes));
     this.sent++;
   }
 

@@ -10,6 +10,17 @@ export const LINES_TYPE = 'application/x-ndjson';
 /** How much of a stream may wait to be read from a body, in bytes. One item may exceed it. */
 const BUFFERED_BYTES = 1 << 16;
 
+/** The largest item that `httpClient` takes, in bytes, as over TCP. */
+export const MAX_ITEM_BYTES = 8 << 20;
+
+/** How it says so in the header field `accept`, so that the server fails the call itself. Other readers have no limit. */
+export const LIMITED_LINES = `${LINES_TYPE}; max-item-bytes=${MAX_ITEM_BYTES}`;
+
+/** The largest item that the sender of a request takes. */
+export function maxItemBytesOf({ headers }: Request): number {
+  return Number(/max-item-bytes=(\d+)/.exec(headers.get('accept') ?? '')?.[1] ?? Infinity);
+}
+
 const NEWLINE = 10;
 
 /** A body of lines, written as fast as it is read. All that is written in one turn of the event loop is one piece. */
@@ -37,9 +48,11 @@ export class LineWriter {
     this.body = new ReadableStream(source, { highWaterMark: BUFFERED_BYTES, size: ({ length }) => length });
   }
 
-  /** Writes a value, and waits until there is room for the next one. @throws QuorateError with code `not-encodable` */
-  async write(value: unknown): Promise<void> {
-    this.#add(lineOf(value));
+  /** Writes a value, and waits until there is room for the next one. @throws QuorateError with code `not-encodable` or `too-large` */
+  async write(value: unknown, maxBytes = Infinity): Promise<void> {
+    const line = lineOf(value);
+    if (line.length - 1 > maxBytes) throw tooLarge(maxBytes);
+    this.#add(line);
     while (this.#waiting.length >= BUFFERED_BYTES && !this.#isOver)
       await new Promise<void>((resolve) => (this.#wake = resolve));
   }
@@ -137,11 +150,7 @@ export class LineReader implements AsyncIterable<unknown> {
   }
 
   #gather(line: Gathered, piece: Uint8Array): void {
-    if (line.length + piece.length > this.#maxBytes) {
-      const remedy = 'send smaller items, or for those of clients raise maxBodyBytes of httpHandler';
-      const message = `an item of the stream has more than ${this.#maxBytes} bytes; ${remedy}`;
-      throw new QuorateError('too-large', message, { outcome: 'unknown' });
-    }
+    if (line.length + piece.length > this.#maxBytes) throw tooLarge(this.#maxBytes);
     line.add(piece);
   }
 
@@ -150,6 +159,12 @@ export class LineReader implements AsyncIterable<unknown> {
     if (this.#failure !== undefined) throw this.#failure.reason;
     return read?.value;
   }
+}
+
+function tooLarge(maxBytes: number): QuorateError {
+  const remedy = 'send smaller items, or for those of clients raise maxBodyBytes of httpHandler';
+  const message = `an item of the stream has more than ${maxBytes} bytes; ${remedy}`;
+  return new QuorateError('too-large', message, { outcome: 'unknown' });
 }
 
 /** Senders write empty lines so that nothing between takes a quiet stream for a dead one. */
