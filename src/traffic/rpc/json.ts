@@ -3,11 +3,12 @@ import { isBytes } from '../../base/core/bytes.js';
 import type { Codec } from '../../base/core/codec.js';
 import { MalformedError } from '../../base/core/errors.js';
 
-/** JSON that refuses what would arrive as another value. Objects go through their `toJSON`. */
+/** JSON that refuses what would arrive as another value. Objects go through their `toJSON`, and lose their methods. */
 export const json: Codec = {
   encode(value) {
     try {
-      return new TextEncoder().encode(JSON.stringify(value ?? null, refuseLoss));
+      const text = JSON.stringify(value ?? null, refuseLoss) as string | undefined;
+      return new TextEncoder().encode(text ?? 'null');
     } catch (cause) {
       throw explain(value, cause);
     }
@@ -57,6 +58,8 @@ function problemOf(holder: Holder, key: string, value: unknown): string | undefi
       return Number.isFinite(value) ? undefined : `is ${value}; numbers must be finite`;
     case 'undefined':
       return Array.isArray(holder) ? 'is undefined; only fields of objects may be, and those are left out' : undefined;
+    case 'function':
+      return Array.isArray(holder) || key === '' ? 'is a function, which JSON cannot hold' : undefined;
     case 'object':
       if (value === null) return typeOf(holder[key]) === 'Date' ? 'is an invalid Date' : undefined;
       return Array.isArray(value) ? undefined : problemOfObject(value, holder[key]);
@@ -72,12 +75,14 @@ function problemOfObject(value: object, original: unknown): string | undefined {
     const remedy = "send base64, or use MessagePack (httpClient: type: 'application/msgpack', except in streams)";
     return `is binary, and JSON has no bytes: ${remedy}`;
   }
+  if (value instanceof Number) return problemOf({}, '', Number(value));
   const type = typeOf(value);
-  const keepsFields = type === 'Object' || (type !== 'Error' && Object.keys(value).length > 0);
-  return keepsFields ? undefined : `is of type ${type}, which JSON cannot hold; send an array or a plain object`;
+  const isWhole =
+    /^(Object|Boolean|String)$/.test(type) || (!/^(Error|Map|Set)$/.test(type) && Object.keys(value).length > 0);
+  return isWhole ? undefined : `is of type ${type}, which JSON cannot hold; send an array or a plain object`;
 }
 
 /** Such as `Map`, also for objects of another realm. */
-function typeOf(value: unknown): string {
+export function typeOf(value: unknown): string {
   return Object.prototype.toString.call(value).slice('[object '.length, -1);
 }

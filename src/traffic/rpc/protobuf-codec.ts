@@ -31,8 +31,8 @@ interface ProtobufMethod {
  * file. A service and its methods are found by their names; their first letters may be capital there: `stock/reserve` is `rpc Reserve` of
  * `service Stock`. Other methods go on with JSON or MessagePack.
  *
- * Handlers and clients have plain objects: enums are texts, and 64-bit integers are numbers in the safe range. A value that would
- * arrive as another one is refused with the code `not-encodable` and the path of its field.
+ * Handlers and clients get plain objects: enums are texts, and 64-bit integers are numbers in the safe range. A value that would
+ * arrive with another meaning is refused with the code `not-encodable` and the path of its field.
  *
  * @throws InvalidOptionError
  */

@@ -2,13 +2,19 @@ import { NotEncodableError, pathTo } from '../../base/codec/encode-error.js';
 import { isWellFormed } from '../../base/codec/utf8.js';
 import { isBytes } from '../../base/core/bytes.js';
 import { isPlain } from '../../base/core/is-plain.js';
+import { warn } from '../../base/core/report.js';
+import { typeOf } from './json.js';
 import { LONE_SURROGATE } from './whole-texts.js';
 
 /** The fields of a type of messages, as `protobufjs` describes them. */
 export interface MessageFields {
   readonly name: string;
+  readonly fullName: string;
   readonly fields: Readonly<Record<string, Field>>;
   readonly fieldsArray: readonly Field[];
+  lookup(name: string): Partial<MessageFields> | null;
+  /** Says why a message cannot be written without a conversion. */
+  verify(message: object): string | null;
 }
 
 interface Field {
@@ -34,25 +40,59 @@ interface Enum {
 type Fields = Readonly<Record<string, unknown>>;
 
 /**
- * Refuses a value that would not arrive as it is: `protobufjs` converts whatever it gets. Errors show no values, which
+ * Refuses a value that would arrive with another meaning: `protobufjs` converts whatever it gets. Errors show no values, which
  * may be secrets.
  *
  * @throws NotEncodableError
  */
 export function checkMessage(type: MessageFields, value: unknown, path = ''): void {
   const message = fieldsOf(value, path);
-  for (const name in message) {
-    if (message[name] !== undefined && !Object.hasOwn(type.fields, name))
-      throw new NotEncodableError(pathTo(path, name), `is not a field of ${type.name}; leave it out`);
-  }
+  if (type.fullName === '.google.protobuf.Any' && '@type' in message) return checkPacked(type, message, path);
+  if (message['$type'] === type) return checkOwn(type, message, path);
+  for (const name of Object.keys(message)) if (!Object.hasOwn(type.fields, name)) checkExtra(type, message, name, path);
   for (const field of type.fieldsArray) {
     field.resolve();
     checkField(field, message, pathTo(path, field.name));
   }
 }
 
+/** `protobufjs` writes its own messages without a conversion, and without the defaults that they inherit. */
+function checkOwn(type: MessageFields, message: Fields, path: string): void {
+  const problem = type.verify(message);
+  if (problem !== null) throw new NotEncodableError(path, `is not a valid ${type.name}: ${problem}`);
+  checkMessage(type, { ...message, $type: undefined }, path);
+}
+
+function checkPacked(any: MessageFields, { '@type': url, ...message }: Fields, path: string): void {
+  const type = any.lookup(String(url).replace(/.*\//, ''));
+  if (type?.fields === undefined) throw new NotEncodableError(path, 'has a @type that is not in the .proto file');
+  checkMessage(type as MessageFields, message, path);
+}
+
+const typesWithExtras = /* @__PURE__ */ new WeakSet<MessageFields>();
+
+/** Rows and entities often have more than their message. But `user_id` in place of `userId` would arrive as 0. */
+function checkExtra(type: MessageFields, message: Fields, name: string, path: string): void {
+  if (message[name] === undefined || typeof message[name] === 'function') return;
+  const letters = (text: string): string => text.replaceAll('_', '').toLowerCase();
+  const meant = type.fieldsArray.find(
+    (field) => message[field.name] === undefined && letters(field.name) === letters(name),
+  );
+  const problem = `is not a field of ${type.name}`;
+  if (meant !== undefined) throw new NotEncodableError(pathTo(path, name), `${problem}; write ${meant.name}`);
+  if (typesWithExtras.has(type)) return;
+  typesWithExtras.add(type);
+  warn(
+    {},
+    'not-encodable',
+    `${pathTo(path, name)} ${problem}, so it is not sent; add it to the .proto file, or leave it out`,
+  );
+}
+
+/** Also of an instance of a class, but not of a `Date` or a `Map`. */
 function fieldsOf(value: unknown, path: string): Fields {
-  if (typeof value === 'object' && value !== null && isPlain(value)) return value as Fields;
+  if (typeof value === 'object' && value !== null && (isPlain(value) || typeOf(value) === 'Object'))
+    return value as Fields;
   throw new NotEncodableError(path, 'must be a plain object');
 }
 
@@ -89,9 +129,9 @@ function checkValue({ type, resolvedType }: Field, value: unknown, path: string)
 
 /** A number that a newer `.proto` file has added arrives as that number, and may be sent on. */
 function problemOfEnum({ values, valuesById, _features }: Enum, value: unknown): string | undefined {
-  if (typeof value === 'string' && valuesById[values[value]!] === value) return undefined;
-  const isNewer = problemOfScalar('int32', value) === undefined && valuesById[value as number] === undefined;
-  if (isNewer && _features?.enum_type !== 'CLOSED') return undefined;
+  if (typeof value === 'string' && Object.hasOwn(values, value)) return undefined;
+  const isInt32 = problemOfScalar('int32', value) === undefined;
+  if (isInt32 && (_features?.enum_type !== 'CLOSED' || (value as number) in valuesById)) return undefined;
   return `must be one of the texts ${Object.values(valuesById).join(', ')}`;
 }
 
@@ -100,7 +140,7 @@ function problemOfScalar(type: string, value: unknown): string | undefined {
     case 'bool':
       return typeof value === 'boolean' ? undefined : 'must be true or false';
     case 'bytes':
-      return isBytes(value) ? undefined : 'must be a Uint8Array';
+      return isBytes(value) || standsForBytes(value) ? undefined : 'must be a Uint8Array';
     case 'string':
       if (typeof value !== 'string') return 'must be a string';
       return isWellFormed(value) ? undefined : LONE_SURROGATE;
@@ -109,6 +149,7 @@ function problemOfScalar(type: string, value: unknown): string | undefined {
       if (typeof value !== 'number') return 'must be a number';
       return type === 'double' || fitsFloat(value) ? undefined : 'does not fit a float; use a double';
     default: {
+      if (type.endsWith('64') && isWide(value) && isInteger(type, String(value))) return undefined;
       const max = type.endsWith('64') ? Number.MAX_SAFE_INTEGER : 2 ** (isUnsigned(type) ? 32 : 31) - 1;
       const min = isUnsigned(type) ? 0 : Math.max(-max - 1, Number.MIN_SAFE_INTEGER);
       const fits = typeof value === 'number' && Number.isInteger(value) && value >= min && value <= max;
@@ -117,10 +158,21 @@ function problemOfScalar(type: string, value: unknown): string | undefined {
   }
 }
 
-/** To round a fraction is what the type is for. But it must keep 24 bits, and a safe integer all. */
+/** Whether it has a form that can hold all 64 bits: a text, a bigint or a `Long`. */
+function isWide(value: unknown): value is { toString(): string } {
+  return typeof value === 'string' || typeof value === 'bigint' || '__isLong__' in Object(value);
+}
+
+/** Base64 with its padding, or a list of bytes. */
+function standsForBytes(value: unknown): boolean {
+  if (typeof value === 'string') return value.length % 4 === 0 && /^[a-z\d+/]*={0,2}$/i.test(value);
+  return Array.isArray(value) && value.findIndex((byte) => typeof byte !== 'number' || byte !== (byte & 255)) === -1;
+}
+
+/** To round a fraction is what the type is for. But it must keep a safe integer, and a finite number finite. */
 function fitsFloat(value: number): boolean {
   const rounded = Math.fround(value);
-  return Number.isSafeInteger(value) ? rounded === value : !(Math.abs(rounded / value - 1) > 2 ** -24);
+  return Number.isSafeInteger(value) ? rounded === value : Number.isFinite(rounded) === Number.isFinite(value);
 }
 
 function isUnsigned(type: string): boolean {
@@ -130,8 +182,11 @@ function isUnsigned(type: string): boolean {
 /** Keys stay texts, so they have all 64 bits. */
 function isKey(type: string, key: string): boolean {
   if (type === 'string') return problemOfScalar(type, key) === undefined;
-  if (type === 'bool') return key === 'true' || key === 'false';
-  if (!/^(0|-?[1-9]\d{0,19})$/.test(key)) return false;
-  const [bits, integer] = [type.endsWith('64') ? 64 : 32, BigInt(key)];
+  return type === 'bool' ? key === 'true' || key === 'false' : isInteger(type, key);
+}
+
+function isInteger(type: string, text: string): boolean {
+  if (!/^(0|-?[1-9]\d{0,19})$/.test(text)) return false;
+  const [bits, integer] = [type.endsWith('64') ? 64 : 32, BigInt(text)];
   return integer === (isUnsigned(type) ? BigInt.asUintN(bits, integer) : BigInt.asIntN(bits, integer));
 }

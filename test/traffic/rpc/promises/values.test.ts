@@ -1,8 +1,12 @@
+import { isDeepStrictEqual } from 'node:util';
 import protobuf from 'protobufjs';
 import { describe, expect, it } from 'vitest';
 import { NotEncodableError } from '../../../../src/entries/codec.js';
 import { protobufCodec } from '../../../../src/entries/rpc.js';
 import { COMMON_CODECS } from '../../../../src/traffic/rpc/codecs.js';
+import { catchWarnings } from '../../../warnings.js';
+
+type LongClass = Record<'fromString', (text: string) => unknown>;
 
 const INTEGERS = ['int', 'sint', 'uint', 'fixed', 'sfixed'].flatMap((kind) => [`${kind}32`, `${kind}64`]);
 const KEYS = [...INTEGERS, 'bool', 'string'];
@@ -16,10 +20,11 @@ function codecOf(fields: string, syntax = 'proto3') {
 
 const EDGES = [31, 32, 53, 63, 64].flatMap((bits) => [-1, 0, 1].map((step) => 2 ** bits + step));
 const VALUES: readonly unknown[] = [
-  ...[0, 1, -1, 0.5, 19.99, 2 ** 24 + 1, 1e39, 1e-50, NaN, Infinity, ...EDGES, ...EDGES.map((edge) => -edge), 1n],
+  ...[0, 1, -1, 0.5, 19.99, 2 ** 24 + 1, 1e39, NaN, Infinity, ...EDGES, ...EDGES.map((edge) => -edge), 1n],
   ...['', '1', 'false', 'GUEST', 'guest', 'constructor', 'Kovač 😀', '\ufeffa', '\ud83d', `${'a'.repeat(60)}\ude00`],
-  ...[true, false, new Uint8Array([1]), new Int16Array([300]), [], [300], [undefined], {}, { unknown: 1 }],
-  ...[new Map([['a', 1]]), new Set([1]), /a/, new Error('a'), new Date(NaN), () => 1, Symbol('a')],
+  ...[true, false, new Uint8Array([1]), new Int16Array([300]), [], [300], [undefined], {}],
+  ...[new Map([['a', 1]]), new Set([1]), /a/, new Error('a'), new Date(NaN), Symbol('a')],
+  ...[Object.assign(new Map([['a', 1]]), { ttl: 5 }), Object.assign(new Set([1]), { ttl: 5 })],
 ];
 
 /** Those that the codec takes. Each must arrive as it is, and an error must name the path. */
@@ -40,14 +45,15 @@ function taken(codec: ReturnType<typeof codecOf>, values: readonly unknown[], wr
 describe('a value arrives as it is, or is refused with its path', () => {
   it.each([...COMMON_CODECS])('in %s', (_, codec) => {
     expect(taken(codec, VALUES, (field) => ({ field }))).toEqual(expect.arrayContaining([19.99, 2 ** 64, '\ud83d']));
-    taken(codec, [...VALUES, undefined, null], (item) => ({ field: [{ a: [item] }] }));
+    taken(codec, [...VALUES, undefined, null, () => 1], (item) => ({ field: [{ a: [item] }] }));
     const keys = VALUES.filter((value) => typeof value === 'string');
     taken(codec, keys, (key) => ({ field: { [key as string]: 1 } }));
     expect(() => codec.encode({ a: [1, { b: NaN }] })).toThrow('a[1].b is NaN');
   });
 
   it.each(TYPES)('in the type %s of Protobuf', (name) => {
-    const values = VALUES.filter((value) => name !== 'float' || value !== 19.99);
+    const converted = name.endsWith('64') ? ['1', 1n] : { float: [19.99], Role: [0, 1], bytes: ['', []] }[name];
+    const values = VALUES.filter((value) => !converted?.some((other) => isDeepStrictEqual(other, value)));
     const all = [...values, null];
     const single = taken(codecOf(`${name} field = 1;`), name === 'Inner' ? values : all, (field) => ({ field }));
     expect(single).not.toEqual([]);
@@ -75,8 +81,20 @@ describe('a value arrives as it is, or is refused with its path', () => {
   });
 });
 
+it.each([
+  [{ id: 1, greet: () => 'hello' }, { id: 1 }],
+  [
+    [Object(1), Object(false)],
+    [1, false],
+  ],
+  [{ toJSON: () => undefined }, null],
+])('JSON writes %o as %j', (sent, arrived) => {
+  const codec = COMMON_CODECS.get('application/json')!;
+  expect(codec.decode(codec.encode(sent))).toEqual(arrived);
+});
+
 describe('Protobuf', () => {
-  const field = (value: unknown): unknown => ({ field: value });
+  const field = (value: unknown): object => ({ field: value });
 
   it.each([
     ['int32', -(2 ** 31), 2 ** 31 - 1],
@@ -93,9 +111,76 @@ describe('Protobuf', () => {
     expect(() => codecOf(`${name} field = 1;`).decode(bytes)).toThrow('beyond the safe range');
   });
 
-  it.each([19.99, 1 / 3, 1e30])('rounds %d to the nearest float', (value) => {
+  it.each([19.99, 1 / 3, 1e30, 1e-42, 1e-50])('rounds %d to the nearest float', (value) => {
     const codec = codecOf('float field = 1;');
     expect(codec.decode(codec.encode(field(value)))).toEqual(field(Math.fround(value)));
+  });
+
+  const long = (text: string): unknown => (protobuf.util.Long as unknown as LongClass).fromString(text);
+
+  it.each([
+    ['Role', 1, 'GUEST'],
+    ['int64', '-5', -5],
+    ['uint64', 5n, 5],
+    ['sint64', long('-5'), -5],
+    ['bytes', 'AQI=', Uint8Array.of(1, 2)],
+    ['bytes', [0, 255], Uint8Array.of(0, 255)],
+  ])('takes for a %s also %o', (name, sent, arrived) => {
+    const codec = codecOf(`${name} field = 1;`);
+    expect(codec.decode(codec.encode(field(sent)))).toEqual(field(arrived));
+  });
+
+  it.each([
+    ['uint64', [long('-1'), -1n, 2n ** 64n, '1.5', '1e3', ' 1', '0x1']],
+    ['int64', [`${2n ** 63n}`]],
+    ['bytes', ['hello', 'AQI', 'a b=', [256], [0.5], [-1]]],
+  ])('refuses for a %s what only looks like such a form', (name, values) => {
+    expect(taken(codecOf(`${name} field = 1;`), values, field)).toEqual([]);
+  });
+
+  describe('in place of a message', () => {
+    const root = protobuf.Root.fromJSON(protobuf.common.get('google/protobuf/any.proto')!);
+    protobuf.parse(
+      `syntax = "proto3"; enum Role { option allow_alias = true; ADMIN = 0; GUEST = 1; VISITOR = 1; }
+      message User { int64 user_id = 1; Role role = 2; bytes key = 3; oneof by { string a = 4; int32 b = 5; } }
+      message Outer { User field = 1; google.protobuf.Any any = 2; } service S { rpc M(Outer) returns (Outer); }`,
+      root,
+    );
+    const codec = protobufCodec(root).of('s', 'm')!.input;
+    const User = root.lookupType('User');
+    class Entity {
+      role = 'VISITOR';
+      greet = (): string => 'hello';
+      get userId(): number {
+        return 7;
+      }
+    }
+
+    const created = User.create({ userId: 7, role: 1, a: '' });
+    const decoded = User.decode(User.encode(created).finish());
+
+    it.each([new Entity(), created, decoded])('takes an instance of a class', (user) => {
+      expect(codec.decode(codec.encode(field(user)))).toMatchObject(field({ userId: 7, role: 'GUEST' }));
+    });
+
+    it('refuses a message of protobufjs with the name of an enum, which it would write as 0', () => {
+      expect(() => codec.encode(field(User.create({ role: 'GUEST' })))).toThrow(NotEncodableError);
+    });
+
+    it('checks what it packs into an Any', () => {
+      const packed = codec.decode(codec.encode({ any: { '@type': 'example.com/User', role: 'GUEST' } }));
+      expect(packed).toEqual({ any: { type_url: 'example.com/User', value: Uint8Array.of(16, 1) } });
+      expect(() => codec.encode({ any: { '@type': 'example.com/User', role: 'guest' } })).toThrow('any.role must');
+      expect(() => codec.encode({ any: { '@type': 'example.com/Nobody' } })).toThrow('any has a @type');
+    });
+
+    it('leaves out further fields with one warning, but refuses another spelling of a missing field', () => {
+      const warnings = catchWarnings();
+      for (const userId of [1, 2])
+        expect(codec.encode(field({ userId, user_id: 3 }))).toEqual(codec.encode(field({ userId })));
+      expect(warnings).toMatchObject([{ message: expect.stringContaining('user_id') }]);
+      expect(() => codec.encode(field({ user_id: 3 }))).toThrow('field.user_id is not a field of User; write userId');
+    });
   });
 
   it('names the path of a nested field, and not its value', () => {
