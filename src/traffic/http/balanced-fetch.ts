@@ -9,7 +9,7 @@ import type { HealthCheck } from '../health/health-checks.js';
 import { AnswerWatch, FetchAttempt } from './answered.js';
 import { Attempts, isRepeatable } from './attempts.js';
 import { ERROR_FIELD, isFailure } from './failed-calls.js';
-import { checkRequest, readRequest, type BalancedRequest } from './request.js';
+import { checkRequest, hasBrokenBody, readRequest, type BalancedRequest } from './request.js';
 import { checkSticky, parseOrigin, SERVERS_KEYS, type HttpServer, type ServersOptions } from './server-options.js';
 import { ServerPool } from './server-pool.js';
 import type { ServerStatus, Turn } from './server.js';
@@ -229,12 +229,12 @@ function failed(attempt: FetchAttempt, error: unknown, request: BalancedRequest,
   const { turn } = attempt;
   attempt.unfollow();
   try {
-    if (signal?.aborted !== true) checkRequest(turn.server.url + request.url, request);
+    if (signal?.aborted !== true) checkRequest(turn.server.url + request.url, request, error);
   } catch (wrong) {
     turn.done(ABORTED);
     throw wrong;
   }
-  turn.done(resultOf(error, signal, isFirst));
+  turn.done(hasBrokenBody(request, error) ? ABORTED : resultOf(error, signal, isFirst));
   signal?.throwIfAborted();
 }
 

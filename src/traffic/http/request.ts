@@ -1,5 +1,6 @@
 import { InvalidOptionError } from '../../base/core/errors.js';
 import { checkOptions } from '../../base/core/options.js';
+import { causesOf } from '../../base/core/reason.js';
 import { checkSignal } from '../../base/waiting/index.js';
 import type { Repeatable } from './attempts.js';
 
@@ -13,6 +14,9 @@ export interface BalancedRequest extends Repeatable {
 }
 
 const NO_HEADERS = {};
+
+/** How the `fetch` of Node.js refuses headers that a `Request` takes, such as `Expect` or a wrong length. */
+const REFUSED = /^UND_ERR_(?:INVALID_ARG|NOT_SUPPORTED|REQ_CONTENT_LENGTH_MISMATCH)$/;
 
 /**
  * @param origin - what whole URLs must begin with; undefined when there may be none
@@ -62,9 +66,11 @@ function isStream(body: NonNullable<RequestInit['body']>): boolean {
 /**
  * Whether a request can be sent at all: `fetch` rejects what it is wrongly called with in the same way as what the network does.
  *
+ * @param error - what `fetch` has rejected with
  * @throws TypeError
  */
-export function checkRequest(url: string, { original, init }: BalancedRequest): void {
+export function checkRequest(url: string, { original, init }: BalancedRequest, error: unknown): void {
+  if (causesOf(error).some((cause) => REFUSED.test(String((cause as { readonly code?: unknown }).code)))) throw error;
   const { body } = init ?? {};
   // Streams are used up by then. Whether there may be a body does not depend on what is in it.
   new Request(original === undefined ? url : new Request(url, { method: original.method }), {
@@ -72,4 +78,12 @@ export function checkRequest(url: string, { original, init }: BalancedRequest): 
     signal: null, // a Request would leave a listener there
     ...(body === undefined || body === null ? {} : { body: '' }),
   });
+}
+
+/** Whether an attempt has failed because the caller's stream did, as an upload does whose own client leaves. Only Node.js tells. */
+export function hasBrokenBody({ original, init }: BalancedRequest, error: unknown): boolean {
+  const body = Object(init?.body ?? original?.body) as Readonly<Record<PropertyKey, unknown>>;
+  return (
+    body[Symbol.for('nodejs.stream.errored')] === true || causesOf(error).some((cause) => cause === body['errored'])
+  );
 }

@@ -5,6 +5,7 @@ import { createServer as createSecureServer, get } from 'node:https';
 import { text } from 'node:stream/consumers';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
+import { gzipSync } from 'node:zlib';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { deferred } from '../../../src/base/waiting/index.js';
 import { fetchListener, type FetchHandler } from '../../../src/entries/http/node.js';
@@ -167,6 +168,13 @@ describe('an answer', () => {
   it('has its head sent while its stream is quiet', async () => {
     const response = await fetch(await serve(() => new Response(new ReadableStream(), { status: 202 })));
     expect(response.status).toBe(202);
+  });
+
+  it('of fetch, which has inflated it, no longer says that it is compressed', async () => {
+    const long = 'long'.repeat(100_000);
+    const origin = await serve(() => new Response(gzipSync(long), { headers: { 'content-encoding': 'gzip' } }));
+    const response = await fetch(await serve(() => fetch(origin)));
+    expect(await response.text()).toBe(long);
   });
 
   it('has its length when all of it is there', async () => {

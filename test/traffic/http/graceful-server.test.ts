@@ -1,12 +1,15 @@
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
+import { createServer as createSecureServer } from 'node:https';
 import type { Socket } from 'node:net';
 import { buffer, text } from 'node:stream/consumers';
+import { connect } from 'node:tls';
 import { expect, it, vi } from 'vitest';
 import { GracefulServer, type GracefulServerOptions } from '../../../src/entries/http/node.js';
 import { inspect } from '../../../src/entries/inspect.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { QUIET_MS } from '../../../src/traffic/http/node/graceful-server.js';
+import { Authority } from '../../io/transport/certificates.js';
 import { listen, send } from './serve-listener.js';
 
 const GET = 'GET / HTTP/1.1\r\nHost: a\r\n\r\n';
@@ -135,4 +138,27 @@ it('reports requests that it cuts without an answer', async () => {
 
 it('refuses what is not a server, such as the app of Express', () => {
   expect(() => new GracefulServer((() => {}) as never)).toThrow('such as app.listen() returns');
+});
+
+it('knows a request that goes to a listener for checkContinue', async () => {
+  const { web, url, server } = await start();
+  const client = send(url, 'PUT / HTTP/1.1\r\nHost: a\r\nExpect: 100-continue\r\nContent-Length: 0\r\n\r\n');
+  const [, response] = (await once(server, 'checkContinue')) as [IncomingMessage, ServerResponse];
+  const closed = web.close();
+  expect(web.status().requests).toBe(1);
+  response.writeContinue();
+  response.end();
+  expect(await text(client)).toContain('Connection: close');
+  await closed;
+});
+
+it('closes a connection of TLS that never had a request, as browsers open them', async () => {
+  const server = createSecureServer(await (await Authority.create('shop')).identity('shop'));
+  const clock = new VirtualClock();
+  const web = new GracefulServer(server, { clock });
+  connect({ host: '127.0.0.1', port: await listen(server), rejectUnauthorized: false }).on('error', () => {});
+  await once(server, 'secureConnection');
+  const closed = web.close();
+  await clock.run(QUIET_MS);
+  await closed;
 });

@@ -132,8 +132,8 @@ export const httpMutants: readonly Mutant[] = [
     name: 'what a client reads slowly fills the memory',
     suite: proxying,
     file: 'traffic/http/node/call.ts',
-    find: 'client.write(data) || answer.isPaused()',
-    replace: 'client.write(data) || answer.readable',
+    find: '!client.write(data)',
+    replace: '!client.write(data) && !answer.readable',
   },
   {
     name: 'a POST fails on a kept connection that was closed before it was sent',

@@ -58,6 +58,13 @@ describe('a server with which no connection comes about', () => {
     expect(bench.proxy.status()).toMatchObject([...codes.map((code) => ({ lastError: { code } })), { failures: 0 }]);
   });
 
+  it('leaves no socket behind when the options of TLS cannot be used', async () => {
+    const bench = await ProxyBench.start([`https://127.0.0.1:${await freePort()}`], { tls: { key: 'a', cert: 'b' } });
+    // The refusal of such a socket would be an uncaught error.
+    for (let i = 0; i < 2; i++) expect((await bench.ask()).status).toBe(503);
+    expect(String(bench.errors[0])).toContain('PEM');
+  });
+
   it('is not one that takes long to answer', async () => {
     const clock = new VirtualClock();
     let answerNow: (() => void) | undefined;
@@ -226,4 +233,16 @@ describe('a body that the program has turned into text', () => {
     prepare(bench, (request) => request.setEncoding('utf8'));
     expect((await bench.ask({ method: 'POST' }, Buffer.of(255))).status).toBe(503);
   });
+});
+
+it('an answer of several chunks is whole where read() gives one at a time: Node.js 26, Bun and Deno', async () => {
+  const server = await saying('HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n1\r\na\r\n1\r\nb\r\n0\r\n\r\n');
+  const bench = await ProxyBench.start([server], {
+    responseHeaders(answer) {
+      const read = answer.read.bind(answer);
+      answer.read = (size = 1): unknown => read(size);
+      return {};
+    },
+  });
+  expect((await bench.ask()).body).toBe('ab');
 });

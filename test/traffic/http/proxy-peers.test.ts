@@ -273,6 +273,29 @@ describe('a tunnel', () => {
     expect(client.destroyed).toBe(true);
   });
 
+  it('whose client has ended lasts until its server has been silent for silenceTimeoutMs', async () => {
+    const clock = new VirtualClock();
+    let tunnel!: Socket;
+    const server = await SmallServer.tcp((socket) => {
+      tunnel = Object.assign(socket, { allowHalfOpen: true });
+      socket.once('data', () => socket.write('HTTP/1.1 101 Go\r\nConnection: Upgrade\r\nUpgrade: chat\r\n\r\n'));
+    });
+    const bench = await ProxyBench.start([server], { clock, silenceTimeoutMs: 5000 });
+    const client = bench.connect();
+    client.write(`${upgrade}\r\n`);
+    await once(client, 'data');
+    client.end();
+    await once(tunnel, 'end');
+    await clock.run(4999);
+    tunnel.write('more');
+    await once(client, 'data');
+    await clock.run(4999);
+    expect(bench.errors).toEqual([]);
+    await clock.run(1);
+    expect(bench.errors).toMatchObject([{ code: 'timeout' }]);
+    tunnel.destroy();
+  });
+
   it('may be asked for with a Content-Length of 0', async () => {
     const bench = await ProxyBench.start([await closing()]);
     expect(await bench.raw(`${upgrade}Content-Length: 0\r\n\r\n`)).toMatch(/last words$/);

@@ -727,6 +727,17 @@ describe('WebSockets', () => {
     expect((await response.toArray()).join('')).toBe('no');
   });
 
+  it('go to another server after a 503, which counts against its own', async () => {
+    const busy = await SmallServer.http((_, response) => response.writeHead(503).end());
+    const bench = await ProxyBench.start([
+      busy,
+      await SmallServer.http((_, response) => response.writeHead(500).end()),
+    ]);
+    const answer = await bench.raw('GET / HTTP/1.1\r\nHost: a\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n');
+    expect(answer).toMatch(/^HTTP\/1.1 500/);
+    await expect.poll(() => bench.proxy.status()).toMatchObject([{ failures: 1 }, { failures: 1 }]);
+  });
+
   it('get a 502 when no server is there', async () => {
     const bench = await ProxyBench.start([`127.0.0.1:${await freePort()}`]);
     const socket = new WebSocket(`ws://127.0.0.1:${bench.port}/`);

@@ -123,7 +123,13 @@ export class ServerAgent extends Agent {
     // The certificate must name the server, whatever `Host` a client sends.
     const name = isIP(host) === 0 && { servername: host };
     const options = { host, port, ...name, ALPNProtocols: ['http/1.1'], ...this.settings.tls };
-    return connectSecurely({ ...options, socket: asStream(socket.connect(options as TcpSocketConnectOpts)) });
+    const stream = asStream(socket.connect(options as TcpSocketConnectOpts));
+    try {
+      return connectSecurely({ ...options, socket: stream });
+    } catch (error) {
+      stream.destroy(); // nobody would hear its errors
+      throw error;
+    }
   }
 
   override keepSocketAlive(socket: Socket): boolean {

@@ -1,5 +1,4 @@
 import type { IncomingMessage, InformationEvent, ServerResponse } from 'node:http';
-import type { Http2ServerResponse, ServerHttp2Stream } from 'node:http2';
 import {
   byName,
   filterFields,
@@ -9,6 +8,7 @@ import {
   type Changes,
   type Fields,
 } from './fields.js';
+import { http2StreamOf } from './outgoing.js';
 
 /** The beginning of a server's answer. */
 export interface AnswerHead {
@@ -65,11 +65,6 @@ export function headText(status: number, message: string, fields: Fields): strin
   let text = `HTTP/1.1 ${status} ${message}\r\n`;
   for (let i = 0; i < fields.length; i += 2) text += `${fields[i]}: ${fields[i + 1]}\r\n`;
   return `${text}\r\n`;
-}
-
-/** The stream of a client that speaks HTTP/2. */
-export function http2StreamOf(response: ServerResponse): ServerHttp2Stream | undefined {
-  return response.req.httpVersionMajor === 2 ? (response as unknown as Http2ServerResponse).stream : undefined;
 }
 
 /** Passes the head of an answer on. @throws what Node.js says of a head that it cannot write */

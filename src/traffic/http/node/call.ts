@@ -6,6 +6,7 @@ import { soon } from '../../../base/waiting/index.js';
 import type { ServerAgent } from './agents.js';
 import { answerHead, type AnswerHead } from './answer.js';
 import type { Fields } from './fields.js';
+import type { Flushable } from './outgoing.js';
 import type { RequestHead } from './request.js';
 
 /** Hears what becomes of a call. After `onEnd`, `onFailure` or `onUpgrade` nothing follows. */
@@ -121,20 +122,20 @@ export class Call {
   }
 
   /** Writes the body of the answer to a client, no faster than that reads. */
-  passBody(client: Writable): void {
+  passBody(client: Writable & Flushable): void {
     const answer = this.#answer!;
     // By then the parser has seen all that came with the head, which for most answers is all.
     process.nextTick(() => {
       if (this.#listener === undefined) return;
-      const last = answer.complete ? (answer.read() as Buffer | null) : null;
+      const last = answer.complete ? (answer.read(answer.readableLength) as Buffer | null) : null;
       answer.on('end', () => this.#ended(last));
-      if (answer.complete) return;
+      if (answer.complete) return void answer.read(); // finds the end
       const pass = (data: Buffer): void => {
         this.#listener?.onProgress();
-        if (client.write(data) || answer.isPaused()) return;
-        answer.pause();
-        client.once('drain', () => answer.resume());
+        if (!client.write(data)) answer.pause();
+        client.flush?.();
       };
+      client.on('drain', () => answer.resume());
       answer.on('data', pass);
       pass(NO_BYTES);
     });

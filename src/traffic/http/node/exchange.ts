@@ -2,13 +2,13 @@ import { STATUS_CODES, type IncomingMessage, type InformationEvent, type ServerR
 import type { Cancel } from '../../../base/core/clock.js';
 import { QuorateError } from '../../../base/core/errors.js';
 import type { RequestResult } from '../../balancer/balancer.js';
-import { ABORTED, ANSWERED, FAILED } from '../../balancer/layers/attempts.js';
-import { ERROR_FIELD, isFailure } from '../failed-calls.js';
+import { ABORTED } from '../../balancer/layers/attempts.js';
 import type { Turn } from '../server.js';
-import { awaitsContinue, http2StreamOf, writeHead, writeInformation, type AnswerHead } from './answer.js';
+import { awaitsContinue, writeHead, writeInformation, type AnswerHead } from './answer.js';
 import { NO_BYTES, type Call } from './call.js';
 import type { ProxyFailure } from './error-page.js';
 import { trailersOf, type Fields } from './fields.js';
+import { hasLeft, http2StreamOf, onOver } from './outgoing.js';
 import { Proxied } from './proxied.js';
 import type { ProxyHost } from './proxy-host.js';
 import { forwardsLeft, requestBody } from './request.js';
@@ -25,15 +25,13 @@ const WAS_READ =
 /** A request of a client, and the answer of a server to it. */
 export class Exchange extends Proxied {
   readonly #response: ServerResponse;
-  /** What the balancer learns when the whole answer has come. */
-  #result = ANSWERED;
   #awaitsContinue = false;
   #cancelContinue: Cancel | undefined;
 
   constructor(request: IncomingMessage, response: ServerResponse, host: ProxyHost) {
     super(request, host);
     this.#response = response;
-    response.on('close', () => this.abandon(ABORTED));
+    onOver(response, () => this.abandon(ABORTED));
   }
 
   protected get isAnswered(): boolean {
@@ -47,7 +45,7 @@ export class Exchange extends Proxied {
   protected prepare(): void {
     const { request } = this;
     const response = this.#response;
-    if ((http2StreamOf(response) ?? response).destroyed) return this.end(ABORTED);
+    if (hasLeft(response)) return this.end(ABORTED);
     this.body = requestBody(request);
     if (forwardsLeft(request) === 0) {
       this.end(ABORTED);
@@ -92,7 +90,6 @@ export class Exchange extends Proxied {
 
   #bodyEnded(): void {
     const { call, request } = this;
-    if (http2StreamOf(this.#response)?.aborted === true) return this.abandon(ABORTED); // it ends, but is not whole
     if (call?.isSent !== true) return;
     if (request.rawTrailers.length > 0) call.outgoing.addTrailers(trailersOf(request.rawTrailers));
     call.outgoing.end();
@@ -105,7 +102,7 @@ export class Exchange extends Proxied {
 
   onAnswer(head: AnswerHead, answer: IncomingMessage): void {
     const response = this.#response;
-    if (head.status >= 400 && this.#asksAnother(head)) return;
+    if (this.asksAnother(head)) return;
     if (this.host.isClosing) response.shouldKeepAlive = false;
     try {
       writeHead(response, head, this.changeFields(head, answer));
@@ -115,28 +112,9 @@ export class Exchange extends Proxied {
     this.call!.passBody(response);
   }
 
-  /** Judges an answer that tells of an error. Returns whether the request goes to another server. */
-  #asksAnother(head: AnswerHead): boolean {
-    const turn = this.turn!;
-    const { status, fields } = head;
-    const at = fields.findIndex((name, i) => i % 2 === 0 && name.toLowerCase() === ERROR_FIELD);
-    const errorField = at === -1 ? undefined : fields[at + 1];
-    const result = isFailure(status, errorField) ? FAILED : ANSWERED;
-    const next = this.attempts.afterAnswer(turn, status, errorField);
-    if (next === undefined) {
-      this.#result = result;
-      if (errorField !== undefined) head.fields = fields.with(at + 1, this.attempts.errorField(errorField));
-      return false;
-    }
-    this.call!.abandon();
-    turn.done(result);
-    this.send(next);
-    return true;
-  }
-
   onEnd(last: Buffer | null, trailers: Fields): void {
     const response = this.#response;
-    this.end(this.#result);
+    this.end(this.result);
     if (trailers.length > 0) response.addTrailers(trailersOf(trailers));
     if (last === null) response.end();
     else if (last.length <= SMALL_BYTES) response.end(last.toString('latin1'), 'latin1');

@@ -6,6 +6,7 @@ import { reporter, type Report, type ReportOptions } from '../../../base/core/re
 import { onAbort } from '../../../base/waiting/index.js';
 import { toRequest } from './fetch-request.js';
 import { sendResponse } from './fetch-response.js';
+import { hasLeft, onOver } from './outgoing.js';
 import { Upload } from './upload.js';
 
 /** What a handler written for `fetch` looks like: so do those of Hono, Bun, Deno and workers. */
@@ -37,18 +38,18 @@ async function serve(
   outgoing: ServerResponse,
   report: Report,
 ): Promise<void> {
-  if (incoming.socket.destroyed) return; // the client left while a middleware had the request
+  if (hasLeft(outgoing)) return;
   const gone = new AbortController();
-  const leave = (): void => void (outgoing.writableEnded || gone.abort());
-  incoming.once('aborted', leave);
-  outgoing.once('close', leave);
   let reported: unknown;
   /** A body that is lost is reported at once, since the handler may swallow the error. It may also throw it. */
   const reportOnce = (error: unknown): void => {
     if (error === undefined || error !== reported) report((reported = error));
   };
   const upload = new Upload(incoming, reportOnce);
-  const exchange = { incoming, outgoing, upload, gone: gone.signal };
+  const exchange = { incoming, outgoing, upload, gone: gone.signal, isEnded: false };
+  const leave = (): void => void (exchange.isEnded || gone.abort());
+  incoming.once('aborted', leave);
+  onOver(outgoing, leave);
   try {
     await sendResponse(await answer(handler, incoming, upload, gone.signal), exchange);
   } catch (error) {

@@ -1,17 +1,18 @@
-import { once } from 'node:events';
 import { validateHeaderValue, type IncomingMessage, type OutgoingHttpHeaders, type ServerResponse } from 'node:http';
 import { systemClock } from '../../../base/core/system.js';
-import { onAbort, waitAtMost } from '../../../base/waiting/index.js';
+import { deferred, onAbort, unlessAborted, waitAtMost } from '../../../base/waiting/index.js';
+import type { Flushable } from './outgoing.js';
 import type { Upload } from './upload.js';
 
 /** A request that is being answered. */
 interface Exchange {
   readonly incoming: IncomingMessage;
-  /** The middleware `compression` holds back what is written until `flush`. */
-  readonly outgoing: ServerResponse & { readonly flush?: () => void };
+  readonly outgoing: ServerResponse & Flushable;
   readonly upload: Upload;
-  /** Aborts when the client leaves. */
+  /** Aborts when the client leaves, or a middleware answers it. */
   readonly gone: AbortSignal;
+  /** Whether the handler's answer was ended. */
+  isEnded: boolean;
 }
 
 /** Fields about the connection, which is not the handler's. HTTP/2 forbids them. */
@@ -19,6 +20,9 @@ const OF_CONNECTION = new Set(['connection', 'keep-alive', 'proxy-connection', '
 
 /** Fields that add to what a middleware has set. All others replace it. */
 const ADDED = new Set(['set-cookie', 'vary']);
+
+/** Codings that `fetch` decodes. It leaves the fields that describe them. */
+const DECODED = /^(?:(?:x-)?gzip|deflate|br)$/i;
 
 /** Sends a response of `fetch`: with its length if all of it is there, else the head at once, and the body as fast as the client reads. */
 export async function sendResponse(response: Response, exchange: Exchange): Promise<void> {
@@ -53,6 +57,7 @@ async function sendWhole(response: Response, body: Uint8Array | string, exchange
   if (body.length > 0) outgoing.write(body);
   outgoing.flush?.();
   await upload.drain();
+  exchange.isEnded = true;
   outgoing.end();
 }
 
@@ -65,17 +70,21 @@ async function sendStream(
   outgoing.strictContentLength = true;
   writeHead(response, exchange);
   outgoing.flushHeaders();
+  let room = deferred();
+  outgoing.on('drain', () => room.resolve());
   for (let { value } = await read(); value !== undefined; { value } = await read()) {
     const hasRoom = outgoing.write(value);
     outgoing.flush?.();
-    if (!hasRoom) await once(outgoing, 'drain', { signal: gone });
+    if (!hasRoom) await unlessAborted((room = deferred()).promise, gone);
   }
   await end(exchange, '');
 }
 
-async function end({ incoming, outgoing, upload }: Exchange, last: Uint8Array | string): Promise<void> {
+async function end(exchange: Exchange, last: Uint8Array | string): Promise<void> {
+  const { incoming, outgoing, upload } = exchange;
   const { socket } = incoming;
   const drained = upload.drain(); // before `end`, after which Node.js would read an untouched body without a limit
+  exchange.isEnded = true;
   outgoing.end(last);
   if (!(await drained)) socket.destroy();
 }
@@ -84,7 +93,9 @@ async function end({ incoming, outgoing, upload }: Exchange, last: Uint8Array | 
 function writeHead(response: Response, { incoming, outgoing }: Exchange, more: OutgoingHttpHeaders = {}): void {
   const isHttp1 = incoming.httpVersionMajor === 1;
   const fields: OutgoingHttpHeaders = {};
+  const wasDecoded = Boolean(response.url) && DECODED.test(response.headers.get('content-encoding') ?? '');
   for (const [name, value] of response.headers) {
+    if (wasDecoded && (name === 'content-encoding' || name === 'content-length')) continue;
     validateHeaderValue(name, value);
     if (ADDED.has(name)) fields[name] = [fields[name] ?? outgoing.getHeader(name) ?? [], value].flat().map(String);
     else if (!OF_CONNECTION.has(name) || (isHttp1 && value === 'close')) fields[name] = value;

@@ -1,4 +1,4 @@
-import type { Server, ServerResponse } from 'node:http';
+import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Cancel, Clock } from '../../../base/core/clock.js';
 import { ClosedError, InvalidOptionError, TimeoutError } from '../../../base/core/errors.js';
@@ -63,6 +63,8 @@ export class GracefulServer implements AsyncDisposable {
   readonly #report: Report;
   readonly #release: Cancel | undefined;
   readonly #sockets = new Set<Socket>();
+  /** Of `node:https`: the same connections, without the bytes of their handshakes. */
+  readonly #secureSockets = new Set<Socket>();
   /** The open response of each connection that has had a request; of pipelined ones the last. */
   readonly #latest = new Map<Socket, ServerResponse | null>();
   readonly #stopped = new AbortController();
@@ -87,11 +89,7 @@ export class GracefulServer implements AsyncDisposable {
     this.#timeoutMs = checkNumber('timeoutMs', options.timeoutMs ?? 10_000, { min: 0, max: Infinity, integer: false });
     this.#clock = checkClock(options.clock);
     this.#report = reporter(options, 'the HTTP server closed with open requests');
-    server.on('connection', (socket) => {
-      this.#accepted++;
-      this.#sockets.add(socket.once('close', () => this.#sockets.delete(socket)));
-    });
-    server.prependListener('request', ({ socket }, response) => this.#add(socket, response));
+    this.#watch();
     if (options.stopOnSignals === true) {
       this.#release = stopOnSignals(() => this.close(), {
         ...pickOptions(options, 'onError log'),
@@ -125,6 +123,20 @@ export class GracefulServer implements AsyncDisposable {
 
   get #responses(): ServerResponse[] {
     return [...this.#latest.values()].filter((response) => response !== null);
+  }
+
+  #watch(): void {
+    const server = this.#server;
+    const add = ({ socket }: IncomingMessage, response: ServerResponse): void => this.#add(socket, response);
+    server.prependListener('request', add);
+    server.on('secureConnection', (socket: Socket) => keepWhileOpen(this.#secureSockets, socket));
+    server.on('connection', (socket) => {
+      this.#accepted++;
+      keepWhileOpen(this.#sockets, socket);
+      // These take the place of `request` as soon as they have any listener, so ours must not be the only one.
+      for (const event of ['checkContinue', 'checkExpectation'])
+        if (server.off(event, add).listenerCount(event) > 0) server.prependListener(event, add);
+    });
   }
 
   #add(socket: Socket, response: ServerResponse): void {
@@ -169,7 +181,7 @@ export class GracefulServer implements AsyncDisposable {
     this.#stopSweeping = onDeadline(this.#clock, QUIET_MS, () => {
       // Node.js takes a connection for idle while the end of its answer is still being sent, and for busy before its first request.
       if (!this.#responses.some(({ writableEnded }) => writableEnded)) this.#server.closeIdleConnections();
-      for (const socket of this.#sockets) if (socket.bytesRead === 0) socket.destroy();
+      for (const socket of [...this.#sockets, ...this.#secureSockets]) if (socket.bytesRead === 0) socket.destroy();
       this.#sweepLater();
     });
   }
@@ -180,6 +192,10 @@ export class GracefulServer implements AsyncDisposable {
     this.#server.closeAllConnections();
     for (const socket of this.#sockets) socket.destroy(); // those that were upgraded
   }
+}
+
+function keepWhileOpen(sockets: Set<Socket>, socket: Socket): void {
+  sockets.add(socket.once('close', () => sockets.delete(socket)));
 }
 
 /** As `server.close()`, but leaves idle connections open. Resolves when all connections have closed. */

@@ -2,9 +2,10 @@ import type { IncomingMessage } from 'node:http';
 import { TimeoutError } from '../../../base/core/errors.js';
 import { isShortage } from '../../../base/core/reason.js';
 import type { RequestResult } from '../../balancer/balancer.js';
-import { ABORTED, FAILED } from '../../balancer/layers/attempts.js';
+import { ABORTED, ANSWERED, FAILED } from '../../balancer/layers/attempts.js';
 import type { CookiePick } from '../../balancer/layers/sessions/cookie-sessions.js';
 import { Attempts, isRepeatable, type Repeatable } from '../attempts.js';
+import { ERROR_FIELD, isFailure } from '../failed-calls.js';
 import type { Turn } from '../server.js';
 import { withSetCookies, type AnswerHead } from './answer.js';
 import { Call, type CallListener } from './call.js';
@@ -27,6 +28,8 @@ export abstract class Proxied implements Repeatable, CallListener, Placed {
   /** Whether some of the body was read, which is gone then. */
   protected isBodyBegun = false;
   protected isOver = false;
+  /** What the balancer learns when the whole answer has come. */
+  protected result = ANSWERED;
   protected turn: Turn | undefined;
   protected call: Call | undefined;
   /** What becomes of the cookies, where these name the server. */
@@ -134,6 +137,26 @@ export abstract class Proxied implements Repeatable, CallListener, Placed {
     const next = this.attempts.afterError(turn, error, !call.isSent);
     if (next === undefined) this.fail(FAILED, this.attempts.error());
     else this.send(next);
+  }
+
+  /** Judges an answer. Returns whether the request goes to another server. */
+  protected asksAnother(head: AnswerHead): boolean {
+    if (head.status < 400) return false;
+    const turn = this.turn!;
+    const { status, fields } = head;
+    const at = fields.findIndex((name, i) => i % 2 === 0 && name.toLowerCase() === ERROR_FIELD);
+    const errorField = at === -1 ? undefined : fields[at + 1];
+    const result = isFailure(status, errorField) ? FAILED : ANSWERED;
+    const next = this.attempts.afterAnswer(turn, status, errorField);
+    if (next === undefined) {
+      this.result = result;
+      if (errorField !== undefined) head.fields = fields.with(at + 1, this.attempts.errorField(errorField));
+      return false;
+    }
+    this.call!.abandon();
+    turn.done(result);
+    this.send(next);
+    return true;
   }
 
   /** Gives an answer the fields that the client is to get. Returns what the program asks for. @throws its mistakes */

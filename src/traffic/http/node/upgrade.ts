@@ -2,7 +2,7 @@ import { STATUS_CODES, type IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { MalformedError } from '../../../base/core/errors.js';
-import { ABORTED, ANSWERED } from '../../balancer/layers/attempts.js';
+import { ABORTED } from '../../balancer/layers/attempts.js';
 import { headText, type AnswerHead } from './answer.js';
 import type { Call } from './call.js';
 import type { ProxyFailure } from './error-page.js';
@@ -27,7 +27,7 @@ export class Upgrade extends Proxied {
   /** What the client has sent before the server agrees. It is read, since only who reads notices that a client leaves. */
   readonly #early: Buffer[];
   #earlyBytes = 0;
-  /** Whether all was written, and the client only has to read it and leave. */
+  /** Whether one side has said all, so that only the end is awaited. */
   #isAllSaid = false;
 
   constructor(request: IncomingMessage, socket: Duplex, first: Buffer, host: ProxyHost) {
@@ -49,7 +49,7 @@ export class Upgrade extends Proxied {
   };
 
   #closed(): void {
-    this.abandon(this.isAnswered ? ANSWERED : ABORTED);
+    this.abandon(this.isAnswered ? this.result : ABORTED);
     this.host.ended(this);
   }
 
@@ -78,6 +78,11 @@ export class Upgrade extends Proxied {
     client.write(first);
     for (const data of this.#early.splice(0)) server.write(data);
     client.pipe(server).pipe(client);
+    client.on('end', () => {
+      // Some servers never close their side.
+      this.#awaitClient();
+      server.on('data', () => this.onProgress());
+    });
     server.on('close', () => (server.readableEnded ? this.#serverLeft() : client.destroy()));
   }
 
@@ -95,6 +100,7 @@ export class Upgrade extends Proxied {
 
   /** The server does not want to change: its answer is passed on, and is the last one of both connections. */
   onAnswer(head: AnswerHead, answer: IncomingMessage): void {
+    if (this.asksAnother(head)) return;
     const length = head.length === undefined ? [] : ['Content-Length', head.length];
     if (!this.#writeHead(head, answer, [...length, 'Connection', 'close'])) return;
     this.#dropRest();

@@ -1,0 +1,45 @@
+import type { ServerResponse } from 'node:http';
+import type { Http2ServerResponse, ServerHttp2Stream } from 'node:http2';
+import type { Socket } from 'node:net';
+
+/** What the middleware `compression` makes of a response. It holds back what is written, and cannot remove a listener for `drain`. */
+export interface Flushable {
+  readonly flush?: () => void;
+}
+
+/** For each connection, the listeners of responses that wait behind another one. */
+const pipelined = new WeakMap<Socket, Set<() => void>>();
+
+/** The stream of a client that speaks HTTP/2. */
+export function http2StreamOf(response: ServerResponse): ServerHttp2Stream | undefined {
+  return response.req.httpVersionMajor === 2 ? (response as unknown as Http2ServerResponse).stream : undefined;
+}
+
+/** Whether the client has left already, as while a middleware had its request. */
+export function hasLeft(response: ServerResponse): boolean {
+  const stream = http2StreamOf(response);
+  if (stream !== undefined) return stream.closed || stream.destroyed;
+  return response.destroyed || response.req.socket.destroyed;
+}
+
+/**
+ * Calls a listener, maybe more than once, when a response takes nothing more: it was ended, by whichever part of the program, or its
+ * client has left. Its own `close` does not come for a HEAD of HTTP/2, nor for one that waits behind another.
+ */
+export function onOver(response: ServerResponse, listener: () => void): void {
+  response.on('close', listener).on('error', listener);
+  const stream = http2StreamOf(response);
+  if (stream !== undefined) stream.on('aborted', listener).on('close', listener);
+  else if (response.socket === null) {
+    const listeners = waitingOn(response.req.socket).add(listener);
+    response.on('close', () => listeners.delete(listener));
+  }
+}
+
+function waitingOn(socket: Socket): Set<() => void> {
+  if (!pipelined.has(socket)) {
+    pipelined.set(socket, new Set());
+    socket.once('close', () => pipelined.get(socket)!.forEach((listener) => listener()));
+  }
+  return pipelined.get(socket)!;
+}

@@ -1,0 +1,114 @@
+import { once } from 'node:events';
+import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http';
+import { connect, constants, createServer } from 'node:http2';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { fetchListener, reverseProxy } from '../../../src/entries/http/node.js';
+import { until } from './proxy-bench.js';
+import { listen, send, serveListener } from './serve-listener.js';
+
+const POST = 'POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 1\r\n\r\nx';
+
+/** A listener, and the answers that are being made for it. Each lasts until it is given up. */
+interface Served {
+  readonly listener: ReturnType<typeof fetchListener>;
+  readonly open: Set<(piece: Uint8Array) => void>;
+}
+
+async function proxied(): Promise<Served> {
+  const open: Served['open'] = new Set();
+  const server = await serveListener((request, response) => {
+    const write = (piece: Uint8Array): void => void response.write(piece);
+    open.add(write);
+    response.on('close', () => open.delete(write));
+    if (request.method !== 'HEAD') response.flushHeaders();
+  });
+  const proxy = reverseProxy({ servers: [server] });
+  onTestFinished(() => void proxy.close());
+  return { listener: proxy as Served['listener'], open };
+}
+
+function handled(): Served {
+  const open: Served['open'] = new Set();
+  const listener = fetchListener(async (request) => {
+    await request.text();
+    const { readable, writable } = new TransformStream<Uint8Array>();
+    const writer = writable.getWriter();
+    const write = (piece: Uint8Array): void => void writer.write(piece).catch(() => {});
+    open.add(write);
+    if (request.method === 'HEAD') await once(request.signal, 'abort');
+    writer.closed.catch(() => open.delete(write));
+    return new Response(readable);
+  });
+  return { listener, open };
+}
+
+describe.each([
+  ['reverseProxy', proxied],
+  ['fetchListener', handled],
+])('%s', (_, start) => {
+  it('gives up all pipelined requests of a client that leaves, with one listener on its socket', async () => {
+    const { listener, open } = await start();
+    let socket!: IncomingMessage['socket'];
+    const url = await serveListener((request, response) => ((socket = request.socket), listener(request, response)));
+    const client = send(url, POST.repeat(20));
+    await until(() => open.size === 20);
+    expect(socket.listenerCount('close')).toBeLessThan(10);
+    client.destroy();
+    await expect.poll(() => open.size, { timeout: 4000 }).toBe(0);
+  });
+
+  it.each([
+    ['HEAD', constants.NGHTTP2_CANCEL],
+    ['GET', constants.NGHTTP2_NO_ERROR],
+  ])('gives up a %s of HTTP/2 that is reset with code %i', async (method, code) => {
+    const { listener, open } = await start();
+    const session = connect(`http://127.0.0.1:${await listen(createServer(listener))}`).on('error', () => {});
+    const stream = session.request({ ':method': method }).on('error', () => {});
+    await until(() => open.size === 1);
+    stream.close(code);
+    await expect.poll(() => open.size, { timeout: 4000 }).toBe(0);
+  });
+
+  it.each(['', 'GET /slow HTTP/1.1\r\nHost: a\r\n\r\n'])('gives up what middleware ends, behind %j', async (before) => {
+    const { listener, open } = await start();
+    let ours: ServerResponse | undefined;
+    const serve: RequestListener = (request, response) => request.url === '/' && listener(request, (ours = response));
+    send(await serveListener(serve), before + POST);
+    await until(() => ours?.headersSent === true);
+    ours!.end();
+    for (const write of open) write(new Uint8Array(1));
+    await expect.poll(() => open.size, { timeout: 4000 }).toBe(0);
+  });
+
+  it('flushes each piece through compression, which cannot remove a listener for drain', async () => {
+    const { listener, open } = await start();
+    const [flush, drained] = [vi.fn(), [] as (() => void)[]];
+    const url = await serveListener((request, response) => {
+      const [write, on] = [response.write.bind(response), response.on.bind(response)];
+      listener(
+        request,
+        Object.assign(response, {
+          flush,
+          write: (piece: Uint8Array) => (write(piece), setImmediate(() => drained.forEach((call) => call())), false),
+          on: (event: string, call: () => void) => (event === 'drain' ? drained.push(call) : on(event, call), response),
+        }),
+      );
+    });
+    const reader = (await fetch(url)).body!.getReader();
+    for (let i = 0; i < 3; i++) {
+      flush.mockClear();
+      for (const write of open) write(new Uint8Array(1));
+      await reader.read();
+      expect(flush).toHaveBeenCalled();
+    }
+    expect(drained).toHaveLength(1);
+    await reader.cancel();
+  });
+});
+
+it('aborts the signal of a handler when a middleware answers first', async () => {
+  let signal!: AbortSignal;
+  const listener = fetchListener((request) => (({ signal } = request), new Promise(() => {})));
+  await fetch(await serveListener((request, response) => (listener(request, response), response.end())));
+  await expect.poll(() => signal.aborted).toBe(true);
+});
