@@ -1,6 +1,6 @@
 import type { Clock } from '../../../base/core/clock.js';
 import { checkFunction, checkOptionKeys } from '../../../base/core/options.js';
-import { reasonOf } from '../../../base/core/reason.js';
+import { isError, reasonOf } from '../../../base/core/reason.js';
 import { checkClock } from '../../../base/core/system.js';
 import { whenEnded, type CommonMiddleware } from '../middleware.js';
 
@@ -44,7 +44,7 @@ export function logging(write: (record: CallRecord) => void, options: LoggingOpt
       (code, error) => {
         const { service, method, metadata } = call;
         const { traceparent } = metadata;
-        const stack = code === 'internal' && error instanceof Error ? error.stack : undefined;
+        const stack = code === 'internal' && isError(error) ? error.stack : undefined;
         write({
           service,
           method,
