@@ -61,6 +61,7 @@ const budgets = {
   './coordination/redis': 19_800,
   './coordination/nats': 20_700,
   './coordination/postgres': 19_500,
+  './jobs': 30_000,
   './sql': 13_000,
   './transaction': 72_300,
   './transaction/commit': 34_200,

@@ -13,6 +13,6 @@ export const families = {
     ['sessions', 'raft', 'paxos', 'membership'],
     ['state', 'merge', 'session-token', 'broadcast'],
   ],
-  services: [['coordination'], ['transaction']],
+  services: [['coordination'], ['transaction'], ['jobs']],
   tools: [['metrics'], ['inspect'], ['supervisor'], ['cli', 'testing']],
 };

@@ -271,7 +271,7 @@ export const ERRORS = /* @__PURE__ */ tableOf(() => ({
   decided: REFUSED, // The transaction is decided. Retry it, or settle it by hand.
   ended: REFUSED, // The transaction has ended, so there is nothing to retry.
   failed: unknown(OTHER), // A step threw an error without a code before a restart. The message is kept.
-  final: REFUSED, // A step threw `FinalError`. The transaction aborts.
+  final: REFUSED, // A step or job threw `FinalError`. The transaction aborts, or the job is dead.
   'id-reused': WRONG_CALL, // The id belongs to a transaction with another name or input. Use a new id.
   interrupted: STOPPED, // The coordinator or the transaction stops. End the step.
   'lock-timeout': REFUSED, // The branch waited too long for a lock. Begin another transaction.
@@ -291,6 +291,11 @@ export const ERRORS = /* @__PURE__ */ tableOf(() => ({
   undecided: REFUSED, // The transaction is still open. Abort it, or let it go on.
   'undo-refused': REFUSED, // The database refuses to restore a row. Repair it by hand.
   'unknown-transaction': { ...REFUSED, grpc: 5 }, // There is no such transaction. It may have been deleted.
+
+  // ## Jobs
+  'job-failed': unknown(REFUSED), // The job is dead, or its result was not kept. `cause` has the error.
+  'lease-lost': unknown(OUTDATED), // Another worker may have the job. Stop the work; the message says why.
+  'queue-full': { ...OTHER, grpc: 8, http: 503 }, // The queue has `maxJobs` unfinished jobs. Add workers, or try later.
 
   // ## Inspection and supervisor
   'agent-running': OTHER, // Another agent uses the directory. Stop it, or use another directory.

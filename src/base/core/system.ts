@@ -41,6 +41,12 @@ export function systemSeed(): number {
   return Math.floor(Math.random() * 0x1_0000_0000);
 }
 
+/** 128 random bits of the platform as hexadecimal digits. `crypto.randomUUID` is missing in pages that came over plain HTTP. */
+export function systemLabel(): string {
+  const bytes = crypto.getRandomValues(new Uint8Array(16));
+  return Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('');
+}
+
 /** SHA-256 of a text, in base64, by the platform. */
 export async function sha256(text: string): Promise<string> {
   const digest = await crypto.subtle.digest('SHA-256', new TextEncoder().encode(text));

@@ -4,6 +4,7 @@
  */
 export { backOffMs, doubled, pauseUntilNews, retryForever, retryTemporary } from './back-off.js';
 export type { BackOff, RetryOptions } from './back-off.js';
+export { Batch } from './batch.js';
 export { Deadlines } from './deadlines.js';
 export { Feed } from './feed.js';
 export { Interruptible } from './interruptible.js';

@@ -5,14 +5,7 @@ import { MalformedError } from '../../base/core/errors.js';
 
 /** JSON that refuses what would arrive as another value. Objects go through their `toJSON`, and lose their methods. */
 export const json: Codec = {
-  encode(value) {
-    try {
-      const text = JSON.stringify(value ?? null, refuseLoss) as string | undefined;
-      return new TextEncoder().encode(text ?? 'null');
-    } catch (cause) {
-      throw explain(value, cause);
-    }
-  },
+  encode: (value) => new TextEncoder().encode(toJsonText(value)),
   decode(bytes) {
     try {
       return JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(bytes)) as unknown;
@@ -21,6 +14,16 @@ export const json: Codec = {
     }
   },
 };
+
+/** What {@link json} writes, as a text. @throws NotEncodableError */
+export function toJsonText(value: unknown): string {
+  try {
+    const text = JSON.stringify(value ?? null, refuseLoss) as string | undefined;
+    return text ?? 'null';
+  } catch (cause) {
+    throw explain(value, cause);
+  }
+}
 
 type Holder = Readonly<Record<string, unknown>>;
 

@@ -3,6 +3,7 @@ import { InvalidOptionError, type QuorateError } from '../../../base/core/errors
 import { checkNodeId, type NodeId } from '../../../base/core/node-id.js';
 import { checkNumber, checkOptions } from '../../../base/core/options.js';
 import type { ReportOptions } from '../../../base/core/report.js';
+import { systemLabel } from '../../../base/core/system.js';
 import type { Codecs } from '../codec-port.js';
 import { checkAddresses, checkCodecs, checkConnectionReports, type Reports } from '../options.js';
 import type { StreamEdge } from './byte-stream.js';
@@ -138,7 +139,7 @@ export function checkStreamOptions(
     id: checkNodeId('id', options.id),
     cluster: checkLabel('cluster', options.cluster),
     addresses: checkAddresses(options.id, options.addresses, checkAddress),
-    incarnation: checkLabel('incarnation', options.incarnation ?? randomLabel()),
+    incarnation: checkLabel('incarnation', options.incarnation ?? systemLabel()),
     ...checkCodecs(options),
     maxFrameBytes,
     // room for one frame of the largest size, its length and the name of its channel
@@ -165,10 +166,4 @@ export function milliseconds(name: string, value: number, min: number): number {
 function checkLabel(name: string, value: unknown): string {
   if (typeof value === 'string' && value.length > 0 && value.length <= MAX_LABEL_LENGTH) return value;
   throw new InvalidOptionError(name, value, `a string of 1 to ${MAX_LABEL_LENGTH} characters`);
-}
-
-/** `crypto.randomUUID` is missing in pages that came over plain HTTP. */
-function randomLabel(): string {
-  const bytes = crypto.getRandomValues(new Uint8Array(16));
-  return Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('');
 }

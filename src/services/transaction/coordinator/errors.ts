@@ -7,7 +7,7 @@ import type { Thrown } from './thrown.js';
 
 /**
  * A step throws it to say that it cannot succeed: it is not repeated, and its transaction aborts. It also says that the step had no effect, so that
- * there is nothing to undo; unless `outcome` is `unknown`. Code `final`.
+ * there is nothing to undo; unless `outcome` is `unknown`. A job that throws it is dead at once. Code `final`.
  */
 export class FinalError extends QuorateError {
   static override get name(): string {

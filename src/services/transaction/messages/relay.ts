@@ -11,7 +11,7 @@ import {
   WakeablePause,
   withLimit,
 } from '../../../base/waiting/index.js';
-import { Batch } from './batch.js';
+import { Batch } from '../../../base/waiting/batch.js';
 import { Lanes, type Group } from './lanes.js';
 import type { MessageTable, StoredMessage } from './message-table.js';
 import { RangeLeases, rangeOf } from './range-leases.js';

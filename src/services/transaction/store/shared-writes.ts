@@ -2,7 +2,7 @@ import { isQuorateError } from '../../../base/core/errors.js';
 import { lostAnswer, type Database } from '../../../io/sql/database.js';
 import { faultOf } from '../../../io/sql/errors.js';
 import type { Query } from '../../../io/sql/query.js';
-import { Batch } from '../messages/batch.js';
+import { Batch } from '../../../base/waiting/batch.js';
 
 /** A kind of write. Its functions may run again. */
 export interface WriteKind<Item, Result> {

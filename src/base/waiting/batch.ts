@@ -1,0 +1,53 @@
+import type { Clock } from '../core/clock.js';
+import { soon } from './timers.js';
+
+/** Options of {@link Batch}. */
+export interface BatchOptions<Item> {
+  /** With it, each batch waits for the items of the present turn. */
+  readonly clock?: Clock;
+  /** How much of the limit an item takes. @defaultValue 1 */
+  readonly weightOf?: (item: Item) => number;
+}
+
+/** Does something for several items at once, one batch after another: items that come meanwhile share the next one. */
+export class Batch<Item> {
+  readonly #work: (items: readonly Item[]) => Promise<void>;
+  readonly #limit: number;
+  readonly #options: BatchOptions<Item>;
+  #waiting: { readonly item: Item; readonly done: () => void }[] = [];
+  #isRunning = false;
+
+  /** @param work - must not reject */
+  constructor(limit: number, work: (items: readonly Item[]) => Promise<void>, options: BatchOptions<Item> = {}) {
+    this.#limit = limit;
+    this.#work = work;
+    this.#options = options;
+  }
+
+  /** Resolves once the batch with the item is done. Batches keep the order of items. */
+  add(item: Item): Promise<void> {
+    return new Promise((resolve) => {
+      this.#waiting.push({ item, done: resolve });
+      if (!this.#isRunning) void this.#run();
+    });
+  }
+
+  async #run(): Promise<void> {
+    const { clock } = this.#options;
+    this.#isRunning = true;
+    while (this.#waiting.length > 0) {
+      if (clock !== undefined) await new Promise<void>((resolve) => soon(clock, resolve));
+      const batch = this.#waiting.splice(0, this.#nextSize());
+      await this.#work(batch.map(({ item }) => item));
+      for (const { done } of batch) done();
+    }
+    this.#isRunning = false;
+  }
+
+  /** At least one item, however heavy. */
+  #nextSize(): number {
+    let weight = 0;
+    const size = this.#waiting.findIndex(({ item }) => (weight += this.#options.weightOf?.(item) ?? 1) > this.#limit);
+    return size === -1 ? this.#waiting.length : Math.max(1, size);
+  }
+}

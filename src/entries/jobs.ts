@@ -1,0 +1,33 @@
+/**
+ * Queues of jobs and schedules, on any engine. `quorate/jobs/node` opens one that needs no server, `quorate/jobs/sql` one in your database,
+ * and `quorate/jobs/redis` one on Redis.
+ *
+ * @module jobs
+ */
+export { Jobs } from '../services/jobs/jobs.js';
+export type { JobsOptions } from '../services/jobs/link.js';
+export type { AddedJob, ListJobsOptions, Queue, SendOptions } from '../services/jobs/queue.js';
+export type { QueueOptions, Retention } from '../services/jobs/rules.js';
+export type { JobDraft, JobOptions } from '../services/jobs/draft.js';
+export type { Job } from '../services/jobs/run.js';
+export type { FailedJob, Worker, WorkerOptions, WorkerStatus } from '../services/jobs/worker.js';
+export type { JobError, JobInfo } from '../services/jobs/values.js';
+export { FinalError } from '../services/transaction/coordinator/errors.js';
+export type {
+  ChildOutcome,
+  Claim,
+  Claimed,
+  JobCapabilities,
+  JobCounts,
+  JobEngine,
+  JobFields,
+  JobLimits,
+  JobPage,
+  JobRate,
+  JobState,
+  NewJob,
+  ScheduleChange,
+  Settlement,
+  StoredJob,
+  StoredSchedule,
+} from '../services/jobs/engine.js';

@@ -1,0 +1,94 @@
+import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
+import { checkList, checkNumber } from '../../base/core/options.js';
+import type { StandardSchema } from '../../base/core/standard-schema.js';
+import { weightOfJob } from './adder.js';
+import { MAX_BATCH, type NewJob } from './engine.js';
+import type { Link } from './link.js';
+import { MAX_MS, type QueueRules } from './rules.js';
+import { checkLabel, encode, parseInput, type Meta } from './values.js';
+
+/** Options of a job. */
+export interface JobOptions {
+  /** While the queue keeps a job with this id, another one is dropped. Up to 255 bytes. @defaultValue a new one */
+  readonly id?: string | undefined;
+  /** Jobs of one key run in the order in which they were added, one at a time. Up to 255 bytes. @defaultValue none */
+  readonly key?: string | undefined;
+  /** From -1000 to 1000. A higher one goes first, but not before an earlier job of its key. @defaultValue 0 */
+  readonly priority?: number | undefined;
+  /** How long it waits at least, in milliseconds. Later jobs of its key wait behind it. @defaultValue 0 */
+  readonly delayMs?: number | undefined;
+  /** When it may start, by the clock of the engine: a `Date`, or milliseconds since the Unix epoch. @defaultValue at once */
+  readonly runAt?: Date | number | undefined;
+  /** Jobs that must finish before it starts, from `child` of any queue. They are added with it, up to 999 in all. @defaultValue none */
+  readonly children?: Iterable<JobDraft> | undefined;
+}
+
+export const JOB_KEYS = 'id key priority delayMs runAt children';
+
+/** A job that is not added yet. Made by {@link Queue.child}. */
+export class JobDraft {
+  /** @internal */
+  readonly job: NewJob;
+  /** @internal */
+  readonly hasOwnId: boolean;
+  readonly #schema: StandardSchema | undefined;
+  readonly #children: readonly JobDraft[];
+  #checked: Promise<unknown> | undefined;
+
+  /** @internal */
+  constructor(job: NewJob, hasOwnId: boolean, schema: StandardSchema | undefined, children: readonly JobDraft[]) {
+    this.job = job;
+    this.hasOwnId = hasOwnId;
+    this.#schema = schema;
+    this.#children = children;
+  }
+
+  /** Checks its input and those of its children. @internal */
+  check(): Promise<unknown> | undefined {
+    if (this.#schema === undefined && this.#children.length === 0) return undefined;
+    const children = this.#children.map((child) => child.check());
+    return (this.#checked ??= Promise.all([parseInput(this.#schema, this.job.input), ...children]));
+  }
+}
+
+/** @throws QuorateError with code `not-encodable` or `too-large`; InvalidOptionError */
+export function draftOf(link: Link, rules: QueueRules, input: unknown, options: JobOptions, meta?: Meta): JobDraft {
+  const { id, key, priority = 0, delayMs = 0, runAt = 0 } = options;
+  const children = options.children === undefined ? [] : checkChildren(options.children);
+  const job: NewJob = {
+    queue: rules.name,
+    id: id === undefined ? link.newId() : checkLabel('id', id),
+    key: key === undefined ? null : checkLabel('key', key),
+    priority: checkNumber('priority', priority, { min: -1000, max: 1000 }),
+    input: input === undefined ? '' : encode('the input', input),
+    meta: meta === undefined ? '' : JSON.stringify(meta),
+    delayMs: Math.ceil(checkNumber('delayMs', delayMs, { min: 0, max: MAX_MS, integer: false })),
+    runAt: Math.ceil(checkNumber('runAt', runAt?.valueOf(), { min: 0, max: 2 * MAX_MS, integer: false })),
+    maxJobs: rules.maxJobs,
+    children:
+      children.length === 0 ? null : { group: link.newId(), jobs: children.map(({ job }) => renamed(link, job)) },
+  };
+  if (job.children !== null && job.delayMs + job.runAt > 0)
+    throw new InvalidOptionError('children', children, 'left out with delayMs or runAt; delay the children instead');
+  if (weightOfJob(job) > MAX_BATCH) {
+    const remedy = 'let a few children add the others';
+    throw new QuorateError('too-large', `a job with its children may be ${MAX_BATCH} jobs and 4 MiB; ${remedy}`);
+  }
+  return new JobDraft(job, id !== undefined, rules.input, children);
+}
+
+function checkChildren(given: Iterable<JobDraft>): readonly JobDraft[] {
+  const children = checkList('children', given, 'what child of a queue returns');
+  for (const child of children)
+    if (!(child instanceof JobDraft)) throw new InvalidOptionError('a child', child, 'what child of a queue returns');
+  return children;
+}
+
+/** One draft may be the child of several jobs. */
+function renamed(link: Link, job: NewJob): NewJob {
+  const children = job.children && {
+    group: link.newId(),
+    jobs: job.children.jobs.map((child) => renamed(link, child)),
+  };
+  return { ...job, id: link.newId(), children };
+}

@@ -1,0 +1,244 @@
+import type { Cancel } from '../../base/core/clock.js';
+import { QuorateError } from '../../base/core/errors.js';
+import type { CallOptions } from '../../io/requests/call-options.js';
+import type { DriverQuery } from '../../io/sql/query.js';
+
+/** Where a job stands. `waiting` includes jobs that are delayed, behind their key, or waiting for a retry or for children. */
+export type JobState = 'waiting' | 'running' | 'done' | 'dead';
+
+/** At most `limit` starts at once, and as many in each `windowMs` from then on: GCRA, as `RateLimiter` counts. */
+export interface JobRate {
+  readonly limit: number;
+  readonly windowMs: number;
+}
+
+/** What holds across all workers of a queue. Each attempt counts as a start. */
+export interface JobLimits {
+  /** How many jobs run at once. @defaultValue any number */
+  readonly concurrency?: number;
+  /** @defaultValue none */
+  readonly rate?: JobRate;
+  /** How many jobs of one key have started and not finished. They start in order. @defaultValue 1 */
+  readonly keyConcurrency?: number;
+  /** @defaultValue none */
+  readonly keyRate?: JobRate;
+}
+
+/** What is fixed when a job is added. */
+export interface JobFields {
+  readonly queue: string;
+  /** Unique in its queue. */
+  readonly id: string;
+  readonly key: string | null;
+  /** From -1000 to 1000. Higher goes first. */
+  readonly priority: number;
+  readonly input: string;
+  /** For the layer above, such as a trace. Often empty. */
+  readonly meta: string;
+}
+
+/** A job to add. */
+export interface NewJob extends JobFields {
+  /** It is due after this time, but not before `runAt`. */
+  readonly delayMs: number;
+  readonly runAt: number;
+  /** How many unfinished jobs its queue may have with it. */
+  readonly maxJobs: number;
+  /**
+   * Jobs that are added before it, and only with it. Their ids are new. It is due when each has finished or was removed, and has no delay of
+   * its own. `group` is new too: it tells this job from a later one with its id.
+   */
+  readonly children: { readonly group: string; readonly jobs: readonly NewJob[] } | null;
+}
+
+/** A job as an engine has it. */
+export interface StoredJob extends JobFields {
+  readonly state: JobState;
+  /** The claims that count. */
+  readonly attempts: number;
+  /** All claims. */
+  readonly token: number;
+  /** How many it was added with. */
+  readonly children: number;
+  readonly addedAt: number;
+  /** When it is or was due; `null` while children are open. */
+  readonly runAt: number | null;
+  readonly finishedAt: number | null;
+  readonly progress: string | null;
+  readonly checkpoint: string | null;
+  /** What the last `done`, `retry` or `dead` said. */
+  readonly outcome: string | null;
+}
+
+/** What a worker asks for. */
+export interface Claim {
+  /** New for each claim. Settlements name it. */
+  readonly id: string;
+  /** The answer to this claim may have been lost. If jobs are running under it, the answer is these alone, with a new lease and counted once. */
+  readonly isRepeat: boolean;
+  readonly maxJobs: number;
+  readonly ttlMs: number;
+  readonly limits: JobLimits;
+}
+
+/** What a worker gets. */
+export interface Claimed {
+  /** As they are after the claim. `wasLost`: the lease of its last attempt ran out. */
+  readonly jobs: readonly (StoredJob & { readonly wasLost: boolean })[];
+  /** When time alone may let another claim get a job: a delay, a lease or a rate. It may be too early. 0: now. `null`: never. */
+  readonly nextInMs: number | null;
+}
+
+/** What a worker says of a job. Texts that are left out stay as they are. */
+export type Settlement = {
+  readonly id: string;
+  /** The id of the claim that gave it the job. */
+  readonly claim: string;
+  readonly progress?: string;
+  readonly checkpoint?: string;
+  readonly outcome?: string;
+  /** The handler had no fair chance, so the claim is taken off `attempts`. */
+  readonly isUncounted?: boolean;
+} & (
+  | { readonly type: 'renew'; readonly ttlMs: number }
+  | { readonly type: 'retry'; readonly delayMs: number }
+  | { readonly type: 'done' | 'dead' }
+);
+
+/** How a child ended. A parent keeps these until it is removed itself. */
+export interface ChildOutcome {
+  readonly state: 'done' | 'dead' | 'removed';
+  readonly outcome: string | null;
+}
+
+/** How many jobs a queue has. */
+export interface JobCounts extends Readonly<Record<JobState, number>> {
+  /** How many of the waiting ones wait for a time, as the next of their key or without one. */
+  readonly delayed: number;
+  /** For how long the oldest job could have started, were there a worker and room; 0 for none. */
+  readonly oldestMs: number;
+  readonly isPaused: boolean;
+}
+
+/** A part of a list. */
+export interface JobPage<Job> {
+  readonly jobs: readonly Job[];
+  /** Pass it as `after` for the next page; `null` at the end. */
+  readonly next: string | null;
+}
+
+/** A schedule as an engine has it. */
+export interface StoredSchedule {
+  readonly name: string;
+  readonly text: string;
+}
+
+/** Sets a schedule, if its text is still `expected`. `null` is no schedule. */
+export interface ScheduleChange {
+  readonly name: string;
+  readonly expected: string | null;
+  readonly text: string | null;
+  /** Added in the same step, as by `add`. */
+  readonly jobs: readonly NewJob[];
+}
+
+/** What an engine promises, and what it cannot. */
+export interface JobCapabilities {
+  /** Whether `watch` tells of changes by other processes. Otherwise workers poll. */
+  readonly wakes: boolean;
+  /** Whether `add` takes `query`. */
+  readonly transactions: boolean;
+  /** Whether `maxJobs` holds when several processes add at once. */
+  readonly exactMaxJobs: boolean;
+}
+
+/**
+ * Where queues are kept. Retries, time limits, schedules and results are written once, above it. `jobEngineCases` of `quorate/testing`
+ * checks an implementation.
+ *
+ * - Each call is atomic and durable, and may be repeated after an error. Errors that may pass have the code `unavailable` or `timeout`.
+ * - Times are whole milliseconds since the Unix epoch, by the clock of the engine.
+ * - Texts are opaque, well-formed and without NUL. Ids and keys have up to 255 bytes, and others up to 1 MiB.
+ * - A call has up to 1,000 jobs or ids and about 4 MiB, and only `add` may have an id twice. An answer ends with the item that passes 2 MiB.
+ */
+export interface JobEngine {
+  /** Such as `postgres`. */
+  readonly name: string;
+  readonly caps: JobCapabilities;
+  /**
+   * Adds jobs in order, and says of each whether it is new: one whose id the queue has, in any state, is dropped.
+   *
+   * @param options - `query` is the user's transaction, which the jobs become a part of
+   * @throws QuorateError with code `queue-full`, and then adds none
+   */
+  add(jobs: readonly NewJob[], options?: CallOptions & { readonly query?: DriverQuery }): Promise<readonly boolean[]>;
+  /**
+   * Starts jobs, without waiting for any: first those whose lease ran out, then due ones by priority, then by the time since when they could
+   * start. A paused queue gives none.
+   *
+   * Of the jobs of a key that have not started, only the one that was added first can start, and only while fewer than `keyConcurrency` have
+   * started and not finished. So a delay or a retry holds up its key, and a dead job does not. The cost must not grow with the backlog.
+   */
+  claim(queue: string, claim: Claim, options?: CallOptions): Promise<Claimed>;
+  /**
+   * Applies each settlement whose job is running under its claim, also after the lease ran out. Says of each whether it holds. A repeated
+   * `retry`, `done` or `dead` changes nothing, and holds until the job is claimed, retried or removed.
+   */
+  settle(queue: string, settlements: readonly Settlement[], options?: CallOptions): Promise<readonly boolean[]>;
+  /** A job; `null` if there is none. */
+  get(queue: string, id: string, options?: CallOptions): Promise<StoredJob | null>;
+  /** The state of each job; `null` if there is none. */
+  states(queue: string, ids: readonly string[], options?: CallOptions): Promise<readonly (JobState | null)[]>;
+  /** Up to `limit` jobs in a state. Finished ones come newest first, and others in any fixed order. */
+  list(
+    queue: string,
+    page: { readonly state: JobState; readonly after: string | null; readonly limit: number },
+    options?: CallOptions,
+  ): Promise<JobPage<StoredJob>>;
+  /** How the children of a job that has started ended last, in the order in which they were given, from the index `from`. */
+  childOutcomes(queue: string, id: string, from: number, options?: CallOptions): Promise<readonly ChildOutcome[]>;
+  /** All 0 for a queue that was never used. */
+  counts(queue: string, options?: CallOptions): Promise<JobCounts>;
+  /** The names of the first 1,000 queues, sorted: at least those that have jobs or schedules, or are paused. */
+  queues(options?: CallOptions): Promise<readonly string[]>;
+  /** Whether claims give nothing. */
+  setPaused(queue: string, isPaused: boolean, options?: CallOptions): Promise<void>;
+  /** Makes dead jobs wait again, last of their key and with no attempts. Says of each whether it was dead. */
+  retry(queue: string, ids: readonly string[], options?: CallOptions): Promise<readonly boolean[]>;
+  /** Removes jobs in any state, but not their children. Says of each whether it was there. */
+  remove(queue: string, ids: readonly string[], options?: CallOptions): Promise<readonly boolean[]>;
+  /** Removes up to 1,000 of the oldest finished jobs: those older than `maxAgeMs` or beyond the newest `maxCount`. Says how many. */
+  sweep(
+    queue: string,
+    rule: { readonly state: 'done' | 'dead'; readonly maxAgeMs: number; readonly maxCount: number },
+    options?: CallOptions,
+  ): Promise<number>;
+  /** The schedules of a queue by name, or the one with this name; and the time. A queue has up to 1,000, of up to 2 KiB each. */
+  schedules(
+    queue: string,
+    name: string | null,
+    options?: CallOptions,
+  ): Promise<{ readonly now: number; readonly schedules: readonly StoredSchedule[] }>;
+  /** Says whether the schedule was as expected. Otherwise nothing changes. @throws QuorateError with code `queue-full` */
+  changeSchedule(queue: string, change: ScheduleChange, options?: CallOptions): Promise<boolean>;
+  /**
+   * Calls `wake` after a change that may let a claim get a job or shorten `nextInMs` (`ready`), or that finished or removed a job
+   * (`finished`). Also whenever it may have missed one, as when it begins. It may call too often.
+   */
+  watch(queue: string, topic: 'ready' | 'finished', wake: () => void): Cancel;
+  /** Closes what it opened. Later calls reject with code `closed`. Twice is harmless. */
+  close(): Promise<void>;
+}
+
+/** The limits of {@link JobEngine}. */
+export const MAX_BATCH = 1000;
+export const MAX_NAME_BYTES = 255;
+export const MAX_TEXT_BYTES = 1024 ** 2;
+export const MAX_CALL_BYTES = 4 * MAX_TEXT_BYTES;
+export const MAX_ANSWER_BYTES = 2 * MAX_TEXT_BYTES;
+
+/** What engines throw for an `add` beyond `maxJobs`. */
+export function queueFull(queue: string, maxJobs: number): QuorateError {
+  const remedy = 'add workers, try again later, or raise maxJobs';
+  return new QuorateError('queue-full', `the queue ${queue} may have ${maxJobs} unfinished jobs; ${remedy}`);
+}

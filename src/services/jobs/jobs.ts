@@ -1,0 +1,61 @@
+import { InvalidOptionError } from '../../base/core/errors.js';
+import { checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import type { SchemaInput, SchemaOutput, StandardSchema } from '../../base/core/standard-schema.js';
+import { checkCallOptions, type CallOptions } from '../../io/requests/call-options.js';
+import { Adder } from './adder.js';
+import type { JobEngine } from './engine.js';
+import { JOBS_KEYS, Link, type JobsOptions } from './link.js';
+import { Queue } from './queue.js';
+import { rulesOf, type QueueOptions } from './rules.js';
+
+/**
+ * The queues on one engine. `openJobs` of `quorate/jobs/node`, `sqlJobs` of `quorate/jobs/sql` and `connectRedisJobs` of `quorate/jobs/redis`
+ * make one. Use the constructor for an engine of your own.
+ */
+export class Jobs implements AsyncDisposable {
+  readonly engine: JobEngine;
+  readonly #link: Link;
+  readonly #adder: Adder;
+
+  /** @throws InvalidOptionError */
+  constructor(engine: JobEngine, options: JobsOptions = {}) {
+    if (typeof (engine as Partial<JobEngine> | undefined)?.claim !== 'function')
+      throw new InvalidOptionError('engine', engine, 'a JobEngine');
+    checkOptionKeys('Jobs', checkOptions('options', options), JOBS_KEYS);
+    this.engine = engine;
+    this.#link = new Link(engine, options);
+    this.#adder = new Adder(this.#link);
+  }
+
+  /**
+   * A queue whose inputs a schema checks. It needs no creating: this makes no request.
+   *
+   * @param name - up to 64 letters, digits and `_.-`
+   * @throws InvalidOptionError
+   */
+  queue<Schema extends StandardSchema, Result = unknown>(
+    name: string,
+    options: QueueOptions<Schema> & { readonly input: Schema },
+  ): Queue<SchemaInput<Schema>, Result, SchemaOutput<Schema>>;
+  /** A queue whose inputs only TypeScript checks. */
+  queue<Input = unknown, Result = unknown>(name: string, options?: QueueOptions): Queue<Input, Result>;
+  queue(name: string, options: QueueOptions = {}): Queue {
+    return new Queue(this.#link, this.#adder, rulesOf(name, options));
+  }
+
+  /** The names of the queues that the engine knows, up to 1,000. */
+  async queues(options?: CallOptions): Promise<readonly string[]> {
+    checkCallOptions('queues', options);
+    return this.#link.call(options?.signal, (signal) => this.engine.queues({ signal }));
+  }
+
+  /** Stops schedules, drains workers, sends the jobs that were added, and closes the engine. Twice is harmless. */
+  close(): Promise<void> {
+    return this.#link.close(() => this.#adder.flushed());
+  }
+
+  /** The same as {@link Jobs.close}. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+}

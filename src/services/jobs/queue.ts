@@ -1,0 +1,232 @@
+import { InvalidOptionError, isQuorateError, QuorateError } from '../../base/core/errors.js';
+import { checkFunction, checkList, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import { checkSignal } from '../../base/waiting/index.js';
+import { checkCallOptions, type CallOptions } from '../../io/requests/call-options.js';
+import type { DriverQuery } from '../../io/sql/query.js';
+import { weightOfJob, type Adder } from './adder.js';
+import { draftOf, JOB_KEYS, type JobDraft, type JobOptions } from './draft.js';
+import { MAX_BATCH, type JobCounts, type JobEngine, type JobPage, type JobState } from './engine.js';
+import type { Link } from './link.js';
+import { Results } from './results.js';
+import type { QueueRules } from './rules.js';
+import type { Job } from './run.js';
+import { checkLabel, infoOf, type JobInfo } from './values.js';
+import { Worker, type WorkerOptions } from './worker.js';
+
+/** How jobs are sent. */
+export interface SendOptions extends CallOptions {
+  /** The `query` of your own transaction, on an SQL engine. The jobs exist if and only if it commits. @defaultValue none */
+  readonly query?: DriverQuery;
+}
+
+/** What `add` says of a job. */
+export interface AddedJob {
+  readonly id: string;
+  /** `false` if the queue had a job with the given id, which stays as it is. Also if this call added it, and its first answer was lost. */
+  readonly isNew: boolean;
+}
+
+/** Options of {@link Queue.list}. */
+export interface ListJobsOptions extends CallOptions {
+  /** `next` of the page before. @defaultValue none: the first page */
+  readonly after?: string | null;
+  /** At most 1,000. Pages of large jobs are shorter. @defaultValue 100 */
+  readonly limit?: number;
+}
+
+const STATES: readonly unknown[] = ['waiting', 'running', 'done', 'dead'] satisfies JobState[];
+
+/**
+ * A named queue of jobs. Made by {@link Jobs.queue}. Each job runs at least once, and its end is stored once.
+ *
+ * Calls are repeated while the engine is away, and then reject with `timeout`. After `Jobs.close` they reject with `closed`.
+ *
+ * @typeParam Input - what `add` takes
+ * @typeParam Result - what handlers return
+ * @typeParam Parsed - what handlers get
+ */
+export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
+  readonly name: string;
+  readonly #link: Link;
+  readonly #adder: Adder;
+  readonly #rules: QueueRules;
+  readonly #results: Results;
+
+  /** @internal */
+  constructor(link: Link, adder: Adder, rules: QueueRules) {
+    this.name = rules.name;
+    this.#link = link;
+    this.#adder = adder;
+    this.#rules = rules;
+    this.#results = new Results(link, rules.name);
+  }
+
+  /**
+   * Adds a job, and resolves when it is stored. Calls of one `Jobs` keep their order, also if you do not await them. To repeat a call whose
+   * outcome is `unknown`, give the job an `id`.
+   *
+   * @throws QuorateError with code `invalid-input`, `not-encodable`, `too-large` or `queue-full`; InvalidOptionError
+   */
+  async add(input: Input, options: JobOptions & SendOptions = {}): Promise<AddedJob> {
+    checkOptionKeys('add', checkOptions('options', options), `${JOB_KEYS} signal query`);
+    const [added] = await this.#send([draftOf(this.#link, this.#rules, input, options)], options);
+    return added!;
+  }
+
+  /**
+   * Adds jobs in order. If one is wrong, none is added. Up to 1,000 jobs or 4 MiB are stored in one step. If a later step fails, the error
+   * says how many were added, and its outcome is `unknown`.
+   *
+   * @throws as {@link Queue.add}
+   */
+  async addMany(
+    jobs: Iterable<JobOptions & { readonly input: Input }>,
+    options: SendOptions = {},
+  ): Promise<AddedJob[]> {
+    checkOptionKeys('addMany', checkOptions('options', options), 'signal query');
+    const drafts = checkList('jobs', jobs, 'objects with an input').map((job) => {
+      checkOptionKeys('addMany', checkOptions('a job', job, 'an object with an input'), `${JOB_KEYS} input`);
+      return draftOf(this.#link, this.#rules, job.input, job);
+    });
+    const steps = inSteps(drafts);
+    if (steps.length > 1) await Promise.all(drafts.map((draft) => draft.check()));
+    const added: AddedJob[] = [];
+    try {
+      for (const step of steps) added.push(...(await this.#send(step, options)));
+      return added;
+    } catch (error) {
+      if (added.length === 0 || !isQuorateError(error)) throw error;
+      const message = `${error.message} (the first ${added.length} of ${drafts.length} jobs were added)`;
+      throw new QuorateError(error.code, message, { cause: error, outcome: 'unknown' });
+    }
+  }
+
+  /**
+   * Describes a job of this queue for the option `children` of another job, and adds nothing.
+   *
+   * @throws QuorateError with code `not-encodable` or `too-large`; InvalidOptionError
+   */
+  child(input: Input, options: Omit<JobOptions, 'id'> = {}): JobDraft {
+    checkOptionKeys('child', checkOptions('options', options), 'key priority delayMs runAt children');
+    return draftOf(this.#link, this.#rules, input, options);
+  }
+
+  /**
+   * Runs a handler for each job. If it throws, the job is tried again after a pause, and is dead after `maxAttempts` or a `FinalError`.
+   *
+   * @throws InvalidOptionError, ClosedError
+   */
+  work(handler: (job: Job<Parsed>) => Result | PromiseLike<Result>, options: WorkerOptions = {}): Worker {
+    return new Worker(this.#link, this.#rules, checkFunction('handler', handler) as (job: Job) => unknown, options);
+  }
+
+  /**
+   * Waits until a job has finished, in any process, and gives its result. By default it waits without a limit.
+   *
+   * @throws QuorateError with code `job-failed` if it is dead, with the handler's error as `cause`; with `not-found` if it is not kept
+   */
+  async result(id: string, options: CallOptions & { readonly timeoutMs?: number } = {}): Promise<Result> {
+    checkOptionKeys('result', checkOptions('options', options), 'timeoutMs signal');
+    const timeoutMs = checkNumber('timeoutMs', options.timeoutMs ?? Infinity, {
+      min: 0,
+      max: Infinity,
+      integer: false,
+    });
+    return (await this.#results.of(checkLabel('id', id), timeoutMs, checkSignal(options.signal))) as Result;
+  }
+
+  /** A job; `null` if there is none. */
+  async get(id: string, options?: CallOptions): Promise<JobInfo<Input, Result> | null> {
+    checkLabel('id', id);
+    const job = await this.#call('get', options, (engine, signal) => engine.get(this.name, id, { signal }));
+    return job && infoOf(job);
+  }
+
+  /** A page of the jobs in a state. `list('dead')` gives the dead letters. Finished jobs come newest first. */
+  async list(state: JobState, options: ListJobsOptions = {}): Promise<JobPage<JobInfo<Input, Result>>> {
+    checkOptionKeys('list', checkOptions('options', options), 'after limit signal');
+    const { after = null, limit = 100 } = options;
+    if (!STATES.includes(state)) throw new InvalidOptionError('state', state, 'waiting, running, done or dead');
+    if (after !== null && typeof after !== 'string') throw new InvalidOptionError('after', after, 'next of a page');
+    const page = { state, after, limit: checkNumber('limit', limit, { min: 1, max: MAX_BATCH }) };
+    const { engine } = this.#link;
+    const { jobs, next } = await this.#link.call(options.signal, (signal) => engine.list(this.name, page, { signal }));
+    return { jobs: jobs.map(infoOf<Input, Result>), next };
+  }
+
+  /** How many jobs are in each state, and how long the oldest has waited. */
+  counts(options?: CallOptions): Promise<JobCounts> {
+    return this.#call('counts', options, (engine, signal) => engine.counts(this.name, { signal }));
+  }
+
+  /** Lets no worker start a job, until {@link Queue.resume}. Running jobs finish, and jobs can still be added. */
+  pause(options?: CallOptions): Promise<void> {
+    return this.#call('pause', options, (engine, signal) => engine.setPaused(this.name, true, { signal }));
+  }
+
+  /** Ends a pause. */
+  resume(options?: CallOptions): Promise<void> {
+    return this.#call('resume', options, (engine, signal) => engine.setPaused(this.name, false, { signal }));
+  }
+
+  /** Lets dead jobs run again, with all their attempts and behind the others of their key. Says how many were dead. */
+  retry(ids: string | Iterable<string>, options?: CallOptions): Promise<number> {
+    return this.#change('retry', ids, options);
+  }
+
+  /** Removes jobs in any state, and says how many there were. The handler of a running one is aborted at its next renewal. */
+  remove(ids: string | Iterable<string>, options?: CallOptions): Promise<number> {
+    return this.#change('remove', ids, options);
+  }
+
+  async #change(what: 'retry' | 'remove', given: string | Iterable<string>, options?: CallOptions): Promise<number> {
+    const list = typeof given === 'string' ? [given] : checkList('ids', given, 'ids of jobs');
+    const ids = [...new Set(list.map((id) => checkLabel('id', id)))];
+    let count = 0;
+    for (let at = 0; at < ids.length; at += MAX_BATCH) {
+      const part = ids.slice(at, at + MAX_BATCH);
+      const changed = await this.#call(what, options, (engine, signal) => engine[what](this.name, part, { signal }));
+      count += changed.filter(Boolean).length;
+    }
+    return count;
+  }
+
+  async #call<Value>(
+    what: string,
+    options: CallOptions | undefined,
+    request: (engine: JobEngine, signal: AbortSignal) => Promise<Value>,
+  ): Promise<Value> {
+    checkCallOptions(what, options);
+    return this.#link.call(options?.signal, (signal) => request(this.#link.engine, signal));
+  }
+
+  async #send(drafts: readonly JobDraft[], { signal, query }: SendOptions): Promise<AddedJob[]> {
+    const { engine } = this.#link;
+    const jobs = drafts.map(({ job }) => job);
+    let added: readonly boolean[];
+    if (query === undefined)
+      added = await this.#adder.add(jobs, Promise.all(drafts.map((draft) => draft.check())), signal);
+    else {
+      checkFunction('query', query);
+      if (!engine.caps.transactions) throw new InvalidOptionError('query', query, `left out on ${engine.name}`);
+      await Promise.all(drafts.map((draft) => draft.check()));
+      added = await engine.add(jobs, { signal: checkSignal(signal), query });
+    }
+    return drafts.map(({ job, hasOwnId }, at) => ({ id: job.id, isNew: added[at]! || !hasOwnId }));
+  }
+}
+
+function inSteps(drafts: readonly JobDraft[]): JobDraft[][] {
+  const steps: JobDraft[][] = [];
+  let room = 0;
+  for (const draft of drafts) {
+    const weight = weightOfJob(draft.job);
+    if (weight > room) {
+      steps.push([]);
+      room = MAX_BATCH;
+    }
+    room -= weight;
+    steps.at(-1)!.push(draft);
+  }
+  return steps;
+}

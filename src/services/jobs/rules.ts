@@ -1,0 +1,93 @@
+import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import { checkSchema, type StandardSchema } from '../../base/core/standard-schema.js';
+import type { JobLimits, JobRate } from './engine.js';
+import { checkName } from './values.js';
+
+/** How long finished jobs are kept. A kept job can be read, and its id cannot be added again. */
+export interface Retention {
+  readonly maxAgeMs?: number;
+  readonly maxCount?: number;
+}
+
+/** Options of {@link Jobs.queue}. Give the same ones in each process: a worker goes by those of its own. */
+export interface QueueOptions<Schema extends StandardSchema = StandardSchema> {
+  /** A schema of zod, valibot or their kin. It checks each input as JSON gives it back: at `add`, and before the handler. @defaultValue none */
+  readonly input?: Schema;
+  /** How often a job is started before it is dead. A crash of its worker counts. @defaultValue 5 */
+  readonly maxAttempts?: number;
+  /** The pause before the second attempt is half to all of this, in milliseconds. Each further one doubles. @defaultValue 1000 */
+  readonly backoffMs?: number;
+  /** The longest such pause. @defaultValue 600000 */
+  readonly maxBackoffMs?: number;
+  /** How long an attempt may take, in milliseconds. Then its signal aborts, and it has failed. @defaultValue 3600000 */
+  readonly timeoutMs?: number;
+  /** What holds across all workers. @defaultValue one job of a key at a time */
+  readonly limits?: JobLimits;
+  /** How many unfinished jobs it may have. `add` refuses more with `queue-full`. @defaultValue 1000000 */
+  readonly maxJobs?: number;
+  /** Workers remove finished jobs beyond these. @defaultValue 10,000 done jobs for a day, and 10,000 dead ones for 30 days */
+  readonly keep?: { readonly done?: Retention; readonly dead?: Retention };
+}
+
+/** The checked options of a queue. */
+export interface QueueRules extends Required<Omit<QueueOptions, 'input' | 'keep'>> {
+  readonly name: string;
+  readonly input: StandardSchema | undefined;
+  readonly keep: Readonly<Record<'done' | 'dead', Required<Retention>>>;
+}
+
+const DAY_MS = 86_400_000;
+
+/** Stands for "for ever", and can be added to a time in every engine. */
+export const MAX_MS = 36_500 * DAY_MS;
+const MAX_COUNT = 2 ** 31 - 1;
+
+/** @throws InvalidOptionError */
+export function rulesOf(name: string, options: QueueOptions): QueueRules {
+  const keys = 'input maxAttempts backoffMs maxBackoffMs timeoutMs limits maxJobs keep';
+  checkOptionKeys('queue', checkOptions('options', options), keys);
+  const { input, maxAttempts = 5, backoffMs = 1000, timeoutMs = 3_600_000, maxJobs = 1_000_000, keep = {} } = options;
+  checkOptionKeys('keep', checkOptions('keep', keep), 'done dead');
+  return {
+    name: checkName('the name of the queue', name),
+    input: input === undefined ? undefined : checkSchema('input', input),
+    maxAttempts: count('maxAttempts', maxAttempts, 1),
+    backoffMs: duration('backoffMs', backoffMs, 0),
+    maxBackoffMs: duration('maxBackoffMs', options.maxBackoffMs ?? Math.max(600_000, backoffMs), 0),
+    timeoutMs: duration('timeoutMs', timeoutMs, 1),
+    limits: limitsOf(options.limits ?? {}),
+    maxJobs: count('maxJobs', maxJobs, 1),
+    keep: { done: retentionOf('keep.done', keep.done, DAY_MS), dead: retentionOf('keep.dead', keep.dead, 30 * DAY_MS) },
+  };
+}
+
+function count(name: string, value: number, min: number): number {
+  return value === Infinity ? MAX_COUNT : checkNumber(name, value, { min, max: MAX_COUNT });
+}
+
+function duration(name: string, value: number, min: number): number {
+  return Math.min(Math.ceil(checkNumber(name, value, { min, max: Infinity, integer: false })), MAX_MS);
+}
+
+function retentionOf(name: string, given: Retention = {}, defaultAgeMs: number): Required<Retention> {
+  checkOptionKeys(name, checkOptions(name, given), 'maxAgeMs maxCount');
+  const { maxAgeMs = defaultAgeMs, maxCount = 10_000 } = given;
+  return { maxAgeMs: duration(`${name}.maxAgeMs`, maxAgeMs, 0), maxCount: count(`${name}.maxCount`, maxCount, 0) };
+}
+
+function limitsOf(given: JobLimits): JobLimits {
+  checkOptionKeys('limits', checkOptions('limits', given), 'concurrency rate keyConcurrency keyRate');
+  const { concurrency, rate, keyConcurrency, keyRate } = given;
+  return {
+    ...(concurrency !== undefined && { concurrency: count('limits.concurrency', concurrency, 1) }),
+    ...(rate !== undefined && { rate: rateOf('limits.rate', rate) }),
+    ...(keyConcurrency !== undefined && { keyConcurrency: count('limits.keyConcurrency', keyConcurrency, 1) }),
+    ...(keyRate !== undefined && { keyRate: rateOf('limits.keyRate', keyRate) }),
+  };
+}
+
+function rateOf(name: string, given: JobRate): JobRate {
+  checkOptionKeys(name, checkOptions(name, given, 'an object with limit and windowMs'), 'limit windowMs');
+  const limit = checkNumber(`${name}.limit`, given.limit, { min: 1, max: 1_000_000 });
+  return { limit, windowMs: checkNumber(`${name}.windowMs`, given.windowMs, { min: 1, max: 366 * DAY_MS }) };
+}

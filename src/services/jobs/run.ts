@@ -1,0 +1,142 @@
+import { QuorateError } from '../../base/core/errors.js';
+import { deferred } from '../../base/waiting/index.js';
+import type { ChildOutcome, Settlement, StoredJob } from './engine.js';
+import type { Link } from './link.js';
+import { decode, encode, failedError, weightOf, type Meta, type Outcome } from './values.js';
+
+/** What a handler gets. */
+export interface Job<Input = unknown> {
+  readonly queue: string;
+  /** The same in each attempt: use it to make the work safe to repeat. */
+  readonly id: string;
+  /** As the schema of the queue gives it. */
+  readonly input: Input;
+  readonly key: string | null;
+  /** How often it was started, with this time: 1 at first. */
+  readonly attempt: number;
+  /** Higher than at each earlier start of this job. Send it with writes to the outside, so that those of a former worker can be refused. */
+  readonly token: number;
+  /** For a job of a schedule, the time that it stands for, in milliseconds since the Unix epoch. */
+  readonly slot: number | undefined;
+  /**
+   * Aborts when the handler must stop. The `code` of its reason is `timeout`, `lease-lost` (another worker may have the job, or it was removed)
+   * or `closed` (the worker stops). From then on the attempt cannot succeed, whatever the handler returns.
+   */
+  readonly signal: AbortSignal;
+  /** What the last {@link Job.checkpoint} stored, also in an earlier attempt. */
+  readonly lastCheckpoint: unknown;
+  /** Shows how far it is, in `get` and on the inspection page. It is stored in the background, and may have 4 KiB. */
+  progress(value: unknown): void;
+  /**
+   * Stores where the next attempt goes on if this one ends early.
+   *
+   * @throws QuorateError with code `lease-lost`, `not-encodable` or `too-large`
+   */
+  checkpoint(value: unknown): Promise<void>;
+  /** The results of its children, in the order in which they were given. Those that are dead or were removed are `rejected`. */
+  children(): Promise<PromiseSettledResult<unknown>[]>;
+}
+
+/** How an attempt ends. */
+export type Ending = { readonly outcome?: string; readonly isUncounted?: boolean } & (
+  { readonly type: 'retry'; readonly delayMs: number } | { readonly type: 'done' | 'dead' }
+);
+
+/** Stores what a run has to say, and says whether it still had the job. */
+type Write = (run: Run) => Promise<boolean>;
+
+const MAX_PROGRESS_BYTES = 4096;
+
+/** One attempt at a job, from the claim until the engine has its end. */
+export class Run {
+  readonly stored: StoredJob;
+  /** Resolves when the handler is told to stop. */
+  readonly aborted = deferred();
+  /** Until when no other worker can have the job, by the clock of this process. */
+  validUntil: number;
+  /** Why the handler must stop. */
+  reason: QuorateError | undefined;
+  ending: Ending | undefined;
+  readonly #claim: string;
+  /** Made on first use: it costs more than the rest of an empty job. */
+  #controller: AbortController | undefined;
+  #unsent: { progress?: string; checkpoint?: string } = {};
+
+  constructor(stored: StoredJob, claim: string, validUntil: number) {
+    this.stored = stored;
+    this.#claim = claim;
+    this.validUntil = validUntil;
+  }
+
+  get signal(): AbortSignal {
+    this.#controller ??= new AbortController();
+    if (this.reason !== undefined) this.#controller.abort(this.reason);
+    return this.#controller.signal;
+  }
+
+  /** The share of a batch that its next settlement takes. */
+  get weight(): number {
+    return weightOf(this.#unsent.checkpoint, this.#unsent.progress, this.ending?.outcome);
+  }
+
+  /** Tells the handler to stop. The first reason stays. */
+  abort(reason: QuorateError): void {
+    this.reason ??= reason;
+    this.#controller?.abort(this.reason);
+    this.aborted.resolve();
+  }
+
+  /** All that the engine does not know yet. */
+  takeSettlement(ttlMs: number): Settlement {
+    const unsent = this.#unsent;
+    this.#unsent = {};
+    return { id: this.stored.id, claim: this.#claim, ...unsent, ...(this.ending ?? { type: 'renew', ttlMs }) };
+  }
+
+  /** What the handler gets. */
+  jobWith(input: unknown, link: Link, write: Write): Job {
+    const { queue, id, key, attempts, token, meta, checkpoint } = this.stored;
+    const signal = (): AbortSignal => this.signal;
+    const job = {
+      ...{ queue, id, input, key, attempt: attempts, token },
+      slot: (decode(meta) as Meta | undefined)?.slot,
+      lastCheckpoint: decode(checkpoint),
+      get signal() {
+        return signal();
+      },
+      progress: (value: unknown) => {
+        const isDue = this.#unsent.progress === undefined;
+        this.#unsent.progress = encode('the progress', value, MAX_PROGRESS_BYTES);
+        if (isDue) void write(this);
+      },
+      checkpoint: async (value: unknown) => {
+        const text = (this.#unsent.checkpoint = encode('the checkpoint', value));
+        if (!(await write(this))) throw this.reason ?? leaseLost(id, 'its attempt is over');
+        job.lastCheckpoint = decode(text);
+      },
+      children: () => this.#children(link),
+    };
+    return job;
+  }
+
+  async #children(link: Link): Promise<PromiseSettledResult<unknown>[]> {
+    const { queue, id, children } = this.stored;
+    const all: ChildOutcome[] = [];
+    while (all.length < children) {
+      const page = await link.call(this.signal, (signal) =>
+        link.engine.childOutcomes(queue, id, all.length, { signal }),
+      );
+      if (page.length === 0) throw leaseLost(id, 'it was removed');
+      all.push(...page);
+    }
+    return all.map(({ state, outcome }, at) => {
+      const { result, error } = (decode(outcome) ?? {}) as Outcome;
+      if (state === 'done' && error === undefined) return { status: 'fulfilled', value: result };
+      return { status: 'rejected', reason: failedError(`${id}/${at}`, state === 'removed' ? undefined : error) };
+    });
+  }
+}
+
+export function leaseLost(id: string, why: string): QuorateError {
+  return new QuorateError('lease-lost', `the lease of the job ${id} is lost: ${why}`, { outcome: 'unknown' });
+}

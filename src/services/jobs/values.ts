@@ -1,0 +1,125 @@
+import { isWellFormed } from '../../base/codec/utf8.js';
+import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
+import { causesOf, isError, reasonOf } from '../../base/core/reason.js';
+import { describeIssues, type StandardSchema } from '../../base/core/standard-schema.js';
+import { toJsonText } from '../../traffic/rpc/json.js';
+import { MAX_BATCH, MAX_CALL_BYTES, MAX_NAME_BYTES, MAX_TEXT_BYTES, type JobState, type StoredJob } from './engine.js';
+
+/** Why an attempt failed. */
+export interface JobError {
+  readonly name: string;
+  /** With those of its causes. */
+  readonly message: string;
+  readonly code?: string;
+  readonly stack?: string;
+}
+
+/** What is known of a job. Times are milliseconds since the Unix epoch, by the clock of the engine. */
+export interface JobInfo<Input = unknown, Result = unknown> {
+  readonly queue: string;
+  readonly id: string;
+  readonly state: JobState;
+  /** As it was added. */
+  readonly input: Input;
+  readonly key: string | null;
+  readonly priority: number;
+  /** How often it was started. */
+  readonly attempts: number;
+  readonly addedAt: number;
+  /** When it is or was due; `null` while it waits for children. */
+  readonly runAt: number | null;
+  readonly finishedAt: number | null;
+  /** What the handler last reported. */
+  readonly progress?: unknown;
+  /** What the handler returned. */
+  readonly result?: Result;
+  /** Why the last attempt failed. For a job that is done: why its result was not kept. */
+  readonly error?: JobError;
+}
+
+/** What `outcome` of a stored job holds, as JSON. */
+export interface Outcome {
+  readonly result?: unknown;
+  readonly error?: JobError;
+}
+
+/** What `meta` of a stored job holds, as JSON; it is empty for none of these. */
+export interface Meta {
+  /** The slot of the schedule that added the job. */
+  readonly slot?: number;
+  readonly traceparent?: string;
+}
+
+const MAX_ERROR_LENGTH = 8192;
+
+function byteLength(text: string): number {
+  return new TextEncoder().encode(text).length;
+}
+
+/** @throws InvalidOptionError */
+export function checkName(option: string, name: unknown): string {
+  if (typeof name === 'string' && /^[\w.-]{1,64}$/.test(name)) return name;
+  throw new InvalidOptionError(option, name, '1 to 64 letters, digits and the signs _ . -');
+}
+
+/** Checks an id or a key. @throws InvalidOptionError */
+export function checkLabel(option: string, text: unknown): string {
+  const fits = typeof text === 'string' && (3 * text.length <= MAX_NAME_BYTES || byteLength(text) <= MAX_NAME_BYTES);
+  if (fits && text !== '' && isWellFormed(text) && !text.includes('\0')) return text;
+  throw new InvalidOptionError(option, text, `a text of 1 to ${MAX_NAME_BYTES} bytes, without NUL or lone surrogates`);
+}
+
+/** A value as JSON. @throws QuorateError with code `not-encodable` or `too-large` */
+export function encode(what: string, value: unknown, maxBytes = MAX_TEXT_BYTES): string {
+  const text = toJsonText(value);
+  if (3 * text.length <= maxBytes || byteLength(text) <= maxBytes) return text;
+  const remedy = 'store it elsewhere, and pass its name';
+  throw new QuorateError('too-large', `${what} has ${byteLength(text)} bytes, and may have ${maxBytes}; ${remedy}`);
+}
+
+/** `undefined` for a text that was never set. */
+export function decode(text: string | null): unknown {
+  return text === null || text === '' ? undefined : JSON.parse(text);
+}
+
+/** What a schema makes of a stored input. @throws QuorateError with code `invalid-input` */
+export async function parseInput(schema: StandardSchema | undefined, text: string): Promise<unknown> {
+  const input = decode(text);
+  if (schema === undefined) return input;
+  const result = await schema['~standard'].validate(input);
+  if (result.issues === undefined) return result.value;
+  throw new QuorateError('invalid-input', `the input of the job, as JSON, is wrong: ${describeIssues(result.issues)}`);
+}
+
+/** The share of a batch of {@link MAX_BATCH} that texts take, so that it has at most {@link MAX_CALL_BYTES}. */
+export function weightOf(...texts: readonly (string | undefined)[]): number {
+  const bytes = texts.reduce((sum, text = '') => sum + (text.length < 1024 ? 3 * text.length : byteLength(text)), 0);
+  return Math.max(1, (bytes * MAX_BATCH) / MAX_CALL_BYTES);
+}
+
+/** The outcome of an attempt that threw this. */
+export function failureOf(thrown: unknown): string {
+  const { name = 'Error', code, stack } = (isError(thrown) ? thrown : {}) as Partial<Error> & { code?: unknown };
+  const reasons = isError(thrown) ? causesOf(thrown).map(reasonOf) : [reasonOf(thrown)];
+  const message = reasons.reduce((all, reason) => (all.includes(reason) ? all : `${all}: ${reason}`));
+  const shortened = (_: string, value: unknown): unknown =>
+    typeof value === 'string' ? value.slice(0, MAX_ERROR_LENGTH) : value;
+  const error = { name: String(name), message, code: typeof code === 'string' ? code : undefined, stack };
+  return JSON.stringify({ error }, shortened);
+}
+
+/** What a caller gets for a job that has no result. */
+export function failedError(id: string, error: JobError | undefined): QuorateError {
+  const cause = error && Object.assign(new Error(error.message), error);
+  const message = `the job ${id} has no result: ${error?.message ?? 'it was removed'}`;
+  return new QuorateError('job-failed', message, { cause, outcome: 'unknown' });
+}
+
+export function infoOf<Input, Result>(job: StoredJob): JobInfo<Input, Result> {
+  const { queue, id, state, key, priority, attempts, addedAt, runAt, finishedAt } = job;
+  return {
+    ...{ queue, id, state, input: decode(job.input) as Input, key, priority, attempts, addedAt, runAt, finishedAt },
+    ...(job.progress !== null && { progress: decode(job.progress) }),
+    ...(decode(job.outcome) as Pick<JobInfo<Input, Result>, 'result' | 'error'> | undefined),
+  };
+}

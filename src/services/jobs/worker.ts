@@ -1,0 +1,274 @@
+import { ClosedError, isQuorateError, QuorateError } from '../../base/core/errors.js';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import { causesOf, retryAfterOf } from '../../base/core/reason.js';
+import { reporter, type LogOptions, type Report } from '../../base/core/report.js';
+import {
+  after,
+  backOffMs,
+  deferred,
+  holdProcess,
+  retryForever,
+  soon,
+  waitAtMost,
+  WakeablePause,
+} from '../../base/waiting/index.js';
+import { MAX_BATCH, MAX_TEXT_BYTES, type Claimed } from './engine.js';
+import { Leases } from './leases.js';
+import { BACK_OFF, type Link } from './link.js';
+import type { QueueRules } from './rules.js';
+import { leaseLost, Run, type Ending, type Job } from './run.js';
+import { Sweeper } from './sweeper.js';
+import { encode, failureOf, parseInput } from './values.js';
+
+/** The job that a failure belongs to. */
+export interface FailedJob {
+  readonly queue: string;
+  readonly id: string;
+  readonly attempt: number;
+  /** Whether it is given up. */
+  readonly isDead: boolean;
+}
+
+/** Options of {@link Queue.work}. */
+export interface WorkerOptions extends LogOptions {
+  /** How many jobs this worker runs at once. @defaultValue 1 */
+  readonly concurrency?: number;
+  /**
+   * The lease, in milliseconds: how long a job stays with a worker that died. It is renewed while the handler runs, however long.
+   *
+   * @defaultValue 15000
+   */
+  readonly ttlMs?: number;
+  /** How long `close` lets running jobs finish, in milliseconds. Then they are aborted and handed back. @defaultValue 8000 */
+  readonly drainMs?: number;
+  /** Gets each failed attempt with its job, and failures of the engine without one. @defaultValue that of `Jobs` */
+  readonly onError?: ((error: unknown, job?: FailedJob) => void) | undefined;
+}
+
+/** What a worker is doing, and counts since it began. */
+export interface WorkerStatus {
+  readonly state: 'working' | 'draining' | 'closed';
+  /** Handlers that have not returned. */
+  readonly running: number;
+  readonly done: number;
+  /** Attempts that failed and are repeated. */
+  readonly retried: number;
+  readonly dead: number;
+  /** Attempts whose end was refused, since another worker had the job or it was removed. */
+  readonly lost: number;
+}
+
+/** How long an aborted handler has to return, and a stopping worker to write its last results. */
+const GRACE_MS = 1000;
+
+/** Runs the jobs of a queue until it is closed, and keeps the process alive. Made by {@link Queue.work}. */
+export class Worker implements AsyncDisposable {
+  readonly #link: Link;
+  readonly #rules: QueueRules;
+  readonly #handler: (job: Job) => unknown;
+  readonly #concurrency: number;
+  readonly #ttlMs: number;
+  readonly #drainMs: number;
+  readonly #reportEngine: Report;
+  readonly #reportJob: Report<[FailedJob]>;
+  readonly #leases: Leases;
+  readonly #sweeper: Sweeper;
+  readonly #pause: WakeablePause;
+  /** Each run until its end is written. */
+  readonly #runs = new Map<Run, Promise<void>>();
+  readonly #draining = new AbortController();
+  readonly #ended = new AbortController();
+  readonly #counts = { running: 0, done: 0, retried: 0, dead: 0, lost: 0 };
+  readonly #claiming: Promise<void>;
+  readonly #release: readonly (() => void)[];
+  /** Whether the last claim left jobs behind. */
+  #hasMore = true;
+  #closing: Promise<void> | undefined;
+
+  /** @internal */
+  constructor(link: Link, rules: QueueRules, handler: (job: Job) => unknown, options: WorkerOptions) {
+    checkOptionKeys('work', checkOptions('options', options), 'concurrency ttlMs drainMs onError log');
+    const { concurrency = 1, ttlMs = 15_000, drainMs = 8000 } = options;
+    const { clock, engine } = link;
+    const { name: queue } = rules;
+    const reporting = { clock, ...((options.onError ?? options.log) === undefined ? link.reporting : options) };
+    this.#link = link;
+    this.#rules = rules;
+    this.#handler = handler;
+    this.#concurrency = checkNumber('concurrency', concurrency, { min: 1, max: 10_000 });
+    this.#ttlMs = checkNumber('ttlMs', ttlMs, { min: 100, max: 86_400_000 });
+    this.#drainMs = checkNumber('drainMs', drainMs, { min: 0, max: Infinity, integer: false });
+    this.#reportEngine = reporter(reporting, `a worker of the queue ${queue} has trouble with ${engine.name}`);
+    this.#reportJob = reporter<[FailedJob]>(reporting, 'a job failed', (job) => ({ ...job }));
+    this.#pause = new WakeablePause(clock);
+    this.#release = [link.own(this), holdProcess(clock), engine.watch(queue, 'ready', () => this.#pause.wake())];
+    this.#leases = new Leases({ link, queue, ttlMs, report: this.#reportEngine, signal: this.#ended.signal });
+    this.#sweeper = new Sweeper(link, rules, reporting, this.#draining.signal);
+    this.#claiming = this.#claimAll().catch(
+      (error) => void (this.#draining.signal.aborted || this.#reportEngine(error)),
+    );
+  }
+
+  /** What it is doing now. */
+  status(): WorkerStatus {
+    const state = this.#ended.signal.aborted ? 'closed' : this.#draining.signal.aborted ? 'draining' : 'working';
+    return { state, ...this.#counts };
+  }
+
+  /**
+   * Takes no more jobs, and waits up to `drainMs` for those that run. The rest are aborted and handed back, which costs them no attempt.
+   * Twice is harmless.
+   */
+  close(): Promise<void> {
+    return (this.#closing ??= this.#close());
+  }
+
+  /** The same as {@link Worker.close}. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  async #close(): Promise<void> {
+    const { clock } = this.#link;
+    const closed = new ClosedError('the worker', { outcome: 'unknown' });
+    this.#draining.abort(closed);
+    const drained = this.#claiming.then(() => Promise.all(this.#runs.values()));
+    if ((await waitAtMost({ clock, timeoutMs: this.#drainMs }, drained)) === undefined) {
+      for (const run of this.#runs.keys()) run.abort(closed);
+      await waitAtMost({ clock, timeoutMs: 2 * GRACE_MS }, drained);
+    }
+    this.#ended.abort(closed);
+    await drained;
+    for (const release of this.#release) release();
+  }
+
+  async #claimAll(): Promise<void> {
+    const { clock, pollMs } = this.#link;
+    const { signal } = this.#draining;
+    for (;;) {
+      await new Promise<void>((resolve) => soon(clock, resolve)); // for all handlers that return in this turn
+      if (signal.aborted) return;
+      // A handler's place is free before its end is written, but only once.
+      const free = Math.min(this.#concurrency - this.#counts.running, 2 * this.#concurrency - this.#runs.size);
+      const waitMs = free > 0 ? await this.#claim(Math.min(free, MAX_BATCH)) : Infinity;
+      if (waitMs > 0) await this.#pause.wait(Math.min(waitMs, pollMs), signal);
+    }
+  }
+
+  /** Starts up to so many jobs, and says how long to wait before the next claim. */
+  async #claim(maxJobs: number): Promise<number> {
+    const link = this.#link;
+    const { clock, random, engine } = link;
+    const { name, limits } = this.#rules;
+    const [id, ttlMs] = [link.newId(), this.#ttlMs];
+    let sentAt: number | undefined;
+    const ask = (signal: AbortSignal): Promise<Claimed> => {
+      const isRepeat = sentAt !== undefined;
+      sentAt = clock.now();
+      return engine.claim(name, { id, isRepeat, maxJobs, ttlMs, limits }, { signal });
+    };
+    const { jobs, nextInMs } = await retryForever(
+      { ...BACK_OFF, clock, random, signal: this.#draining.signal },
+      () => link.attempt(this.#ended.signal, ask),
+      this.#reportEngine,
+    );
+    for (const job of jobs) {
+      const run = new Run(job, id, sentAt! + ttlMs);
+      this.#runs.set(run, this.#run(run, job.wasLost));
+    }
+    this.#hasMore = jobs.length === maxJobs || nextInMs === 0;
+    return jobs.length === maxJobs ? 0 : (nextInMs ?? Infinity);
+  }
+
+  async #run(run: Run, wasLost: boolean): Promise<void> {
+    const { queue, id, attempts } = run.stored;
+    this.#leases.hold(run);
+    this.#counts.running++;
+    const { ending, error } = await this.#attempt(run, wasLost);
+    run.ending = ending;
+    this.#counts.running--;
+    if (this.#hasMore) this.#pause.wake();
+    const holds = await this.#leases.write(run);
+    const isDead = holds && ending.type === 'dead';
+    const attempt = attempts - Number(isDead && ending.isUncounted === true);
+    if (!holds) this.#counts.lost++;
+    else if (ending.type !== 'retry') this.#counts[ending.type]++;
+    else if (ending.isUncounted !== true) this.#counts.retried++;
+    if (error !== undefined) this.#reportJob(error.thrown, { queue, id, attempt, isDead });
+    else if (!holds)
+      this.#reportJob(run.reason ?? leaseLost(id, 'its end was refused'), { queue, id, attempt, isDead });
+    this.#runs.delete(run);
+    this.#sweeper.noteFinished();
+    this.#pause.wake();
+  }
+
+  /** Runs the handler, unless the job must not start. Never rejects. */
+  async #attempt(run: Run, wasLost: boolean): Promise<Attempted> {
+    const { queue, id, attempts } = run.stored;
+    if (wasLost) {
+      const thrown = leaseLost(id, 'its worker died, froze or lost the engine');
+      if (attempts > this.#rules.maxAttempts)
+        return { ending: { type: 'dead', outcome: failureOf(thrown), isUncounted: true }, error: { thrown } };
+      this.#reportJob(thrown, { queue, id, attempt: attempts - 1, isDead: false });
+    }
+    // The answer to a claim may come after the lease is over.
+    if (this.#draining.signal.aborted || this.#link.clock.now() >= run.validUntil) return HANDED_BACK;
+    try {
+      const result = await this.#handle(run);
+      if (run.reason === undefined) return succeeded(result);
+    } catch (thrown) {
+      if (run.reason === undefined) return this.#failed(attempts, thrown);
+    }
+    return run.reason.code === 'closed' ? HANDED_BACK : this.#failed(attempts, run.reason);
+  }
+
+  /** What the handler returns. Once it is aborted, it is awaited only for a moment. */
+  async #handle(run: Run): Promise<unknown> {
+    const link = this.#link;
+    const { input: schema, timeoutMs } = this.#rules;
+    const { promise, resolve, reject } = deferred<unknown>();
+    const timers = [after(link.clock, timeoutMs, () => run.abort(tooLong(run.stored.id, timeoutMs)))];
+    let isOver = false;
+    void run.aborted.promise.then(() => isOver || timers.push(after(link.clock, GRACE_MS, () => resolve(undefined))));
+    parseInput(schema, run.stored.input)
+      .then((input) => this.#handler(run.jobWith(input, link, (run) => this.#leases.write(run))))
+      .then(resolve, reject);
+    try {
+      return await promise;
+    } finally {
+      isOver = true;
+      for (const cancel of timers) cancel();
+    }
+  }
+
+  #failed(attempts: number, thrown: unknown): Attempted {
+    const [outcome, error] = [failureOf(thrown), { thrown }];
+    const isFinal = causesOf(thrown).some((cause) => isQuorateError(cause, 'final'));
+    if (isFinal || attempts >= this.#rules.maxAttempts) return { ending: { type: 'dead', outcome }, error };
+    const delayMs = Math.max(backOffMs(this.#rules, attempts, this.#link.random), retryAfterOf(thrown) ?? 0);
+    return { ending: { type: 'retry', outcome, delayMs: Math.ceil(delayMs) }, error };
+  }
+}
+
+/** What came of an attempt. A handler may throw `undefined`. */
+interface Attempted {
+  readonly ending: Ending;
+  readonly error?: { readonly thrown: unknown };
+}
+
+const HANDED_BACK: Attempted = { ending: { type: 'retry', delayMs: 0, isUncounted: true } };
+
+/** The work is done, so a result that cannot be stored must not make it run again. */
+function succeeded(result: unknown): Attempted {
+  try {
+    const outcome = result === undefined ? '{}' : encode('the result', { result }, MAX_TEXT_BYTES);
+    return { ending: { type: 'done', outcome } };
+  } catch (thrown) {
+    return { ending: { type: 'done', outcome: failureOf(thrown) }, error: { thrown } };
+  }
+}
+
+function tooLong(id: string, timeoutMs: number): QuorateError {
+  const message = `the job ${id} took longer than ${timeoutMs} ms; raise timeoutMs of its queue, or split it`;
+  return new QuorateError('timeout', message, { outcome: 'unknown' });
+}
