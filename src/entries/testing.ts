@@ -17,6 +17,8 @@ export { productionCases, type ProductionSetup } from '../tools/testing/conforma
 export type { DisruptedPlace } from '../tools/testing/conformance/production-disruptions.js';
 export type { CountedPlace } from '../tools/testing/conformance/production-load.js';
 export { storeCases } from '../tools/testing/conformance/store.js';
+export type { JobEnginePlace } from '../tools/testing/conformance/job-bench.js';
+export { jobEngineCases, type JobEngineSetup } from '../tools/testing/conformance/job-engine.js';
 export { clockCases, type ClockSetup, type ClockSupports } from '../tools/testing/conformance/clock.js';
 export type { MachineInputs, MachineSetup } from '../tools/testing/conformance/machine-run.js';
 export { machineCases, type MachineSupports } from '../tools/testing/conformance/machine.js';

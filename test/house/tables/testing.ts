@@ -30,7 +30,7 @@ export default {
   'quorate/testing': {
     plain: `ConformanceError SimulatedDisk SimulationError VirtualClock always calmConditions canonicalText
       casRegisterModel clockCases defaultConditions defaultWeights defineModel eventually formatEvent
-      formatPath formatRecording journalCases keyValueModel lockModel machineCases parseKeyValueHistory
+      formatPath formatRecording jobEngineCases journalCases keyValueModel lockModel machineCases parseKeyValueHistory
       parseRecording queueModel raftReplayRules registerModel shrink sometimes storeCases transportCases`,
     rows: {
       checkLinearizability: { make: (more) => checkLinearizability([], registerModel(0), more) },

@@ -1,6 +1,6 @@
 import { ClosedError, type Clock } from '../../../src/entries/core.js';
 import type * as Seam from '../../../src/entries/jobs.js';
-import { MAX_BATCH, queueFull } from '../../../src/services/jobs/engine.js';
+import { MAX_ANSWER_BYTES, MAX_BATCH, queueFull } from '../../../src/services/jobs/engine.js';
 
 type Mutable<Value> = { -readonly [Name in keyof Value]: Value[Name] };
 
@@ -27,6 +27,19 @@ class QueueData {
 
 const isOpen = ({ job }: Row): boolean => job.state === 'waiting' || job.state === 'running';
 
+function bytesOf(item: object): number {
+  return Object.values(item).reduce(
+    (sum: number, text) => sum + (typeof text === 'string' ? Buffer.byteLength(text) : 0),
+    0,
+  );
+}
+
+/** The items up to the one that passes the limit on answers. */
+function fitting<Item extends object>(items: readonly Item[]): Item[] {
+  let room = MAX_ANSWER_BYTES;
+  return items.filter((item) => room >= 0 && Number.isFinite((room -= bytesOf(item))));
+}
+
 /** The plainest engine: it scans everything for each call. What real engines are compared with, and what tests of workers run on. */
 export class ModelEngine implements Seam.JobEngine {
   readonly name = 'the model';
@@ -42,6 +55,10 @@ export class ModelEngine implements Seam.JobEngine {
   }
 
   async add(jobs: readonly Seam.NewJob[]) {
+    return this.#add(jobs);
+  }
+
+  #add(jobs: readonly Seam.NewJob[]) {
     const seen = new Set<string>();
     const isNew = jobs.map(
       ({ queue, id }) => !this.#queue(queue).rows.has(id) && seen.size < seen.add(`${queue}/${id}`).size,
@@ -89,7 +106,8 @@ export class ModelEngine implements Seam.JobEngine {
     children?.jobs.forEach((child, index) => this.#insert(child, { row, index }));
     row.order = this.#order++;
     this.#queue(queue).rows.set(id, row);
-    this.#free(queue, 1);
+    if (key === null) row.freeSince = now;
+    else this.#free(queue, 1);
   }
 
   /** Notes which jobs their keys let start, and returns those that wait. */
@@ -126,13 +144,14 @@ export class ModelEngine implements Seam.JobEngine {
         ),
       );
     const jobs: Seam.Claimed['jobs'][number][] = [];
+    let room = MAX_ANSWER_BYTES;
     while (!isPaused) {
       const waiting = this.#free(queue, keyConcurrency).sort(
         (a, b) => b.job.priority - a.job.priority || sinceOf(a) - sinceOf(b),
       );
       const candidates = [...running(), ...(running().length < concurrency ? waiting : [])];
       const row = candidates.find((row) => allowedAt(row) <= now + 0.001);
-      if (row === undefined || jobs.length === claim.maxJobs) {
+      if (row === undefined || jobs.length === claim.maxJobs || room < 0) {
         const nextInMs = Math.max(0, Math.ceil(Math.min(...candidates.map(allowedAt)) - now));
         return { jobs, nextInMs: nextInMs === Infinity ? null : nextInMs };
       }
@@ -142,6 +161,7 @@ export class ModelEngine implements Seam.JobEngine {
       Object.assign(row, { hasStarted: true, claim: claim.id, leaseUntil: now + claim.ttlMs });
       Object.assign(row.job, { state: 'running', attempts: row.job.attempts + 1, token: row.job.token + 1 });
       jobs.push({ ...row.job, wasLost });
+      room -= bytesOf(row.job);
     }
     return { jobs, nextInMs: null };
   }
@@ -168,7 +188,7 @@ export class ModelEngine implements Seam.JobEngine {
     const { job, parent } = row;
     Object.assign(job, { state: state === 'removed' ? 'dead' : state, finishedAt: this.#now });
     row.order = this.#order++;
-    this.#free(job.queue, 1);
+    if (job.key !== null) this.#free(job.queue, 1);
     if (parent === null) return;
     parent.row.outcomes[parent.index] = { state, outcome: state === 'removed' ? null : job.outcome };
     if (parent.row.outcomes.filter(Boolean).length === parent.row.job.children) parent.row.job.runAt ??= this.#now;
@@ -186,12 +206,17 @@ export class ModelEngine implements Seam.JobEngine {
 
   async list(queue: string, { state, after, limit }: Parameters<Seam.JobEngine['list']>[1]) {
     const rows = this.#rows(queue).filter(({ job, order }) => job.state === state && order < Number(after ?? Infinity));
-    const page = rows.reverse().slice(0, limit);
-    return { jobs: page.map(({ job }) => ({ ...job })), next: rows.length > limit ? String(page.at(-1)!.order) : null };
+    const jobs = fitting(
+      rows
+        .reverse()
+        .slice(0, limit)
+        .map(({ job }) => ({ ...job })),
+    );
+    return { jobs, next: rows.length > jobs.length ? String(rows[jobs.length - 1]!.order) : null };
   }
 
   async childOutcomes(queue: string, id: string, from: number) {
-    return (this.#queue(queue).rows.get(id)?.outcomes.slice(from) ?? []) as Seam.ChildOutcome[];
+    return fitting((this.#queue(queue).rows.get(id)?.outcomes.slice(from) ?? []) as Seam.ChildOutcome[]);
   }
 
   async counts(queue: string) {
@@ -255,11 +280,8 @@ export class ModelEngine implements Seam.JobEngine {
     const { schedules } = this.#queue(queue);
     const set = (text: string | null) => (text === null ? schedules.delete(name) : schedules.set(name, text));
     if ((schedules.get(name) ?? null) !== expected) return false;
+    this.#add(jobs);
     set(text);
-    await this.add(jobs).catch((error: unknown) => {
-      set(expected);
-      throw error;
-    });
     return true;
   }
 
@@ -292,4 +314,14 @@ export class ModelEngine implements Seam.JobEngine {
     for (const wake of this.#watchers) wake();
     return value;
   }
+}
+
+/** An engine with some members replaced. */
+export function overlay(engine: Seam.JobEngine, changes: Partial<Seam.JobEngine>): Seam.JobEngine {
+  return new Proxy(engine, {
+    get(_, name: keyof Seam.JobEngine) {
+      const member = changes[name] ?? engine[name];
+      return typeof member === 'function' ? member.bind(engine) : member;
+    },
+  });
 }

@@ -1,0 +1,173 @@
+import type { Clock } from '../../../base/core/clock.js';
+import { pause } from '../../../base/waiting/index.js';
+import type {
+  Claim,
+  Claimed,
+  JobEngine,
+  JobLimits,
+  JobState,
+  NewJob,
+  Settlement,
+  StoredJob,
+} from '../../../services/jobs/engine.js';
+import { holds, same, type ConformanceCase } from './case.js';
+
+/** What the engines of one case share. Other queues may be there. */
+export interface JobEnginePlace {
+  /** Connects an engine. Each case opens two. */
+  open(): JobEngine | Promise<JobEngine>;
+  /** Removes the place; its engines are closed. @defaultValue nothing is left */
+  remove?(): void | Promise<void>;
+}
+
+/** Makes a case of a function that gets its bench. */
+export type JobTest = (name: string, run: (bench: JobBench) => Promise<void>) => ConformanceCase;
+
+/** A claimed job, with the id of its claim. */
+export type Held = Claimed['jobs'][number] & { readonly claim: string };
+
+/** A time that passes in no case. */
+export const HOUR = 3_600_000;
+/** A time that cases wait for. */
+export const SHORT_MS = 40;
+
+/** Jobs by their id, or by what differs from a plain one. */
+export type Drafts = readonly (string | (Partial<NewJob> & { readonly id: string }))[];
+type Without<Union, Name extends string> = Union extends unknown ? Omit<Union, Name> : never;
+
+/** Two engines on the same data, and a queue that nobody has used. Short cuts call `engine`, unless they are given another. */
+export class JobBench {
+  #claims = 0;
+
+  constructor(
+    readonly engine: JobEngine,
+    readonly other: JobEngine,
+    readonly queue: string,
+    private readonly waiting: { readonly clock: Clock; readonly patienceMs: number },
+  ) {}
+
+  /** The same engines with another new queue. */
+  beside(suffix: string): JobBench {
+    return new JobBench(this.engine, this.other, this.queue + suffix, this.waiting);
+  }
+
+  jobs(...drafts: Drafts): NewJob[] {
+    const defaults = { key: null, priority: 0, input: '', meta: '', delayMs: 0, runAt: 0, children: null };
+    return drafts.map((draft) => ({
+      ...defaults,
+      queue: this.queue,
+      maxJobs: 1_000_000,
+      ...(typeof draft === 'string' ? { id: draft } : draft),
+    }));
+  }
+
+  add(...drafts: Drafts): Promise<readonly boolean[]> {
+    return this.engine.add(this.jobs(...drafts));
+  }
+
+  /** One claim. */
+  async claim(given: Partial<Claim> = {}, engine = this.engine): Promise<{ jobs: Held[]; nextInMs: number | null }> {
+    const id = `${this.queue}-${this.#claims++}`;
+    const claim = { id, isRepeat: false, maxJobs: 100, ttlMs: HOUR, limits: {}, ...given };
+    const { jobs, nextInMs } = await engine.claim(this.queue, claim);
+    holds(jobs.length <= claim.maxJobs, `a claim to give at most ${claim.maxJobs} jobs`, jobs.length);
+    return { jobs: jobs.map((job) => ({ ...job, claim: claim.id })), nextInMs };
+  }
+
+  /** Claims until it has so many jobs. */
+  async take(count: number, given: Partial<Claim> = {}): Promise<Held[]> {
+    const held: Held[] = [];
+    await this.until(`claims to give ${count} jobs`, async () => {
+      const { jobs } = await this.claim({ ...given, maxJobs: Math.min(1000, count - held.length) });
+      return held.push(...jobs) === count;
+    });
+    return held;
+  }
+
+  /** Claims one job, which must be this one. */
+  async next(id: string, given: Partial<Claim> = {}): Promise<Held> {
+    const [job] = await this.take(1, given);
+    same('the job that starts next', job!.id, id);
+    return job!;
+  }
+
+  /** Claims these jobs, and sees that there are no more. */
+  async only(ids: readonly string[], limits: JobLimits = {}): Promise<Held[]> {
+    const held = await this.take(ids.length, { limits });
+    same('the jobs that start', idsOf(held).sort(), [...ids].sort());
+    await this.none(limits);
+    return ids.map((id) => held.find((job) => job.id === id)!);
+  }
+
+  /** Sees that no job starts. @param withinMs - by when time lets one start */
+  async none(limits: JobLimits = {}, withinMs?: number): Promise<void> {
+    const { jobs, nextInMs } = await this.claim({ limits }, this.other);
+    same('the jobs of a claim when none may start', idsOf(jobs), []);
+    if (withinMs === undefined) return;
+    holds(nextInMs !== null && nextInMs >= 0 && nextInMs <= withinMs, `nextInMs of at most ${withinMs}`, nextInMs);
+  }
+
+  async settle({ id, claim }: Held, what: Without<Settlement, 'id' | 'claim'>): Promise<boolean | undefined> {
+    return (await this.other.settle(this.queue, [{ id, claim, ...what }]))[0];
+  }
+
+  async finish(held: readonly Held[], type: 'done' | 'dead' = 'done', engine = this.engine): Promise<void> {
+    const settlements = held.map(({ id, claim }) => ({ id, claim, type }));
+    const answers = await engine.settle(this.queue, settlements);
+    same(`the answers to ${type}`, answers, new Array(held.length).fill(true));
+  }
+
+  /** Sees that a job has these fields. */
+  async has(id: string, expected: Partial<StoredJob>): Promise<StoredJob> {
+    const job = await this.other.get(this.queue, id);
+    holds(job !== null, `the job ${id} to be there`);
+    fits(`the job ${id}`, job, expected);
+    return job;
+  }
+
+  async pages(state: JobState, limit: number): Promise<(readonly StoredJob[])[]> {
+    const pages = [];
+    let after: string | null = null;
+    do {
+      const { jobs, next }: Awaited<ReturnType<JobEngine['list']>> = await this.other.list(this.queue, {
+        state,
+        after,
+        limit,
+      });
+      holds(jobs.length <= limit, `a page of at most ${limit} jobs`, jobs.length);
+      holds(pages.push(jobs) < 100, 'a list to end');
+      after = next;
+    } while (after !== null);
+    return pages;
+  }
+
+  /** The time of the engine. */
+  async now(): Promise<number> {
+    return (await this.engine.schedules(this.queue, null)).now;
+  }
+
+  /** Waits until the engine's clock is more than this ahead. */
+  async pass(ms = 1): Promise<void> {
+    const from = await this.now();
+    await this.until("the engine's clock to go on", async () => (await this.now()) > from + ms);
+  }
+
+  async until(expected: string, isSo: () => boolean | Promise<boolean>): Promise<void> {
+    const { clock, patienceMs } = this.waiting;
+    const deadline = clock.now() + patienceMs;
+    for (let looks = 1; !(await isSo()); looks++) {
+      holds(clock.now() < deadline, expected);
+      await pause(clock, Math.min(looks, 50));
+    }
+  }
+}
+
+/** Refuses unless the value has these fields. */
+export function fits<Value extends object>(what: string, value: Value, expected: Partial<Value>): void {
+  same(what, Object.fromEntries(Object.keys(expected).map((name) => [name, value[name as keyof Value]])), expected);
+}
+
+export const idsOf = (jobs: readonly { readonly id: string }[]): string[] => jobs.map(({ id }) => id);
+
+/** The ids `0`, `1` and so on. */
+export const numbers = (length: number): string[] => Array.from({ length }, (_, at) => String(at));

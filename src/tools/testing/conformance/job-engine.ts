@@ -1,0 +1,47 @@
+import type { Clock } from '../../../base/core/clock.js';
+import { checkNumber } from '../../../base/core/options.js';
+import { checkClock, systemLabel } from '../../../base/core/system.js';
+import type { JobEngine } from '../../../services/jobs/engine.js';
+import { bounded, type ConformanceCase } from './case.js';
+import { JobBench, type JobEnginePlace, type JobTest } from './job-bench.js';
+import { claimCases } from './job-claims.js';
+import { dataCases } from './job-data.js';
+import { operatingCases } from './job-operating.js';
+import { raceCases } from './job-races.js';
+
+/** How {@link jobEngineCases} makes engines. */
+export interface JobEngineSetup {
+  /** Makes a place for each case. It may be the same each time, since each case has queues of its own. */
+  place(): JobEnginePlace | Promise<JobEnginePlace>;
+  /** What the cases wait by. Run a `VirtualClock` yourself until the case ends. @defaultValue the platform's */
+  readonly clock?: Clock;
+  /** How long a case may take. It waits half as long for any one thing. @defaultValue 60000 */
+  readonly timeoutMs?: number;
+}
+
+/**
+ * What every `JobEngine` must do, as cases for any test runner. They need a server that works, and leave their queues behind.
+ *
+ * @throws InvalidOptionError
+ */
+export function jobEngineCases(setup: JobEngineSetup): readonly ConformanceCase[] {
+  const timeoutMs = checkNumber('timeoutMs', setup.timeoutMs ?? 60_000, { min: 1, integer: false });
+  const waiting = { clock: checkClock(setup.clock), patienceMs: timeoutMs / 2 };
+  const test: JobTest = (name, run) => ({
+    name,
+    run: () =>
+      bounded(timeoutMs, async () => {
+        const place = await setup.place();
+        const engines: JobEngine[] = [];
+        try {
+          while (engines.length < 2) engines.push(await place.open());
+          const queue = `kit${systemLabel().slice(0, 16)}`;
+          await run(new JobBench(engines[0]!, engines[1]!, queue, waiting));
+        } finally {
+          await Promise.allSettled(engines.map((engine) => engine.close()));
+          await place.remove?.();
+        }
+      }),
+  });
+  return [dataCases, claimCases, operatingCases, raceCases].flatMap((cases) => cases(test));
+}

@@ -1,0 +1,79 @@
+import { describe, expect, it } from 'vitest';
+import type { JobEngine } from '../../../src/entries/jobs.js';
+import { jobEngineCases, VirtualClock } from '../../../src/entries/testing.js';
+import { failureOf, runCases } from '../../tools/testing/conformance/run-cases.js';
+import { drive } from './drive.js';
+import { ModelEngine, overlay } from './model-engine.js';
+
+type Flaw = (model: JobEngine) => Partial<JobEngine>;
+
+function casesOf(flaw: Flaw = () => ({})) {
+  const clock = new VirtualClock(0, 1.8e12);
+  const place = () => {
+    const model = new ModelEngine(clock);
+    const engine = overlay(model, flaw(model));
+    return { open: () => engine };
+  };
+  return jobEngineCases({ place, clock }).map(({ name, run }) => ({
+    name,
+    run: () => drive(clock, run(), name.includes('wakes') ? 500 : 10),
+  }));
+}
+
+describe('the model', () => runCases(casesOf()));
+
+const FLAWS: readonly (readonly [string, RegExp, Flaw])[] = [
+  [
+    'ignores case',
+    /odd texts/,
+    (m) => ({ add: (jobs) => m.add(jobs.map((job) => ({ ...job, id: job.id.toLowerCase() }))) }),
+  ],
+  ['trims ids', /odd texts/, (m) => ({ get: async (queue, id) => m.get(queue, id.trimEnd()) })],
+  [
+    'cuts inputs',
+    /1 MiB/,
+    (m) => ({ add: (jobs) => m.add(jobs.map((job) => ({ ...job, input: job.input.slice(0, 65_535) }))) }),
+  ],
+  [
+    'ignores priorities',
+    /by priority/,
+    (m) => ({ add: (jobs) => m.add(jobs.map((job) => ({ ...job, priority: 0 }))) }),
+  ],
+  [
+    'adds a part',
+    /maxJobs, and/,
+    (m) => ({ add: async (jobs) => (await Promise.all(jobs.map((job) => m.add([job])))).flat() }),
+  ],
+  [
+    'claims again on a repeat',
+    /repeated claim/,
+    (m) => ({ claim: (queue, claim) => m.claim(queue, { ...claim, isRepeat: false }) }),
+  ],
+  [
+    'never says when to come back',
+    /before its time/,
+    (m) => ({ claim: async (queue, claim) => ({ ...(await m.claim(queue, claim)), nextInMs: null }) }),
+  ],
+  [
+    'says that all holds',
+    /refuses its former worker/,
+    (m) => ({ settle: async (queue, all) => (await m.settle(queue, all)).map(() => true) }),
+  ],
+  ['wakes only at first', /wakes workers/, () => ({ watch: (_queue, _topic, wake) => (wake(), () => {}) })],
+  [
+    'counts running jobs before it claims',
+    /than concurrency to claims/,
+    (m) => ({
+      async claim(queue, { limits: { concurrency = Infinity, ...limits }, ...claim }) {
+        const maxJobs = Math.min(claim.maxJobs, concurrency - (await m.counts(queue)).running);
+        return m.claim(queue, { ...claim, maxJobs, limits });
+      },
+    }),
+  ],
+];
+
+it.each(FLAWS)('catches an engine that %s', async (_, pattern, flaw) => {
+  const cases = casesOf(flaw);
+  const { name } = cases.find(({ name }) => pattern.test(name))!;
+  expect(await failureOf(cases, name)).not.toMatch(/never settled/);
+});
