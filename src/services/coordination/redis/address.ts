@@ -14,13 +14,31 @@ export interface RedisAddress {
   sentinelUrlsOf(host: string): readonly string[];
 }
 
-/** Users that are given beside the url. */
-export interface RedisUsers {
+/** Where Redis is, and who logs in. */
+export interface RedisAccess {
+  /**
+   * Where the servers are. `rediss` in place of `redis` turns on TLS.
+   *
+   * - One server: `redis://user:password@host:6379/0`
+   * - Sentinel: `redis+sentinel://user:password@host:26379,host:26379/name/0`
+   * - Cluster: `redis+cluster://user:password@host:6379,host:6379`
+   */
+  readonly url: string;
+  /** The name of the user, if the url has none. @defaultValue the default user */
   readonly username?: string;
+  /** The password of the user, if the url has none. @defaultValue none */
   readonly password?: string;
+  /** The name of the user at the sentinels. @defaultValue their default user */
   readonly sentinelUsername?: string;
+  /** The password at the sentinels. @defaultValue sentinels that ask for one get user and password of the primary */
   readonly sentinelPassword?: string;
 }
+
+/** The keys of {@link RedisAccess}. */
+export const ACCESS_KEYS = 'url username password sentinelUsername sentinelPassword';
+
+/** Users that are given beside the url. */
+export type RedisUsers = Omit<RedisAccess, 'url'>;
 
 const SEVERAL = /^(rediss?)\+(sentinel|cluster):\/\/([^/?#]*@)?([^/?#@]+)(\/[^?#@]*)?(?:\?([^#]*))?$/;
 const HOST = /^([\w.-]+|\[[\da-f:.]+\])(:\d{1,5})?$/i;
@@ -93,8 +111,8 @@ export function hostOf(host: string, port: string | number, asked = ''): string 
 }
 
 /** What the keys of a store begin with in a cluster, where they must share a slot. @throws InvalidOptionError */
-export function withHashTag(keyPrefix: string): string {
+export function withHashTag(keyPrefix: string, option = 'keyPrefix'): string {
   if (/^[^{]*\{[^}]+\}/.test(keyPrefix)) return keyPrefix;
   if (!/[{}]/.test(keyPrefix)) return `${keyPrefix}{${keyPrefix || 'quorate'}}`; // rights for the prefix still apply
-  throw new InvalidOptionError('keyPrefix', keyPrefix, 'without braces, or with a hash tag such as {shop}:');
+  throw new InvalidOptionError(option, keyPrefix, 'without braces, or with a hash tag such as {shop}:');
 }

@@ -1,30 +1,14 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
-import { notLoaded } from '../../../base/core/optional-package.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { warn } from '../../../base/core/report.js';
 import { checkServerOptions, SERVER_KEYS, startStore, type ServerStoreOptions } from '../server.js';
 import type { CoordinationStore } from '../store.js';
-import { readAddress, withHashTag } from './address.js';
+import { ACCESS_KEYS, readAddress, withHashTag, type RedisAccess } from './address.js';
+import { loadRedis } from './connection.js';
 import { RedisEngine } from './engine.js';
 
 /** Options of {@link connectRedis}. */
-export interface RedisOptions extends ServerStoreOptions {
-  /**
-   * Where the servers are. `rediss` in place of `redis` turns on TLS.
-   *
-   * - One server: `redis://user:password@host:6379/0`
-   * - Sentinel: `redis+sentinel://user:password@host:26379,host:26379/name/0`
-   * - Cluster: `redis+cluster://user:password@host:6379,host:6379`
-   */
-  readonly url: string;
-  /** The name of the user, if the url has none. @defaultValue the default user */
-  readonly username?: string;
-  /** The password of the user, if the url has none. @defaultValue none */
-  readonly password?: string;
-  /** The name of the user at the sentinels. @defaultValue their default user */
-  readonly sentinelUsername?: string;
-  /** The password at the sentinels. @defaultValue sentinels that ask for one get user and password of the primary */
-  readonly sentinelPassword?: string;
+export interface RedisOptions extends RedisAccess, ServerStoreOptions {
   /**
    * What the names of all keys in Redis begin with. Stores with different ones have nothing in common. In a cluster a hash tag is
    * appended, unless it has one.
@@ -52,17 +36,18 @@ export interface RedisOptions extends ServerStoreOptions {
  */
 export async function connectRedis(options: RedisOptions): Promise<CoordinationStore> {
   const { url, keyPrefix = 'quorate:', pollMs = 1000 } = checkOptions('options', options);
-  checkOptionKeys(
-    'connectRedis',
-    options,
-    `url username password sentinelUsername sentinelPassword keyPrefix pollMs ${SERVER_KEYS}`,
-  );
+  checkOptionKeys('connectRedis', options, `${ACCESS_KEYS} keyPrefix pollMs ${SERVER_KEYS}`);
   const settings = checkServerOptions(options);
   if (typeof keyPrefix !== 'string') throw new InvalidOptionError('keyPrefix', keyPrefix, 'a text');
   const address = readAddress(url, options);
   const prefix = address.kind === 'cluster' ? withHashTag(keyPrefix) : keyPrefix;
   checkNumber('pollMs', pollMs, { min: 1 });
-  const engine = new RedisEngine(await loadRedis(), { ...settings, address, keyPrefix: prefix, pollMs });
+  const engine = new RedisEngine(await loadRedis('coordination on Redis'), {
+    ...settings,
+    address,
+    keyPrefix: prefix,
+    pollMs,
+  });
   return startStore(engine, options, async () => {
     await engine.look();
     const policy = await engine.evictionPolicy();
@@ -70,12 +55,4 @@ export async function connectRedis(options: RedisOptions): Promise<CoordinationS
     const what = `Redis has maxmemory-policy ${policy}, so it throws away locks and entries when it is full`;
     warn(options, 'unsafe-setting', `${what}; set it to noeviction`);
   });
-}
-
-async function loadRedis(): Promise<ConstructorParameters<typeof RedisEngine>[0]> {
-  try {
-    return (await import('ioredis')).default.default; // early versions of ioredis 5 lack the name Redis
-  } catch (cause) {
-    throw notLoaded('ioredis', 'coordination on Redis', cause);
-  }
 }

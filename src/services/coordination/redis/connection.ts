@@ -1,16 +1,35 @@
 import type { Redis } from 'ioredis';
 import type { Clock } from '../../../base/core/clock.js';
 import { isQuorateError } from '../../../base/core/errors.js';
+import { notLoaded } from '../../../base/core/optional-package.js';
 import type { Report } from '../../../base/core/report.js';
 import { onAbort, unlessAborted } from '../../../base/waiting/index.js';
 import { urlError } from '../checks.js';
 import { unavailableError } from '../errors.js';
 import type { ServerSettings } from '../server.js';
 import { storeError } from './errors.js';
-import { KEYS, SCRIPT } from './script.js';
 
 /** The client of the package `ioredis`. */
 export type RedisClient = typeof Redis;
+
+/** @param purpose - such as `jobs on Redis` @throws QuorateError with code `missing-package` */
+export async function loadRedis(purpose: string): Promise<RedisClient> {
+  try {
+    return (await import('ioredis')).default.default; // early versions of ioredis 5 lack the name Redis
+  } catch (cause) {
+    throw notLoaded('ioredis', purpose, cause);
+  }
+}
+
+/** What all connections of an engine are made with. */
+export interface DialOptions extends ServerSettings {
+  /** The one script of the engine. */
+  readonly lua: string;
+  /** Its keys. The first is also the name of its channel. */
+  readonly keys: readonly string[];
+  /** Whether the process may end while connections are open. */
+  readonly letsProcessEnd?: boolean;
+}
 
 /** Connects to one server. The connection lasts until the signal aborts. @throws QuorateError with outcome `failed` */
 export type Dial = (url: string, signal: AbortSignal) => Promise<Redis>;
@@ -18,8 +37,8 @@ export type Dial = (url: string, signal: AbortSignal) => Promise<Redis>;
 /** How long the system waits before it asks whether a silent server is there, in milliseconds. */
 const KEEP_ALIVE_MS = 10_000;
 
-/** Makes the {@link Dial} of a store. */
-export function createDial(Client: RedisClient, { tls, report }: ServerSettings): Dial {
+/** Makes the {@link Dial} of an engine. */
+export function createDial(Client: RedisClient, { tls, report, lua, keys, letsProcessEnd }: DialOptions): Dial {
   const newClient = (url: string): Redis => {
     try {
       return new Client(url, {
@@ -33,7 +52,7 @@ export function createDial(Client: RedisClient, { tls, report }: ServerSettings)
         disconnectTimeout: 0,
         enableReadyCheck: false, // it needs a right that many users lack
         keepAlive: KEEP_ALIVE_MS,
-        scripts: { quorate: { lua: SCRIPT, numberOfKeys: KEYS.length } },
+        scripts: { quorate: { lua, numberOfKeys: keys.length } },
       });
     } catch {
       throw urlError(url, 'redis'); // the cause has the password in it
@@ -51,6 +70,7 @@ export function createDial(Client: RedisClient, { tls, report }: ServerSettings)
     });
     await client.connect().catch((error: unknown) => void (failure ??= error));
     isReady = failure === null;
+    if (isReady && letsProcessEnd === true) client.stream.unref();
     if (isReady) return client;
     client.disconnect(); // it would go on in database 0 when the server refuses that of the url
     throw storeError(failure, 'failed');
@@ -112,6 +132,8 @@ export interface SubscriptionOptions {
   readonly open: (signal: AbortSignal) => Promise<Redis>;
   readonly channels: readonly string[];
   readonly take: (message: string) => void;
+  /** Is called when listening begins and when it ends: messages may have been missed. */
+  readonly onGap?: (() => void) | undefined;
   readonly report: Report;
 }
 
@@ -130,12 +152,16 @@ export class Subscription {
 
   /** Subscribes, unless it has, or has just tried to. */
   keep(): void {
-    const { clock, open, channels, take, report } = this.#options;
+    const { clock, open, channels, take, onGap = () => {}, report } = this.#options;
     if (this.#connection?.takesCalls === true || clock.now() < this.#nextAt) return;
     this.#nextAt = clock.now() + AFTER_LOSS_MS;
     const connection = (this.#connection = new Connection(open));
     connection
-      .run(undefined, (client) => client.on('message', (_, message) => take(message)).subscribe(...channels))
+      .run(undefined, async (client) => {
+        await client.on('message', (_, message) => take(message)).subscribe(...channels);
+        client.once('end', onGap);
+        onGap();
+      })
       .catch((error: unknown) => {
         connection.close();
         if (isQuorateError(error, 'unavailable')) return; // calls tell of that

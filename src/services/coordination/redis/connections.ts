@@ -2,28 +2,28 @@ import type { Redis } from 'ioredis';
 import { Buffer } from 'node:buffer';
 import { QuorateError } from '../../../base/core/errors.js';
 import { retryTemporary } from '../../../base/waiting/index.js';
-import type { ServerSettings } from '../server.js';
+import { unlessRefused } from '../errors.js';
 import type { RedisAddress } from './address.js';
 import { Cluster, redirectOf } from './cluster.js';
-import { Connection, createDial, Subscription, type Dial, type RedisClient } from './connection.js';
+import { Connection, createDial, Subscription, type Dial, type DialOptions, type RedisClient } from './connection.js';
 import { wordsOf } from './errors.js';
-import { KEYS } from './script.js';
 import { requirePrimary, Sentinels } from './sentinels.js';
 
-/** What an operation of the script gives. */
-export type RedisReply = readonly (Uint8Array | null)[];
-
 /** How {@link RedisConnections} connect. */
-export interface RedisConnectionsOptions extends ServerSettings {
+export interface RedisConnectionsOptions extends DialOptions {
   readonly address: RedisAddress;
-  readonly keyPrefix: string;
   readonly hint: (message: string) => void;
+  /** Is called when hints may have been missed. */
+  readonly onGap?: () => void;
 }
 
 /** The script as a command of the client, which sends it again to a server that has lost it. */
-interface WithScript {
-  quorateBuffer(...args: (string | Buffer)[]): Promise<RedisReply>;
-}
+type WithScript = Record<
+  'quorate' | 'quorateBuffer',
+  (args: readonly (string | number | Buffer)[]) => Promise<unknown>
+>;
+
+type Send = (client: Redis) => Promise<unknown>;
 
 /** Refusals that say that nothing was done, and that pass in a moment. */
 const PASSING = /^(MOVED|ASK|TRYAGAIN|LOADING) /;
@@ -38,7 +38,6 @@ const DEMOTED = /^(READONLY|MASTERDOWN|CLUSTERDOWN) /;
 export class RedisConnections {
   readonly #options: RedisConnectionsOptions;
   readonly #dial: Dial;
-  readonly #keys: readonly string[];
   readonly #sentinels: Sentinels | null;
   readonly #cluster: Cluster | null;
   readonly #hints: Subscription;
@@ -52,24 +51,28 @@ export class RedisConnections {
   #isOpen = true;
 
   constructor(Client: RedisClient, options: RedisConnectionsOptions) {
-    const { address, keyPrefix, clock, report, hint } = options;
+    const { address, keys, clock, report, hint, onGap } = options;
     const dial = createDial(Client, options);
     this.#options = options;
     this.#dial = dial;
-    this.#keys = KEYS.map((key) => keyPrefix + key);
     const onFailover = (host: string): void => this.#follow(host);
     this.#sentinels = address.kind === 'sentinel' ? new Sentinels({ address, dial, clock, report, onFailover }) : null;
-    this.#cluster = address.kind === 'cluster' ? new Cluster(address, dial, this.#keys[0]!) : null;
+    this.#cluster = address.kind === 'cluster' ? new Cluster(address, dial, keys[0]!) : null;
     const open = (signal: AbortSignal): Promise<Redis> => dial(address.urlOf(this.#host), signal);
-    this.#hints = new Subscription({ clock, report, open, channels: [this.#keys[0]!], take: hint });
+    this.#hints = new Subscription({ clock, report, open, channels: [keys[0]!], take: hint, onGap });
   }
 
-  /** Runs an operation of the script. It is sent again only after a refusal. @throws QuorateError as of `CoordinationStore` */
-  run(args: readonly (string | Uint8Array)[], signal: AbortSignal): Promise<RedisReply> {
-    const { address, clock, callTimeoutMs, random } = this.#options;
-    const buffers = args.map((arg) => (typeof arg === 'string' ? arg : Buffer.from(arg)));
-    const send = (client: Redis): Promise<RedisReply> =>
-      (client as unknown as WithScript).quorateBuffer(...this.#keys, ...buffers);
+  /**
+   * Runs an operation of the script. It is sent again only after a refusal.
+   *
+   * @param form - of the strings in the reply
+   * @throws QuorateError as of `CoordinationStore`
+   */
+  run(args: readonly (string | number | Uint8Array)[], form: 'text' | 'bytes', signal: AbortSignal): Promise<unknown> {
+    const { address, keys, clock, callTimeoutMs, random } = this.#options;
+    const all = [...keys, ...args.map((arg) => (typeof arg === 'object' ? Buffer.from(arg) : arg))];
+    const send: Send = (client) =>
+      (client as unknown as WithScript)[form === 'text' ? 'quorate' : 'quorateBuffer'](all);
     const giveUpAt = clock.now() + callTimeoutMs / 2; // the refusal says more than a timeout would
     const mayRetry = (error: unknown): boolean => {
       const words = wordsOf(error);
@@ -79,12 +82,19 @@ export class RedisConnections {
     return retryTemporary(pauses, () => this.#attempt(signal, send), mayRetry);
   }
 
-  /** A section of what the primary says about itself. */
-  info(section: string, signal: AbortSignal): Promise<string> {
-    return this.#primary().run(signal, (client) => client.info(section));
+  /** A section of what the primary says about itself; `''` if the user may not ask. */
+  async info(section: string, signal: AbortSignal): Promise<string> {
+    const asking = this.#primary().run(signal, (client) => client.info(section));
+    return (await unlessRefused('unauthorized', unlessRefused('wrong-server', asking))) ?? '';
   }
 
-  async #attempt(signal: AbortSignal, send: (client: Redis) => Promise<RedisReply>): Promise<RedisReply> {
+  /** The policy by which a full server would throw away keys that never expire; `null` for none, or if the user may not ask. */
+  async evictionPolicy(signal: AbortSignal): Promise<string | null> {
+    const info = await this.info('memory', signal);
+    return /^maxmemory:0\b/m.test(info) ? null : (/^maxmemory_policy:(allkeys\S+)/m.exec(info)?.[1] ?? null);
+  }
+
+  async #attempt(signal: AbortSignal, send: Send): Promise<unknown> {
     this.#sentinels?.listen();
     const connection = this.#primary();
     try {
@@ -103,11 +113,7 @@ export class RedisConnections {
     }
   }
 
-  #sendToImporting(
-    host: string,
-    signal: AbortSignal,
-    send: (client: Redis) => Promise<RedisReply>,
-  ): Promise<RedisReply> {
+  #sendToImporting(host: string, signal: AbortSignal, send: Send): Promise<unknown> {
     if (this.#importing?.host !== host || !this.#importing.connection.takesCalls) {
       this.#importing?.connection.close();
       this.#importing = { host, connection: new Connection((until) => this.#open(host, until)) };

@@ -4,13 +4,17 @@ import { newIdentity } from '../../../io/driver/group.js';
 import { EngineCalls } from '../engine-calls.js';
 import type { EngineSession, PutConditions, StoreEngine, WriteConditions } from '../engine.js';
 import { decoder, StoredEntry, type Entry } from '../entry.js';
-import { requireWritten, unlessRefused } from '../errors.js';
+import { requireWritten } from '../errors.js';
 import { Lookout } from '../lookout.js';
 import type { ServerSettings } from '../server.js';
 import { USUAL_CAPS, type Enqueued, type Listing, type StoreCapabilities } from '../store.js';
 import type { RedisAddress } from './address.js';
 import type { RedisClient } from './connection.js';
-import { RedisConnections, type RedisReply } from './connections.js';
+import { RedisConnections } from './connections.js';
+import { KEYS, SCRIPT } from './script.js';
+
+/** What an operation of the script gives. */
+type RedisReply = readonly (Uint8Array | null)[];
 
 /** What a {@link RedisEngine} is made with. */
 export interface RedisEngineOptions extends ServerSettings {
@@ -37,15 +41,20 @@ export class RedisEngine implements StoreEngine {
   readonly #lookout: Lookout;
 
   constructor(Redis: RedisClient, options: RedisEngineOptions) {
-    const { clock, callTimeoutMs, pollMs } = options;
+    const { clock, callTimeoutMs, keyPrefix, pollMs } = options;
     this.clock = clock;
-    this.#connections = new RedisConnections(Redis, { ...options, hint: (message) => this.#lookout.hint(message) });
+    this.#connections = new RedisConnections(Redis, {
+      ...options,
+      lua: SCRIPT,
+      keys: KEYS.map((key) => keyPrefix + key),
+      hint: (message) => this.#lookout.hint(message),
+    });
     this.#calls = new EngineCalls({ engine: this.name, clock, timeoutMs: callTimeoutMs });
     this.#lookout = new Lookout({ clock, pollMs, look: () => this.look() });
   }
 
   #run(signal: AbortSignal | undefined, ...args: readonly (string | Uint8Array)[]): Promise<RedisReply> {
-    return this.#calls.run(signal, (until) => this.#connections.run(args, until));
+    return this.#calls.run(signal, (until) => this.#connections.run(args, 'bytes', until) as Promise<RedisReply>);
   }
 
   /** The revision of the last change. */
@@ -54,11 +63,8 @@ export class RedisEngine implements StoreEngine {
     return BigInt(textOf(revision));
   }
 
-  /** The policy by which a full server would throw away the keys of the store; `null` for none, or if the user may not ask. */
-  async evictionPolicy(): Promise<string | null> {
-    const asking = this.#calls.run(undefined, (until) => this.#connections.info('memory', until));
-    const info = (await unlessRefused('unauthorized', unlessRefused('wrong-server', asking))) ?? '';
-    return /^maxmemory:0\b/m.test(info) ? null : (/^maxmemory_policy:(allkeys\S+)/m.exec(info)?.[1] ?? null);
+  evictionPolicy(): Promise<string | null> {
+    return this.#calls.run(undefined, (until) => this.#connections.evictionPolicy(until));
   }
 
   async openSession(ttlMs: number, signal?: AbortSignal): Promise<EngineSession> {

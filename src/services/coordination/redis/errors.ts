@@ -8,7 +8,7 @@ const KINDS: readonly (readonly [RegExp, string, string])[] = [
   [/^NOPERM|^ERR (The user executing the script|ACL failure)/, 'unauthorized', 'give the user this right'],
   [/^CROSSSLOT|^ERR SELECT is not allowed/, 'wrong-server', 'use redis+cluster:// for a cluster, without a database'],
   [/^ERR This instance has cluster support disabled/, 'wrong-server', 'use redis:// for a single server'],
-  [/^(ERR .*)?WRONGTYPE/, 'wrong-server', 'another program uses these keys; choose another keyPrefix'],
+  [/^(ERR .*)?WRONGTYPE/, 'wrong-server', 'another program uses these keys; choose another prefix for the keys'],
   [/^ERR (DB index|invalid DB index)/, 'wrong-server', 'check the database in the url'],
   [
     /^ERR unknown (sub)?command|^ERR Protocol error|RESP type|reply type byte/i,
