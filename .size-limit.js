@@ -61,6 +61,8 @@ const budgets = {
   './coordination/redis': 19_800,
   './coordination/nats': 20_700,
   './coordination/postgres': 19_500,
+  './jobs/embedded': 115_000,
+  './jobs/node': 150_000,
   './jobs': 30_000,
   './sql': 13_000,
   './transaction': 72_300,

@@ -25,6 +25,7 @@ export * as host from './entries/host.js';
 export * as sessions from './entries/host/sessions.js';
 export * as id from './entries/id.js';
 export * as jobs from './entries/jobs.js';
+export * as jobsEmbedded from './entries/jobs/embedded.js';
 export * as membership from './entries/membership.js';
 export * as merge from './entries/merge.js';
 export * as mergeReplica from './entries/merge/replica.js';

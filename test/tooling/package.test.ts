@@ -16,6 +16,7 @@ const needNode = [
   'quorate/health/node',
   'quorate/http/node',
   'quorate/inspect/node',
+  'quorate/jobs/node',
   'quorate/state/node',
   'quorate/membership/node',
   'quorate/transport/tcp',

@@ -1,0 +1,14 @@
+/**
+ * The embedded engine of `quorate/jobs` anywhere: in memory for tests, or as a member or a client on a transport of yours.
+ *
+ * @module jobs/embedded
+ */
+export { memoryJobs } from '../../services/jobs/embedded/memory.js';
+export { openJobsClient, openJobsReplica } from '../../services/jobs/embedded/replica.js';
+export type {
+  ClientJobs,
+  JobsClientOptions,
+  JobsReplicaOptions,
+  MemberJobs,
+} from '../../services/jobs/embedded/replica.js';
+export type { JobsLimits } from '../../services/jobs/embedded/state.js';

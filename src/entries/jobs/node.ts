@@ -1,0 +1,9 @@
+/**
+ * Queues that need no server, on Node.js: a member with `openJobs`, a client with `connectJobs`. `stopOnSignals` closes queues of any
+ * engine when the process is asked to end.
+ *
+ * @module jobs/node
+ */
+export { connectJobs, openJobs } from '../../services/jobs/node/member.js';
+export type { ConnectJobsOptions, OpenJobsOptions } from '../../services/jobs/node/member.js';
+export { stopOnSignals } from '../../base/waiting/shutdown.js';

@@ -1,0 +1,129 @@
+import { MAX_ANSWER_BYTES, MAX_BATCH, type Claim, type JobLimits, type JobRate } from '../engine.js';
+import { bytesOf, heads, sentJob, type SentJob } from './read.js';
+import { named, rowAt, tallyOf, TOP_PRIORITY, within, type Readable, type Row } from './rows.js';
+import type { Write } from './write.js';
+
+/** How long the workers whose leases ended while no member led have to come back, in milliseconds: longer than they pause between attempts. */
+export const GRACE_MS = 2500;
+
+/** What a claim goes by. */
+export interface Terms {
+  readonly queue: string;
+  readonly limits: JobLimits;
+  /** Since when the cluster has its leader. */
+  readonly ledSince: number;
+}
+
+/** Starts jobs, and returns them with their size. */
+export function claimJobs(write: Write, terms: Terms, claim: Claim): { jobs: SentJob[]; bytes: number } {
+  const { state, now } = write;
+  const { queue } = terms;
+  const until = now + claim.ttlMs;
+  const taken = { jobs: [] as SentJob[], bytes: 0 };
+  const take = ({ number }: Row): void => {
+    taken.jobs.push(sentJob(state, number));
+    taken.bytes += bytesOf(taken.jobs.at(-1)!);
+  };
+  for (const number of claim.isRepeat ? [...state.leases.values(within(queue))] : []) {
+    const row = rowAt(state, number);
+    if (row.claim !== claim.id) continue;
+    write.move(row, 'running', until);
+    take(row);
+  }
+  if (taken.jobs.length > 0 || tallyOf(state, queue).isPaused) return taken;
+  const { rate } = terms.limits;
+  const hasRoom = (): boolean =>
+    taken.jobs.length < claim.maxJobs && taken.bytes <= MAX_ANSWER_BYTES && waitMs(state, queue, rate) === 0;
+  startJobs(write, terms, hasRoom, (row) => {
+    const next = write.start(row, claim.id, until);
+    spend(write, queue, rate);
+    if (row.key !== null) spend(write, named(queue, row.key), terms.limits.keyRate);
+    take(row);
+    return next;
+  });
+  return taken;
+}
+
+/** Picks jobs while there is room. @param start - returns a job that has become ready by it */
+function startJobs(write: Write, terms: Terms, hasRoom: () => boolean, start: (row: Row) => Row | undefined): void {
+  const { state, now } = write;
+  const { queue, limits } = terms;
+  const { concurrency = Infinity, keyConcurrency = 1 } = limits;
+  const tally = write.tally(queue);
+  if (tally.keyConcurrency !== keyConcurrency) {
+    tally.keyConcurrency = keyConcurrency;
+    for (const line of state.started.keys(within(queue))) write.advance(queue, line.slice(queue.length + 1));
+  }
+  for (const number of state.leases.values(within(queue))) {
+    const row = rowAt(state, number);
+    if (row.at! > now || !hasRoom()) break;
+    if (lostInMs(state, terms, row) === 0) start(row);
+  }
+  let [priority, postponed] = [TOP_PRIORITY, 0];
+  while (tally.running < concurrency && postponed < MAX_BATCH && hasRoom()) {
+    const row = firstDue(state, queue, priority);
+    if (row === undefined) return;
+    const delayMs = keyWaitMs(state, terms, row);
+    priority = row.priority;
+    if (delayMs === 0) {
+      priority = Math.max(priority, start(row)?.priority ?? priority);
+    } else {
+      write.move(row, 'waiting', now + delayMs); // so that no claim meets it until its key has room
+      postponed++;
+    }
+  }
+}
+
+function firstDue(state: Readable, queue: string, priority: number): Row | undefined {
+  for (const row of heads(state, queue, priority)) if (row.at! <= state.context.time) return row;
+  return undefined;
+}
+
+/** When a claim has something to do, unless the queue changes. 0: now. `null`: never. */
+export function nextInMs(state: Readable, terms: Terms): number | null {
+  const { queue, limits } = terms;
+  const { concurrency = Infinity, keyConcurrency = 1 } = limits;
+  const { time } = state.context;
+  const tally = tallyOf(state, queue);
+  if (tally.isPaused) return null;
+  let soonest = Infinity;
+  for (const number of state.leases.values(within(queue))) {
+    const row = rowAt(state, number);
+    soonest = Math.min(soonest, row.at! > time ? row.at! - time : lostInMs(state, terms, row));
+    if (soonest === 0 || row.at! > time) break;
+  }
+  if (tally.waiting > 0 && tally.running < concurrency) {
+    if (tally.keyConcurrency !== keyConcurrency) soonest = 0;
+    for (const { at } of heads(state, queue)) if ((soonest = Math.min(soonest, at! - time)) <= 0) break;
+  }
+  return soonest === Infinity ? null : Math.max(soonest, waitMs(state, queue, limits.rate));
+}
+
+/** When a job whose lease has ended can start again. */
+function lostInMs(state: Readable, terms: Terms, row: Row): number {
+  const graceMs = row.at! <= terms.ledSince ? terms.ledSince + GRACE_MS - state.context.time : 0;
+  return Math.max(graceMs, keyWaitMs(state, terms, row));
+}
+
+function keyWaitMs(state: Readable, { queue, limits }: Terms, { key }: Row): number {
+  return key === null ? 0 : waitMs(state, named(queue, key), limits.keyRate);
+}
+
+/** When a bucket has room for one start. */
+function waitMs(state: Readable, bucket: string, rate: JobRate | undefined): number {
+  if (rate === undefined) return 0;
+  const stepMs = rate.windowMs / rate.limit;
+  return Math.max(0, Math.ceil(fillMs(state, bucket) + stepMs * 0.999 - rate.windowMs)); // sums of steps are not exact
+}
+
+function fillMs({ buckets, context }: Readable, bucket: string): number {
+  const [at, ms] = buckets.get(bucket) ?? [0, 0];
+  return Math.max(0, ms - (context.time - at));
+}
+
+function spend({ state, now }: Write, bucket: string, rate: JobRate | undefined): void {
+  if (rate === undefined) return;
+  const ms = fillMs(state, bucket) + rate.windowMs / rate.limit;
+  // At a whole second, so that one entry of the log removes many.
+  state.buckets.set(bucket, [now, ms], { expiresAt: Math.ceil((now + ms + 1) / 1000) * 1000 });
+}

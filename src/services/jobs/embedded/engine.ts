@@ -1,0 +1,165 @@
+import type { Cancel, Clock } from '../../../base/core/clock.js';
+import { isTemporary } from '../../../base/core/error-meaning.js';
+import { ClosedError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
+import { pauseInBackground } from '../../../base/waiting/index.js';
+import type { CallOptions } from '../../../io/requests/call-options.js';
+import type { Calls } from '../../../replication/state/define.js';
+import type * as Seam from '../engine.js';
+import { receivedJob, type SweepRule } from './read.js';
+import type { JobsState } from './state.js';
+
+type Topic = 'ready' | 'finished';
+
+/** How an engine reaches its state: as a member, as a client, or in memory. */
+export interface JobsAccess {
+  with(settings: CallOptions): Calls<JobsState>;
+  watch(query: 'news', args: readonly [string, Topic], options: CallOptions): AsyncIterable<unknown>;
+  close(): Promise<void>;
+}
+
+/** A new session mends these. */
+const OF_SESSIONS: readonly string[] = ['session-expired', 'already-answered', 'too-many-sessions'];
+
+/** The pause after a watch has failed, in milliseconds. */
+const REWATCH_MS = 1000;
+
+/** The engine whose queues are a replicated state. */
+export class EmbeddedEngine implements Seam.JobEngine {
+  readonly name = 'the embedded engine';
+  readonly caps = { wakes: true, transactions: false, exactMaxJobs: true };
+  readonly #access: JobsAccess;
+  readonly #clock: Clock;
+  readonly #watches = new Set<AbortController>();
+  /** The queues whose next claim will probably get a job. The claim of another asks first, which writes nothing. */
+  readonly #promising = new Set<string>();
+  #closing: Promise<void> | undefined;
+
+  constructor(access: JobsAccess, clock: Clock) {
+    this.#access = access;
+    this.#clock = clock;
+  }
+
+  add(jobs: readonly Seam.NewJob[], options?: CallOptions) {
+    return this.#call(options, (state) => state.add(jobs));
+  }
+
+  claim(queue: string, claim: Seam.Claim, options?: CallOptions): Promise<Seam.Claimed> {
+    return this.#call(options, async (state) => {
+      if (!this.#promising.delete(queue) && !claim.isRepeat) {
+        const nextInMs = await state.nextInMs(queue, claim.limits);
+        if (nextInMs !== 0) return { jobs: [], nextInMs };
+      }
+      const result = await state.claim(queue, claim);
+      if (result.nextInMs === 0) this.#promising.add(queue);
+      const sent = 'jobs' in result ? result.jobs : await state.claimed(claim.id, result.numbers).catch(afterCommand);
+      const jobs = sent.map(receivedJob).map(([job, wasLost]) => Object.assign(job, { wasLost }));
+      return { jobs, nextInMs: result.nextInMs };
+    });
+  }
+
+  settle(queue: string, settlements: readonly Seam.Settlement[], options?: CallOptions) {
+    return this.#call(options, (state) => state.settle(queue, settlements));
+  }
+
+  async get(queue: string, id: string, options?: CallOptions) {
+    const sent = await this.#call(options, (state) => state.get(queue, id));
+    return sent && receivedJob(sent)[0];
+  }
+
+  states(queue: string, ids: readonly string[], options?: CallOptions) {
+    return this.#call(options, (state) => state.states(queue, ids));
+  }
+
+  async list(queue: string, page: Parameters<Seam.JobEngine['list']>[1], options?: CallOptions) {
+    for (let { after } = page; ;) {
+      const { jobs, next } = await this.#call(options, (state) => state.page(queue, page.state, after, page.limit));
+      if (jobs.length > 0 || next === null) return { jobs: jobs.map((sent) => receivedJob(sent)[0]), next };
+      after = next;
+    }
+  }
+
+  childOutcomes(queue: string, id: string, from: number, options?: CallOptions) {
+    return this.#call(options, (state) => state.childOutcomes(queue, id, from));
+  }
+
+  counts(queue: string, options?: CallOptions) {
+    return this.#call(options, (state) => state.counts(queue));
+  }
+
+  queues(options?: CallOptions) {
+    return this.#call(options, (state) => state.queues());
+  }
+
+  setPaused(queue: string, isPaused: boolean, options?: CallOptions) {
+    return this.#call(options, (state) => state.setPaused(queue, isPaused));
+  }
+
+  retry(queue: string, ids: readonly string[], options?: CallOptions) {
+    return this.#call(options, (state) => state.retry(queue, ids));
+  }
+
+  remove(queue: string, ids: readonly string[], options?: CallOptions) {
+    return this.#call(options, (state) => state.remove(queue, ids));
+  }
+
+  sweep(queue: string, rule: SweepRule, options?: CallOptions) {
+    return this.#call(options, async (state) =>
+      (await state.hasOutdated(queue, rule)) ? state.sweep(queue, rule) : 0,
+    );
+  }
+
+  schedules(queue: string, name: string | null, options?: CallOptions) {
+    return this.#call(options, (state) => state.schedules(queue, name));
+  }
+
+  changeSchedule(queue: string, change: Seam.ScheduleChange, options?: CallOptions) {
+    return this.#call(options, (state) => state.changeSchedule(queue, change));
+  }
+
+  watch(queue: string, topic: Topic, wake: () => void): Cancel {
+    const watch = new AbortController();
+    if (this.#closing !== undefined) return () => {};
+    this.#watches.add(watch);
+    void this.#follow(queue, topic, wake, watch.signal);
+    return () => void (this.#watches.delete(watch), watch.abort());
+  }
+
+  async #follow(queue: string, topic: Topic, wake: () => void, signal: AbortSignal): Promise<void> {
+    while (!signal.aborted) {
+      try {
+        let isNews = false;
+        for await (const _ of this.#access.watch('news', [queue, topic], { signal })) {
+          if (isNews && topic === 'ready') this.#promising.add(queue);
+          isNews = true;
+          if (!signal.aborted) wake();
+        }
+      } catch {
+        // Whoever watches also asks now and then, and learns of the trouble there.
+      }
+      await pauseInBackground(this.#clock, REWATCH_MS, signal);
+    }
+  }
+
+  close(): Promise<void> {
+    for (const watch of this.#watches) watch.abort();
+    return (this.#closing ??= this.#access.close());
+  }
+
+  async #call<Result>(options: CallOptions = {}, call: (state: Calls<JobsState>) => Promise<Result>): Promise<Result> {
+    const { signal } = options;
+    if (this.#closing !== undefined) throw new ClosedError(this.name);
+    try {
+      return await call(this.#access.with({ signal }));
+    } catch (error) {
+      if (!isQuorateError(error) || error === signal?.reason || error.code === 'timeout') throw error;
+      const passes = OF_SESSIONS.includes(error.code) || isTemporary(error);
+      throw passes ? new QuorateError('unavailable', error.message, { cause: error, outcome: error.outcome }) : error;
+    }
+  }
+}
+
+/** The error of a query that follows a command which was applied. */
+function afterCommand(error: unknown): never {
+  if (!isQuorateError(error) || error.outcome === 'unknown') throw error;
+  throw new QuorateError(error.code, error.message, { cause: error, outcome: 'unknown' });
+}

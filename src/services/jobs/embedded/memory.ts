@@ -1,0 +1,79 @@
+import type { Clock } from '../../../base/core/clock.js';
+import { checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
+import { checkClock } from '../../../base/core/system.js';
+import { deferred, unlessAborted } from '../../../base/waiting/index.js';
+import type { CallOptions } from '../../../io/requests/call-options.js';
+import { valueOf } from '../../../replication/state/call-result.js';
+import type { Calls } from '../../../replication/state/define.js';
+import { Store } from '../../../replication/state/store.js';
+import { Jobs } from '../jobs.js';
+import { JOBS_KEYS, type JobsOptions } from '../link.js';
+import { EmbeddedEngine, type JobsAccess } from './engine.js';
+import { jobsState, type JobsLimits, type JobsState } from './state.js';
+
+/**
+ * Queues in the memory of this process, for tests: the embedded engine without files and sockets. With a `VirtualClock` as `clock`,
+ * delays, retries and schedules take no time.
+ *
+ * @throws InvalidOptionError
+ */
+export function memoryJobs(options: JobsOptions & JobsLimits = {}): Jobs {
+  checkOptionKeys('memoryJobs', checkOptions('options', options), `${JOBS_KEYS} maxBytes`);
+  const clock = checkClock(options.clock);
+  const access = new MemoryAccess(jobsState(pickOptions(options, 'maxBytes')), clock);
+  return new Jobs(new EmbeddedEngine(access, clock), pickOptions(options, JOBS_KEYS));
+}
+
+/** Runs the functions of the state at once, without a log. */
+export class MemoryAccess implements JobsAccess {
+  readonly store: Store;
+  readonly #clock: Clock;
+  readonly #calls: Record<string, (...args: unknown[]) => Promise<unknown>> = {};
+  #changed = deferred();
+  #index = 0;
+  #time = 0;
+
+  constructor(state: JobsState, clock: Clock) {
+    this.store = new Store(state, null);
+    this.store.agenda.isAvailable = true;
+    this.#clock = clock;
+    for (const name of Object.keys(state.commands)) this.#calls[name] = async (...args) => this.#run(name, args);
+    for (const name of Object.keys(state.queries)) this.#calls[name] = async (...args) => this.#query(name, args);
+  }
+
+  with({ signal }: CallOptions): Calls<JobsState> {
+    signal?.throwIfAborted();
+    return this.#calls as Calls<JobsState>;
+  }
+
+  async *watch(query: string, args: readonly unknown[], { signal }: CallOptions): AsyncGenerator<unknown> {
+    for (let last: unknown; ;) {
+      const changed = this.#changed.promise;
+      const answer = this.#query(query, args);
+      if (answer !== last) yield (last = answer);
+      await unlessAborted(changed, signal);
+    }
+  }
+
+  async close(): Promise<void> {}
+
+  #run(name: string, args: readonly unknown[]): unknown {
+    const { agenda, changes } = this.store;
+    const time = this.#now();
+    while (agenda.next !== undefined && agenda.next[0] <= time) changes.during(() => agenda.takeNext());
+    const result = this.store.run({ name, args }, ++this.#index, time);
+    changes.keep();
+    this.#changed.resolve();
+    this.#changed = deferred();
+    return valueOf(result);
+  }
+
+  #query(name: string, args: readonly unknown[]): unknown {
+    return valueOf(this.store.query({ name, args }, { time: this.#now() }));
+  }
+
+  /** It never goes back. */
+  #now(): number {
+    return (this.#time = Math.max(this.#time, Math.floor(this.#clock.wall())));
+  }
+}

@@ -1,0 +1,98 @@
+import { checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
+import { checkClock } from '../../../base/core/system.js';
+import { CLIENT_KEYS, openClient, type ClientOptions, type StateClient } from '../../../replication/state/client.js';
+import { clusterCallsOf, type ClusterCalls } from '../../../replication/state/cluster/calls.js';
+import { openReplica, REPLICA_KEYS, type Replica, type ReplicaOptions } from '../../../replication/state/replica.js';
+import type { WithoutState } from '../../coordination/embedded/replica.js';
+import { Jobs } from '../jobs.js';
+import { JOBS_KEYS, type JobsOptions } from '../link.js';
+import { EmbeddedEngine } from './engine.js';
+import { jobsState, type JobsLimits, type JobsState } from './state.js';
+
+/** The group of the queues, so that another state can use the same transport and journal. */
+export const GROUP = 'jobs';
+
+/** Options of {@link openJobsReplica}: those of `openReplica` without a state, and those of `Jobs`. */
+export type JobsReplicaOptions = WithoutState<ReplicaOptions> & JobsOptions & JobsLimits;
+
+/** Options of {@link openJobsClient}: those of `openClient` without a state, and those of `Jobs`. */
+export type JobsClientOptions = Omit<ClientOptions, 'state'> & JobsOptions;
+
+/** Queues in a process that is a member of their cluster. Closing them drains the workers, and then stops the member. */
+export interface MemberJobs extends Jobs {
+  /** For operators, `inspect` and metrics. */
+  readonly member: ClusterCalls & Pick<Replica, 'node' | 'transport' | 'journal' | 'status' | 'ready' | 'serve'>;
+}
+
+/** Queues in a process that is a client of their cluster. */
+export interface ClientJobs<Cluster = ClusterCalls> extends Jobs {
+  /** For operators. */
+  readonly cluster: Cluster;
+}
+
+/**
+ * Opens a member that keeps queues, on a transport and a journal of yours. With Node.js `openJobs` of `quorate/jobs/node` opens those, too.
+ *
+ * @throws whatever `openReplica` throws
+ */
+export async function openJobsReplica(options: JobsReplicaOptions): Promise<MemberJobs> {
+  checkOptionKeys('openJobsReplica', checkOptions('options', options), `${REPLICA_KEYS} ${JOBS_KEYS} maxBytes`);
+  const known = pickOptions(options, REPLICA_KEYS);
+  return openMemberJobs(options, (state) => openReplica({ group: GROUP, ...known, state }));
+}
+
+/**
+ * Opens a client of the members that keep queues, on a transport of yours. With Node.js `connectJobs` of `quorate/jobs/node` opens that, too.
+ *
+ * @throws whatever `openClient` throws
+ */
+export function openJobsClient(options: JobsClientOptions): ClientJobs {
+  const keys = `${CLIENT_KEYS} transport members` as const;
+  checkOptionKeys('openJobsClient', checkOptions('options', options), `${keys} ${JOBS_KEYS}`);
+  const client = openClient({ group: GROUP, ...pickOptions(options, keys), state: jobsState() });
+  return clientJobs(client, clusterCallsOf(client), options);
+}
+
+/** The queues on a replica that a function opens. */
+export async function openMemberJobs(
+  options: JobsOptions & JobsLimits,
+  open: (state: JobsState) => Promise<Replica<JobsState>>,
+): Promise<MemberJobs> {
+  const clock = checkClock(options.clock);
+  let ledSince = clock.now();
+  const replica = await open(
+    jobsState({ ...pickOptions(options, 'maxBytes'), ledForMs: () => clock.now() - ledSince }),
+  );
+  ledSince = clock.now();
+  replica.node.on('leader', () => (ledSince = clock.now()));
+  const { node, transport, journal, watch } = replica;
+  const access = { with: replica.with.bind(replica), watch, close: () => replica.stop() };
+  const member = {
+    ...clusterCallsOf(replica),
+    ...{ node, transport, journal },
+    status: replica.status.bind(replica),
+    ready: replica.ready.bind(replica),
+    serve: replica.serve.bind(replica),
+  };
+  try {
+    return Object.assign(new Jobs(new EmbeddedEngine(access, clock), pickOptions(options, JOBS_KEYS)), { member });
+  } catch (error) {
+    await replica.close();
+    throw error;
+  }
+}
+
+/** The queues that a client reaches. */
+export function clientJobs<Cluster>(
+  client: StateClient<JobsState>,
+  cluster: Cluster,
+  options: JobsOptions,
+): ClientJobs<Cluster> {
+  const engine = new EmbeddedEngine(client, checkClock(options.clock));
+  try {
+    return Object.assign(new Jobs(engine, pickOptions(options, JOBS_KEYS)), { cluster });
+  } catch (error) {
+    void client.close();
+    throw error;
+  }
+}

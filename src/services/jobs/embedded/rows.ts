@@ -1,0 +1,181 @@
+import { counter } from '../../../replication/state/collections/counter.js';
+import type { Range } from '../../../replication/state/collections/keys.js';
+import { map } from '../../../replication/state/collections/map.js';
+import { orderedMap, type OrderedMapReader } from '../../../replication/state/collections/ordered-map.js';
+import type { CommandState, QueryState } from '../../../replication/state/define.js';
+import type { ChildOutcome, JobState } from '../engine.js';
+
+/*
+ * A job has a number that no other has had. Rows and the keys of indexes are texts, which take half the memory of tuples. Each key
+ * begins with its queue, and NUL ends the names in it.
+ */
+export const collections = {
+  queues: orderedMap<string, Tally>(),
+  /** The number of each job, by its id. */
+  numbers: orderedMap<string, number>(),
+  /** See {@link pack}. */
+  rows: orderedMap<number, string>(),
+  // The texts of jobs stand apart, so that the log does not get them again with each change of a row.
+  input: orderedMap<number, string>(),
+  meta: orderedMap<number, string>(),
+  progress: orderedMap<number, string>(),
+  checkpoint: orderedMap<number, string>(),
+  outcome: orderedMap<number, string>(),
+  /** The jobs that wait for nothing but a worker or a time: by priority, then by the time from which they can start. */
+  ready: orderedMap<string, number>(),
+  /** How many of these can start at a later time, by that time. Times that have passed are forgotten by and by. */
+  delays: orderedMap<string, number>(),
+  /** Running jobs, by the end of their lease. */
+  leases: orderedMap<string, number>(),
+  /** Done and dead jobs, in the order in which they ended. */
+  finished: orderedMap<string, number>(),
+  /** The jobs of each key that have not started, in order. Only the first can be in `ready`. */
+  lines: orderedMap<string, number>(),
+  /** How many jobs of a key have started and not finished, if any have. */
+  started: orderedMap<string, number>(),
+  /** Of queues and keys with a rate: when a job last started, and how long it then took to fill. They expire when they are full. */
+  buckets: map<string, readonly [at: number, fillMs: number]>(),
+  children: orderedMap<[parent: number, index: number], ChildOutcome>(),
+  schedules: orderedMap<string, string>(),
+  /** Gives numbers and places in orders. */
+  sequence: counter(),
+  /** How many queues were forgotten since they were empty. */
+  forgotten: counter(),
+  /** What counts for `maxBytes`. */
+  bytes: counter(),
+};
+
+export type Readable = QueryState<typeof collections>;
+export type Writable = CommandState<typeof collections>;
+
+/** What is known of a queue as a whole. */
+export interface Tally extends Record<JobState, number> {
+  /** The sum of its `delays`. */
+  delayed: number;
+  schedules: number;
+  isPaused: boolean;
+  /** That of the last claim. It decides which keys have a job in `ready`. */
+  keyConcurrency: number;
+  /** The last command that gave a reason to wake those who watch this topic. */
+  ready: number;
+  finished: number;
+}
+
+export const UNUSED: Readonly<Tally> = {
+  ...{ waiting: 0, running: 0, done: 0, dead: 0, delayed: 0, schedules: 0 },
+  ...{ isPaused: false, keyConcurrency: 1, ready: 0, finished: 0 },
+};
+
+export const TEXTS = ['input', 'meta', 'progress', 'checkpoint', 'outcome'] as const;
+
+/** A job without its texts. */
+export interface Row {
+  readonly number: number;
+  readonly queue: string;
+  readonly id: string;
+  readonly key: string | null;
+  readonly priority: number;
+  readonly addedAt: number;
+  state: JobState;
+  /** Its place in the order of adding, or of finishing. */
+  order: number;
+  runAt: number | null;
+  /** From when it can start, until when it has its lease, or when it finished. `null` while its key or its children hold it up. */
+  at: number | null;
+  /** The last claim since it was added or an operator retried it. */
+  claim: string | null;
+  attempts: number;
+  token: number;
+  wasLost: boolean;
+  readonly children: number;
+  openChildren: number;
+  readonly parent: readonly [parent: number, index: number] | null;
+}
+
+const STATES = ['waiting', 'running', 'done', 'dead'] as const;
+
+/** The end of a packed row that has not started, and has neither children nor a parent. It is left out. */
+const FRESH = [null, 0, 0, false, 0, 0, null] as const;
+
+/** As JSON, with times and the order as differences, which are short. */
+export function pack(row: Row): string {
+  const { number, addedAt, runAt, at } = row;
+  const times = [addedAt, runAt === null ? null : runAt - addedAt, at === null ? null : at - addedAt];
+  const always = [row.queue, row.id, row.key, row.priority, STATES.indexOf(row.state), row.order - number, ...times];
+  const rest = [row.claim, row.attempts, row.token, row.wasLost, row.children, row.openChildren, row.parent];
+  return JSON.stringify(rest.every((value, index) => value === FRESH[index]) ? always : [...always, rest]);
+}
+
+type Packed = [string, string, string | null, number, number, number, number, number | null, number | null, Rest?];
+type Rest = readonly [string | null, number, number, boolean, number, number, Row['parent']];
+
+export function unpack(number: number, text: string): Row {
+  const [queue, id, key, priority, state, order, addedAt, runAt, at, rest = FRESH] = JSON.parse(text) as Packed;
+  const [claim, attempts, token, wasLost, children, openChildren, parent] = rest;
+  return {
+    number,
+    queue,
+    id,
+    key,
+    priority,
+    addedAt,
+    state: STATES[state]!,
+    order: number + order,
+    runAt: runAt === null ? null : addedAt + runAt,
+    at: at === null ? null : addedAt + at,
+    claim,
+    attempts,
+    token,
+    wasLost,
+    children,
+    openChildren,
+    parent,
+  };
+}
+
+/** The row of a job that is there. */
+export function rowAt({ rows }: Readable, number: number): Row {
+  return unpack(number, rows.get(number)!);
+}
+
+export function rowOf(state: Readable, queue: string, id: string): Row | undefined {
+  const number = state.numbers.get(named(queue, id));
+  return number === undefined ? undefined : rowAt(state, number);
+}
+
+/** The row that is first in a range of an index. */
+export function firstRow(state: Readable, index: OrderedMapReader<string, number>, range: Range<string>) {
+  for (const [, number] of index.entries(range)) return rowAt(state, number);
+  return undefined;
+}
+
+export function tallyOf({ queues }: Readable, queue: string): Readonly<Tally> {
+  return queues.get(queue) ?? UNUSED;
+}
+
+/** The key of something in a queue. */
+export function named(queue: string, name: string): string {
+  return `${queue}\0${name}`;
+}
+
+/** The keys of a queue or of a line, from a name on. */
+export function within(queue: string, from = ''): { from: string; to: string } {
+  return { from: named(queue, from), to: `${queue}\x01` };
+}
+
+/** Eight characters that sort as whole numbers below 2^48 do. */
+export function digits(number: number): string {
+  const [high, low] = [Math.floor(number / 2 ** 24), number % 2 ** 24];
+  return String.fromCharCode(
+    ...[48 + (high >> 18), 48 + ((high >> 12) & 63), 48 + ((high >> 6) & 63), 48 + (high & 63)],
+    ...[48 + (low >> 18), 48 + ((low >> 12) & 63), 48 + ((low >> 6) & 63), 48 + (low & 63)],
+  );
+}
+
+export const TOP_PRIORITY = 1000;
+
+/** Two characters that sort higher priorities first. */
+export function rank(priority: number): string {
+  const place = TOP_PRIORITY - priority;
+  return String.fromCharCode(48 + (place >> 6), 48 + (place & 63));
+}

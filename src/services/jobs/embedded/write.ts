@@ -1,0 +1,286 @@
+import { MAX_BATCH, queueFull, type ChildOutcome, type NewJob, type Settlement } from '../engine.js';
+import {
+  digits,
+  firstRow,
+  named,
+  pack,
+  rank,
+  rowAt,
+  tallyOf,
+  TEXTS,
+  within,
+  type Row,
+  type Tally,
+  type Writable,
+} from './rows.js';
+
+/** What a job, a schedule or a bucket takes in memory besides its texts, roughly. */
+export const ENTRY_BYTES = 300;
+
+/** The changes of one command. It keeps rows, indexes and counts in step. */
+export class Write {
+  readonly state: Writable;
+  readonly now: number;
+  /** How many bytes it has added; below 0 if it has freed some. */
+  growth = 0;
+  readonly #tallies = new Map<string, Tally>();
+
+  constructor(state: Writable) {
+    this.state = state;
+    this.now = state.context.time;
+  }
+
+  /** The tally of a queue, to be changed in place. */
+  tally(queue: string): Tally {
+    let tally = this.#tallies.get(queue);
+    if (tally === undefined) this.#tallies.set(queue, (tally = { ...tallyOf(this.state, queue) }));
+    return tally;
+  }
+
+  /** Wakes those who watch a topic of a queue. */
+  wake(queue: string, topic: 'ready' | 'finished'): void {
+    this.tally(queue)[topic] = this.state.context.index;
+  }
+
+  /** Ends the command. */
+  commit(): void {
+    const { queues, forgotten, bytes } = this.state;
+    for (const [queue, tally] of this.#tallies) {
+      if (tally.delayed > 0) this.#forgetDelays(queue, tally);
+      const { waiting, running, done, dead, delayed, schedules, isPaused } = tally;
+      if (waiting + running + done + dead + delayed + schedules > 0 || isPaused) queues.set(queue, tally);
+      else if (queues.delete(queue)) forgotten.add();
+    }
+    if (this.growth !== 0) bytes.add(this.growth);
+  }
+
+  #forgetDelays(queue: string, tally: Tally): void {
+    const { delays } = this.state;
+    let left = MAX_BATCH;
+    for (const [key, count] of delays.entries({ from: named(queue, ''), to: named(queue, digits(this.now + 1)) })) {
+      delays.delete(key);
+      tally.delayed -= count;
+      if (--left === 0) return;
+    }
+  }
+
+  /** Adds a job whose id is new, after its children. @throws QuorateError with code `queue-full` */
+  add(job: NewJob, parent: Row['parent'] = null): void {
+    const { queue, id, key, priority, maxJobs } = job;
+    const { now, state } = this;
+    const number = state.sequence.add();
+    const children = job.children?.jobs ?? [];
+    children.forEach((child, index) => this.add(child, [number, index]));
+    const tally = this.tally(queue);
+    if (++tally.waiting + tally.running > maxJobs) throw queueFull(queue, maxJobs);
+    state.numbers.set(named(queue, id), number);
+    this.growth += ENTRY_BYTES + id.length + 2 * (key?.length ?? 0);
+    this.#setText('input', number, job.input);
+    if (job.meta !== '') this.#setText('meta', number, job.meta);
+    this.#enqueue({
+      number,
+      queue,
+      id,
+      key,
+      priority,
+      addedAt: now,
+      state: 'waiting',
+      order: children.length === 0 ? number : state.sequence.add(),
+      runAt: children.length === 0 ? Math.max(now + job.delayMs, job.runAt) : null,
+      at: null,
+      claim: null,
+      attempts: 0,
+      token: 0,
+      wasLost: false,
+      children: children.length,
+      openChildren: children.length,
+      parent,
+    });
+  }
+
+  /** Stores a job that waits and is in no index. Its key may hold it up until it has started once. */
+  #enqueue(row: Row): void {
+    const { queue, key, runAt } = row;
+    this.wake(queue, 'ready');
+    if (!isInLine(row)) return this.move(row, 'waiting', runAt === null ? null : Math.max(runAt, this.now));
+    this.state.rows.set(row.number, pack(row));
+    this.state.lines.set(placeInLine(row), row.number);
+    this.advance(queue, key!);
+  }
+
+  /** Lets the first job in the line of a key be ready, or not, as its key allows. Returns it if it has become ready. */
+  advance(queue: string, key: string): Row | undefined {
+    const { state } = this;
+    const line = named(queue, key);
+    const first = firstRow(state, state.lines, within(line));
+    if (first === undefined || first.runAt === null) return undefined;
+    const isFree = (state.started.get(line) ?? 0) < this.tally(queue).keyConcurrency;
+    if (isFree === (first.at !== null)) return undefined;
+    this.move(first, 'waiting', isFree ? Math.max(first.runAt, this.now) : null);
+    return isFree ? first : undefined;
+  }
+
+  /** Stores a row with another state and time. */
+  move(row: Row, to: Row['state'], at: Row['at']): void {
+    this.#leaveIndex(row);
+    const tally = this.tally(row.queue);
+    tally[row.state]--;
+    tally[to]++;
+    row.state = to;
+    row.at = at;
+    if (!isOpen(row)) row.order = this.state.sequence.add();
+    this.state.rows.set(row.number, pack(row));
+    if (at === null) return;
+    this.#indexOf(row).set(placeInIndex(row), row.number);
+    this.#countDelay(row, 1);
+  }
+
+  #leaveIndex(row: Row): void {
+    if (row.at === null) return;
+    this.#indexOf(row).delete(placeInIndex(row));
+    this.#countDelay(row, -1);
+  }
+
+  #indexOf({ state }: Row): Writable['ready'] {
+    return this.state[state === 'waiting' ? 'ready' : state === 'running' ? 'leases' : 'finished'];
+  }
+
+  #countDelay({ queue, state, at }: Row, change: number): void {
+    if (state !== 'waiting' || at! <= this.now) return;
+    count(this.state.delays, named(queue, digits(at!)), change);
+    this.tally(queue).delayed += change;
+  }
+
+  /** Gives a job to a claim. Returns the next job of its key, if that has become ready. */
+  start(row: Row, claim: string, until: number): Row | undefined {
+    const { queue, key } = row;
+    const leavesLine = isInLine(row);
+    row.wasLost = row.state === 'running';
+    row.claim = claim;
+    row.attempts++;
+    row.token++;
+    this.move(row, 'running', until);
+    if (!leavesLine) return undefined;
+    this.state.lines.delete(placeInLine(row));
+    const started = count(this.state.started, named(queue, key!), 1);
+    return started < this.tally(queue).keyConcurrency ? this.advance(queue, key!) : undefined;
+  }
+
+  /** Applies a settlement to a job that runs under its claim. */
+  settle(row: Row, settlement: Settlement): void {
+    const { now } = this;
+    for (const name of ['progress', 'checkpoint', 'outcome'] as const)
+      if (settlement[name] !== undefined) this.#setText(name, row.number, settlement[name]);
+    if (settlement.isUncounted === true) row.attempts--;
+    if (settlement.type === 'renew') {
+      if (now + settlement.ttlMs < row.at!) this.wake(row.queue, 'ready');
+      this.move(row, 'running', now + settlement.ttlMs);
+    } else if (settlement.type === 'retry') {
+      this.move(row, 'waiting', (row.runAt = now + settlement.delayMs));
+      this.wake(row.queue, 'ready');
+    } else {
+      this.move(row, settlement.type, now);
+      this.#ended(row, settlement.type);
+    }
+  }
+
+  /** A job is no longer open: its key and its parent go on. */
+  #ended(row: Row, how: ChildOutcome['state']): void {
+    const { queue, key, parent } = row;
+    const { state } = this;
+    if (key !== null) {
+      if (isInLine(row)) state.lines.delete(placeInLine(row));
+      else count(state.started, named(queue, key), -1);
+      this.advance(queue, key);
+    }
+    if (this.tally(queue).waiting > 0) this.wake(queue, 'ready');
+    this.wake(queue, 'finished');
+    if (parent === null || !state.rows.has(parent[0])) return;
+    const outcome = how === 'removed' ? null : (state.outcome.get(row.number) ?? null);
+    const before = state.children.get([...parent]);
+    state.children.set([...parent], { state: how, outcome });
+    this.growth += bytesOfChild({ outcome }) - (before === undefined ? 0 : bytesOfChild(before));
+    if (before === undefined) this.#childEnded(rowAt(state, parent[0]));
+  }
+
+  #childEnded(parent: Row): void {
+    if (--parent.openChildren > 0) return this.state.rows.set(parent.number, pack(parent));
+    parent.runAt = this.now;
+    this.#enqueue(parent);
+  }
+
+  /** Makes a dead job wait again. */
+  revive(row: Row): void {
+    Object.assign(row, { claim: null, attempts: 0, runAt: this.now });
+    this.move(row, 'waiting', null);
+    row.order = this.state.sequence.add();
+    this.#enqueue(row);
+  }
+
+  remove(row: Row): void {
+    const { queue, id, key, number } = row;
+    const { state } = this;
+    this.#leaveIndex(row);
+    this.tally(queue)[row.state]--;
+    state.numbers.delete(named(queue, id));
+    state.rows.delete(number);
+    this.growth -= ENTRY_BYTES + id.length + 2 * (key?.length ?? 0);
+    for (const name of TEXTS) {
+      this.growth -= state[name].get(number)?.length ?? 0;
+      state[name].delete(number);
+    }
+    for (const [place, child] of row.children === 0 ? [] : state.children.entries({ prefix: [number] })) {
+      state.children.delete(place);
+      this.growth -= bytesOfChild(child);
+    }
+    if (isOpen(row)) this.#ended(row, 'removed');
+  }
+
+  /** Sets or deletes a schedule. */
+  setSchedule(queue: string, name: string, text: string | null): void {
+    const { schedules } = this.state;
+    const key = named(queue, name);
+    const before = schedules.get(key) ?? null;
+    if (text === null) schedules.delete(key);
+    else schedules.set(key, text);
+    const change = Number(text !== null) - Number(before !== null);
+    this.tally(queue).schedules += change;
+    this.growth += change * ENTRY_BYTES + (text?.length ?? 0) - (before?.length ?? 0);
+  }
+
+  #setText(name: (typeof TEXTS)[number], number: number, text: string): void {
+    const texts = this.state[name];
+    this.growth += text.length - (texts.get(number)?.length ?? 0);
+    texts.set(number, text);
+  }
+}
+
+function isOpen({ state }: Row): boolean {
+  return state === 'waiting' || state === 'running';
+}
+
+/** Of a job that is or just was open. */
+function isInLine({ key, claim }: Row): boolean {
+  return key !== null && claim === null;
+}
+
+function placeInLine({ queue, key, order }: Row): string {
+  return named(named(queue, key!), digits(order));
+}
+
+function placeInIndex({ queue, state, priority, at, order }: Row): string {
+  if (state === 'waiting') return named(queue, rank(priority) + digits(at!) + digits(order));
+  return state === 'running' ? named(queue, digits(at!) + digits(order)) : named(named(queue, state), digits(order));
+}
+
+function bytesOfChild({ outcome }: Pick<ChildOutcome, 'outcome'>): number {
+  return ENTRY_BYTES / 2 + (outcome?.length ?? 0);
+}
+
+/** Changes a count that is kept only while it is above 0, and returns it. */
+function count(counts: Writable['started'], key: string, change: number): number {
+  const sum = (counts.get(key) ?? 0) + change;
+  if (sum === 0) counts.delete(key);
+  else counts.set(key, sum);
+  return sum;
+}

@@ -1,0 +1,56 @@
+import { checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
+import { stopOnSignals } from '../../../base/waiting/shutdown.js';
+import { clusterCallsOf, type ClusterCalls } from '../../../replication/state/cluster/calls.js';
+import type { BackupCall } from '../../../replication/state/node/backup.js';
+import { connect, CONNECT_KEYS, type ConnectOptions } from '../../../replication/state/node/connect.js';
+import { MEMBER_KEYS, openMember, type MemberOptions } from '../../../replication/state/node/member.js';
+import type { WithoutState } from '../../coordination/embedded/replica.js';
+import { defaultMaxBytes } from '../../coordination/node/heap.js';
+import { clientJobs, GROUP, openMemberJobs, type ClientJobs, type MemberJobs } from '../embedded/replica.js';
+import { jobsState, type JobsLimits } from '../embedded/state.js';
+import type { Jobs } from '../jobs.js';
+import { JOBS_KEYS, type JobsOptions } from '../link.js';
+
+/** Options of {@link openJobs}: those of `openMember` without a state, and those of `Jobs`. */
+export type OpenJobsOptions = WithoutState<MemberOptions> & JobsOptions & JobsLimits;
+
+/** Options of {@link connectJobs}: those of `connect` without a state, and those of `Jobs`. */
+export interface ConnectJobsOptions extends Omit<ConnectOptions, 'state'>, JobsOptions {
+  /** Whether SIGINT and SIGTERM drain the workers before they end the process. @defaultValue `false` */
+  readonly stopOnSignals?: boolean;
+}
+
+/** How long other parts of the program wait for the queues to close, in milliseconds: workers drain for 8 s by default. */
+const STOP_WITHIN_MS = 30_000;
+
+/**
+ * Opens queues that need no server: this process listens on TCP, keeps a journal in files, and serves clients. With itself as the only
+ * member it works alone. Of three members any one may fail. With `stopOnSignals`, workers drain before the member stops.
+ *
+ * @throws whatever `openMember` of `quorate/state/node` throws
+ */
+export async function openJobs(options: OpenJobsOptions): Promise<MemberJobs> {
+  checkOptionKeys('openJobs', checkOptions('options', options), `${MEMBER_KEYS} ${JOBS_KEYS} maxBytes`);
+  const known = { group: GROUP, ...pickOptions(options, MEMBER_KEYS), stopOnSignals: false };
+  const limited = { ...options, maxBytes: options.maxBytes ?? defaultMaxBytes() };
+  return stopping(await openMemberJobs(limited, (state) => openMember({ ...known, state })), options);
+}
+
+/**
+ * Connects over TCP with the members that keep queues, to add jobs or to work. Resolves at once: the first call finds the leader.
+ *
+ * @throws whatever `connect` of `quorate/state/node` throws
+ */
+export async function connectJobs(options: ConnectJobsOptions): Promise<ClientJobs<ClusterCalls & BackupCall>> {
+  checkOptionKeys('connectJobs', checkOptions('options', options), `${CONNECT_KEYS} ${JOBS_KEYS} stopOnSignals`);
+  const client = await connect({ group: GROUP, ...pickOptions(options, CONNECT_KEYS), state: jobsState() });
+  const cluster = { ...clusterCallsOf(client), backUp: client.backUp.bind(client) };
+  return stopping(clientJobs(client, cluster, options), options);
+}
+
+function stopping<Opened extends Jobs>(jobs: Opened, options: ConnectJobsOptions): Opened {
+  if (options.stopOnSignals !== true) return jobs;
+  const close = jobs.close.bind(jobs);
+  const release = stopOnSignals(close, { ...pickOptions(options, 'onError log'), timeoutMs: STOP_WITHIN_MS });
+  return Object.assign(jobs, { close: () => close().finally(release) });
+}
