@@ -128,3 +128,33 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} of {{ $labels.job }} does not show all its metrics.'
           description: Raise maxSeries, or look at what onError of its Metrics is told.
+
+  # Each process with jobMetrics reports the same queues, so these take the maximum.
+  - name: quorate-jobs
+    rules:
+      - alert: QuorateJobsDead
+        expr: max by (job, queue) (quorate_jobs{state="dead"}) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The queue {{ $labels.queue }} of {{ $labels.job }} has {{ $value }} dead jobs.
+          description: quorate jobs list QUEUE --state dead shows their errors. Retry or remove them.
+
+      - alert: QuorateJobsWaitTooLong
+        expr: max by (job, queue) (quorate_jobs_oldest_seconds unless quorate_jobs_paused == 1) > 600
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: A job in the queue {{ $labels.queue }} of {{ $labels.job }} has waited for {{ $value | humanizeDuration }}.
+          description: No worker runs, or they are too slow. Start workers, or raise their concurrency or the limits of the queue.
+
+      - alert: QuorateJobsNotCounted
+        expr: quorate_jobs_up == 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.instance }} of {{ $labels.job }} cannot count its jobs.'
+          description: Their engine does not answer, or is too slow. onError of jobMetrics gets the reason.

@@ -20,6 +20,7 @@ export type {
 export type { CommandRecord } from '../tools/inspect/commands.js';
 export { balancerPart } from '../tools/inspect/kinds/balancer.js';
 export { coordinationPart } from '../tools/inspect/kinds/coordination.js';
+export type { DeadLetter, JobsView, QueueView } from '../tools/inspect/kinds/jobs.js';
 export type { ClusterView, MemberView, StoreView } from '../tools/inspect/cluster.js';
 export type { InspectedEvent, MemberEvent } from '../tools/inspect/events.js';
 export type { Json } from '../tools/inspect/to-json.js';

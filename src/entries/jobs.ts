@@ -10,7 +10,9 @@ export type { AddedJob, ListJobsOptions, Queue, SendOptions } from '../services/
 export type { QueueOptions, Retention } from '../services/jobs/rules.js';
 export type { JobDraft, JobOptions } from '../services/jobs/draft.js';
 export type { Job } from '../services/jobs/run.js';
-export type { FailedJob, Worker, WorkerOptions, WorkerStatus } from '../services/jobs/worker.js';
+export type { FailedJob, Worker, WorkerDurations, WorkerOptions, WorkerStatus } from '../services/jobs/worker.js';
+export type { TracedAdd, TracedAttempt } from '../services/jobs/traced.js';
+export type { QueueCounts } from '../services/jobs/operate.js';
 export type { JobError, JobInfo } from '../services/jobs/values.js';
 export { FinalError } from '../services/transaction/coordinator/errors.js';
 export type {

@@ -7,6 +7,8 @@ export type { Log, Logger, LogLevel } from '../base/core/log.js';
 export { consoleLog, countLines, logEvents, logMetrics, pinoLog, winstonLog } from '../tools/metrics/logs.js';
 export type { CountedLog } from '../tools/metrics/logs.js';
 export { rpcMetrics, serverMetrics } from '../tools/metrics/collectors/calls.js';
+export { jobMetrics, workerMetrics } from '../tools/metrics/collectors/jobs.js';
+export type { JobMetricsOptions, JobsReading } from '../tools/metrics/collectors/jobs.js';
 export { membershipMetrics, type GroupReading } from '../tools/metrics/collectors/membership.js';
 export {
   breakerMetrics,

@@ -5,11 +5,12 @@ import { checkCallOptions, type CallOptions } from '../../io/requests/call-optio
 import type { DriverQuery } from '../../io/sql/query.js';
 import { weightOfJob, type Adder } from './adder.js';
 import { draftOf, JOB_KEYS, type JobDraft, type JobOptions } from './draft.js';
-import { MAX_BATCH, type JobCounts, type JobEngine, type JobPage, type JobState } from './engine.js';
+import { MAX_BATCH, type JobCounts, type JobEngine, type JobPage, type JobState, type NewJob } from './engine.js';
 import type { Link } from './link.js';
 import { Results } from './results.js';
 import type { QueueRules } from './rules.js';
 import type { Job } from './run.js';
+import { traceAdd } from './traced.js';
 import { checkLabel, infoOf, type JobInfo } from './values.js';
 import { Worker, type WorkerOptions } from './worker.js';
 
@@ -200,9 +201,17 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
     return this.#link.call(options?.signal, (signal) => request(this.#link.engine, signal));
   }
 
-  async #send(drafts: readonly JobDraft[], { signal, query }: SendOptions): Promise<AddedJob[]> {
-    const { engine } = this.#link;
+  #send(drafts: readonly JobDraft[], options: SendOptions): Promise<AddedJob[]> {
     const jobs = drafts.map(({ job }) => job);
+    return traceAdd(this.name, jobs, (traced) => this.#store(drafts, traced, options));
+  }
+
+  async #store(
+    drafts: readonly JobDraft[],
+    jobs: readonly NewJob[],
+    { signal, query }: SendOptions,
+  ): Promise<AddedJob[]> {
+    const { engine } = this.#link;
     let added: readonly boolean[];
     if (query === undefined)
       added = await this.#adder.add(jobs, Promise.all(drafts.map((draft) => draft.check())), signal);

@@ -1,4 +1,5 @@
 import { ClosedError, isQuorateError, QuorateError } from '../../base/core/errors.js';
+import { Histogram, type HistogramStatus } from '../../base/core/histogram.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import { causesOf, retryAfterOf } from '../../base/core/reason.js';
 import { reporter, type LogOptions, type Report } from '../../base/core/report.js';
@@ -18,6 +19,7 @@ import { BACK_OFF, type Link } from './link.js';
 import type { QueueRules } from './rules.js';
 import { leaseLost, Run, type Ending, type Job } from './run.js';
 import { Sweeper } from './sweeper.js';
+import { traceAttempt } from './traced.js';
 import { encode, failureOf, parseInput } from './values.js';
 
 /** The job that a failure belongs to. */
@@ -58,6 +60,15 @@ export interface WorkerStatus {
   readonly lost: number;
 }
 
+/** How long the attempts of a worker waited and ran, since it began. */
+export interface WorkerDurations {
+  /** From the time when a job was due, by the clock of the engine, to its start, by the clock of this process. */
+  readonly waitSeconds: HistogramStatus;
+  readonly runSeconds: HistogramStatus;
+}
+
+const LIMITS_SECONDS = [0.005, 0.025, 0.1, 0.25, 1, 2.5, 10, 30, 60, 300, 900, 3600];
+
 /** How long an aborted handler has to return, and a stopping worker to write its last results. */
 const GRACE_MS = 1000;
 
@@ -79,6 +90,8 @@ export class Worker implements AsyncDisposable {
   readonly #draining = new AbortController();
   readonly #ended = new AbortController();
   readonly #counts = { running: 0, done: 0, retried: 0, dead: 0, lost: 0 };
+  readonly #waitSeconds = new Histogram(LIMITS_SECONDS);
+  readonly #runSeconds = new Histogram(LIMITS_SECONDS);
   readonly #claiming: Promise<void>;
   readonly #release: readonly (() => void)[];
   /** Whether the last claim left jobs behind. */
@@ -113,6 +126,11 @@ export class Worker implements AsyncDisposable {
   status(): WorkerStatus {
     const state = this.#ended.signal.aborted ? 'closed' : this.#draining.signal.aborted ? 'draining' : 'working';
     return { state, ...this.#counts };
+  }
+
+  /** For `workerMetrics` of `quorate/metrics`. */
+  durations(): WorkerDurations {
+    return { waitSeconds: this.#waitSeconds.status(), runSeconds: this.#runSeconds.status() };
   }
 
   /**
@@ -214,7 +232,7 @@ export class Worker implements AsyncDisposable {
     // The answer to a claim may come after the lease is over.
     if (this.#draining.signal.aborted || this.#link.clock.now() >= run.validUntil) return HANDED_BACK;
     try {
-      const result = await this.#handle(run);
+      const result = await traceAttempt(run, () => this.#handle(run));
       if (run.reason === undefined) return succeeded(result);
     } catch (thrown) {
       if (run.reason === undefined) return this.#failed(attempts, thrown);
@@ -228,6 +246,8 @@ export class Worker implements AsyncDisposable {
     const { input: schema, timeoutMs } = this.#rules;
     const { promise, resolve, reject } = deferred<unknown>();
     const timers = [after(link.clock, timeoutMs, () => run.abort(tooLong(run.stored.id, timeoutMs)))];
+    const began = link.clock.now();
+    this.#waitSeconds.add(Math.max(0, link.clock.wall() - run.stored.runAt!) / 1000);
     let isOver = false;
     void run.aborted.promise.then(() => isOver || timers.push(after(link.clock, GRACE_MS, () => resolve(undefined))));
     parseInput(schema, run.stored.input)
@@ -237,6 +257,7 @@ export class Worker implements AsyncDisposable {
       return await promise;
     } finally {
       isOver = true;
+      this.#runSeconds.add((link.clock.now() - began) / 1000);
       for (const cancel of timers) cancel();
     }
   }

@@ -3,8 +3,10 @@ import { InvalidOptionError, isQuorateError, QuorateError } from '../../base/cor
 import { checkRecord } from '../../base/core/options.js';
 import { reasonOf } from '../../base/core/reason.js';
 import type { Report } from '../../base/core/report.js';
+import type { Jobs } from '../../services/jobs/jobs.js';
 import type { EventLog } from './events.js';
 import { serversKind } from './kinds/balancer.js';
+import { isJobs, jobsPart } from './kinds/jobs.js';
 import { hasMethods, type Additions, type Kind } from './kinds/kind.js';
 import { logKind } from './kinds/log.js';
 import { membershipKind } from './kinds/membership.js';
@@ -16,7 +18,7 @@ import type { Part } from './part.js';
  * What is shown, by the names that it has on the page and in URLs. A promise stands for a part that is being opened: until it is there, the
  * startup probe fails, and so do the others where it rejects.
  */
-export type Parts = Readonly<Record<string, Part | Promise<Part>>>;
+export type Parts = Readonly<Record<string, Part | Jobs | Promise<Part | Jobs>>>;
 
 /** A {@link Part} with all that the library has for its kind. */
 export interface CompletePart extends Part, Pick<Additions, 'details'> {
@@ -28,7 +30,8 @@ export interface CompletePart extends Part, Pick<Additions, 'details'> {
 const kinds: readonly Kind[] = [logKind, membershipKind, serversKind, transactionsKind, commitKind, supervisorKind];
 
 /** Adds to a part what the library has for its kind, where it has nothing of its own. @throws InvalidOptionError */
-function complete(name: string, part: Part, clock: Clock): CompletePart {
+function complete(name: string, part: Part | Jobs, clock: Clock): CompletePart {
+  if (isJobs(part)) return completed(jobsPart(part, clock), {});
   if (!hasMethods<Part>(part, 'status')) {
     throw new InvalidOptionError(`parts.${name}`, part, 'something that has status(), or a promise of that');
   }
@@ -77,15 +80,15 @@ export class NamedPart {
   #unfollow = (): void => {};
   #isClosed = false;
 
-  constructor(name: string, given: Part | Promise<Part>, { clock, events, opened, failed }: PartListeners) {
+  constructor(name: string, given: Parts[string], { clock, events, opened, failed }: PartListeners) {
     this.name = name;
-    const open = (part: Part): void => {
+    const open = (part: Part | Jobs): void => {
       if (this.#isClosed) return;
       this.part = complete(name, part, clock);
       this.#unfollow = this.part.events?.((event) => events.add(name, event)) ?? this.#unfollow;
       opened(part);
     };
-    if (!hasMethods<Promise<Part>>(given, 'then')) {
+    if (!hasMethods<Promise<Part | Jobs>>(given, 'then')) {
       open(given);
       return;
     }

@@ -1,5 +1,13 @@
-import { callSpans, channelSpans, collector, exportMetrics, Metrics } from '../../../src/entries/metrics.js';
+import {
+  callSpans,
+  channelSpans,
+  collector,
+  exportMetrics,
+  jobMetrics,
+  Metrics,
+} from '../../../src/entries/metrics.js';
 import { FakeOpenTelemetry } from '../../tools/metrics/fake-opentelemetry.js';
+import { ModelEngine } from '../../services/jobs/model-engine.js';
 import type { Tables } from '../table.js';
 
 const { api } = new FakeOpenTelemetry();
@@ -8,7 +16,7 @@ export default {
   'quorate/metrics': {
     plain: `breakerMetrics cacheMetrics collector commitMetrics consoleLog countLines counter gauge histogram
       limitMetrics logEvents logMetrics membershipMetrics pinoLog raftMetrics registerMetrics renderMetrics rpcMetrics
-      serverMetrics sessionMetrics storeMetrics transactionMetrics transportMetrics winstonLog`,
+      serverMetrics sessionMetrics storeMetrics transactionMetrics transportMetrics winstonLog workerMetrics`,
     rows: {
       Metrics: {
         make: (more) => new Metrics(more),
@@ -16,6 +24,15 @@ export default {
           const metrics = new Metrics(options);
           metrics.add(collector((): unknown => JSON.parse('{'), []));
           metrics.collect();
+        },
+      },
+      jobMetrics: {
+        make: (more, { clock }) => jobMetrics({ engine: new ModelEngine(clock) }, { clock, ...more }),
+        waits: { call: 'it returns at once; the signal ends its background work' },
+        fails(options, { clock }) {
+          const engine = new ModelEngine(clock);
+          engine.queues = () => Promise.reject(new Error('the engine is away'));
+          jobMetrics({ engine }, { clock, ...options });
         },
       },
       channelSpans: { make: (more) => channelSpans(api, more)() },

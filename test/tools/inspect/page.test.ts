@@ -7,6 +7,7 @@ import { MemoryJournal } from '../../../src/entries/storage/memory.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
 import { VERSION } from '../../../src/tools/inspect/version.js';
 import { findProgram, isInstalled } from '../../engines/installed.js';
+import { Queues } from '../queues.js';
 import { TOKEN } from './ask.js';
 import { serve } from './serve.js';
 
@@ -57,6 +58,23 @@ describe.runIf(isInstalled('chromium'))('the page', () => {
   }
 
   const heading = (page: Page, text: string): Promise<unknown> => page.waitForSelector(`h1:text-is("${text}")`);
+
+  it('shows queues and dead letters as text, and retries one', async () => {
+    const scene = new Queues();
+    const mail = await scene.kill('mail', [{ to: '<b>ann</b>' }], new Error('<i>no</i> such address'));
+    const page = await visit(`${(await open({ jobs: scene.jobs }, { token: TOKEN })).url}#token=${TOKEN}`);
+    await heading(page, 'The queue mail has dead jobs.');
+    await page.click('.jobs summary');
+    expect(await page.locator('.jobs pre').allTextContents()).toEqual([
+      '{"to":"<b>ann</b>"}',
+      expect.stringMatching(/^Error: <i>no<\/i> such address\n +at /),
+    ]);
+    expect(await page.locator('.jobs :is(b, i)').count()).toBe(0);
+    await page.click('[aria-label="Retry mail 0"]');
+    await page.click('dialog .go');
+    await heading(page, 'No job is dead, and no queue is paused.');
+    expect([(await mail.counts()).waiting, mistakes]).toEqual([1, []]);
+  });
 
   it('shows what `status()` says, while members are killed', async () => {
     const members = await startMembers();

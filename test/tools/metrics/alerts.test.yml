@@ -186,3 +186,40 @@ tests:
           - { labels: '{alertname="QuorateHighFsyncDurations", job="shop", severity="critical"}', value: 1 }
           - { labels: '{alertname="QuorateHighFsyncDurations", job="shop", severity="warning"}', value: 1 }
           - { labels: '{alertname="QuorateMemberCommunicationSlow", job="shop", severity="warning"}', value: 1 }
+
+  # Two processes report the same queues. A paused queue may grow old.
+  - interval: 1m
+    input_series:
+      - { series: 'quorate_jobs{job="shop", instance="a", queue="mail", state="dead"}', values: '0x9 2x50' }
+      - { series: 'quorate_jobs{job="shop", instance="b", queue="mail", state="dead"}', values: '0x9 2x50' }
+      - { series: 'quorate_jobs{job="shop", instance="a", queue="images", state="waiting"}', values: '9x60' }
+      - { series: 'quorate_jobs_oldest_seconds{job="shop", instance="a", queue="mail"}', values: '0+60x60' }
+      - { series: 'quorate_jobs_paused{job="shop", instance="a", queue="mail"}', values: '0x60' }
+      - { series: 'quorate_jobs_oldest_seconds{job="shop", instance="a", queue="images"}', values: '0+60x60' }
+      - { series: 'quorate_jobs_paused{job="shop", instance="a", queue="images"}', values: '1x60' }
+      - { series: 'quorate_jobs_up{job="shop", instance="b"}', values: '1x19 0x40' }
+    alert_rule_test:
+      - { alertname: QuorateJobsDead, eval_time: 14m }
+      - alertname: QuorateJobsDead
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: { job: shop, queue: mail, severity: warning }
+            exp_annotations:
+              summary: The queue mail of shop has 2 dead jobs.
+              description: quorate jobs list QUEUE --state dead shows their errors. Retry or remove them.
+      - { alertname: QuorateJobsWaitTooLong, eval_time: 15m }
+      - alertname: QuorateJobsWaitTooLong
+        eval_time: 16m
+        exp_alerts:
+          - exp_labels: { job: shop, queue: mail, severity: warning }
+            exp_annotations:
+              summary: A job in the queue mail of shop has waited for 16m 0s.
+              description: No worker runs, or they are too slow. Start workers, or raise their concurrency or the limits of the queue.
+      - { alertname: QuorateJobsNotCounted, eval_time: 24m }
+      - alertname: QuorateJobsNotCounted
+        eval_time: 25m
+        exp_alerts:
+          - exp_labels: { job: shop, instance: b, severity: warning }
+            exp_annotations:
+              summary: b of shop cannot count its jobs.
+              description: Their engine does not answer, or is too slow. onError of jobMetrics gets the reason.

@@ -3,6 +3,7 @@ import {
   cacheMetrics,
   commitMetrics,
   countLines,
+  jobMetrics,
   limitMetrics,
   logMetrics,
   membershipMetrics,
@@ -14,6 +15,7 @@ import {
   storeMetrics,
   transactionMetrics,
   transportMetrics,
+  workerMetrics,
   type Metric,
 } from '../../../src/entries/metrics.js';
 import { ownMetrics } from '../../../src/tools/metrics/metrics.js';
@@ -36,5 +38,7 @@ export const catalog: Readonly<Record<string, readonly Pick<Metric, 'type' | 'na
   logMetrics: logMetrics(countLines(() => {})).metrics,
   transactionMetrics: transactionMetrics(nothing).metrics,
   commitMetrics: commitMetrics(nothing).metrics,
+  jobMetrics: jobMetrics({ engine: nothing }, { onError: () => {} }).metrics,
+  workerMetrics: workerMetrics(nothing).metrics,
   [Metrics.name]: ownMetrics,
 };

@@ -11,6 +11,7 @@ const files: Readonly<Record<string, { readonly type: string; readonly text: str
   '/page.js': { type: SCRIPT, text: read('./page.js') },
   '/cluster.js': { type: SCRIPT, text: read('./cluster.js') },
   '/events.js': { type: SCRIPT, text: read('./events.js') },
+  '/jobs.js': { type: SCRIPT, text: read('./jobs.js') },
   '/steer.js': { type: SCRIPT, text: read('./steer.js') },
   '/source.js': { type: SCRIPT, text: read('./source.js') },
   '/values.js': { type: SCRIPT, text: read('./values.js') },

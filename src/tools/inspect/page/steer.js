@@ -36,13 +36,33 @@ export function steerButton(name, parts, path) {
   return element('button', { type: 'button', 'data-steer': name, 'aria-label': `Commands for ${name}` }, 'Commands');
 }
 
+/**
+ * A button that opens one command of a part that has a {@link steerButton}, with its arguments filled in.
+ *
+ * @param {string} name
+ * @param {string} command
+ * @param {Record<string, string>} values
+ */
+export function commandButton(name, command, values) {
+  const data = { 'data-steer': name, 'data-command': command, 'data-values': JSON.stringify(values) };
+  const label = capital(inWords(command));
+  return element(
+    'button',
+    { type: 'button', ...data, 'aria-label': [label, ...Object.values(values)].join(' ') },
+    label,
+  );
+}
+
 /** Opens the dialog for the buttons that are there, and for those to come. */
 export function steerByButtons() {
   const dialog = /** @type {HTMLDialogElement} */ (document.getElementById('steer'));
   document.addEventListener('click', ({ target }) => {
-    const { steer } = target instanceof HTMLElement ? target.dataset : {};
+    const { steer, command, values = '{}' } = target instanceof HTMLElement ? target.dataset : {};
     if (steer === undefined) return;
-    choose(dialog, steer);
+    const { parts = {}, path = '' } = targets.get(steer) ?? {};
+    if (command === undefined) choose(dialog, steer);
+    else ask(dialog, steer, command, parts[steer].commands[command], `${path}commands/${steer}/${command}`);
+    for (const input of dialog.querySelectorAll('input')) input.value = JSON.parse(values)[input.name] ?? input.value;
     dialog.showModal();
   });
 }

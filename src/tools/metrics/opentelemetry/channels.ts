@@ -1,7 +1,9 @@
 import { isQuorateError } from '../../../base/core/errors.js';
 import { checkOptionKeys } from '../../../base/core/options.js';
+import { isError, reasonOf } from '../../../base/core/reason.js';
 import type { TracedProposal, TracedRequest, TracedService, TracedWork } from '../../../io/requests/traced.js';
 import type { TracedCall } from '../../../replication/state/caller.js';
+import type { TracedAdd, TracedAttempt } from '../../../services/jobs/traced.js';
 import type { TracedMessage } from '../../../services/transaction/messages/message.js';
 import {
   checkOpenTelemetry,
@@ -36,14 +38,16 @@ interface SpanPlan {
   readonly parent: unknown;
   /** Gets its `traceparent`, to take it to another process. */
   readonly carrier?: { traceparent?: string | undefined };
+  /** Whether it gets the message and the stack of an error, too. */
+  readonly tellsError?: boolean;
 }
 
 /** The requests of `quorate/rpc`, whose spans are those of `callSpans`. */
 const RPC = 'rpc';
 
 /**
- * Makes spans of OpenTelemetry for calls of states and stores, requests between processes, proposals, and messages of outboxes and inboxes.
- * Traces go on from client to leader, and from an outbox with `traces` to the inbox. Call it once in each process, after the SDK has started.
+ * Makes spans of OpenTelemetry for calls of states and stores, requests between processes, proposals, jobs, and messages of outboxes and inboxes.
+ * Traces go on from client to leader, from `add` to each attempt of a job, and from an outbox with `traces` to the inbox. Call it once in each process, after the SDK has started.
  * For Node.js. Calls of `quorate/rpc` need {@link callSpans}.
  *
  * Requests and proposals get a span only inside a trace, so there are none for keep-alives and the like.
@@ -68,9 +72,19 @@ export function channelSpans(api: OpenTelemetryApi, options?: OpenTelemetryOptio
     on('outbox', (message: TracedMessage) => spans.message('create', message)),
     on('relay', (message: TracedMessage) => spans.message('send', message)),
     on('inbox', (message: TracedMessage) => spans.message('process', message)),
+    on('job-add', (added: TracedAdd) => spans.add(added)),
+    on('job-run', (attempt: TracedAttempt) => spans.attempt(attempt)),
   ];
   return () => {
     for (const end of ends) end();
+  };
+}
+
+function messaging(operation: string): Attributes {
+  return {
+    'messaging.system': 'quorate',
+    'messaging.operation.name': operation,
+    'messaging.operation.type': operation,
   };
 }
 
@@ -119,9 +133,7 @@ class Spans {
     const { id, name, traceparent } = message;
     const isOfCaller = operation !== 'send' && typeof traceparent !== 'string';
     const attributes = {
-      'messaging.system': 'quorate',
-      'messaging.operation.name': operation,
-      'messaging.operation.type': operation,
+      ...messaging(operation),
       'messaging.message.id': id,
       [operation === 'process' ? 'messaging.consumer.group.name' : 'messaging.destination.name']: name,
     };
@@ -132,6 +144,35 @@ class Spans {
       parent: isOfCaller ? this.#api.context.active() : this.#from(traceparent),
       carrier: message,
     });
+  }
+
+  add(added: TracedAdd): Around {
+    const { queue, ids } = added;
+    const attributes = {
+      ...messaging('send'),
+      'messaging.destination.name': queue,
+      ...(ids.length === 1 ? { 'messaging.message.id': ids[0]! } : { 'messaging.batch.message_count': ids.length }),
+    };
+    const parent = this.#api.context.active();
+    return this.#span({
+      name: `send ${queue}`,
+      kind: 'producer',
+      attributes,
+      parent,
+      carrier: added,
+      tellsError: true,
+    });
+  }
+
+  attempt({ queue, id, attempt, traceparent }: TracedAttempt): Around {
+    const attributes = {
+      ...messaging('process'),
+      'messaging.destination.name': queue,
+      'messaging.message.id': id,
+      'quorate.job.attempt': attempt,
+    };
+    const parent = this.#from(traceparent);
+    return this.#span({ name: `process ${queue}`, kind: 'consumer', attributes, parent, tellsError: true });
   }
 
   /** Timers and sockets keep the context in which they were made: a span that has ended is not why they do something now. */
@@ -146,7 +187,7 @@ class Spans {
     return typeof traceparent === 'string' ? propagation.extract(ROOT_CONTEXT, { traceparent }) : ROOT_CONTEXT;
   }
 
-  #span({ name, kind, attributes, parent, carrier }: SpanPlan): Around {
+  #span({ name, kind, attributes, parent, carrier, tellsError = false }: SpanPlan): Around {
     const { context, propagation, trace } = this.#api;
     return async (run) => {
       const span = this.#tracer.startSpan(name, { kind: SPAN_KINDS[kind], attributes }, parent);
@@ -159,7 +200,8 @@ class Spans {
       try {
         return await context.with(own, run);
       } catch (error) {
-        span.setStatus({ code: ERROR });
+        span.setStatus({ code: ERROR, ...(tellsError && { message: reasonOf(error) }) });
+        if (tellsError) span.recordException?.(isError(error) ? error : reasonOf(error));
         span.setAttributes({ 'error.type': isQuorateError(error) ? error.code : 'internal' });
         throw error;
       } finally {

@@ -1,0 +1,62 @@
+import { trace, tracingChannel, type TracedWork } from '../../io/requests/traced.js';
+import type { NewJob } from './engine.js';
+import type { Run } from './run.js';
+import { decode, type Meta } from './values.js';
+
+/** What subscribers of the tracing channel `quorate:job-add` get: jobs that are added in one step, until they are stored. */
+export interface TracedAdd extends TracedWork {
+  readonly queue: string;
+  readonly ids: readonly string[];
+  /**
+   * The place of the call in a trace (W3C Trace Context), which is stored with the jobs and their children. For the subscriber of `start` to set.
+   *
+   * @defaultValue none
+   */
+  traceparent?: string;
+}
+
+/** What subscribers of the tracing channel `quorate:job-run` get: an attempt, until its handler returns or is given up. */
+export interface TracedAttempt extends TracedWork {
+  readonly queue: string;
+  readonly id: string;
+  readonly attempt: number;
+  /** What was stored with the job. */
+  readonly traceparent: string | undefined;
+}
+
+const adds = /* @__PURE__ */ tracingChannel<TracedAdd>('job-add');
+const attempts = /* @__PURE__ */ tracingChannel<TracedAttempt>('job-run');
+
+/** Stores jobs, with the trace that a subscriber gives them. */
+export function traceAdd<Result>(
+  queue: string,
+  jobs: readonly NewJob[],
+  store: (jobs: readonly NewJob[]) => Promise<Result>,
+): Promise<Result> {
+  if (adds?.hasSubscribers !== true) return store(jobs);
+  const context: TracedAdd = { queue, ids: jobs.map(({ id }) => id) };
+  return trace(adds, context, () => {
+    const { traceparent } = context;
+    return store(typeof traceparent === 'string' ? inTrace(jobs, traceparent) : jobs);
+  });
+}
+
+function inTrace(jobs: readonly NewJob[], traceparent: string): NewJob[] {
+  return jobs.map(({ meta, children, ...job }) => ({
+    ...job,
+    meta: JSON.stringify({ ...(decode(meta) as Meta | undefined), traceparent } satisfies Meta),
+    children: children && { ...children, jobs: inTrace(children.jobs, traceparent) },
+  }));
+}
+
+/** Runs a handler. For subscribers, an attempt that was aborted fails with the reason, whatever the handler does. */
+export function traceAttempt(run: Run, handle: () => Promise<unknown>): Promise<unknown> {
+  if (attempts?.hasSubscribers !== true) return handle();
+  const { queue, id, attempts: attempt, meta } = run.stored;
+  const { traceparent } = (decode(meta) ?? {}) as Meta;
+  return trace(attempts, { queue, id, attempt, traceparent }, () =>
+    handle().finally(() => {
+      if (run.reason !== undefined) throw run.reason;
+    }),
+  );
+}

@@ -1,0 +1,126 @@
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { pause } from '../../../src/base/waiting/index.js';
+import { QuorateError } from '../../../src/entries/core.js';
+import { inspect, type Inspection, type InspectOptions, type JobsView } from '../../../src/entries/inspect.js';
+import { Queues } from '../queues.js';
+import { ask, bearer, command, TOKEN } from './ask.js';
+
+class Inspected extends Queues {
+  readonly inspection: Inspection;
+
+  constructor(options: InspectOptions = {}) {
+    super();
+    this.inspection = inspect({ jobs: this.jobs }, { clock: this.clock, ...options });
+    onTestFinished(() => this.inspection.close());
+  }
+
+  async look(): Promise<{ kind: string; status: JobsView; verdict: object }> {
+    return (await this.within(450, ask(this.inspection, '/status'))).json.parts.jobs;
+  }
+}
+
+describe('the status of a Jobs', () => {
+  it('has the counts and the dead letters of each queue', async () => {
+    const scene = new Inspected();
+    expect(await scene.look()).toMatchObject({ kind: 'jobs', status: { queues: [] }, verdict: { level: 'well' } });
+    await scene.kill('mail', [{ to: 'ann' }]);
+    const images = scene.jobs.queue('images');
+    await scene.within(1000, images.addMany([{ input: 1 }, { input: 2, delayMs: 60_000 }]));
+    await images.pause();
+    const { status, verdict } = await scene.look();
+    const letter = { id: '0', input: '{"to":"ann"}', attempts: 1, error: 'no such address' };
+    expect(status.queues).toMatchObject([
+      { name: 'mail', dead: 1, deadLetters: [{ ...letter, stack: expect.stringContaining('queues.ts') }] },
+      { name: 'images', waiting: 2, delayed: 1, oldestMs: 1000, isPaused: true, deadLetters: [] },
+    ]);
+    const sentences = 'The queue mail has dead jobs. The queue images is paused.';
+    expect(verdict).toEqual({ level: 'warning', verdict: sentences });
+  });
+
+  it('has 50 queues and 50 dead letters, 10 of a queue, with 2,000 characters of each text', async () => {
+    const scene = new Inspected();
+    const inputs = Array.from({ length: 11 }, () => 'x'.repeat(3000));
+    await scene.kill('z0', inputs, new Error('y'.repeat(3000)));
+    const [only] = (await scene.look()).status.queues;
+    expect(only!.deadLetters).toHaveLength(10);
+    const { input, error, stack } = only!.deadLetters[0]!;
+    expect([input.length, error.length, stack.length]).toEqual([2001, 2001, 2001]);
+    for (let i = 1; i < 10; i++) await scene.kill(`z${i}`, inputs);
+    for (let i = 0; i < 41; i++) await scene.jobs.queue(`a${i}`).pause();
+    const { queues, moreQueues } = (await scene.look()).status;
+    expect([queues.length, moreQueues, queues.flatMap(({ deadLetters }) => deadLetters).length]).toEqual([50, 1, 50]);
+  });
+
+  it('says how old the counts of a slow engine are, and lets it rest', async () => {
+    const scene = new Inspected();
+    scene.before = () => pause(scene.clock, 1000);
+    const [first] = await Promise.all([scene.look(), ask(scene.inspection, '/status')]);
+    expect(first.status.problem).toBe('it has not answered yet');
+    await scene.clock.run(1550);
+    expect((await scene.look()).status).toMatchObject({ problem: null, ageMs: 2000 });
+    expect(scene.reads).toBe(1);
+    await scene.clock.run(3000);
+    await scene.look();
+    expect(scene.reads).toBe(2);
+  });
+
+  it.each([
+    ['refuses', () => Promise.reject(new QuorateError('unavailable', 'connection refused')), 'connection refused'],
+    ['hangs', () => new Promise(() => {}), '10000 ms'],
+  ])('has no counts, and is not ready, while the engine %s', async (_, before, problem) => {
+    const scene = new Inspected();
+    const probe = async (path: string): Promise<number> =>
+      (await scene.within(1000, ask(scene.inspection, path))).status;
+    await scene.jobs.queue('mail').pause();
+    await scene.look();
+    const working = scene.before;
+    scene.before = before;
+    await scene.look();
+    await scene.clock.run(10_000);
+    expect(await scene.look()).toMatchObject({
+      status: { queues: [], problem: expect.stringContaining(problem) },
+      verdict: { level: 'down' },
+    });
+    expect([await probe('/readyz'), await probe('/livez')]).toEqual([503, 200]);
+    scene.before = working;
+    expect(await probe('/readyz')).toBe(200);
+  });
+});
+
+describe('the commands of a Jobs', () => {
+  it('pause, resume, retry and remove', async () => {
+    const scene = new Inspected({ token: TOKEN });
+    const mail = await scene.kill('mail', [0, 1, 2, 3]);
+    const give = async (name: string, id?: string): Promise<unknown> =>
+      (await command(scene.inspection, `jobs/${name}`, { queue: 'mail', id })).json.result;
+    await give('pause');
+    expect(await give('remove', '0')).toEqual({ removed: 1 });
+    expect(await give('retry', '1')).toEqual({ retried: 1 });
+    expect(await mail.counts()).toMatchObject({ isPaused: true, waiting: 1, dead: 2 });
+    expect(await give('retry-all')).toEqual({ retried: 2 });
+    await give('resume');
+    const order: string[] = [];
+    mail.work(({ id }) => order.push(id));
+    await scene.clock.run(10);
+    expect(order).toEqual(['1', '2', '3']);
+  });
+
+  it.each([
+    ['pause', { queue: 'mial' }, 'there is no queue mial; there are mail'],
+    ['remove', { queue: 'mail', id: 'b' }, 'has no job b'],
+    ['retry', { queue: 'mail', id: 'a' }, 'that job is waiting'],
+  ])('refuse to %s %j', async (name, args, message) => {
+    const scene = new Inspected({ token: TOKEN });
+    await scene.within(1, scene.jobs.queue('mail').add(1, { id: 'a' }));
+    const { json } = await command(scene.inspection, `jobs/${name}`, args);
+    expect(json).toMatchObject({ outcome: 'failed', error: { message: expect.stringContaining(message) } });
+    expect(await scene.jobs.queues()).toEqual(['mail']);
+  });
+
+  it('need the token, as do the dead letters', async () => {
+    const [open, guarded] = [new Inspected(), new Inspected({ token: TOKEN })];
+    expect((await command(open.inspection, 'jobs/pause', { queue: 'mail' })).json.error.code).toBe('read-only');
+    expect((await ask(guarded.inspection, '/status/jobs')).status).toBe(401);
+    expect((await ask(guarded.inspection, '/status/jobs', { headers: bearer })).status).toBe(200);
+  });
+});
