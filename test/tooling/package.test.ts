@@ -29,6 +29,7 @@ const needNode = [
   'quorate/coordination/nats',
   'quorate/coordination/redis',
   'quorate/coordination/zookeeper',
+  'quorate/jobs/redis',
   'quorate/supervisor',
 ];
 const names = entries.map(({ name }) => name);

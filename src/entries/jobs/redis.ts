@@ -1,0 +1,6 @@
+/**
+ * Queues of jobs on Redis. Needs Node.js and the package `ioredis`.
+ *
+ * @module jobs/redis
+ */
+export { connectRedisJobs, type RedisJobsOptions } from '../../services/jobs/redis/connect.js';

@@ -1,0 +1,50 @@
+import { InvalidOptionError } from '../../../base/core/errors.js';
+import { checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
+import { warn } from '../../../base/core/report.js';
+import { ACCESS_KEYS, readAddress, withHashTag, type RedisAccess } from '../../coordination/redis/address.js';
+import { loadRedis } from '../../coordination/redis/connection.js';
+import { checkServerOptions } from '../../coordination/server.js';
+import type { EngineTlsOptions } from '../../coordination/tls.js';
+import { Jobs } from '../jobs.js';
+import { JOBS_KEYS, type JobsOptions } from '../link.js';
+import { RedisJobEngine } from './engine.js';
+
+/** Options of {@link connectRedisJobs}. */
+export interface RedisJobsOptions extends RedisAccess, JobsOptions {
+  /**
+   * What the names of the keys in Redis begin with. Queues with different ones have nothing in common. In a cluster a hash tag is appended,
+   * unless it has one.
+   *
+   * @defaultValue `'quorate:'`
+   */
+  readonly prefix?: string;
+  /** Encrypts the connections: `true` trusts the authorities of the platform. @defaultValue as the url says */
+  readonly tls?: boolean | EngineTlsOptions;
+}
+
+/**
+ * Opens the queues in Redis 7.0 or newer: one server, Sentinel or Cluster.
+ *
+ * A failover loses what the replica did not have yet, so added jobs can vanish and finished ones can run again. Set `appendonly yes`,
+ * `appendfsync always` and `maxmemory-policy noeviction`. It warns of a server that keeps no log or evicts keys.
+ *
+ * @throws InvalidOptionError
+ * @throws QuorateError with code `unavailable`, `timeout`, `unauthorized`, `wrong-server` or `missing-package`
+ */
+export async function connectRedisJobs(options: RedisJobsOptions): Promise<Jobs> {
+  const { url, prefix = 'quorate:' } = checkOptions('options', options);
+  checkOptionKeys('connectRedisJobs', options, `${ACCESS_KEYS} prefix tls ${JOBS_KEYS}`);
+  const settings = checkServerOptions(pickOptions(options, 'tls clock random onError log'));
+  if (typeof prefix !== 'string') throw new InvalidOptionError('prefix', prefix, 'a text');
+  const address = readAddress(url, options);
+  const tagged = address.kind === 'cluster' ? withHashTag(prefix, 'prefix') : prefix;
+  const engine = new RedisJobEngine(await loadRedis('jobs on Redis'), { ...settings, address, prefix: tagged });
+  try {
+    const jobs = new Jobs(engine, pickOptions(options, JOBS_KEYS));
+    for (const risk of await engine.risks()) warn(options, 'unsafe-setting', risk);
+    return jobs;
+  } catch (error) {
+    await engine.close();
+    throw error;
+  }
+}

@@ -1,0 +1,224 @@
+/** Lua, after `LAYOUT`: how jobs enter, move up in their keys, start and finish. */
+export const FLOW = String.raw`
+local last_order -- is written when the call ends
+
+local function next_order()
+  last_order = (last_order or tonumber(call('HGET', VALUES, 'order')) or 0) + 1
+  return last_order
+end
+
+local news = {} -- is published when the call ends
+local function announce(topic, queue) news[topic .. ' ' .. queue] = true end
+
+-- Keys
+
+local function started_of(queue, key)
+  return tonumber(call('HGET', VALUES, within(queue, 'started' .. key))) or 0
+end
+
+local function add_started(job, change)
+  local field, started = within(job.queue, 'started' .. job.key), started_of(job.queue, job.key) + change
+  if started > 0 then call('HSET', VALUES, field, started) else call('HDEL', VALUES, field) end
+end
+
+local function next_of_key(queue, key)
+  local first = range(STATES, within(queue, 'waiting' .. line_of(key)), 1)[1]
+  return first and id_after_group(first)
+end
+
+local function release(job)
+  job.hold, job.hold_level, job.free_since = nil, nil, job.free_since or now
+end
+
+-- Releases the next job of a key, or holds it. Only claims know keyConcurrency: other calls take 1, and a claim releases what it allows.
+local function admit(job, key_concurrency)
+  local started = started_of(job.queue, job.key)
+  if started < key_concurrency then release(job) else job.hold, job.hold_level = 'crowded', started end
+end
+
+local function move_up(queue, key, key_concurrency)
+  local id = next_of_key(queue, key)
+  if not id then return nil end
+  local job = load_job(queue, id)
+  admit(job, key_concurrency)
+  save_job(job)
+  return job
+end
+
+-- Entering and leaving
+
+local function enter(job)
+  job.state, job.order, job.attempts = 'waiting', next_order(), 0
+  if not job.key then release(job) elseif not next_of_key(job.queue, job.key) then admit(job, 1) end
+  save_job(job)
+  announce('ready', job.queue)
+end
+
+local function tell_parent(job, state)
+  local parent = load_job(job.parent_queue, job.parent_id)
+  if not parent or parent.group ~= job.parent_group then return end
+  local outcome = state ~= 'removed' and call('HGET', TEXTS, text_field(job, 'outcome'))
+  local is_first_end = set_text(parent, job.child_index, outcome and state .. ' ' .. outcome or state) == 1
+  if not is_first_end then return end
+  parent.open_children = parent.open_children - 1
+  if parent.open_children == 0 then
+    parent.run_at = now
+    announce('ready', parent.queue)
+  end
+  save_job(parent)
+end
+
+-- Ends an unfinished job as done, dead or removed.
+local function finish(job, state)
+  if state == 'removed' then
+    delete_job(job)
+  else
+    job.state, job.finished_at, job.order = state, now, next_order()
+    save_job(job)
+  end
+  if job.key then
+    if job.has_started then add_started(job, -1) end
+    move_up(job.queue, job.key, 1)
+  end
+  if job.parent_id then tell_parent(job, state) end
+  announce('ready', job.queue)
+  announce('finished', job.queue)
+end
+
+-- Rates: GCRA. A bucket has the time until it is full, since a sum with the date would round small steps away.
+
+local NO_RATE = { step = 0, slack = 1e15 }
+
+local function rate_of(limit, window)
+  return limit and { step = window / limit, slack = window - window / limit + 0.001 } or NO_RATE
+end
+
+local function load_bucket(queue, name, rate)
+  local bucket = { queue = queue, name = name, rate = rate, debt = 0 }
+  local stored = rate ~= NO_RATE and call('HGET', VALUES, within(queue, 'bucket' .. name))
+  if stored then
+    local at, debt, in_turns = cmsgpack.unpack(stored)
+    bucket.debt, bucket.in_turns = math.max(0, debt - (now - at)), in_turns
+  end
+  return bucket
+end
+
+local function wait_of(bucket) return bucket.debt - bucket.rate.slack end
+local function full_at(bucket) return now + math.ceil(bucket.debt) end
+
+local function take_from(bucket)
+  if bucket.rate == NO_RATE then return end
+  bucket.debt = bucket.debt + bucket.rate.step
+  local in_turns = within(bucket.queue, 'bucket' .. digits(full_at(bucket)) .. digits(0) .. bucket.name)
+  call('HSET', VALUES, within(bucket.queue, 'bucket' .. bucket.name), cmsgpack.pack(now, bucket.debt, in_turns))
+  replace(TURNS, bucket.in_turns, in_turns)
+  bucket.in_turns = in_turns
+end
+
+-- Claims
+
+local function turns_up_to(queue, kind, number)
+  return range(TURNS, within(queue, kind), MAX_BATCH, '', digits(math.floor(number) + 1))
+end
+
+local function first_turn(queue, kind)
+  local first = range(TURNS, within(queue, kind), 1)[1]
+  if first then return parse_turn(first) end
+  return math.huge
+end
+
+-- The rank, time and id of the first ready job at this rank or after it.
+local function first_ready(queue, rank)
+  local first = range(TURNS, within(queue, 'ready'), 1, string.format('%04d', rank))[1]
+  if first then return tonumber(string.sub(first, 1, 4)), parse_turn(string.sub(first, 5)) end
+end
+
+-- Iterates over the priorities that have ready jobs: the rank, and the earliest time.
+local function ranks(queue)
+  return function(_, rank) return first_ready(queue, rank + 1) end, nil, -1
+end
+
+local function forget_full_buckets(queue)
+  for _, turn in ipairs(turns_up_to(queue, 'bucket', now)) do
+    local _, name = parse_turn(turn)
+    call('HDEL', VALUES, within(queue, 'bucket' .. name))
+    call('ZREM', TURNS, within(queue, 'bucket' .. turn))
+  end
+end
+
+local function release_up_to(queue, hold, level)
+  for _, turn in ipairs(turns_up_to(queue, hold, level)) do
+    local _, id = parse_turn(turn)
+    local job = load_job(queue, id)
+    release(job)
+    save_job(job)
+  end
+end
+
+local function lease(job, ttl)
+  job.lease_until, job.hold, job.hold_level = now + ttl, nil, nil
+end
+
+-- Starts a job, or holds it if its key has no room. Returns the job that has moved up behind it.
+local function offer(claim, id)
+  local job = load_job(claim.queue, id)
+  local was_lost, leaves_line = job.state == 'running', job.key and not job.has_started
+  if leaves_line then admit(job, claim.key_concurrency) end
+  if job.key and not job.hold then
+    local bucket = load_bucket(job.queue, '+' .. job.key, claim.key_rate)
+    if wait_of(bucket) > 0 then job.hold, job.hold_level = 'throttled', full_at(bucket) else take_from(bucket) end
+  end
+  if job.hold then return save_job(job) end
+
+  take_from(claim.bucket)
+  job.state, job.claim, job.has_started = 'running', claim.id, true
+  job.attempts, job.token = job.attempts + 1, job.token + 1
+  lease(job, claim.ttl)
+  save_job(job)
+  table.insert(claim.rows, row_of(job, was_lost))
+  if not was_lost then claim.room = claim.room - 1 end
+  if not leaves_line then return nil end
+  add_started(job, 1)
+  return move_up(job.queue, job.key, claim.key_concurrency)
+end
+
+-- Enough to pass all 2,001 priorities and fill a batch. What is left waits for the next claim.
+local steps_left = 4 * MAX_BATCH
+
+local function goes_on(claim)
+  steps_left = steps_left - 1
+  return steps_left > 0 and #claim.rows < claim.max_jobs and not is_answer_full() and wait_of(claim.bucket) <= 0
+end
+
+local function start_jobs(claim)
+  while goes_on(claim) do
+    local lost_at, id = first_turn(claim.queue, 'lease')
+    if lost_at > now then break end
+    offer(claim, id)
+  end
+  local from = 0
+  while claim.room > 0 and goes_on(claim) do
+    local rank, since, id = first_ready(claim.queue, from)
+    if not rank then break end
+    if since > now then
+      from = rank + 1
+    else
+      local moved_up = offer(claim, id)
+      from = moved_up and not moved_up.hold and math.min(rank, rank_of(moved_up)) or rank
+    end
+  end
+end
+
+local function next_in(claim)
+  local queue = claim.queue
+  local at = math.min(first_turn(queue, 'lease'), first_turn(queue, 'throttled') - claim.key_rate.slack)
+  if first_turn(queue, 'crowded') < claim.key_concurrency then at = now end
+  if claim.room > 0 then
+    for _, since in ranks(queue) do
+      at = math.min(at, since)
+      if at <= now then break end
+    end
+  end
+  return at < math.huge and math.ceil(math.max(0, at - now, wait_of(claim.bucket)))
+end
+`;

@@ -1,0 +1,158 @@
+import { MAX_ANSWER_BYTES, MAX_BATCH } from '../engine.js';
+
+/**
+ * The keys that hold all queues, after a prefix. They are a fixed set, so each call can name them: while a cluster moves their slot, it would
+ * stop a script halfway at any other key.
+ */
+export const KEYS = ['jobs:records', 'jobs:texts', 'jobs:values', 'jobs:states', 'jobs:turns'] as const;
+
+/**
+ * Lua: how jobs are kept. This is a stored format. Each field and member begins with its queue and a NUL. The sorted sets have one score, so
+ * they sort by their members, in which numbers have 16 digits.
+ *
+ * | Key | Has |
+ * | --- | --- |
+ * | `records` | the small fields of each job |
+ * | `texts` | its input and other texts, and how its children ended |
+ * | `values` | schedules, rate buckets, and the number of started jobs of each key that has any |
+ * | `states` | each job by state, group and order; the names of schedules; the mark of a paused queue |
+ * | `turns` | what a claim looks at, by kind and number: see `turn_of` |
+ */
+export const LAYOUT = String.raw`
+local RECORDS, TEXTS, VALUES, STATES, TURNS = unpack(KEYS)
+local MAX_BATCH, MAX_ANSWER_BYTES = ${MAX_BATCH}, ${MAX_ANSWER_BYTES}
+local END = '\255' -- in no UTF-8
+local call = redis.call
+local time = call('TIME')
+local now = time[1] * 1000 + math.floor(time[2] / 1000)
+
+local function digits(number) return string.format('%016.0f', number) end
+local function sized(text) return #text .. ':' .. text end
+local function within(queue, name) return queue .. '\0' .. name end
+
+local function count(index, prefix)
+  return call('ZLEXCOUNT', index, '[' .. prefix, '(' .. prefix .. END)
+end
+
+-- The first members that begin with a prefix, without it.
+local function range(index, prefix, limit, from, before)
+  local found = call('ZRANGEBYLEX', index, '[' .. prefix .. (from or ''), '(' .. prefix .. (before or END), 'LIMIT', 0, limit)
+  for at, member in ipairs(found) do found[at] = string.sub(member, #prefix + 1) end
+  return found
+end
+
+-- A member of STATES is a state, a group, an order and an id. The jobs of a key that have not started are a group: its line.
+local function line_of(key) return sized('+' .. key) end
+
+local function standing_of(job)
+  if job.state == 'running' then return 'running' .. sized(job.claim) end
+  if job.state ~= 'waiting' then return job.state .. sized(digits(job.finished_at)) end
+  return 'waiting' .. (job.key and not job.has_started and line_of(job.key) or sized(''))
+end
+
+local function id_after_group(rest) return string.sub(rest, 17) end
+
+local function id_after_state(rest)
+  local size, at = string.match(rest, '^(%d+):()')
+  return id_after_group(string.sub(rest, at + size))
+end
+
+-- A member of TURNS is a kind, a number, an order and an id. A job behind the next of its key, or with open children, has none.
+--   ready, with a rank   the time from which it can start, so nothing moves when delays end
+--   lease                the time at which it is lost
+--   crowded              how many jobs of its key have started
+--   throttled            the time at which the bucket of its key is full
+--   bucket               the same time, for the bucket itself
+local function rank_of(job) return 1000 - job.priority end
+local function ready(rank) return string.format('ready%04d', rank) end
+
+local function turn_of(job)
+  if job.hold then return job.hold .. digits(job.hold_level) end
+  if job.state == 'running' then return 'lease' .. digits(job.lease_until) end
+  if job.state == 'waiting' and job.run_at and job.free_since then
+    return ready(rank_of(job)) .. digits(math.max(job.run_at, job.free_since))
+  end
+end
+
+local function parse_turn(rest)
+  return tonumber(string.sub(rest, 1, 16)), string.sub(rest, 33)
+end
+
+local function members_of(job)
+  local turn, tail = turn_of(job), digits(job.order) .. job.id
+  return within(job.queue, standing_of(job) .. tail), turn and within(job.queue, turn .. tail)
+end
+
+local function replace(index, old, new)
+  if old == new then return end
+  if old then call('ZREM', index, old) end
+  if new then call('ZADD', index, 0, new) end
+end
+
+local FIELDS = {
+  'state', 'order', 'key', 'priority', 'attempts', 'token', 'added_at', 'run_at', 'finished_at',
+  'has_started', 'free_since', 'hold', 'hold_level', 'claim', 'lease_until',
+  'children', 'open_children', 'group', 'parent_queue', 'parent_id', 'parent_group', 'child_index',
+}
+
+local function read_job(queue, id)
+  local record = call('HGET', RECORDS, within(queue, id))
+  if not record then return nil end
+  local job, values = { queue = queue, id = id }, cmsgpack.unpack(record)
+  for at = 1, #FIELDS do job[FIELDS[at]] = values[at] or nil end
+  return job
+end
+
+-- Reads a job in order to change it. Save it before it is loaded again.
+local function load_job(queue, id)
+  local job = read_job(queue, id)
+  if job then job.in_states, job.in_turns = members_of(job) end
+  return job
+end
+
+-- Writes a job, and moves it to where its fields say that it belongs.
+local function save_job(job)
+  local values = {}
+  for at = 1, #FIELDS do values[at] = job[FIELDS[at]] or false end
+  call('HSET', RECORDS, within(job.queue, job.id), cmsgpack.pack(values))
+  local in_states, in_turns = members_of(job)
+  replace(STATES, job.in_states, in_states)
+  replace(TURNS, job.in_turns, in_turns)
+  job.in_states, job.in_turns = in_states, in_turns
+end
+
+-- The name of a text is a word, or the index of a child.
+local function text_field(job, name) return job.queue .. '\0' .. job.id .. '\0' .. name end
+
+local function text_fields(job)
+  local start = text_field(job, '')
+  return { start .. 'input', start .. 'meta', start .. 'progress', start .. 'checkpoint', start .. 'outcome' }
+end
+
+local function set_text(job, name, text)
+  if text then return call('HSET', TEXTS, text_field(job, name), text) end
+end
+
+local function delete_job(job)
+  call('HDEL', RECORDS, within(job.queue, job.id))
+  call('HDEL', TEXTS, unpack(text_fields(job)))
+  for index = 0, job.children - 1 do call('HDEL', TEXTS, text_field(job, index)) end
+  replace(STATES, job.in_states, nil)
+  replace(TURNS, job.in_turns, nil)
+end
+
+local answer_bytes = 0
+local function is_answer_full() return answer_bytes > MAX_ANSWER_BYTES end
+
+-- A job for the answer.
+local function row_of(job, was_lost)
+  local texts = call('HMGET', TEXTS, unpack(text_fields(job)))
+  for _, text in ipairs(texts) do answer_bytes = answer_bytes + #(text or '') end
+  return {
+    job.id, job.key or false, job.priority, job.state, job.attempts, job.token, job.children,
+    job.added_at, job.run_at or false, job.finished_at or false, was_lost and 1 or 0, unpack(texts),
+  }
+end
+
+local function is_paused(queue) return count(STATES, within(queue, 'paused')) > 0 end
+`;
