@@ -37,6 +37,7 @@ const packages = {
   'src/services/coordination/postgres/*.ts': ['postgres'],
   'src/services/coordination/nats/*.ts': ['@nats-io/[a-z-]+', 'node:.*'],
   'src/services/coordination/zookeeper/*.ts': ['node-zookeeper-client', 'node:.*'],
+  'src/services/jobs/schedules/timing.ts': ['croner'],
 };
 
 /** The edges: the only files that name the platform's clock, randomness and network. */

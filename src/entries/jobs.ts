@@ -14,6 +14,12 @@ export type { FailedJob, Worker, WorkerDurations, WorkerOptions, WorkerStatus } 
 export type { TracedAdd, TracedAttempt } from '../services/jobs/traced.js';
 export type { QueueCounts } from '../services/jobs/operate.js';
 export type { JobError, JobInfo } from '../services/jobs/values.js';
+export type { ScheduleDefinition, ScheduleRules } from '../services/jobs/schedules/definition.js';
+export type { Schedule } from '../services/jobs/schedules/in-queue.js';
+export { openSchedule } from '../services/jobs/schedules/in-store.js';
+export type { StoreSchedule, StoreScheduleOptions } from '../services/jobs/schedules/in-store.js';
+export type { SlotHandler, SlotRun, SlotRunOptions } from '../services/jobs/schedules/slot-runs.js';
+export type { ScheduleInfo } from '../services/jobs/schedules/record.js';
 export { FinalError } from '../services/transaction/coordinator/errors.js';
 export type {
   ChildOutcome,

@@ -158,6 +158,7 @@ describe('packages stay where they belong', () => {
         'src/base/core/machine.ts',
       ],
     ],
+    ['croner', 'src/services/jobs/schedules/timing.ts', ['src/services/jobs/schedules/loop.ts']],
     ['murmurhash3js-revisited', 'src/base/hashing/key.ts', ['src/traffic/balancer/maglev.ts', 'src/base/id/gpid.ts']],
     [
       'node:fs',

@@ -296,6 +296,8 @@ export const ERRORS = /* @__PURE__ */ tableOf(() => ({
   'job-failed': unknown(REFUSED), // The job is dead, or its result was not kept. `cause` has the error.
   'lease-lost': unknown(OUTDATED), // Another worker may have the job. Stop the work; the message says why.
   'queue-full': { ...OTHER, grpc: 8, http: 503 }, // The queue has `maxJobs` unfinished jobs. Add workers, or try later.
+  'slot-missed': OTHER, // Slots of a schedule passed while no replica could start them. See its option `missed`.
+  'slot-skipped': OTHER, // Earlier runs of a schedule had not finished. Check its workers, or change `overlap`.
 
   // ## Inspection and supervisor
   'agent-running': OTHER, // Another agent uses the directory. Stop it, or use another directory.

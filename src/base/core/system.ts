@@ -61,3 +61,6 @@ export function parseRetryAfter(text: string, clock: Clock): number | undefined 
 
 /** The `Date` that is so many milliseconds away, for packages that want one. */
 export const dateAfter = (ms: number): Date => new Date(Date.now() + Math.ceil(ms));
+
+/** The `Date` of a time, in milliseconds since the Unix epoch. It reads no clock. */
+export const dateAt = (ms: number): Date => new Date(ms);

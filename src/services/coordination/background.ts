@@ -37,6 +37,11 @@ export function randomOf(store: CoordinationStore): (() => number) | undefined {
   return backgrounds.get(store)?.random;
 }
 
+/** The `log` that a store was made with. */
+export function logOf(store: CoordinationStore): StoreOptions['log'] {
+  return backgrounds.get(store)?.log;
+}
+
 /** Has news end the pauses of the calls of a store: see `RetryOptions.news`. */
 export function keepNews(store: CoordinationStore, news: (() => AbortSignal) | undefined): void {
   backgrounds.get(store)!.news = news;

@@ -10,6 +10,9 @@ import type { Link } from './link.js';
 import { Results } from './results.js';
 import type { QueueRules } from './rules.js';
 import type { Job } from './run.js';
+import type { ScheduleDefinition } from './schedules/definition.js';
+import { QueueSchedules, type Schedule } from './schedules/in-queue.js';
+import { scheduleInfoOf, type ScheduleInfo } from './schedules/record.js';
 import { traceAdd } from './traced.js';
 import { checkLabel, infoOf, type JobInfo } from './values.js';
 import { Worker, type WorkerOptions } from './worker.js';
@@ -178,6 +181,31 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
   /** Removes jobs in any state, and says how many there were. The handler of a running one is aborted at its next renewal. */
   remove(ids: string | Iterable<string>, options?: CallOptions): Promise<number> {
     return this.#change('remove', ids, options);
+  }
+
+  /**
+   * Stores a schedule that adds one job for each slot, with the id `name@<ISO time>`. Call it in each replica at each start: the same
+   * definition changes nothing, and an outdated one gives a warning. This process takes part, and stays alive, until the result or `Jobs` closes.
+   *
+   * @param name - up to 64 letters, digits and `_.-`
+   * @throws InvalidOptionError; QuorateError with code `invalid-input`, `not-encodable` or `too-large`
+   */
+  schedule(name: string, definition: ScheduleDefinition<Input> & CallOptions): Promise<Schedule> {
+    return new QueueSchedules(this.#link, this.#rules).define(name, definition);
+  }
+
+  /** Removes a schedule for all replicas, and says whether it was there. Its jobs stay. */
+  async unschedule(name: string, options?: CallOptions): Promise<boolean> {
+    checkCallOptions('unschedule', options);
+    return new QueueSchedules(this.#link, this.#rules).remove(name, options?.signal);
+  }
+
+  /** The stored schedules, by name. */
+  async schedules(options?: CallOptions): Promise<ScheduleInfo<Input>[]> {
+    const all = await this.#call('schedules', options, (engine, signal) =>
+      engine.schedules(this.name, null, { signal }),
+    );
+    return all.schedules.map(({ name, text }) => scheduleInfoOf(name, text));
   }
 
   async #change(what: 'retry' | 'remove', given: string | Iterable<string>, options?: CallOptions): Promise<number> {

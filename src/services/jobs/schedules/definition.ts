@@ -1,0 +1,84 @@
+import { InvalidOptionError } from '../../../base/core/errors.js';
+import { checkNumber } from '../../../base/core/options.js';
+import { MAX_BATCH } from '../engine.js';
+import { MAX_MS } from '../rules.js';
+import { decode, encode } from '../values.js';
+import { timingOf, type When } from './timing.js';
+
+/** What a schedule does with its slots, the times at which it is due. */
+export interface ScheduleRules<Input = unknown> {
+  /** What each run gets, as JSON. In a queue it may have about 1,300 bytes. @defaultValue none */
+  readonly input?: Input;
+  /**
+   * Which slots run of those that passed while no replica ran, or that are more than 30 seconds late: none, the last one, or the last
+   * `maxBacklog`. The others are counted and reported.
+   *
+   * @defaultValue `'latest'`
+   */
+  readonly missed?: 'skip' | 'latest' | 'all';
+  /** What becomes of a slot while an earlier run has not finished: it is skipped, runs after it, or runs beside it. @defaultValue `'wait'` */
+  readonly overlap?: 'skip' | 'wait' | 'allow';
+  /** How many runs may pile up by `missed: 'all'` or `overlap: 'wait'`, up to 1,000. @defaultValue 100 */
+  readonly maxBacklog?: number;
+  /** A definition never replaces one with a higher version, and always one with a lower version. @defaultValue 0 */
+  readonly version?: number;
+}
+
+/** When a schedule is due, and what it does then. */
+export type ScheduleDefinition<Input = unknown> = ScheduleRules<Input> &
+  (
+    | {
+        /** Five fields (minute, hour, day, month, weekday), six with seconds first, or a name such as `@daily`. */
+        readonly cron: string;
+        /** Such as `Europe/Berlin`. @defaultValue `'UTC'`, not the zone of the machine */
+        readonly zone?: string;
+        readonly everyMs?: undefined;
+      }
+    | {
+        /** At least 10. Slots are its multiples since the Unix epoch, so the first one may come sooner. */
+        readonly everyMs: number;
+        readonly cron?: undefined;
+        readonly zone?: undefined;
+      }
+  );
+
+type Rules = Required<Omit<ScheduleRules, 'input'>> & { readonly input?: unknown };
+
+/** A definition with its defaults, as it is stored. */
+export type Definition = When & Rules;
+
+export const DEFINITION_KEYS = 'cron zone everyMs input missed overlap maxBacklog version';
+
+/** The same definition always gives the same JSON. @throws InvalidOptionError; QuorateError with code `not-encodable` or `too-large` */
+export function checkDefinition(given: ScheduleDefinition): Definition {
+  const when = whenOf(given);
+  timingOf(when);
+  return { ...when, ...checkRules(given) };
+}
+
+/** @throws as {@link checkDefinition} */
+export function checkRules(given: ScheduleRules): Rules {
+  const { input, missed = 'latest', overlap = 'wait', maxBacklog = 100, version = 0 } = given;
+  if (!['skip', 'latest', 'all'].includes(missed))
+    throw new InvalidOptionError('missed', missed, 'skip, latest or all');
+  if (!['skip', 'wait', 'allow'].includes(overlap))
+    throw new InvalidOptionError('overlap', overlap, 'skip, wait or allow');
+  return {
+    missed,
+    overlap,
+    maxBacklog: checkNumber('maxBacklog', maxBacklog, { min: 1, max: MAX_BATCH }),
+    version: checkNumber('version', version, { min: 0 }),
+    ...(input !== undefined && { input: decode(encode('the input', input)) }),
+  };
+}
+
+/** The part of a definition that says when. @throws InvalidOptionError */
+export function whenOf({ cron, zone, everyMs }: ScheduleDefinition): When {
+  if (everyMs === undefined) {
+    if (typeof cron === 'string') return { cron, zone: zone ?? 'UTC' };
+    throw new InvalidOptionError('cron', cron, 'a cron expression such as "0 3 * * *", unless everyMs is given');
+  }
+  if (cron !== undefined) throw new InvalidOptionError('cron', cron, 'left out with everyMs');
+  if (zone !== undefined) throw new InvalidOptionError('zone', zone, 'left out with everyMs; use cron for local times');
+  return { everyMs: checkNumber('everyMs', everyMs, { min: 10, max: MAX_MS }) };
+}

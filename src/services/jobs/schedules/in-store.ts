@@ -1,0 +1,106 @@
+import { InvalidOptionError } from '../../../base/core/errors.js';
+import { checkFunction, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { warn } from '../../../base/core/report.js';
+import { systemRandom } from '../../../base/core/system.js';
+import { checkSignal, withLimit } from '../../../base/waiting/index.js';
+import type { CallOptions } from '../../../io/requests/call-options.js';
+import { logOf, randomOf, reporterOf } from '../../coordination/background.js';
+import type { CoordinationStore } from '../../coordination/store.js';
+import { retryCall, signalOf } from '../../coordination/waits.js';
+import { checkName } from '../values.js';
+import { checkDefinition, DEFINITION_KEYS, type ScheduleDefinition } from './definition.js';
+import type { Schedule } from './in-queue.js';
+import { ScheduleLoop, type Reading } from './loop.js';
+import { redefine } from './plan.js';
+import { scheduleInfoOf, type ScheduleInfo } from './record.js';
+import { keyOf, putRecord, RUN_KEYS, SlotRuns, type SlotHandler, type SlotRunOptions } from './slot-runs.js';
+
+/** Options of {@link openSchedule}. `signal` ends the opening, not the schedule. */
+export interface StoreScheduleOptions extends SlotRunOptions, CallOptions {}
+
+/** A schedule that runs its handler itself. Made by {@link openSchedule}. */
+export interface StoreSchedule<Input = unknown> extends Schedule {
+  /** What is stored; `null` if it was removed. */
+  info(options?: CallOptions): Promise<ScheduleInfo<Input> | null>;
+  /** Removes it for all replicas, and closes it here. Says whether it was there. */
+  remove(options?: CallOptions): Promise<boolean>;
+  /** Starts no more runs, and waits up to `drainMs` for those under way. The rest are aborted, and run again in another replica. */
+  close(): Promise<void>;
+}
+
+/** How long the opening waits for a store that is away. */
+const OPEN_MS = 30_000;
+
+/**
+ * Runs a handler for each slot of a schedule, in one of the replicas that have opened it. A slot runs again only if its replica stops or
+ * loses its lock before the handler returns. A handler that throws is reported and not repeated: for retries, use `Queue.schedule`.
+ *
+ * A store has no clock, so the replica whose clock is first starts a slot. The process stays alive until `close`.
+ *
+ * @param name - up to 64 letters, digits and `_.-`
+ * @throws InvalidOptionError, TimeoutError; QuorateError with code `no-fencing`, `not-encodable` or `too-large`
+ */
+export async function openSchedule<Input = undefined>(
+  store: CoordinationStore,
+  name: string,
+  definition: ScheduleDefinition<Input>,
+  handler: SlotHandler<Input>,
+  options: StoreScheduleOptions = {},
+): Promise<StoreSchedule<Input>> {
+  if (typeof (store as Partial<CoordinationStore> | undefined)?.openSession !== 'function')
+    throw new InvalidOptionError('store', store, 'a CoordinationStore');
+  checkOptionKeys('openSchedule', checkOptions('options', options), `${RUN_KEYS} signal`);
+  checkOptions('definition', definition, 'an object with cron or everyMs');
+  checkOptionKeys('a schedule', definition as ScheduleDefinition, DEFINITION_KEYS);
+  const [{ clock }, key] = [store, keyOf(checkName('the name of the schedule', name))];
+  const checked = checkDefinition(definition);
+  const runs = new SlotRuns(store, name, checkFunction('handler', handler) as SlotHandler, options);
+  const define = async (signal: AbortSignal): Promise<void> => {
+    for (;;) {
+      const entry = await store.get(key, { signal });
+      const { record, warning } = redefine(name, entry?.text ?? null, checked, Math.floor(clock.wall()));
+      if (warning !== undefined) warn({ log: options.log ?? logOf(store) }, warning.code, warning.message);
+      if (record === undefined || (await putRecord(store, key, record, { ifRevision: entry?.revision ?? 0n, signal })))
+        return;
+    }
+  };
+  const limit = { clock, signal: checkSignal(options.signal), what: store.engine, timeoutMs: OPEN_MS };
+  await withLimit(limit, (signal) => retryCall(store, signal, () => define(signal)));
+  const loop = new ScheduleLoop({
+    ...{ name, clock, random: randomOf(store) ?? systemRandom },
+    report: reporterOf(store, options, `the schedule ${name} needs attention`),
+    read: (signal) => read(store, key, runs, signal),
+    onRecord: (record) => runs.follow(record),
+    onEnd: () => void runs.close(),
+  });
+  const close = async (): Promise<void> => void (await Promise.all([loop.close(), runs.close()]));
+  return {
+    name,
+    async info(given) {
+      const entry = await store.get(key, { signal: signalOf('info', given) });
+      return entry && scheduleInfoOf(name, entry.text);
+    },
+    async remove(given) {
+      const wasThere = await store.delete(key, { signal: signalOf('remove', given) });
+      await close();
+      return wasThere;
+    },
+    close,
+    [Symbol.asyncDispose]: close,
+  };
+}
+
+async function read(store: CoordinationStore, key: string, runs: SlotRuns, signal: AbortSignal): Promise<Reading> {
+  const entry = await store.get(key, { signal });
+  return {
+    now: Math.floor(store.clock.wall()),
+    text: entry?.text ?? null,
+    stillOpen: async ({ open }) => open, // each run takes itself out
+    async replace(stepped, slots) {
+      const record = { ...stepped, open: [...stepped.open, ...slots.map((slot) => [slot, 1] as const)] };
+      const isStored = await putRecord(store, key, record, { ifRevision: entry!.revision, signal });
+      if (isStored) runs.follow(record);
+      return isStored;
+    },
+  };
+}

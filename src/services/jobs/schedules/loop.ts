@@ -1,0 +1,180 @@
+import type { Clock } from '../../../base/core/clock.js';
+import { ClosedError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
+import type { Report } from '../../../base/core/report.js';
+import { backOffMs, doubled, holdProcess, WakeablePause } from '../../../base/waiting/index.js';
+import { whenOf } from './definition.js';
+import { advance, GRACE_MS, type Step } from './plan.js';
+import { readRecord, type Open, type ScheduleRecord } from './record.js';
+import { isoOf, timingOf, type Timing } from './timing.js';
+
+/** A schedule as it was just read. */
+export interface Reading {
+  readonly now: number;
+  /** `null` if there is none. */
+  readonly text: string | null;
+  /** Those of the runs of a record that have not finished. */
+  stillOpen(record: ScheduleRecord): Promise<readonly Open[]>;
+  /** Stores a record and a run for each slot in one step, unless the schedule has changed. Says whether it did. */
+  replace(record: ScheduleRecord, slots: readonly number[]): Promise<boolean>;
+}
+
+/** What a loop needs. */
+export interface LoopOptions {
+  readonly name: string;
+  readonly clock: Clock;
+  readonly random: () => number;
+  readonly report: Report;
+  /** The signal is also for the calls of the reading. */
+  readonly read: (signal: AbortSignal) => Promise<Reading>;
+  /** Called once, as soon as it is closed or finds its engine closed. */
+  readonly onEnd: () => void;
+  /** Gets each record that is read. */
+  readonly onRecord?: (record: ScheduleRecord) => void;
+}
+
+/** The longest wait. Timers stand still while a machine is suspended, and others may change the schedule. */
+const LOOK_MS = 15_000;
+
+/** How long a replica leaves a slot to the one that took the last. */
+const STAND_BY = { backoffMs: 250, maxBackoffMs: 250 };
+
+const AFTER_FAILURE = { backoffMs: 50, maxBackoffMs: 2000 };
+
+/** Gives each slot of a stored schedule its run, in turn with the loops of other replicas. Keeps the process alive until it ends. */
+export class ScheduleLoop {
+  readonly #running: Promise<void>;
+  readonly #options: LoopOptions;
+  readonly #pause: WakeablePause;
+  readonly #closed = new AbortController();
+  #startedAt: number | undefined;
+  #timing: { readonly when: string; readonly timing: Timing } | undefined;
+  /** The slot that it last waited for. */
+  #awaited: number | null = null;
+  /** Whether another replica took the last slot. */
+  #standsBy = false;
+  #isFull = false;
+  /** The last time that was read, and how often again. */
+  #seen = { now: -1, times: 0 };
+  /** A step whose answer has not come. */
+  #unsure: Step | undefined;
+  #lastProblem = '';
+
+  constructor(options: LoopOptions) {
+    this.#options = options;
+    this.#pause = new WakeablePause(options.clock);
+    this.#running = this.#run().finally(holdProcess(options.clock));
+  }
+
+  /** Reads the schedule now. */
+  wake(): void {
+    this.#seen.now = -1;
+    this.#pause.wake();
+  }
+
+  close(): Promise<void> {
+    if (!this.#closed.signal.aborted) {
+      this.#closed.abort(new ClosedError('the schedule'));
+      this.#options.onEnd();
+    }
+    return this.#running;
+  }
+
+  async #run(): Promise<void> {
+    const { random, report } = this.#options;
+    const { signal } = this.#closed;
+    for (let failures = 0; !signal.aborted;) {
+      let waitMs: number;
+      try {
+        waitMs = Math.min(await this.#look(signal), LOOK_MS * (1 - random() / 4));
+        failures = 0;
+      } catch (error) {
+        if (signal.aborted || isQuorateError(error, 'closed')) return void this.close();
+        report(error);
+        waitMs = backOffMs(AFTER_FAILURE, ++failures, random);
+      }
+      await this.#pause.wait(waitMs, signal);
+    }
+  }
+
+  /** Takes what is due, and says how long to wait. The timer only says when to look: the time that was read decides. */
+  async #look(signal: AbortSignal): Promise<number> {
+    const { clock, random, read } = this.#options;
+    const reading = await read(signal);
+    const [{ now }, readAt] = [reading, clock.now()];
+    const isFirst = this.#startedAt === undefined;
+    this.#startedAt = Math.min(this.#startedAt ?? now, now);
+    this.#seen = { now, times: now === this.#seen.now ? this.#seen.times + 1 : 0 };
+    const record = this.#recordOf(reading);
+    if (record === null || record.next === null) return Infinity;
+    const standByMs = backOffMs(STAND_BY, 1, random);
+    if (record.next > now) {
+      this.#standsBy ||= this.#awaited !== null && this.#awaited <= now;
+      this.#awaited = record.next;
+      const leastMs = doubled(1, this.#seen.times, 1000); // for a clock that stands still
+      return Math.max(record.next - now + (this.#standsBy ? standByMs : 0), leastMs);
+    }
+    // Replicas that ran all the time go first: for them the slot is not missed.
+    if (isFirst) return standByMs;
+    const step = await this.#take(reading, record);
+    this.#standsBy = step === null;
+    this.#awaited = step?.record.next ?? null;
+    return step === null ? standByMs : Math.max(0, (step.record.next ?? Infinity) - now - (clock.now() - readAt));
+  }
+
+  /** `null` if there is nothing that this process can follow. */
+  #recordOf({ now, text }: Reading): ScheduleRecord | null {
+    const { name, onRecord } = this.#options;
+    const record = text === null ? null : readRecord(name, text);
+    if (record === null) return null;
+    if (record instanceof QuorateError) return (this.#reportOnce(record), null);
+    onRecord?.(record);
+    if (this.#unsure?.record.next === record.next) this.#reportLosses(this.#unsure);
+    this.#unsure = undefined;
+    const reached = Math.max(record.since, record.last ?? 0);
+    if (reached - now > GRACE_MS) {
+      const remedy = 'to begin again by the clock of now, remove it and define it again';
+      const message = `the schedule ${name} had reached ${isoOf(reached)}, and waits for a clock that is behind that`;
+      this.#reportOnce(new QuorateError('clock-offset', `${message}; ${remedy}`));
+    }
+    return record;
+  }
+
+  /** `null` if another replica was first. */
+  async #take(reading: Reading, record: ScheduleRecord): Promise<Step | null> {
+    const when = JSON.stringify(whenOf(record.definition));
+    if (this.#timing?.when !== when) this.#timing = { when, timing: timingOf(record.definition) };
+    const moment = { now: reading.now, startedAt: this.#startedAt!, maxRuns: this.#isFull ? 1 : Infinity };
+    const step = advance({ ...record, open: await reading.stillOpen(record) }, this.#timing.timing, moment);
+    this.#unsure = step;
+    const isStored = await reading.replace(step.record, step.slots).catch((cause: unknown) => {
+      if (!isQuorateError(cause, 'queue-full')) throw cause;
+      this.#unsure = undefined;
+      this.#isFull = true; // the queue may never have room for all at once
+      const message = `the slot ${isoOf(step.slots[0]!)} of the schedule ${this.#options.name} waits: ${cause.message}`;
+      throw new QuorateError('queue-full', message, { cause });
+    });
+    this.#unsure = undefined;
+    if (!isStored) return null;
+    this.#isFull &&= (step.record.next ?? Infinity) <= reading.now;
+    this.#reportLosses(step);
+    return step;
+  }
+
+  #reportLosses({ missed, skipped }: Step): void {
+    const { name, report } = this.#options;
+    const slots = (count: number): string => `${count} ${count === 1 ? 'slot' : 'slots'}`;
+    if (missed > 0) {
+      const why = "no replica could start them in time; missed: 'all' runs up to maxBacklog of them";
+      report(new QuorateError('slot-missed', `the schedule ${name} missed ${slots(missed)}: ${why}`));
+    }
+    if (skipped > 0) {
+      const why = 'earlier runs have not finished; check that they run, make them faster, or change overlap';
+      report(new QuorateError('slot-skipped', `the schedule ${name} skipped ${slots(skipped)}: ${why}`));
+    }
+  }
+
+  #reportOnce(error: QuorateError): void {
+    if (error.message !== this.#lastProblem) this.#options.report(error);
+    this.#lastProblem = error.message;
+  }
+}

@@ -1,0 +1,97 @@
+/** What becomes of a stored schedule. Pure: the same for a queue and for a store. */
+import { crc32 } from '../../../base/core/crc32.js';
+import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
+import { whenOf, type Definition } from './definition.js';
+import { FORMAT, readRecord, type ScheduleRecord } from './record.js';
+import { timingOf, type Timing } from './timing.js';
+
+/** A slot that is later than this is missed. Longer than a failover of an engine. */
+export const GRACE_MS = 30_000;
+
+/** For how long a replaced definition cannot come back, and how many are remembered. */
+const REMEMBER_MS = 86_400_000;
+export const MAX_REPLACED = 8;
+
+/** What a call that defines a schedule does. */
+export interface Redefinition {
+  /** What to store; none if nothing changes. */
+  readonly record?: ScheduleRecord;
+  readonly warning?: QuorateError;
+}
+
+/** @param text - what is stored now @throws InvalidOptionError for an expression that never fires */
+export function redefine(name: string, text: string | null, definition: Definition, now: number): Redefinition {
+  const old = text === null ? undefined : readRecord(name, text);
+  if (old instanceof QuorateError && old.code === 'unknown-format') return { warning: old };
+  if (old === undefined || old instanceof QuorateError) {
+    const empty = { last: null, missed: 0, skipped: 0, open: [], replaced: [] };
+    const record: ScheduleRecord = { format: FORMAT, definition, since: now, next: firstOf(definition, now), ...empty };
+    if (old === undefined) return { record };
+    return { record, warning: new QuorateError(old.code, `the stored schedule ${name} was damaged, and starts again`) };
+  }
+  if (JSON.stringify(definition) === JSON.stringify(old.definition)) return {};
+  const recent = old.replaced.filter(([, at]) => now - at < REMEMBER_MS);
+  const { version } = old.definition;
+  const wasReplaced = recent.some(([checksum]) => checksum === checksumOf(definition));
+  if (definition.version < version || (definition.version === version && wasReplaced)) {
+    const why = definition.version < version ? `that has the version ${version}` : 'this one was replaced within a day';
+    const remedy = `to go back on purpose, give it version: ${version + 1}`;
+    const message = `the schedule ${name} keeps its stored definition, since ${why}; ${remedy}`;
+    return { warning: new QuorateError('conflict', message) };
+  }
+  const replaced = [...recent, [checksumOf(old.definition), now] as const].slice(-MAX_REPLACED);
+  const record = { ...old, definition, replaced };
+  if (JSON.stringify(whenOf(definition)) === JSON.stringify(whenOf(old.definition))) return { record };
+  const since = Math.max(now, old.last ?? 0); // the clock may have gone back
+  const first = firstOf(definition, since);
+  return { record: { ...record, since, next: old.next !== null && old.next <= now ? old.next : first } };
+}
+
+function checksumOf(definition: Definition): number {
+  return crc32(new TextEncoder().encode(JSON.stringify(definition)));
+}
+
+function firstOf(definition: Definition, now: number): number {
+  const first = timingOf(definition).after(now);
+  if (first !== null) return first;
+  throw new InvalidOptionError('cron', 'cron' in definition && definition.cron, 'a time that comes: this never fires');
+}
+
+/** What a replica knows when a slot is due. */
+export interface Moment {
+  readonly now: number;
+  /** Since when it follows the schedule. Slots that are still due from before then had no replica. */
+  readonly startedAt: number;
+  /** How many runs the step may start. The others stay due. */
+  readonly maxRuns: number;
+}
+
+/** One atomic step of a schedule. */
+export interface Step {
+  /** Without the new runs in `open`. */
+  readonly record: ScheduleRecord;
+  /** The slots that get a run, oldest first. */
+  readonly slots: readonly number[];
+  readonly missed: number;
+  readonly skipped: number;
+}
+
+/** The step for a record whose `next` is due, and whose `open` has only what has not finished. */
+export function advance(record: ScheduleRecord, timing: Timing, { now, startedAt, maxRuns }: Moment): Step {
+  const { definition, since, open } = record;
+  const { maxBacklog } = definition;
+  const first = record.next!;
+  const later = timing.between(Math.max(first, since), now, maxBacklog);
+  const due = [first, ...later.slots].slice(-maxBacklog);
+  const isInTime = (slot: number): boolean => slot >= startedAt && now - slot <= GRACE_MS;
+  const latest = due.slice(-1);
+  const wanted = isInTime(first) ? due : { all: due, latest, skip: latest.filter(isInTime) }[definition.missed];
+  const backlog = open.reduce((sum, [, count]) => sum + count, 0);
+  const room = (definition.overlap === 'skip' ? 1 : maxBacklog) - backlog;
+  const accepted = room > 0 ? wanted.slice(-room) : [];
+  const slots = accepted.slice(0, maxRuns);
+  const [missed, skipped] = [1 + later.count - wanted.length, wanted.length - accepted.length];
+  const next = accepted[maxRuns] ?? timing.after(Math.max(now, since));
+  const counts = { missed: record.missed + missed, skipped: record.skipped + skipped };
+  return { record: { ...record, next, last: slots.at(-1) ?? record.last, ...counts }, slots, missed, skipped };
+}

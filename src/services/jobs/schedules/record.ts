@@ -1,0 +1,74 @@
+import { MalformedError, QuorateError } from '../../../base/core/errors.js';
+import { isCount } from '../../../base/core/parsing.js';
+import { checkRules, whenOf, type Definition, type ScheduleDefinition } from './definition.js';
+
+export const FORMAT = 1;
+
+/** Runs that may not have finished: the slot of the last, and how many. In a store each has its own, with its starts and who made the last. */
+export type Open = readonly [slot: number, count: number, attempts?: number, token?: string];
+
+/** What is stored of a schedule, as JSON. Fields that this version does not know are kept. */
+export interface ScheduleRecord {
+  readonly format: typeof FORMAT;
+  readonly definition: Definition;
+  /** When its times were last changed. They have no slots before. */
+  readonly since: number;
+  readonly next: number | null;
+  readonly last: number | null;
+  readonly missed: number;
+  readonly skipped: number;
+  readonly open: readonly Open[];
+  /** Checksums of former definitions, and when each was replaced. */
+  readonly replaced: readonly (readonly [checksum: number, at: number])[];
+}
+
+/** What is known of a schedule. Times are milliseconds since the Unix epoch. */
+export interface ScheduleInfo<Input = unknown> {
+  readonly name: string;
+  /** With its defaults; `null` if the stored text cannot be read. */
+  readonly definition: ScheduleDefinition<Input> | null;
+  /** The next slot; `null` if there is none. */
+  readonly next: number | null;
+  /** The last slot that got a run. */
+  readonly last: number | null;
+  /** How many slots got no run because they were too late. Of a cron expression, about 1,000 are counted for each outage. */
+  readonly missed: number;
+  /** How many slots got no run because earlier runs had not finished. */
+  readonly skipped: number;
+  /** Why the stored text cannot be read: it is damaged, or of a newer version. */
+  readonly problem?: string;
+}
+
+/** The last time that a `Date` holds. */
+const MAX_TIME = 8.64e15;
+
+const isTime = (value: unknown): boolean => isCount(value) && value <= MAX_TIME;
+const isPairs = (list: unknown): boolean =>
+  Array.isArray(list) && list.every((pair) => Array.isArray(pair) && isTime(pair[0]) && isTime(pair[1]));
+
+/** The record in a stored text, or an error with the code `unknown-format` or `malformed`. */
+export function readRecord(name: string, text: string): ScheduleRecord | QuorateError {
+  let cause: unknown;
+  try {
+    const record = JSON.parse(text) as ScheduleRecord;
+    const { format, definition, since, next, last, missed, skipped, open, replaced } = record;
+    if (isCount(format) && format > FORMAT) {
+      const message = `the schedule ${name} has the format ${String(format)}; upgrade quorate in this process`;
+      return new QuorateError('unknown-format', message);
+    }
+    const isWhole = [since, next === null ? 0 : next, last === null ? 0 : last, missed, skipped].every(isTime);
+    if (format === FORMAT && isWhole && isPairs(open) && isPairs(replaced))
+      return { ...record, definition: { ...whenOf(definition), ...checkRules(definition), ...definition } };
+  } catch (error) {
+    cause = error;
+  }
+  return new MalformedError(`the stored schedule ${name} is damaged; define it again to replace it`, { cause });
+}
+
+export function scheduleInfoOf<Input>(name: string, text: string): ScheduleInfo<Input> {
+  const record = readRecord(name, text);
+  if (record instanceof QuorateError)
+    return { name, definition: null, next: null, last: null, missed: 0, skipped: 0, problem: record.message };
+  const { definition, next, last, missed, skipped } = record;
+  return { name, definition: definition as ScheduleDefinition<Input>, next, last, missed, skipped };
+}

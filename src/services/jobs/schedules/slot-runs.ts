@@ -1,0 +1,204 @@
+import { ClosedError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
+import { checkNumber, pickOptions } from '../../../base/core/options.js';
+import type { Report } from '../../../base/core/report.js';
+import { retryForever, waitAtMost, withAnySignal, withLimit } from '../../../base/waiting/index.js';
+import { reporterOf } from '../../coordination/background.js';
+import type { Grant } from '../../coordination/recipes/grant.js';
+import { Mutex } from '../../coordination/recipes/mutex.js';
+import type { OwnerOptions } from '../../coordination/recipes/queue.js';
+import type { CoordinationStore, WriteOptions } from '../../coordination/store.js';
+import { inBackground, retryWatch } from '../../coordination/waits.js';
+import { readRecord, type Open, type ScheduleRecord } from './record.js';
+import { isoOf } from './timing.js';
+
+/** What the handler of {@link openSchedule} gets. */
+export interface SlotRun<Input = unknown> {
+  /** The time that it stands for, in milliseconds since the Unix epoch. */
+  readonly slot: number;
+  /** That of the stored definition. */
+  readonly input: Input;
+  /** 1 at first, and higher after a replica died in this slot. The slot is given up after 5. */
+  readonly attempt: number;
+  /** Higher than that of each earlier run: a fencing token. */
+  readonly token: bigint;
+  /** Aborts when the handler must stop: after `timeoutMs` or `drainMs`, or when its lock is lost. */
+  readonly signal: AbortSignal;
+}
+
+/** Does the work of a slot. */
+export type SlotHandler<Input = unknown> = (run: SlotRun<Input>) => unknown;
+
+/** How slots run. Each has a `Mutex`, with `ttlMs`, `owner` and `unsafe`. */
+export interface SlotRunOptions extends OwnerOptions {
+  /** How long a run may take, in milliseconds. Then its signal aborts, and it has failed. @defaultValue 3600000 */
+  readonly timeoutMs?: number;
+  /** How long `close` lets runs finish, in milliseconds. @defaultValue 8000 */
+  readonly drainMs?: number;
+}
+
+const LOCK_KEYS = 'ttlMs owner unsafe onError log';
+export const RUN_KEYS = `${LOCK_KEYS} timeoutMs drainMs`;
+
+/** A slot that kills its process must not do so for ever. */
+const MAX_ATTEMPTS = 5;
+
+/** How long an aborted handler has to return, and a closing schedule to write its last results. */
+const GRACE_MS = 1000;
+
+export function keyOf(name: string): string {
+  return `schedules/${name}`;
+}
+
+/** Says whether the key still had the revision. */
+export async function putRecord(
+  store: CoordinationStore,
+  key: string,
+  record: ScheduleRecord,
+  options: WriteOptions,
+): Promise<boolean> {
+  try {
+    await store.put(key, JSON.stringify(record), options);
+    return true;
+  } catch (error) {
+    if (isQuorateError(error, 'conflict')) return false;
+    throw error;
+  }
+}
+
+/**
+ * Runs the open slots of a schedule in a store. All replicas line up for the lock of a slot, and one that gets it while the slot is still open
+ * runs it.
+ */
+export class SlotRuns {
+  readonly #store: CoordinationStore;
+  readonly #name: string;
+  readonly #handler: SlotHandler;
+  readonly #lockOptions: OwnerOptions;
+  readonly #timeoutMs: number;
+  readonly #drainMs: number;
+  readonly #reportStore: Report;
+  readonly #reportRun: Report<[{ readonly slot: number }]>;
+  readonly #turns = new Map<number, Promise<void>>();
+  /** They abort in this order: no more runs begin, handlers must stop, and writes are given up. */
+  readonly #draining = new AbortController();
+  readonly #stopping = new AbortController();
+  readonly #ended = new AbortController();
+  #closing: Promise<void> | undefined;
+
+  /** @throws InvalidOptionError; QuorateError with code `no-fencing` */
+  constructor(store: CoordinationStore, name: string, handler: SlotHandler, options: SlotRunOptions) {
+    const { timeoutMs = 3_600_000, drainMs = 8000 } = options;
+    this.#store = store;
+    this.#name = name;
+    this.#handler = handler;
+    this.#lockOptions = pickOptions(options, LOCK_KEYS);
+    this.#timeoutMs = checkNumber('timeoutMs', timeoutMs, { min: 1, max: Infinity, integer: false });
+    this.#drainMs = checkNumber('drainMs', drainMs, { min: 0, max: Infinity, integer: false });
+    this.#reportStore = reporterOf(store, options, `the schedule ${name} needs attention`);
+    this.#reportRun = reporterOf(store, options, `a run of the schedule ${name} failed`, ({ slot }) => ({
+      slot: isoOf(slot),
+    }));
+    this.#lockOf(0); // checks its options now
+  }
+
+  /** Lines up for the slots of a record that may run. */
+  follow({ definition, open }: ScheduleRecord): void {
+    for (const [slot] of definition.overlap === 'allow' ? open : open.slice(0, 1)) {
+      if (this.#turns.has(slot) || this.#draining.signal.aborted) continue;
+      const turn = this.#takeTurn(slot).finally(() => this.#turns.delete(slot));
+      this.#turns.set(slot, turn);
+    }
+  }
+
+  close(): Promise<void> {
+    return (this.#closing ??= this.#close());
+  }
+
+  async #close(): Promise<void> {
+    const { clock } = this.#store;
+    const closed = new ClosedError('the schedule', { outcome: 'unknown' });
+    this.#draining.abort(closed);
+    const drained = Promise.all(this.#turns.values());
+    await waitAtMost({ clock, timeoutMs: this.#drainMs }, drained);
+    this.#stopping.abort(closed);
+    await waitAtMost({ clock, timeoutMs: 2 * GRACE_MS }, drained);
+    this.#ended.abort(closed);
+  }
+
+  #lockOf(slot: number): Mutex {
+    return new Mutex(this.#store, `schedule.${this.#name}.${slot}`, this.#lockOptions);
+  }
+
+  /** Ends when the slot is no longer open, or on `close`. */
+  async #takeTurn(slot: number): Promise<void> {
+    const { signal } = this.#draining;
+    const attempt = (): Promise<void> => this.#lockOf(slot).run((grant) => this.#runIfOpen(slot, grant), { signal });
+    await retryForever(inBackground(this.#store, signal), attempt, this.#reportStore).catch(() => {}); // closed
+  }
+
+  async #runIfOpen(slot: number, grant: Grant): Promise<void> {
+    const token = String(grant.token);
+    const start = (open: Open): Open => {
+      grant.requireHeld(); // after the read: without guards, the revision then stops a former owner
+      return open[3] === token ? open : [slot, 1, (open[2] ?? 0) + 1, token];
+    };
+    const guard = this.#store.caps.guards ? { guard: grant } : {};
+    const record = await this.#change(slot, start, guard);
+    const attempt = record?.open.find(([other]) => other === slot)?.[2];
+    if (attempt === undefined) return;
+    let end: Open | null = null;
+    if (attempt > MAX_ATTEMPTS) {
+      const why = `its replica died or lost its lock ${MAX_ATTEMPTS} times; check the handler, or raise ttlMs`;
+      const message = `the slot ${isoOf(slot)} of the schedule ${this.#name} is given up: ${why}`;
+      this.#reportRun(new QuorateError('job-failed', message, { outcome: 'unknown' }), { slot });
+    } else if (!(await this.#run({ slot, input: record!.definition.input, attempt, token: grant.token }, grant)))
+      end = [slot, 1, attempt - 1];
+    // No guard: a run that has finished counts even if the lock is lost now, unless another has begun.
+    await this.#change(slot, (open) => (open[3] === token ? end : open));
+  }
+
+  /** Says whether the run is over; `false` if `close` has cut it short. @throws SessionLostError */
+  async #run(run: Omit<SlotRun, 'signal'>, grant: Grant): Promise<boolean> {
+    const { clock } = this.#store;
+    const limit = { clock, what: `the handler of the schedule ${this.#name}`, timeoutMs: this.#timeoutMs };
+    const call = async (signal: AbortSignal): Promise<unknown> => this.#handler({ ...run, signal });
+    let returned: Promise<unknown> = Promise.resolve();
+    grant.requireHeld();
+    if (this.#draining.signal.aborted) return false;
+    try {
+      await withAnySignal([grant.signal, this.#stopping.signal], (signal) =>
+        withLimit({ ...limit, signal }, (own) => (returned = call(own))),
+      );
+      return true;
+    } catch (error) {
+      const [isLost, isCutShort] = [grant.signal.aborted, this.#stopping.signal.aborted];
+      if (!isLost && !isCutShort) this.#reportRun(error, { slot: run.slot });
+      await waitAtMost({ clock, timeoutMs: GRACE_MS }, Promise.allSettled([returned]));
+      if (isLost) throw error;
+      return !isCutShort;
+    }
+  }
+
+  /** Replaces or removes what the record has of a slot, and gives the record as it is then. Waits while the store is away. */
+  async #change(
+    slot: number,
+    change: (open: Open) => Open | null,
+    options: WriteOptions = {},
+  ): Promise<ScheduleRecord | null> {
+    const [store, key, { signal }] = [this.#store, keyOf(this.#name), this.#ended];
+    const attempt = async (): Promise<ScheduleRecord | null> => {
+      for (;;) {
+        const entry = await store.get(key, { signal });
+        const old = entry && readRecord(this.#name, entry.text);
+        if (old === null || old instanceof QuorateError) return null; // the loop reports that
+        const open = old.open.map((one) => (one[0] === slot ? change(one) : one));
+        if (open.every((one, at) => one === old.open[at])) return old;
+        const record = { ...old, open: open.filter((one) => one !== null) };
+        if (await putRecord(store, key, record, { ...options, ifRevision: entry!.revision, signal })) return record;
+      }
+    };
+    const record = await retryWatch(store, signal, this.#reportStore, attempt);
+    if (record !== null) this.follow(record);
+    return record;
+  }
+}

@@ -1,0 +1,92 @@
+import { Cron } from 'croner';
+import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
+import { reasonOf } from '../../../base/core/reason.js';
+import { dateAt } from '../../../base/core/system.js';
+
+/** When a schedule is due. */
+export type When = { readonly cron: string; readonly zone: string } | { readonly everyMs: number };
+
+/** The slots of a schedule, in milliseconds since the Unix epoch. It reads no clock. */
+export interface Timing {
+  /** The first slot that is later than a time; `null` if there is none. */
+  after(time: number): number | null;
+  /** How many slots are later than `from` and not later than `to`, and the last `keep` of them. */
+  between(from: number, to: number, keep: number): { readonly count: number; readonly slots: readonly number[] };
+}
+
+/** The slots of a cron expression are counted one by one, so only up to here. */
+const MAX_COUNTED = 1000;
+
+const EXPRESSION = 'a cron expression such as "0 3 * * *" (minute, hour, day, month, weekday)';
+
+/** @throws InvalidOptionError */
+export function timingOf(when: When): Timing {
+  return 'everyMs' in when ? intervalTiming(when.everyMs) : cronTiming(parse(when.cron, when.zone));
+}
+
+/** A time as ids and messages show it. */
+export function isoOf(time: number): string {
+  return dateAt(time).toISOString();
+}
+
+/** Slots are the multiples of the interval, so all replicas agree. */
+function intervalTiming(everyMs: number): Timing {
+  const indexOf = (time: number): number => Math.floor(time / everyMs);
+  return {
+    after: (time) => (indexOf(time) + 1) * everyMs,
+    between(from, to, keep) {
+      const count = Math.max(0, indexOf(to) - indexOf(from));
+      const length = Math.min(count, keep);
+      return { count, slots: Array.from({ length }, (_, at) => (indexOf(to) - length + 1 + at) * everyMs) };
+    },
+  };
+}
+
+/** The timing of a parsed expression. */
+export function cronTiming(cron: Pick<Cron, 'nextRun' | 'previousRuns'>): Timing {
+  const after = (time: number): number | null => {
+    const slot = cron.nextRun(dateAt(time))?.getTime() ?? null;
+    if (slot === null || slot > time) return slot;
+    const message = `the cron expression gives no later time after ${isoOf(time)}; use another one, or the zone UTC`;
+    throw new QuorateError('internal', message);
+  };
+  const walk = (from: number, to: number): number[] => {
+    const slots: number[] = [];
+    for (let slot = after(from); slot !== null && slot <= to; slot = after(slot))
+      if (slots.push(slot) > MAX_COUNTED) break;
+    return slots;
+  };
+  return {
+    after,
+    between(from, to, keep) {
+      const slots = walk(from, to);
+      if (slots.length > MAX_COUNTED) {
+        const first = cron.previousRuns(keep, dateAt(to + 1)).at(-1);
+        slots.push(...walk(Math.max(slots.at(-1)!, (first?.getTime() ?? 0) - 1), to));
+      }
+      return { count: slots.length, slots: slots.slice(-keep) };
+    },
+  };
+}
+
+function parse(cron: string, zone: string): Cron {
+  if (zone !== 'UTC' && !isZone(zone))
+    throw new InvalidOptionError('zone', zone, 'a time zone that this platform knows, such as Europe/Berlin');
+  // croner takes a text with a colon for a date.
+  if (typeof cron !== 'string' || cron.includes(':')) throw new InvalidOptionError('cron', cron, EXPRESSION);
+  try {
+    // An offset spares it the slow zone data. By its default rule, `30 2,14 * * *` would lose a slot when clocks go forward.
+    const place = zone === 'UTC' ? { utcOffset: 0 } : { timezone: zone };
+    return new Cron(cron, { ...place, paused: true, fixedTimeRule: 'no-wildcard' });
+  } catch (error) {
+    throw new InvalidOptionError('cron', cron, `${EXPRESSION}: ${reasonOf(error).replace('CronPattern: ', '')}`);
+  }
+}
+
+function isZone(timeZone: string): boolean {
+  try {
+    return typeof timeZone === 'string' && Boolean(new Intl.DateTimeFormat('en-US', { timeZone }));
+  } catch {
+    return false;
+  }
+}

@@ -1,0 +1,411 @@
+import { describe, expect, it, vi } from 'vitest';
+import { z } from 'zod';
+import { QuorateError, type Clock } from '../../../../src/entries/core.js';
+import { Jobs, type QueueOptions, type ScheduleDefinition } from '../../../../src/entries/jobs.js';
+import { VirtualClock } from '../../../../src/entries/testing.js';
+import { ModelEngine } from '../model-engine.js';
+
+const [SECOND, MINUTE, HOUR, DAY] = [1000, 60_000, 3_600_000, 86_400_000];
+const START = Date.parse('2027-01-01T00:00Z');
+
+/** One engine, whose clock can jump, and any number of replicas. */
+function world() {
+  const clock = new VirtualClock(0, START);
+  const like = (more: Partial<Clock>): Clock => ({
+    ...{ now: () => clock.now(), wall: () => clock.wall(), after: (ms, call) => clock.after(ms, call) },
+    ...more,
+  });
+  let offset = 0;
+  const engine = new ModelEngine(like({ wall: () => clock.wall() + offset }));
+  engine.close = async () => {};
+  const [errors, warnings, slots] = [[] as QuorateError[], [] as string[], [] as number[]];
+  const change = engine.changeSchedule.bind(engine);
+  const changes = vi.spyOn(engine, 'changeSchedule').mockImplementation(async (queue, given) => {
+    const isStored = await change(queue, given);
+    if (isStored) slots.push(...given.jobs.map(({ meta }) => JSON.parse(meta).slot - START));
+    return isStored;
+  });
+  const replica = (options: QueueOptions = {}, own: Partial<Clock> = {}) => {
+    const log = (_: string, message: string) => void warnings.push(message);
+    const jobs = new Jobs(engine, { clock: like(own), log, onError: (error) => errors.push(error as QuorateError) });
+    return Object.assign(jobs.queue('q', options), { stop: () => jobs.close() });
+  };
+  return {
+    ...{ clock, engine, changes, errors, warnings, slots, replica },
+    jump: (ms: number) => void (offset += ms),
+    codes: () => [...new Set(errors.map(({ code }) => code))],
+    info: async () => (await replica().schedules())[0]!,
+    text: async () => (await engine.schedules('q', 's')).schedules[0]!.text,
+  };
+}
+
+const seconds = (from: number, to: number) => Array.from({ length: to - from + 1 }, (_, at) => (from + at) * SECOND);
+
+describe('slots', () => {
+  it('gives each one job with its id, slot and input, in one of three replicas', async () => {
+    const { clock, replica, errors, info } = world();
+    const handler = vi.fn();
+    for (const queue of [replica(), replica(), replica()]) {
+      await queue.schedule('s', { cron: '*/2 * * * * *', input: { a: 1 } });
+      queue.work(({ id, slot, input }) => void handler(id, slot, input));
+    }
+    await clock.run(5000);
+    expect(handler.mock.calls).toEqual([
+      ['s@2027-01-01T00:00:02.000Z', START + 2000, { a: 1 }],
+      ['s@2027-01-01T00:00:04.000Z', START + 4000, { a: 1 }],
+    ]);
+    const rules = { missed: 'latest', overlap: 'wait', maxBacklog: 100, version: 0 };
+    const definition = { cron: '*/2 * * * * *', zone: 'UTC', input: { a: 1 }, ...rules };
+    expect(await info()).toEqual({
+      name: 's',
+      definition,
+      next: START + 6000,
+      last: START + 4000,
+      missed: 0,
+      skipped: 0,
+    });
+    expect(errors).toEqual([]);
+  });
+
+  it('lets one replica write, and the others take over', async () => {
+    const { clock, replica, changes, slots } = world();
+    const queues = Array.from({ length: 5 }, () => replica());
+    for (const queue of queues) await queue.schedule('s', { everyMs: SECOND });
+    await clock.run(1500);
+    changes.mockClear();
+    await clock.run(5000);
+    expect(changes).toHaveBeenCalledTimes(5);
+    for (const queue of queues) await queue.stop().then(() => clock.run(SECOND));
+    expect(slots).toEqual(seconds(1, 10));
+  });
+
+  it('adds nothing early or twice when timers fire early, jobs are swept and the own clock is wrong', async () => {
+    const { clock, replica, slots, engine } = world();
+    const own: Partial<Clock> = { after: (ms, call) => clock.after(ms > 5 ? ms - 5 : ms, call), wall: () => 0 };
+    await replica({}, own).schedule('s', { cron: '* * * * * *' });
+    for (const slot of seconds(1, 3)) {
+      await clock.run(slot - 1 - clock.now());
+      expect(slots).not.toContain(slot);
+      await clock.run(1);
+      expect(await engine.remove('q', [`s@${new Date(START + slot).toISOString()}`])).toEqual([true]);
+    }
+    expect(slots).toEqual(seconds(1, 3));
+  });
+
+  it('adds a slot once and reports what was missed, when the answer is lost', async () => {
+    const { clock, replica, slots, changes, jump, codes } = world();
+    await replica().schedule('s', { everyMs: SECOND });
+    await clock.run(0);
+    const change = changes.getMockImplementation()!;
+    changes.mockImplementationOnce((...all) =>
+      change(...all).then(() => Promise.reject(new QuorateError('timeout', ''))),
+    );
+    jump(MINUTE);
+    await clock.run(2500);
+    expect(slots).toEqual(seconds(61, 62));
+    expect(codes()).toEqual(['timeout', 'slot-missed']);
+  });
+
+  it('repeats no slot when the clock goes back, even with new times, and says why it waits', async () => {
+    const { clock, replica, slots, jump, errors } = world();
+    await replica().schedule('s', { everyMs: 2 * SECOND });
+    await clock.run(4500);
+    jump(-MINUTE);
+    await clock.run(5000);
+    await replica().schedule('s', { everyMs: SECOND });
+    await clock.run(MINUTE - 3000);
+    expect(slots).toEqual([2000, 4000, 5000, 6000]);
+    expect(errors.map(({ code }) => code)).toEqual(['clock-offset', 'clock-offset']);
+  });
+
+  it('notices within 15 seconds that the machine was suspended', async () => {
+    const { clock, replica, slots, jump } = world();
+    await replica().schedule('s', { cron: '0 0 1 6 *' });
+    await clock.run(SECOND);
+    jump(200 * DAY);
+    await clock.run(15_000);
+    expect(slots).toEqual([151 * DAY]);
+  });
+
+  it('does not spin on a clock that stands still', async () => {
+    const { clock, replica, engine } = world();
+    await replica().schedule('s', { everyMs: SECOND });
+    const { schedules } = await engine.schedules('q', 's');
+    const read = vi.spyOn(engine, 'schedules').mockResolvedValue({ now: START + 999, schedules });
+    await clock.run(10_000);
+    expect(read.mock.calls.length).toBeLessThan(25);
+  });
+
+  it('does not depend on how the runs end', async () => {
+    const { clock, replica, slots } = world();
+    const queue = replica({ maxAttempts: 1 });
+    await queue.schedule('s', { everyMs: SECOND, overlap: 'skip' });
+    queue.work(() => Promise.reject(new Error('always')));
+    await clock.run(3500);
+    expect(slots).toEqual(seconds(1, 3));
+  });
+
+  it('ends after the last slot of an expression, and can still be defined', async () => {
+    const { clock, replica, slots, info } = world();
+    await replica().schedule('s', { cron: '1 0 0 1 1 * 2027' });
+    await clock.run(MINUTE);
+    await replica().schedule('s', { cron: '1 0 0 1 1 * 2027' });
+    expect([slots, (await info()).next]).toEqual([[SECOND], null]);
+  });
+});
+
+describe('missed slots', () => {
+  it.each([
+    [{}, [4], 4],
+    [{ missed: 'skip' }, [], 5],
+    [{ missed: 'all' }, [0, 1, 2, 3, 4], 0],
+    [{ missed: 'all', maxBacklog: 2 }, [3, 4], 3],
+  ] as const)('after five nights without a replica, with %j', async (rules, days, missed) => {
+    const { clock, replica, slots, jump, info, codes } = world();
+    const definition = { cron: '0 3 * * *', ...rules };
+    await (await replica().schedule('s', definition)).close();
+    jump(4 * DAY + 3 * HOUR + SECOND);
+    for (const queue of [replica(), replica()]) await queue.schedule('s', definition);
+    await clock.run(MINUTE);
+    expect(slots).toEqual(days.map((day) => day * DAY + 3 * HOUR));
+    expect(await info()).toMatchObject({ missed, next: START + 5 * DAY + 3 * HOUR });
+    expect(codes()).toEqual(missed > 0 ? ['slot-missed'] : []);
+  });
+
+  it.each([
+    [30_000, seconds(1, 31)],
+    [30_001, [31_000]],
+  ])('when a running replica is %d ms late', async (lateMs, expected) => {
+    const { clock, replica, slots, jump } = world();
+    await replica().schedule('s', { everyMs: SECOND, missed: 'skip' });
+    await clock.run(0);
+    jump(lateMs);
+    await clock.run(SECOND);
+    expect(slots).toEqual(expected);
+  });
+
+  it('leaves late slots to a replica that ran all the time', async () => {
+    const { clock, replica, slots, jump } = world();
+    await replica().schedule('s', { everyMs: SECOND });
+    await clock.run(950);
+    jump(3000);
+    await replica().schedule('s', { everyMs: SECOND });
+    await clock.run(500);
+    expect(slots).toEqual(seconds(1, 4));
+  });
+
+  it('reports a full queue, and catches up in one that never has room for all', async () => {
+    const { clock, replica, slots, errors, info } = world();
+    const queue = replica({ maxJobs: 1 });
+    await queue.schedule('s', { everyMs: SECOND });
+    await clock.run(5500);
+    expect(slots).toEqual([SECOND]);
+    expect(errors[0]).toMatchObject({
+      code: 'queue-full',
+      message: expect.stringContaining('00:00:02.000Z of the schedule s'),
+    });
+    queue.work(() => {});
+    await clock.run(5000);
+    expect(slots).toEqual(seconds(1, 10));
+    expect(await info()).toMatchObject({ missed: 0, skipped: 0 });
+  });
+});
+
+describe('overlap', () => {
+  it.each([
+    ['skip', [1000, 4000], 4],
+    ['wait', [1000, 3500, 6000], 0],
+    ['allow', seconds(1, 6), 0],
+  ] as const)('%s, with runs of 2.5 slots', async (overlap, expected, skipped) => {
+    const { clock, replica, info, codes } = world();
+    const [queue, starts] = [replica(), [] as number[]];
+    await queue.schedule('s', { everyMs: SECOND, overlap });
+    queue.work(() => new Promise<void>((end) => (starts.push(clock.now()), clock.after(2500, end))), {
+      concurrency: 9,
+    });
+    await clock.run(6400);
+    expect(starts).toEqual(expected);
+    expect((await info()).skipped).toBe(skipped);
+    expect(codes()).toEqual(skipped > 0 ? ['slot-skipped'] : []);
+  });
+
+  it.each([1, 3, 100])('lets %d runs wait, and goes on when they are done', async (maxBacklog) => {
+    const { clock, replica, slots, info } = world();
+    const queue = replica();
+    await queue.schedule('s', { everyMs: SECOND, maxBacklog });
+    await clock.run((maxBacklog + 2.5) * SECOND);
+    expect([slots.length, (await info()).skipped]).toEqual([maxBacklog, 2]);
+    await queue.remove((await queue.list('waiting')).jobs.map(({ id }) => id));
+    await clock.run(SECOND);
+    expect(slots.at(-1)).toBe((maxBacklog + 3) * SECOND);
+  });
+});
+
+describe('definitions', () => {
+  it('changes nothing for the same one, also when its defaults are spelled out', async () => {
+    const { replica, changes, jump, warnings } = world();
+    await replica().schedule('s', { cron: '0 3 * * *' });
+    jump(DAY);
+    await replica().schedule('s', { overlap: 'wait', zone: 'UTC', cron: '0 3 * * *' });
+    expect(changes).toHaveBeenCalledOnce();
+    expect(warnings).toEqual([]);
+  });
+
+  it('lets running replicas follow the stored one', async () => {
+    const { clock, replica, slots } = world();
+    await replica().schedule('s', { cron: '@yearly' });
+    await clock.run(0);
+    await (await replica().schedule('s', { everyMs: 20_000 })).close();
+    await clock.run(41_000);
+    expect(slots).toEqual([20_000, 40_000]);
+  });
+
+  it('keeps a slot that was due, and makes up none for the past', async () => {
+    const { clock, replica, slots, jump } = world();
+    await (await replica().schedule('s', { cron: '0 3 * * *' })).close();
+    jump(10 * HOUR);
+    await replica().schedule('s', { cron: '@hourly', missed: 'all' });
+    await clock.run(SECOND);
+    expect(slots).toEqual([3 * HOUR]);
+  });
+
+  it('lets no replaced one come back within a day, but with a higher version', async () => {
+    const { replica, info, jump, warnings } = world();
+    const define = async (input: string, version = 0) => {
+      await (await replica().schedule('s', { cron: '@yearly', input, version })).close();
+      return (await info()).definition!.input;
+    };
+    expect([await define('a'), await define('b'), await define('c')]).toEqual(['a', 'b', 'c']);
+    jump(DAY - 1);
+    expect([await define('a'), await define('b')]).toEqual(['c', 'c']);
+    expect(warnings[0]).toContain('to go back on purpose, give it version: 1');
+    jump(1);
+    expect([await define('a'), await define('c', 1)]).toEqual(['a', 'c']);
+    jump(9 * DAY);
+    expect(await define('d')).toBe('c');
+    expect(warnings.at(-1)).toContain('has the version 1');
+  });
+
+  it('does not bring a removed schedule back, and follows one that is defined again', async () => {
+    const { clock, replica, slots } = world();
+    await replica().schedule('s', { everyMs: 20_000 });
+    expect([await replica().unschedule('s'), await replica().unschedule('s')]).toEqual([true, false]);
+    await clock.run(MINUTE);
+    expect([slots, await replica().schedules()]).toEqual([[], []]);
+    await (await replica().schedule('s', { everyMs: 20_000 })).close();
+    await clock.run(21_000);
+    expect(slots).toEqual([80_000]);
+  });
+
+  it('has one loop for a name, until its last handle closes or it is removed here', async () => {
+    const { clock, replica, slots, engine } = world();
+    const queue = replica();
+    const handles = [await queue.schedule('s', { everyMs: HOUR }), await queue.schedule('s', { everyMs: SECOND })];
+    for (const handle of [handles[0]!, ...handles]) await handle.close().then(() => clock.run(SECOND));
+    expect(slots).toEqual(seconds(1, 2));
+    await queue.schedule('t', { everyMs: SECOND });
+    await queue.unschedule('t');
+    const read = vi.spyOn(engine, 'schedules');
+    await clock.run(MINUTE);
+    expect(read).not.toHaveBeenCalled();
+    await queue.stop();
+    await expect(queue.schedule('s', { everyMs: SECOND })).rejects.toMatchObject({ code: 'closed' });
+  });
+});
+
+describe('bad input', () => {
+  it.each([
+    [{ cron: '0 0 30 2 *' }, 'never fires'],
+    [{ cron: '0 0 0 1 1 * 2020' }, 'never fires'],
+    [{ cron: '61 * * * *' }, 'Invalid value for minute: 61'],
+    [{ cron: '* * *' }, 'a cron expression'],
+    [{ cron: '' }, 'a cron expression'],
+    [{ cron: '2030-01-01T00:00:00' }, 'a cron expression'],
+    [{ cron: '@daily', zone: 'Mars/Olympus' }, 'zone is "Mars/Olympus"'],
+    [{ cron: '@daily', zone: '' }, 'zone is ""'],
+    [{ cron: '@daily', everyMs: SECOND }, 'left out with everyMs'],
+    [{ everyMs: SECOND, zone: 'UTC' }, 'left out with everyMs'],
+    [{}, 'unless everyMs is given'],
+    ['0 3 * * *', 'an object with cron or everyMs'],
+    [{ everyMs: 9 }, 'everyMs is 9'],
+    [{ everyMs: SECOND, missed: 'none' }, 'skip, latest or all'],
+    [{ everyMs: SECOND, overlap: true }, 'skip, wait or allow'],
+    [{ everyMs: SECOND, maxBacklog: 1001 }, 'from 1 to 1000'],
+    [{ everyMs: SECOND, version: 1.5 }, 'version is 1.5'],
+    [{ everyMs: SECOND, input: 5 }, 'the input of the job, as JSON, is wrong'],
+    [{ everyMs: SECOND, input: 'é'.repeat(700) }, 'store the input elsewhere'],
+  ])('refuses case %#', async (definition, message) => {
+    const queue = world().replica({ input: z.string().optional() });
+    await expect(queue.schedule('s', definition as ScheduleDefinition)).rejects.toThrow(message);
+    expect(await queue.schedules()).toEqual([]);
+  });
+
+  it('keeps the largest record within 2 KiB', async () => {
+    const { clock, replica, jump, text, changes, engine } = world();
+    const queue = replica();
+    const define = (input: string) => queue.schedule('s', { everyMs: 10, missed: 'all', maxBacklog: 1000, input });
+    changes.mockImplementation((name, change) =>
+      ModelEngine.prototype.changeSchedule.call(engine, name, { ...change, jobs: [] }),
+    );
+    await expect(define('x'.repeat(1350))).rejects.toMatchObject({ code: 'too-large' });
+    for (const letter of 'abcdefghijkl') await define(letter.repeat(1349));
+    await clock.run(0);
+    jump(36_500 * DAY);
+    await clock.run(10);
+    const { open, replaced } = JSON.parse(await text());
+    expect([open.length, replaced.length]).toEqual([8, 8]);
+    expect((await text()).length).toBeLessThanOrEqual(2048);
+  });
+
+  it('refuses schedule 1,001, also among calls at once', async () => {
+    const { replica, engine } = world();
+    for (let at = 0; at < 999; at++)
+      await engine.changeSchedule('q', { name: `n${at}`, expected: null, text: '', jobs: [] });
+    const queue = replica();
+    const results = await Promise.allSettled(['a', 'a', 'b'].map((name) => queue.schedule(name, { everyMs: DAY })));
+    expect(results).toMatchObject([
+      { status: 'fulfilled' },
+      { status: 'fulfilled' },
+      { reason: { code: 'too-large' } },
+    ]);
+  });
+});
+
+describe('the stored text', () => {
+  const FIRST =
+    '{"format":1,"definition":{"everyMs":1000,"missed":"latest","overlap":"wait","maxBacklog":100,"version":0},' +
+    '"since":1798761600000,"next":1798761601000,"last":null,"missed":0,"skipped":0,"open":[],"replaced":[]}';
+
+  async function overwritten(text: string) {
+    const made = world();
+    await made.replica().schedule('s', { everyMs: SECOND });
+    await made.engine.changeSchedule('q', { name: 's', expected: FIRST, text, jobs: [] });
+    await made.clock.run(MINUTE);
+    return made;
+  }
+
+  it('keeps fields that it does not know', async () => {
+    const { text } = await overwritten(FIRST.replace('{', '{"more":1,'));
+    expect(JSON.parse(await text())).toMatchObject({ more: 1, last: START + MINUTE });
+  });
+
+  it.each(['', 'null', '{"format":1}', FIRST.slice(0, 50), FIRST.replace('1000', '0'), FIRST.replace('[]', '[1]')])(
+    'is reported once if damaged, and replaced by a definition: %#',
+    async (text) => {
+      const { replica, errors, info, warnings, clock, slots } = await overwritten(text);
+      expect(errors).toMatchObject([{ code: 'malformed' }]);
+      expect(await info()).toMatchObject({ definition: null, problem: expect.stringContaining('damaged') });
+      await replica().schedule('s', { everyMs: SECOND });
+      await clock.run(SECOND);
+      expect([warnings.length, slots]).toEqual([1, [61_000]]);
+    },
+  );
+
+  it('is left alone if newer, and can be removed', async () => {
+    const { replica, text, codes, warnings } = await overwritten('{"format":2}');
+    await replica().schedule('s', { everyMs: SECOND });
+    expect([await text(), codes()]).toEqual(['{"format":2}', ['unknown-format']]);
+    expect(warnings[0]).toContain('upgrade quorate');
+    expect(await replica().unschedule('s')).toBe(true);
+  });
+});

@@ -1,0 +1,179 @@
+import { describe, expect, it, vi } from 'vitest';
+import { memoryStore, unavailableError, type CoordinationStore } from '../../../../src/entries/coordination.js';
+import type { QuorateError } from '../../../../src/entries/core.js';
+import {
+  openSchedule,
+  type ScheduleDefinition,
+  type SlotRun,
+  type StoreScheduleOptions,
+} from '../../../../src/entries/jobs.js';
+import { VirtualClock } from '../../../../src/entries/testing.js';
+import { Owners } from '../../coordination/owners.js';
+import { SimulatedProcess } from '../../coordination/simulated-process.js';
+
+/** Replicas of one schedule. Each run takes `runMs`, and ignores its signal. */
+function world(definition: ScheduleDefinition, runMs = 0, guards = true) {
+  const errors: QuorateError[] = [];
+  const owners = new Owners({ onError: (error) => errors.push(error as QuorateError) });
+  const [runs, ended] = [[] as (SlotRun & { readonly by: Replica })[], [] as number[]];
+  const start = owners.clock.wall();
+  type Replica = { readonly process: SimulatedProcess; readonly store: CoordinationStore };
+  const replica = async (options: StoreScheduleOptions = {}, reach = <Value>(call: () => Promise<Value>) => call()) => {
+    const process = new SimulatedProcess(owners.clock);
+    const caps = { ...owners.client().caps, guards };
+    const by = { process, store: owners.openOver(reach, undefined, { clock: process, caps }) };
+    const handler = async (run: SlotRun) => {
+      runs.push({ ...run, slot: run.slot - start, by });
+      await new Promise<void>((end) => process.after(runMs, end));
+      ended.push(run.slot - start);
+    };
+    return Object.assign(by, {
+      schedule: await openSchedule(by.store, 's', definition, handler, { ttlMs: 1000, ...options }),
+    });
+  };
+  const codes = () => [...new Set(errors.map(({ code }) => code))];
+  return { owners, runs, ended, replica, codes, slots: () => runs.map(({ slot }) => slot) };
+}
+
+describe.each([true, false])('with guards: %s', (guards) => {
+  it('runs each slot in one of three replicas', async () => {
+    const { owners, replica, slots, codes } = world({ cron: '* * * * * *' }, 400, guards);
+    for (let at = 0; at < 3; at++) await replica();
+    await owners.run(4900);
+    expect([slots(), codes()]).toEqual([[1000, 2000, 3000, 4000], []]);
+  });
+
+  it('runs a slot again whose replica froze, and does not count its late end', async () => {
+    const { owners, replica, runs, ended } = world({ everyMs: 10_000 }, 2000, guards);
+    const [{ store }] = [await replica(), await replica()];
+    await owners.run(10_500, 50);
+    runs[0]!.by.process.pause();
+    await owners.run(1700);
+    expect(runs).toMatchObject([
+      { slot: 10_000, attempt: 1 },
+      { slot: 10_000, attempt: 2 },
+    ]);
+    expect(runs[1]!.token).toBeGreaterThan(runs[0]!.token);
+    runs[0]!.by.process.resume();
+    await owners.run(100);
+    expect(JSON.parse((await store.get('schedules/s'))!.text).open).toHaveLength(1);
+    await owners.run(5000, 50);
+    expect([runs.length, ended.length]).toEqual([2, 2]);
+  });
+
+  it('runs each slot once though any answer may be lost', async () => {
+    const { owners, replica, runs } = world({ everyMs: 1000 }, 0, guards);
+    for (const every of [3, 4]) {
+      let calls = 0;
+      await replica({ ttlMs: 60_000 }, async (call) => {
+        const result = await call();
+        if (owners.clock.now() > 0 && ++calls % every === 0) throw unavailableError('memory', 'the answer was lost');
+        return result;
+      });
+    }
+    await owners.run(15_000);
+    expect(runs.slice(0, 10)).toMatchObject(
+      Array.from({ length: 10 }, (_, at) => ({ slot: 1000 * (at + 1), attempt: 1 })),
+    );
+  });
+});
+
+it('counts a run that ended while the store was away for longer than the lock lasts', async () => {
+  const { owners, replica, runs } = world({ everyMs: 10_000 }, 100);
+  let isAway = false;
+  await replica({}, (call) => (isAway ? Promise.reject(unavailableError('memory', 'it is away')) : call()));
+  await owners.run(10_050, 50);
+  isAway = true;
+  await owners.run(3000, 50);
+  isAway = false;
+  await owners.run(5000, 50);
+  expect(runs).toHaveLength(1);
+});
+
+it('gives a slot up that five replicas died in', async () => {
+  const { owners, replica, runs, codes } = world({ everyMs: 20_000 }, 60_000);
+  await replica();
+  await owners.run(20_000, 500);
+  for (let deaths = 0; deaths < 5; deaths++) {
+    await owners.run(2000, 50);
+    runs[deaths]!.by.process.pause();
+    await replica();
+  }
+  await owners.run(2000, 50);
+  expect([runs.map(({ attempt }) => attempt), codes()]).toEqual([[1, 2, 3, 4, 5], ['job-failed']]);
+});
+
+it.each([
+  ['skip', [1000, 4000], ['slot-skipped']],
+  ['wait', [1000, 2000, 3000], []],
+  ['allow', [1000, 2000, 3000, 4000, 5000, 6000], []],
+] as const)('overlap: %s, with runs of 2.5 slots', async (overlap, expected, reported) => {
+  const { owners, replica, slots, codes } = world({ everyMs: 1000, overlap }, 2500);
+  for (let at = 0; at < 2; at++) await replica();
+  await owners.run(6500);
+  expect([slots(), codes()]).toEqual([expected, reported]);
+});
+
+it('runs no more than maxBacklog side by side', async () => {
+  const { owners, replica, slots, codes } = world({ everyMs: 100, overlap: 'allow', maxBacklog: 2 }, 9000);
+  await replica();
+  await owners.run(500);
+  expect([slots(), codes()]).toEqual([[100, 200], ['slot-skipped']]);
+});
+
+it('finishes a run on close, and starts no other', async () => {
+  const { owners, replica, runs, ended } = world({ everyMs: 1000 }, 1500);
+  const { schedule } = await replica();
+  await owners.run(2100);
+  const closed = schedule.close().then(() => [...ended]);
+  await owners.run(2000);
+  expect([await closed, runs.length, runs[0]!.signal.aborted]).toEqual([[1000], 1, false]);
+});
+
+it('hands a run back after drainMs, which costs it no attempt', async () => {
+  const { owners, replica, runs } = world({ everyMs: 10_000 }, 60_000);
+  const { schedule } = await replica({ drainMs: 100, ttlMs: 60_000 });
+  await owners.run(10_100, 50);
+  await replica();
+  const closed = schedule.close();
+  await owners.run(1200);
+  await closed;
+  expect(runs[0]!.signal.reason).toMatchObject({ code: 'closed' });
+  expect(runs[1]).toMatchObject({ slot: 10_000, attempt: 1 });
+});
+
+it('aborts a run after timeoutMs, reports it, and goes on', async () => {
+  const { owners, replica, runs, slots, codes } = world({ everyMs: 2000 }, 60_000);
+  await replica({ timeoutMs: 100 });
+  await owners.run(4050);
+  expect([slots(), codes(), runs[0]!.signal.aborted]).toEqual([[2000, 4000], ['timeout'], true]);
+});
+
+it('runs the last missed slot once, reports a handler that throws, and can be removed', async () => {
+  const [clock, onError, log, error] = [new VirtualClock(), vi.fn(), vi.fn(), new Error('it broke')];
+  const store = memoryStore({ clock, log });
+  const handler = vi.fn((_: SlotRun<string>) => Promise.reject(error));
+  const open = (input: string) => openSchedule(store, 's', { cron: '@hourly', input }, handler, { onError });
+  for (const input of ['old', 'new']) await (await open(input)).close();
+  clock.advance(3.5 * 3_600_000);
+  const schedule = await open('old');
+  for (let step = 0; step < 100; step++) await clock.run(10);
+  expect(handler.mock.calls).toMatchObject([[{ slot: 3 * 3_600_000, input: 'new' }]]);
+  expect(onError.mock.calls).toMatchObject([[{ code: 'slot-missed' }], [error, { slot: 3 * 3_600_000 }]]);
+  expect(log.mock.calls).toMatchObject([['warn', expect.stringContaining('version: 1'), { code: 'conflict' }]]);
+  expect(await schedule.info()).toMatchObject({ missed: 2, last: 3 * 3_600_000, next: 4 * 3_600_000 });
+  expect([await schedule.remove(), await schedule.info()]).toEqual([true, null]);
+});
+
+it('refuses bad input before it stores anything', async () => {
+  const owners = new Owners();
+  const [store, daily, handler] = [owners.open(), { cron: '@daily' }, () => {}];
+  const unfenced = owners.open({ caps: { ...store.caps, fencing: 'none' } });
+  await expect(openSchedule({} as never, 's', daily, handler)).rejects.toThrow('a CoordinationStore');
+  await expect(openSchedule(store, 'a/b', daily, handler)).rejects.toThrow('the name of the schedule');
+  await expect(openSchedule(store, 's', { cron: '0 0 30 2 *' }, handler)).rejects.toThrow('never fires');
+  await expect(openSchedule(store, 's', daily, {} as never)).rejects.toThrow('handler');
+  await expect(openSchedule(store, 's', daily, handler, { ttlMs: 0 })).rejects.toThrow('ttlMs');
+  await expect(openSchedule(unfenced, 's', daily, handler)).rejects.toMatchObject({ code: 'no-fencing' });
+  expect((await store.list('')).entries).toEqual([]);
+});
