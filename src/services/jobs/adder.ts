@@ -1,7 +1,7 @@
 import { isQuorateError, OverloadedError, TimeoutError } from '../../base/core/errors.js';
 import { Batch, checkSignal, deferred, waitAtMost, type Deferred } from '../../base/waiting/index.js';
 import { MAX_BATCH, type NewJob } from './engine.js';
-import type { Link } from './link.js';
+import { withUnknownOutcome, type Link } from './link.js';
 import { weightOf } from './values.js';
 
 /** How many batches may wait in a process. */
@@ -11,9 +11,11 @@ interface Request {
   /** They may still be being checked, but have their place in the order. */
   readonly jobs: readonly NewJob[];
   readonly weight: number;
-  readonly checked: Promise<unknown>;
+  /** Resolves when they have passed their check, or the caller has left. */
+  readonly ready: Deferred;
   readonly result: Deferred<readonly boolean[]>;
-  isGivenUp: boolean;
+  isSent: boolean;
+  hasLeft: boolean;
 }
 
 /** The share of a batch that a job takes, with its children. */
@@ -26,6 +28,8 @@ export class Adder {
   readonly #link: Link;
   readonly #batch: Batch<Request>;
   #waiting = 0;
+  /** Stops the request that is on its way, if nobody waits for it. */
+  #cancelIfLeft: (() => void) | undefined;
   #last: Promise<void> = Promise.resolve();
 
   constructor(link: Link) {
@@ -47,16 +51,22 @@ export class Adder {
     if (this.#waiting >= MAX_WAITING_BATCHES * MAX_BATCH)
       throw new OverloadedError('the jobs that wait to be sent', MAX_WAITING_BATCHES * MAX_BATCH);
     const weight = jobs.reduce((sum, job) => sum + weightOfJob(job), 0);
-    const request = { jobs, weight, checked, result: deferred<readonly boolean[]>(), isGivenUp: false };
+    const [ready, result] = [deferred(), deferred<readonly boolean[]>()];
+    const request = { jobs, weight, ready, result, isSent: false, hasLeft: false };
+    checked.then(() => ready.resolve(), result.reject);
     this.#waiting += weight;
     this.#last = this.#batch.add(request);
     try {
       // The batch has the same limit, and names the last error.
-      const added = await waitAtMost({ clock, signal, timeoutMs: timeoutMs * 1.1 }, request.result.promise);
-      if (added === undefined) throw new TimeoutError(engine.name, timeoutMs);
+      const added = await waitAtMost({ clock, signal, timeoutMs: timeoutMs * 1.1 }, result.promise);
+      if (added === undefined)
+        throw new TimeoutError(engine.name, timeoutMs, { outcome: request.isSent ? 'unknown' : 'failed' });
       return added;
-    } finally {
-      request.isGivenUp = true;
+    } catch (error) {
+      request.hasLeft = true;
+      ready.resolve();
+      this.#cancelIfLeft?.();
+      throw error;
     }
   }
 
@@ -66,26 +76,39 @@ export class Adder {
   }
 
   async #sendChecked(requests: readonly Request[]): Promise<void> {
-    const valid: Request[] = [];
-    for (const request of requests) {
-      this.#waiting -= request.weight;
-      await request.checked.then(() => request.isGivenUp || valid.push(request), request.result.reject);
+    for (const { weight, ready } of requests) {
+      await ready.promise;
+      this.#waiting -= weight;
     }
-    if (valid.length > 0) await this.#send(valid);
+    await this.#send(requests, false);
   }
 
-  async #send(requests: readonly Request[]): Promise<void> {
-    const jobs = requests.flatMap((request) => request.jobs);
+  /** @param mayHaveHappened - whether an earlier request with these jobs may have had an effect */
+  async #send(all: readonly Request[], mayHaveHappened: boolean): Promise<void> {
+    const requests = all.filter(({ hasLeft }) => !hasLeft);
+    if (requests.length === 0) return;
     try {
-      const added = await this.#link.call(undefined, (signal) => this.#link.engine.add(jobs, { signal }));
+      const added = await this.#call(requests);
       let at = 0;
       for (const { jobs, result } of requests) result.resolve(added.slice(at, (at += jobs.length)));
-    } catch (error) {
-      if (requests.length > 1 && isQuorateError(error, 'queue-full') && error.outcome === 'failed') {
+    } catch (thrown) {
+      const error = mayHaveHappened ? withUnknownOutcome(thrown) : thrown;
+      if (requests.length > 1 && isQuorateError(error, 'queue-full')) {
         // One caller's full queue must not refuse the others.
-        await this.#send(requests.slice(0, requests.length >> 1));
-        await this.#send(requests.slice(requests.length >> 1));
+        const half = requests.length >> 1;
+        for (const part of [requests.slice(0, half), requests.slice(half)])
+          await this.#send(part, error.outcome === 'unknown');
       } else for (const { result } of requests) result.reject(error);
     }
+  }
+
+  #call(requests: readonly Request[]): Promise<readonly boolean[]> {
+    const jobs = requests.flatMap((request) => request.jobs);
+    const controller = new AbortController();
+    for (const request of requests) request.isSent = true;
+    this.#cancelIfLeft = () => void (requests.every(({ hasLeft }) => hasLeft) && controller.abort());
+    return this.#link
+      .call(controller.signal, (signal) => this.#link.engine.add(jobs, { signal }))
+      .finally(() => (this.#cancelIfLeft = undefined));
   }
 }

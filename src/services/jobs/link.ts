@@ -25,11 +25,17 @@ export const JOBS_KEYS = 'timeoutMs pollMs clock random onError log';
 export const BACK_OFF = { backoffMs: 50, maxBackoffMs: 2000 };
 
 /** A request that hangs for this long is made again. */
-const ATTEMPT_MS = 10_000;
+export const ATTEMPT_MS = 10_000;
 
 /** What must end before the engine closes. */
 export interface Part {
   close(): Promise<void>;
+}
+
+/** The error of a call of which an earlier attempt may have had an effect. */
+export function withUnknownOutcome(error: unknown): unknown {
+  if (!isQuorateError(error) || error.outcome === 'unknown') return error;
+  return new QuorateError(error.code, error.message, { cause: error, outcome: 'unknown' });
 }
 
 /** An engine, with what all queues on it share. */
@@ -77,9 +83,13 @@ export class Link {
   }
 
   /** One request of background work. It does not keep the process alive. */
-  attempt<Result>(signal: AbortSignal, request: (signal: AbortSignal) => Promise<Result>): Promise<Result> {
+  attempt<Result>(
+    signal: AbortSignal,
+    request: (signal: AbortSignal) => Promise<Result>,
+    timeoutMs = ATTEMPT_MS,
+  ): Promise<Result> {
     const { clock, engine } = this;
-    return withLimit({ clock, signal, what: engine.name, timeoutMs: ATTEMPT_MS, letsProcessEnd: true }, request);
+    return withLimit({ clock, signal, what: engine.name, timeoutMs, letsProcessEnd: true }, request);
   }
 
   /**
@@ -106,9 +116,7 @@ export class Link {
         ),
       );
     } catch (error) {
-      if (!mayHaveHappened || error === given?.reason || !isQuorateError(error) || error.outcome === 'unknown')
-        throw error;
-      throw new QuorateError(error.code, error.message, { cause: error, outcome: 'unknown' });
+      throw mayHaveHappened && error !== given?.reason ? withUnknownOutcome(error) : error;
     }
   }
 

@@ -79,7 +79,7 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
 
   /**
    * Adds jobs in order. If one is wrong, none is added. Up to 1,000 jobs or 4 MiB are stored in one step. If a later step fails, the error
-   * says how many were added, and its outcome is `unknown`.
+   * says how many were added, and its outcome is `unknown`. Await a call of several steps, or later calls may overtake it.
    *
    * @throws as {@link Queue.add}
    */

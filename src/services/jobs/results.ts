@@ -1,18 +1,31 @@
 import { isTemporary } from '../../base/core/error-meaning.js';
 import { OverloadedError, QuorateError } from '../../base/core/errors.js';
-import { deferred, WakeablePause, withAnySignal, withLimit, onAbort, type Deferred } from '../../base/waiting/index.js';
+import {
+  backOffMs,
+  deferred,
+  noteError,
+  WakeablePause,
+  withAnySignal,
+  withLimit,
+  onAbort,
+  type Deferred,
+} from '../../base/waiting/index.js';
 import { MAX_BATCH, type StoredJob } from './engine.js';
-import type { Link } from './link.js';
+import { BACK_OFF, type Link } from './link.js';
 import { decode, failedError, type Outcome } from './values.js';
 
 const MAX_WAITERS = 10_000;
+
+interface Waiter extends Deferred<StoredJob | null> {
+  readonly id: string;
+  readonly signal: AbortSignal;
+}
 
 /** Waits for the ends of jobs of one queue, by one loop for all callers. */
 export class Results {
   readonly #link: Link;
   readonly #queue: string;
-  /** The id of the job that each waits for. */
-  readonly #waiters = new Map<Deferred<StoredJob | null>, string>();
+  readonly #waiters = new Set<Waiter>();
   readonly #pause: WakeablePause;
   #isLooking = false;
 
@@ -39,8 +52,8 @@ export class Results {
   }
 
   #end(id: string, signal: AbortSignal): Promise<StoredJob | null> {
-    const waiter = deferred<StoredJob | null>();
-    this.#waiters.set(waiter, id);
+    const waiter = { ...deferred<StoredJob | null>(), id, signal };
+    this.#waiters.add(waiter);
     onAbort(signal, () => this.#waiters.delete(waiter));
     if (this.#isLooking) this.#pause.wake();
     else void this.#look();
@@ -48,35 +61,43 @@ export class Results {
   }
 
   async #look(): Promise<void> {
-    const { engine, pollMs, closed } = this.#link;
+    const { engine, random, pollMs, closed } = this.#link;
     this.#isLooking = true;
     const unwatch = engine.watch(this.#queue, 'finished', () => this.#pause.wake());
-    while (this.#waiters.size > 0) {
+    for (let failures = 0; this.#waiters.size > 0;) {
       const waiters = [...this.#waiters];
-      for (let at = 0; at < waiters.length; at += MAX_BATCH) await this.#answer(waiters.slice(at, at + MAX_BATCH));
-      await this.#pause.wait(pollMs, closed); // also for the next caller, who then needs no new watch
+      try {
+        for (let at = 0; at < waiters.length; at += MAX_BATCH) await this.#answer(waiters.slice(at, at + MAX_BATCH));
+        failures = 0;
+      } catch (error) {
+        failures++;
+        for (const waiter of waiters) this.#fail(waiter, error);
+      }
+      // Also when all have left: the next caller then needs no new watch.
+      await this.#pause.wait(failures === 0 ? pollMs : backOffMs(BACK_OFF, failures, random), closed);
     }
     unwatch();
     this.#isLooking = false;
   }
 
-  async #answer(waiters: readonly [Deferred<StoredJob | null>, string][]): Promise<void> {
+  async #answer(waiters: readonly Waiter[]): Promise<void> {
     const [link, queue] = [this.#link, this.#queue];
-    const ids = [...new Set(waiters.map(([, id]) => id))];
-    try {
-      const states = await link.call(undefined, (signal) => link.engine.states(queue, ids, { signal }));
-      const ended = ids.filter((_, at) => states[at] !== 'waiting' && states[at] !== 'running');
-      const read = async (id: string) =>
-        [id, await link.call(undefined, (signal) => link.engine.get(queue, id, { signal }))] as const;
-      const jobs = new Map(await Promise.all(ended.map(read)));
-      for (const [waiter, id] of waiters) {
-        const job = jobs.get(id);
-        if (job === undefined || job?.state === 'waiting' || job?.state === 'running') continue;
-        if (this.#waiters.delete(waiter)) waiter.resolve(job);
-      }
-    } catch (error) {
-      if (isTemporary(error)) return; // each caller has a limit of its own
-      for (const [waiter] of waiters) if (this.#waiters.delete(waiter)) waiter.reject(error);
+    const ids = [...new Set(waiters.map(({ id }) => id))];
+    const states = await link.attempt(link.closed, (signal) => link.engine.states(queue, ids, { signal }));
+    const ended = ids.filter((_, at) => states[at] !== 'waiting' && states[at] !== 'running');
+    const read = async (id: string) =>
+      [id, await link.attempt(link.closed, (signal) => link.engine.get(queue, id, { signal }))] as const;
+    const jobs = new Map(await Promise.all(ended.map(read)));
+    for (const waiter of waiters) {
+      const job = jobs.get(waiter.id);
+      if (job === undefined || job?.state === 'waiting' || job?.state === 'running') noteError(waiter.signal);
+      else if (this.#waiters.delete(waiter)) waiter.resolve(job);
     }
+  }
+
+  /** After an error that may pass, each caller waits up to a limit of its own. */
+  #fail(waiter: Waiter, error: unknown): void {
+    if (isTemporary(error)) noteError(waiter.signal, error);
+    else if (this.#waiters.delete(waiter)) waiter.reject(error);
   }
 }

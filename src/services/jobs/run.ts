@@ -57,6 +57,8 @@ export class Run {
   /** Why the handler must stop. */
   reason: QuorateError | undefined;
   ending: Ending | undefined;
+  /** Whether the engine has taken its ending. */
+  isStored = false;
   readonly #claim: string;
   /** Made on first use: it costs more than the rest of an empty job. */
   #controller: AbortController | undefined;

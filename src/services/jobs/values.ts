@@ -104,7 +104,8 @@ export function failureOf(thrown: unknown): string {
   const message = reasons.reduce((all, reason) => (all.includes(reason) ? all : `${all}: ${reason}`));
   const shortened = (_: string, value: unknown): unknown =>
     typeof value === 'string' ? value.slice(0, MAX_ERROR_LENGTH) : value;
-  const error = { name: String(name), message, code: typeof code === 'string' ? code : undefined, stack };
+  const ifText = (value: unknown): string | undefined => (typeof value === 'string' ? value : undefined);
+  const error = { name: String(name), message, code: ifText(code), stack: ifText(stack) };
   return JSON.stringify({ error }, shortened);
 }
 

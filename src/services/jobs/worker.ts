@@ -16,7 +16,7 @@ import {
 import { MAX_BATCH, MAX_TEXT_BYTES, type Claimed } from './engine.js';
 import { Leases } from './leases.js';
 import { BACK_OFF, type Link } from './link.js';
-import type { QueueRules } from './rules.js';
+import { MAX_MS, type QueueRules } from './rules.js';
 import { leaseLost, Run, type Ending, type Job } from './run.js';
 import { Sweeper } from './sweeper.js';
 import { traceAttempt } from './traced.js';
@@ -117,9 +117,10 @@ export class Worker implements AsyncDisposable {
     this.#release = [link.own(this), holdProcess(clock), engine.watch(queue, 'ready', () => this.#pause.wake())];
     this.#leases = new Leases({ link, queue, ttlMs, report: this.#reportEngine, signal: this.#ended.signal });
     this.#sweeper = new Sweeper(link, rules, reporting, this.#draining.signal);
-    this.#claiming = this.#claimAll().catch(
-      (error) => void (this.#draining.signal.aborted || this.#reportEngine(error)),
-    );
+    this.#claiming = this.#claimAll().catch((error: unknown) => {
+      if (!this.#draining.signal.aborted) this.#reportEngine(error); // the engine was closed
+      void this.close();
+    });
   }
 
   /** What it is doing now. */
@@ -177,11 +178,12 @@ export class Worker implements AsyncDisposable {
   async #claim(maxJobs: number): Promise<number> {
     const link = this.#link;
     const { clock, random, engine } = link;
-    const { name, limits } = this.#rules;
+    const { name, limits, maxAttempts } = this.#rules;
     const [id, ttlMs] = [link.newId(), this.#ttlMs];
     let sentAt: number | undefined;
+    let isRepeat = false;
     const ask = (signal: AbortSignal): Promise<Claimed> => {
-      const isRepeat = sentAt !== undefined;
+      isRepeat = sentAt !== undefined;
       sentAt = clock.now();
       return engine.claim(name, { id, isRepeat, maxJobs, ttlMs, limits }, { signal });
     };
@@ -192,10 +194,11 @@ export class Worker implements AsyncDisposable {
     );
     for (const job of jobs) {
       const run = new Run(job, id, sentAt! + ttlMs);
-      this.#runs.set(run, this.#run(run, job.wasLost));
+      // The answer to a repeat does not say whether the attempt before was lost.
+      this.#runs.set(run, this.#run(run, job.wasLost || (isRepeat && job.attempts > maxAttempts)));
     }
     this.#hasMore = jobs.length === maxJobs || nextInMs === 0;
-    return jobs.length === maxJobs ? 0 : (nextInMs ?? Infinity);
+    return jobs.length === maxJobs ? 0 : Math.max(nextInMs ?? Infinity, jobs.length === 0 ? 1 : 0);
   }
 
   async #run(run: Run, wasLost: boolean): Promise<void> {
@@ -206,7 +209,8 @@ export class Worker implements AsyncDisposable {
     run.ending = ending;
     this.#counts.running--;
     if (this.#hasMore) this.#pause.wake();
-    const holds = await this.#leases.write(run);
+    await this.#leases.write(run);
+    const holds = run.isStored;
     const isDead = holds && ending.type === 'dead';
     const attempt = attempts - Number(isDead && ending.isUncounted === true);
     if (!holds) this.#counts.lost++;
@@ -229,8 +233,9 @@ export class Worker implements AsyncDisposable {
         return { ending: { type: 'dead', outcome: failureOf(thrown), isUncounted: true }, error: { thrown } };
       this.#reportJob(thrown, { queue, id, attempt: attempts - 1, isDead: false });
     }
-    // The answer to a claim may come after the lease is over.
-    if (this.#draining.signal.aborted || this.#link.clock.now() >= run.validUntil) return HANDED_BACK;
+    if (this.#draining.signal.aborted) return HANDED_BACK;
+    if (this.#link.clock.now() >= run.validUntil)
+      return { ...HANDED_BACK, error: { thrown: leaseLost(id, 'its claim took too long; raise ttlMs') } };
     try {
       const result = await traceAttempt(run, () => this.#handle(run));
       if (run.reason === undefined) return succeeded(result);
@@ -251,7 +256,7 @@ export class Worker implements AsyncDisposable {
     let isOver = false;
     void run.aborted.promise.then(() => isOver || timers.push(after(link.clock, GRACE_MS, () => resolve(undefined))));
     parseInput(schema, run.stored.input)
-      .then((input) => this.#handler(run.jobWith(input, link, (run) => this.#leases.write(run))))
+      .then((input) => run.reason ?? this.#handler(run.jobWith(input, link, (run) => this.#leases.write(run))))
       .then(resolve, reject);
     try {
       return await promise;
@@ -267,7 +272,7 @@ export class Worker implements AsyncDisposable {
     const isFinal = causesOf(thrown).some((cause) => isQuorateError(cause, 'final'));
     if (isFinal || attempts >= this.#rules.maxAttempts) return { ending: { type: 'dead', outcome }, error };
     const delayMs = Math.max(backOffMs(this.#rules, attempts, this.#link.random), retryAfterOf(thrown) ?? 0);
-    return { ending: { type: 'retry', outcome, delayMs: Math.ceil(delayMs) }, error };
+    return { ending: { type: 'retry', outcome, delayMs: Math.min(Math.ceil(delayMs), MAX_MS) }, error };
   }
 }
 

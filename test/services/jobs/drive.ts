@@ -5,6 +5,10 @@ export async function drive<Value>(clock: VirtualClock, work: Promise<Value>, st
   let isOver = false;
   const end = () => (isOver = true);
   work.then(end, end);
-  for (await clock.run(0); !isOver; await clock.run(stepMs)) await new Promise(setImmediate);
-  return work;
+  for (let steps = 0; steps < 20_000; steps++) {
+    await new Promise((resolve) => setImmediate(resolve));
+    if (isOver) return work;
+    await clock.run(stepMs);
+  }
+  throw new Error('the work never ended');
 }

@@ -145,14 +145,16 @@ export class ModelEngine implements Seam.JobEngine {
       );
     const jobs: Seam.Claimed['jobs'][number][] = [];
     let room = MAX_ANSWER_BYTES;
-    while (!isPaused) {
-      const waiting = this.#free(queue, keyConcurrency).sort(
-        (a, b) => b.job.priority - a.job.priority || sinceOf(a) - sinceOf(b),
-      );
-      const candidates = [...running(), ...(running().length < concurrency ? waiting : [])];
-      const row = candidates.find((row) => allowedAt(row) <= now + 0.001);
+    const inOrder = () =>
+      this.#free(queue, keyConcurrency).sort((a, b) => b.job.priority - a.job.priority || sinceOf(a) - sinceOf(b));
+    const leased = running();
+    const lost = leased.filter(({ leaseUntil }) => leaseUntil <= now);
+    for (let waiting = inOrder(); !isPaused;) {
+      const mayStart = (row: Row) => allowedAt(row) <= now + 0.001;
+      const startable = leased.length < concurrency ? waiting : [];
+      const row = lost.find(mayStart) ?? startable.find(mayStart);
       if (row === undefined || jobs.length === claim.maxJobs || room < 0) {
-        const nextInMs = Math.max(0, Math.ceil(Math.min(...candidates.map(allowedAt)) - now));
+        const nextInMs = Math.max(0, Math.ceil(Math.min(...[...leased, ...startable].map(allowedAt)) - now));
         return { jobs, nextInMs: nextInMs === Infinity ? null : nextInMs };
       }
       for (const [key, rule] of rules(row))
@@ -162,6 +164,8 @@ export class ModelEngine implements Seam.JobEngine {
       Object.assign(row.job, { state: 'running', attempts: row.job.attempts + 1, token: row.job.token + 1 });
       jobs.push({ ...row.job, wasLost });
       room -= bytesOf(row.job);
+      if (!wasLost) leased.push(row);
+      waiting = row.job.key === null ? waiting.filter((other) => other !== row) : inOrder();
     }
     return { jobs, nextInMs: null };
   }

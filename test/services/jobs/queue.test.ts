@@ -1,7 +1,9 @@
-import { expect, it, vi } from 'vitest';
-import { Jobs } from '../../../src/entries/jobs.js';
+import { describe, expect, it, vi } from 'vitest';
+import { z } from 'zod';
+import { Jobs, type JobEngine } from '../../../src/entries/jobs.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { ModelEngine } from './model-engine.js';
+import { away, range, World } from './world.js';
 
 it('runs a parent with the results of its children, after a retry of one', async () => {
   const [clock, onError] = [new VirtualClock(), vi.fn()];
@@ -15,4 +17,183 @@ it('runs a parent with the results of its children, after a retry of one', async
   expect(await result).toBe(14);
   expect(onError).toHaveBeenCalledOnce();
   await jobs.close();
+});
+
+describe('children', () => {
+  it('that are dead or were removed reach their parent as rejected', async () => {
+    const world = new World();
+    const jobs = world.open();
+    const [parents, parts] = [jobs.queue('parents'), jobs.queue<string>('parts', { maxAttempts: 1 })];
+    await parents.add(null, {
+      id: 'p',
+      children: [parts.child('bad'), parts.child('late', { delayMs: 1e6 }), parts.child('ok')],
+    });
+    parts.work(({ input }) => (input === 'bad' ? Promise.reject(new Error('broken')) : input));
+    parents.work(async (job) => (await job.children()).map((end) => ('value' in end ? end.value : String(end.reason))));
+    await world.run();
+    expect(await parents.get('p')).toMatchObject({ state: 'waiting', runAt: null });
+    await parts.remove((await parts.list('waiting')).jobs[0]!.id);
+    expect(await parents.result('p')).toEqual([
+      expect.stringContaining('broken'),
+      expect.stringContaining('removed'),
+      'ok',
+    ]);
+  });
+
+  it('give large results in pages, and one draft serves several times', async () => {
+    const queue = new World().open().queue<boolean>('q');
+    const child = queue.child(false);
+    await queue.add(true, { id: 'p', children: range(5).map(() => child) });
+    queue.work(async (job) => (job.input ? (await job.children()).length : 'x'.repeat(1e6)));
+    expect(await queue.result('p')).toBe(5);
+  });
+
+  it('are checked with their parent, and may be 999', async () => {
+    const queue = new World().open().queue('q', { input: z.number() });
+    const children = range(1000).map((n) => queue.child(n));
+    const wrong = [queue.child(1, { children: [queue.child('x' as never)] })];
+    await expect(queue.add(0, { children: wrong })).rejects.toMatchObject({ code: 'invalid-input' });
+    await expect(queue.add(0, { children })).rejects.toMatchObject({ code: 'too-large' });
+    await expect(queue.add(0, { children: [children[0]!], delayMs: 1 })).rejects.toMatchObject({
+      code: 'invalid-option',
+    });
+    await queue.add(0, { children: children.slice(1) });
+    expect((await queue.counts()).waiting).toBe(1000);
+  });
+});
+
+describe('result', () => {
+  it('comes from another process without delay, and also afterwards', async () => {
+    const world = new World();
+    const queue = world.open().queue('q');
+    await queue.addMany([
+      { input: 1, id: 'a' },
+      { input: undefined, id: 'b' },
+    ]);
+    const results = Promise.all(['a', 'a', 'b'].map((id) => queue.result(id)));
+    await world.run();
+    world
+      .open()
+      .queue('q')
+      .work(({ input }) => input);
+    expect(await results).toEqual([1, 1, undefined]);
+    expect(await queue.result('a')).toBe(1);
+  });
+
+  it('rejects for a job that is unknown or removed, and at its time limit', async () => {
+    const world = new World();
+    const queue = world.open().queue('q');
+    await expect(queue.result('a')).rejects.toMatchObject({ code: 'not-found' });
+    await queue.add(1, { id: 'a' });
+    await expect(world.end(queue.result('a', { timeoutMs: 500 }))).rejects.toMatchObject({ code: 'timeout' });
+    await expect(Promise.all([queue.result('a'), world.run().then(() => queue.remove('a'))])).rejects.toMatchObject({
+      code: 'not-found',
+    });
+  });
+
+  it('outlasts an outage, and names it at its time limit', async () => {
+    const world = new World();
+    const changes: Partial<JobEngine> = { states: () => Promise.reject(away()) };
+    const queue = world.open(changes).queue('q');
+    await queue.add(1, { id: 'a' });
+    queue.work(() => 7);
+    const patient = queue.result('a');
+    await expect(world.end(queue.result('a', { timeoutMs: 60_000 }), 5000)).rejects.toMatchObject({
+      code: 'timeout',
+      cause: away(),
+    });
+    delete changes.states;
+    expect(await world.end(patient)).toBe(7);
+  });
+
+  it('lets 10,000 callers wait, and ends them on close', async () => {
+    const jobs = new World().open();
+    const queue = jobs.queue('q');
+    await queue.add(1, { id: 'a' });
+    const waiting = Promise.allSettled(range(10_000).map(() => queue.result('a')));
+    await expect(queue.result('a')).rejects.toMatchObject({ code: 'overloaded' });
+    await jobs.close();
+    expect((await waiting).at(-1)).toMatchObject({ reason: { code: 'closed' } });
+  });
+
+  it.each([
+    ['too-large', 'x'.repeat(1024 ** 2)],
+    ['not-encodable', 1n],
+  ])('that is %s is reported, and its job does not run again', async (code, result) => {
+    const world = new World();
+    const queue = world.open().queue('q');
+    await queue.add(1, { id: 'a' });
+    queue.work(() => result);
+    await expect(queue.result('a')).rejects.toMatchObject({ code: 'job-failed', cause: { code } });
+    await world.run();
+    expect(await queue.get('a')).toMatchObject({ state: 'done', attempts: 1 });
+    expect(world.reports).toMatchObject([{ code, id: 'a' }]);
+  });
+});
+
+describe('operating', () => {
+  it('pauses and resumes all workers', async () => {
+    const [world, handler] = [new World(), vi.fn()];
+    world.open().queue('q').work(handler);
+    const jobs = world.open();
+    const queue = jobs.queue('q');
+    await queue.pause();
+    await queue.add(1);
+    await world.run(6000);
+    expect(await queue.counts()).toMatchObject({ isPaused: true, waiting: 1, oldestMs: 6000 });
+    expect(await jobs.queues()).toEqual(['q']);
+    await queue.resume();
+    await world.run();
+    expect(handler).toHaveBeenCalledOnce();
+  });
+
+  it('lists in pages, and removes any number of jobs', async () => {
+    const world = new World();
+    const remove = vi.fn<JobEngine['remove']>((queue, ids) => world.model.remove(queue, ids));
+    const queue = world.open({ remove }).queue('q');
+    const ids = (await queue.addMany(range(1001).map((input) => ({ input })))).map(({ id }) => id);
+    expect((await queue.list('waiting')).jobs).toHaveLength(100);
+    const { next } = await queue.list('waiting', { limit: 1000 });
+    expect(await queue.list('waiting', { after: next })).toMatchObject({ jobs: [{}], next: null });
+    expect(await queue.remove([...ids, ids[0]!, 'nobody'])).toBe(1001);
+    expect(remove.mock.calls.map(([, ids]) => ids.length)).toEqual([1000, 2]);
+  });
+});
+
+describe('finished jobs', () => {
+  it('go by count and by age, and the loss of dead ones is reported', async () => {
+    const world = new World();
+    const keep = { done: { maxCount: 2, maxAgeMs: 10_000 }, dead: { maxAgeMs: 20_000 } };
+    const queue = world.open().queue<number>('q', { keep, maxAttempts: 1 });
+    await queue.addMany(range(6).map((input) => ({ input, id: String(input) })));
+    queue.work(({ input }) => (input === 0 ? Promise.reject(new Error('broken')) : input));
+    await world.run(1500);
+    expect((await queue.list('done')).jobs.map(({ id }) => id)).toEqual(['5', '4']);
+    await world.run(15_000);
+    expect(await queue.counts()).toMatchObject({ done: 0, dead: 1 });
+    await world.run(20_000);
+    expect(await queue.counts()).toMatchObject({ dead: 0 });
+    expect(world.reports[1]!.message).toContain('1 dead jobs were removed');
+    expect((await queue.add(1, { id: '5' })).isNew).toBe(true);
+  });
+
+  it('are swept until none is left over, also after a failure', async () => {
+    const world = new World();
+    const sweep = vi.fn<JobEngine['sweep']>().mockResolvedValue(0).mockRejectedValueOnce(away());
+    sweep.mockResolvedValueOnce(1000).mockResolvedValueOnce(1000);
+    world
+      .open({ sweep })
+      .queue('q')
+      .work(() => {});
+    await world.run(63_000);
+    expect(world.reports).toMatchObject([{ code: 'unavailable' }]);
+    const done = { state: 'done', maxAgeMs: 86_400_000, maxCount: 10_000 };
+    expect(sweep.mock.calls.map(([, rule]) => rule)).toEqual([
+      done,
+      done,
+      done,
+      done,
+      { ...done, state: 'dead', maxAgeMs: 30 * 86_400_000 },
+    ]);
+  });
 });

@@ -1,0 +1,53 @@
+import { Jobs, type Queue } from '../../../src/entries/jobs.js';
+import { ModelEngine, overlay } from '../../services/jobs/model-engine.js';
+import { never } from '../../services/jobs/world.js';
+import type { Tables, Wait } from '../table.js';
+
+type Options = { readonly signal?: AbortSignal; readonly timeoutMs?: number };
+
+const SILENT = Object.fromEntries(
+  'add get states list counts queues setPaused retry remove'.split(' ').map((name) => [name, never]),
+);
+
+/** A call to an engine that never answers. */
+function unanswered(call: (queue: Queue, options: Options, jobs: Jobs) => Promise<unknown>): Wait {
+  return {
+    prepare({ clock, keep }) {
+      const jobs = keep(new Jobs(overlay(new ModelEngine(clock), SILENT), { clock }));
+      return { call: (options) => call(jobs.queue('q'), options, jobs) };
+    },
+  };
+}
+
+export default {
+  'quorate/jobs': {
+    plain: ``,
+    rows: {
+      Jobs: {
+        make(more, { clock }) {
+          const jobs = new Jobs(new ModelEngine(clock), more);
+          jobs.queue('q').work(() => {});
+          return jobs;
+        },
+        waits: {
+          queues: unanswered((_, options, jobs) => jobs.queues(options)),
+          'queue.add': unanswered((queue, options) => queue.add(1, options)),
+          'queue.addMany': unanswered((queue, options) => queue.addMany([{ input: 1 }], options)),
+          'queue.result': { ...unanswered((queue, options) => queue.result('a', options)), timesOut: 'timeout' },
+          'queue.get': unanswered((queue, options) => queue.get('a', options)),
+          'queue.list': unanswered((queue, options) => queue.list('dead', options)),
+          'queue.counts': unanswered((queue, options) => queue.counts(options)),
+          'queue.pause': unanswered((queue, options) => queue.pause(options)),
+          'queue.resume': unanswered((queue, options) => queue.resume(options)),
+          'queue.retry': unanswered((queue, options) => queue.retry('a', options)),
+          'queue.remove': unanswered((queue, options) => queue.remove('a', options)),
+        },
+        async fails(options, { clock, keep }) {
+          const queue = keep(new Jobs(new ModelEngine(clock), options)).queue('q');
+          await queue.add(1);
+          queue.work(() => Promise.reject(new Error('a bug')));
+        },
+      },
+    },
+  },
+} satisfies Tables;

@@ -1,0 +1,249 @@
+import { describe, expect, expectTypeOf, it, vi } from 'vitest';
+import { z } from 'zod';
+import { Jobs, type JobEngine, type JobOptions, type QueueOptions } from '../../../src/entries/jobs.js';
+import { away, never, range, World } from './world.js';
+
+const MIB = 1024 ** 2;
+
+/** An engine that takes all jobs, and notes their inputs by request. */
+function recording() {
+  const requests: unknown[][] = [];
+  const add: JobEngine['add'] = async (jobs) => (
+    requests.push(jobs.map(({ input }) => JSON.parse(input) as unknown)),
+    jobs.map(() => true)
+  );
+  return { requests, add };
+}
+
+describe('inputs', () => {
+  it('are checked at add, and handlers get what the schema makes of them', async () => {
+    const world = new World();
+    const queue = world.open().queue('q', { input: z.object({ at: z.string().transform((text) => new Date(text)) }) });
+    const refusal = { code: 'invalid-input', outcome: 'failed', message: expect.stringContaining('at') };
+    await expect(queue.add({ at: 1 } as never)).rejects.toMatchObject(refusal);
+    const { id } = await queue.add({ at: '2027-01-01' });
+    queue.work(({ input }) => (expectTypeOf(input.at).toEqualTypeOf<Date>(), input.at.getUTCFullYear()));
+    expect(await queue.result(id)).toBe(2027);
+    expect(await queue.get(id)).toMatchObject({
+      input: { at: '2027-01-01' },
+      state: 'done',
+      attempts: 1,
+      result: 2027,
+    });
+    expect(await queue.counts()).toMatchObject({ waiting: 0, done: 1 });
+  });
+
+  it('that the schema of a worker refuses become dead letters', async () => {
+    const world = new World();
+    const handler = vi.fn();
+    world.open().queue('q', { input: z.number(), maxAttempts: 1 }).work(handler);
+    const queue = world.open().queue('q');
+    await queue.add('one', { id: 'a' });
+    await world.run();
+    expect(await queue.get('a')).toMatchObject({ state: 'dead', input: 'one', error: { code: 'invalid-input' } });
+    expect(handler).not.toHaveBeenCalled();
+  });
+
+  it('may have 1 MiB as JSON, and nothing that JSON loses', async () => {
+    const queue = new World().open().queue('q');
+    await queue.add('x'.repeat(MIB - 2));
+    await expect(queue.add('x'.repeat(MIB - 1))).rejects.toMatchObject({ code: 'too-large', outcome: 'failed' });
+    await expect(queue.add('€'.repeat(MIB / 2))).rejects.toMatchObject({ code: 'too-large' });
+    for (const input of [1n, new Map(), NaN])
+      await expect(queue.add({ input })).rejects.toMatchObject({ code: 'not-encodable' });
+    for (const input of [undefined, null, '', 0, '\0\ud800'])
+      expect((await queue.get((await queue.add(input)).id))!.input).toBe(input);
+  });
+
+  it('whose check never ends do not hold up later ones for ever', async () => {
+    const world = new World();
+    const jobs = world.open();
+    const stuck = jobs.queue('q', { input: z.any().refine(never) }).add(1);
+    await expect(world.end(stuck, 1000)).rejects.toMatchObject({ code: 'timeout', outcome: 'failed' });
+    expect(await world.end(jobs.queue('q').add(2), 1000)).toMatchObject({ isNew: true });
+  });
+});
+
+describe('options', () => {
+  it.each<JobOptions>([
+    { id: '' },
+    { id: 'x'.repeat(256) },
+    { id: '€'.repeat(86) },
+    { id: 1 as never },
+    { key: 'a\0' },
+    { key: '\ud800' },
+    { priority: 1001 },
+    { priority: -1001 },
+    { priority: 0.5 },
+    { delayMs: -1 },
+    { delayMs: Infinity },
+    { runAt: new Date(NaN) },
+    { runAt: '2027' as never },
+    { children: [1 as never] },
+  ])('of a job are refused: %j', async (options) => {
+    const queue = new World().open().queue('q');
+    await expect(queue.add(1, options)).rejects.toMatchObject({ code: 'invalid-option' });
+    expect((await queue.counts()).waiting).toBe(0);
+  });
+
+  it.each<QueueOptions>([
+    { input: {} as never },
+    { maxAttempts: 0 },
+    { backoffMs: -1 },
+    { timeoutMs: 0 },
+    { maxJobs: 0 },
+    { limits: { concurrency: 0 } },
+    { limits: { keyConcurrency: 1.5 } },
+    { limits: { rate: { limit: 1 } as never } },
+    { limits: { keyRate: { limit: 0, windowMs: 1 } } },
+    { keep: { done: { maxCount: -1 } } },
+  ])('of a queue are refused: %j', (options) => {
+    expect(() => new World().open().queue('q', options)).toThrow(expect.objectContaining({ code: 'invalid-option' }));
+  });
+
+  it('are taken up to their limits', async () => {
+    const jobs = new World().open();
+    const queue = jobs.queue('q'.repeat(64), { maxAttempts: Infinity, timeoutMs: Infinity, maxJobs: Infinity });
+    await queue.add(1, { id: '€'.repeat(85), key: 'k'.repeat(255), priority: -1000 });
+    await queue.work(() => {}, { concurrency: 10_000, ttlMs: 100 }).close();
+    await queue.list('dead', { limit: 1000 });
+    await expect(queue.list('dead', { limit: 1001 })).rejects.toMatchObject({ code: 'invalid-option' });
+    await expect(queue.list('failed' as never)).rejects.toMatchObject({ code: 'invalid-option' });
+    for (const name of ['', 'q'.repeat(65), 'a b', 'a:b']) expect(() => jobs.queue(name)).toThrow('name of the queue');
+    for (const options of [{ concurrency: 10_001 }, { ttlMs: 99 }])
+      expect(() => queue.work(() => {}, options)).toThrow(Object.keys(options)[0]);
+    expect(() => new Jobs({} as never)).toThrow('JobEngine');
+  });
+
+  it('pass a transaction to an engine that takes one, and to no other', async () => {
+    const [world, query, add] = [new World(), vi.fn(), vi.fn().mockRejectedValue(away())];
+    await expect(world.open().queue('q').add(1, { query })).rejects.toMatchObject({ code: 'invalid-option' });
+    const queue = world.open({ add, caps: { ...world.model.caps, transactions: true } }).queue('q');
+    await expect(queue.add(1, { query })).rejects.toMatchObject({ code: 'unavailable' });
+    expect(add).toHaveBeenCalledExactlyOnceWith(expect.anything(), expect.objectContaining({ query }));
+  });
+});
+
+describe('add', () => {
+  it('drops a repeated id, and keeps the first job', async () => {
+    const queue = new World().open().queue('q');
+    const added = await Promise.all([queue.add(1, { id: 'a' }), queue.add(2, { id: 'a' })]);
+    expect(added).toEqual([true, false].map((isNew) => ({ id: 'a', isNew })));
+    expect((await queue.get('a'))!.input).toBe(1);
+  });
+
+  it('keeps the order of calls that are not awaited, across slow checks and failed requests', async () => {
+    const [world, { requests, add }] = [new World(), recording()];
+    const jobs = world.open({ add: vi.fn(add).mockRejectedValueOnce(away()) });
+    const slow = jobs.queue('q', { input: z.number().refine((n) => world.sleep(50 - n).then(() => n !== 2)) });
+    const added = [slow.add(1), slow.add(2), jobs.queue('q').addMany([{ input: 3 }, { input: 4 }])];
+    const ended = Promise.allSettled(added);
+    await world.run(60);
+    await world.end(Promise.all([ended, jobs.queue('q').add(5)]));
+    expect(requests).toEqual([[1, 3, 4], [5]]);
+  });
+
+  it('refuses only the callers whose queue is full', async () => {
+    const jobs = new World().open();
+    const [small, large] = [jobs.queue('small', { maxJobs: 2 }), jobs.queue('large')];
+    const ends = await Promise.allSettled([small.add(1), small.add(2), small.add(3), large.add(4)]);
+    const full = { reason: { code: 'queue-full', outcome: 'failed', message: expect.stringContaining('maxJobs') } };
+    expect(ends).toMatchObject([{ value: {} }, { value: {} }, full, { value: {} }]);
+  });
+
+  it('says unknown of a full queue after a request without an answer, and still serves the others', async () => {
+    const world = new World();
+    const add = vi.fn<JobEngine['add']>((jobs) => world.model.add(jobs)).mockRejectedValueOnce(away());
+    const small = world.open({ add }).queue('small', { maxJobs: 1 });
+    const ends = await world.end(Promise.allSettled([small.add(1), small.add(2)]));
+    expect(ends).toMatchObject([{ value: {} }, { reason: { code: 'queue-full', outcome: 'unknown' } }]);
+  });
+
+  it('says failed of a full queue after a request that was not sent', async () => {
+    const world = new World();
+    const add = vi.fn<JobEngine['add']>((jobs) => world.model.add(jobs)).mockRejectedValueOnce(away('failed'));
+    const added = world
+      .open({ add })
+      .queue('small', { maxJobs: 1 })
+      .addMany([{ input: 1 }, { input: 2 }]);
+    await expect(world.end(added)).rejects.toMatchObject({ code: 'queue-full', outcome: 'failed' });
+  });
+
+  it('adds a job once whose answer was lost', async () => {
+    const world = new World();
+    const add = vi.fn<JobEngine['add']>((jobs) => world.model.add(jobs));
+    add.mockImplementationOnce((jobs) => world.model.add(jobs).then(never));
+    const queue = world.open({ add }).queue('q');
+    expect(await world.end(queue.add(1), 1000)).toMatchObject({ isNew: true });
+    expect((await queue.counts()).waiting).toBe(1);
+  });
+
+  it('gives up after timeoutMs, and names the last error', async () => {
+    const world = new World();
+    const added = world
+      .open({ add: () => Promise.reject(away()) })
+      .queue('q')
+      .add(1);
+    await expect(world.end(added, 1000)).rejects.toMatchObject({ code: 'timeout', outcome: 'unknown', cause: away() });
+  });
+
+  it('does not send, or go on sending, what its caller gave up', async () => {
+    const [world, { requests, add }, controller] = [new World(), recording(), new AbortController()];
+    const queue = world.open({ add: vi.fn(add).mockRejectedValueOnce(away()) }).queue('q');
+    const first = queue.add(1, { signal: controller.signal }).catch((error: unknown) => error);
+    await world.run();
+    const second = queue.add(2, { signal: controller.signal }).catch((error: unknown) => error);
+    controller.abort('enough');
+    expect([await first, await second]).toEqual(['enough', 'enough']);
+    await world.end(queue.add(3));
+    expect(requests).toEqual([[3]]);
+  });
+
+  it('lets 100 full requests wait in a process, and no more', async () => {
+    const [world, controller] = [new World(), new AbortController()];
+    const queue = world.open({ add: never }).queue('q');
+    const children = range(999).map((n) => queue.child(n));
+    const waiting = Promise.allSettled(range(100).map(() => queue.add(0, { children, signal: controller.signal })));
+    await expect(queue.add(1)).rejects.toMatchObject({ code: 'overloaded', outcome: 'failed' });
+    controller.abort();
+    expect((await waiting).at(-1)).toMatchObject({ reason: { name: 'AbortError' } });
+  });
+
+  it('is sent before the engine closes, and refused after that', async () => {
+    const [world, { requests, add }] = [new World(), recording()];
+    const jobs = world.open({ add: vi.fn(add).mockRejectedValueOnce(away()) });
+    const queue = jobs.queue('q');
+    await world.end(Promise.all([queue.add(1), jobs.close()]));
+    expect(requests).toEqual([[1]]);
+    for (const call of [() => queue.add(2), () => queue.counts()])
+      await expect(call()).rejects.toMatchObject({ code: 'closed', outcome: 'failed' });
+    await expect(queue.result('a')).rejects.toMatchObject({ code: 'closed' });
+    expect(() => queue.work(() => {})).toThrow('closed');
+  });
+});
+
+describe('addMany', () => {
+  const many = (count: number) => range(count).map((input) => ({ input }));
+
+  it('sends up to 1,000 jobs or 4 MiB in a step', async () => {
+    const { requests, add } = recording();
+    const queue = new World().open({ add }).queue('q');
+    expect(await queue.addMany([])).toEqual([]);
+    expect(await queue.addMany(many(2001))).toHaveLength(2001);
+    expect(requests.flat()).toEqual(range(2001));
+    await queue.addMany(range(5).map(() => ({ input: 'x'.repeat(MIB - 2) })));
+    expect(requests.map(({ length }) => length)).toEqual([1000, 1000, 1, 4, 1]);
+  });
+
+  it.each([2, 1001])('adds none of %i if the last is wrong', async (count) => {
+    const queue = new World().open().queue('q', { input: z.number().max(count - 2) });
+    await expect(queue.addMany(many(count))).rejects.toMatchObject({ code: 'invalid-input' });
+    expect((await queue.counts()).waiting).toBe(0);
+  });
+
+  it('says how many were added before a step failed', async () => {
+    const added = new World().open().queue('q', { maxJobs: 1000 }).addMany(many(1001));
+    const message = expect.stringContaining('the first 1000 of 1001') as string;
+    await expect(added).rejects.toMatchObject({ code: 'queue-full', outcome: 'unknown', message });
+  });
+});

@@ -1,0 +1,437 @@
+import { describe, expect, it, vi } from 'vitest';
+import { ClosedError } from '../../../src/entries/core.js';
+import { FinalError, type Job, type JobEngine } from '../../../src/entries/jobs.js';
+import { away, never, range, World } from './world.js';
+
+const reasonOf = ({ signal }: Job) => signal.reason as { code: string; message: string } | undefined;
+
+/** A handler that keeps its jobs, and works for a time or until it is aborted. */
+function working(world: World, ms = Infinity) {
+  const seen: Job[] = [];
+  return { seen, handler: (job: Job) => (seen.push(job), world.sleep(ms, job.signal)) };
+}
+
+describe('starting', () => {
+  it('needs no polling: a job starts when it is added or due', async () => {
+    const [world, starts] = [new World(), [] as unknown[]];
+    const claim = vi.fn<JobEngine['claim']>((queue, claim) => world.model.claim(queue, claim));
+    world
+      .open({ claim })
+      .queue('q')
+      .work(({ input }) => void starts.push([input, world.clock.now()]));
+    await world.run(4000);
+    expect(claim.mock.calls.length).toBeLessThanOrEqual(2);
+    const runAt = new Date(world.clock.wall() + 700);
+    await world
+      .open()
+      .queue('q')
+      .addMany([
+        { input: 'at', runAt },
+        { input: 'delay', delayMs: 300 },
+        { input: 'now' },
+        { input: 'first', priority: 1 },
+      ]);
+    await world.run(1000, 100);
+    expect(starts).toEqual([
+      ['first', 4000],
+      ['now', 4000],
+      ['delay', 4300],
+      ['at', 4700],
+    ]);
+  });
+
+  it('polls an engine that cannot wake it', async () => {
+    const [world, handler] = [new World(), vi.fn()];
+    const queue = world.open({ watch: () => () => {}, caps: { ...world.model.caps, wakes: false } }).queue('q');
+    queue.work(handler);
+    await world.run();
+    await queue.add(1);
+    await world.run(250);
+    expect(handler).toHaveBeenCalledOnce();
+  });
+
+  it('pauses between claims that give nothing', async () => {
+    const world = new World();
+    const claim = vi.fn(async () => ({ jobs: [], nextInMs: claim.mock.calls.length < 1000 ? 0 : null }));
+    world
+      .open({ claim })
+      .queue('q')
+      .work(() => {});
+    await world.run(10);
+    expect(claim.mock.calls.length).toBeLessThan(20);
+  });
+
+  it('claims only as many jobs as can run, also when many fall due together', async () => {
+    const world = new World();
+    const [queue, { seen, handler }] = [world.open().queue('q'), working(world, 1000)];
+    await queue.addMany(range(300).map((input) => ({ input, delayMs: 100 })));
+    const worker = queue.work(handler, { concurrency: 3 });
+    await world.run(1500);
+    expect(await queue.counts()).toMatchObject({ running: 3, done: 3, waiting: 294 });
+    expect(worker.status()).toEqual({ state: 'working', running: 3, done: 3, retried: 0, dead: 0, lost: 0 });
+    expect(seen.map(({ input }) => input)).toEqual(range(6));
+  });
+
+  it('claims at most 1,000 at once, and stops while its ends are not stored', async () => {
+    const world = new World();
+    const claim = vi.fn<JobEngine['claim']>((queue, claim) => world.model.claim(queue, claim));
+    world
+      .open({ claim })
+      .queue('other')
+      .work(() => {}, { concurrency: 1001 });
+    const queue = world.open({ settle: never }).queue('q');
+    await queue.addMany(range(10).map((input) => ({ input })));
+    queue.work(() => {}, { concurrency: 2 });
+    await world.run(1000);
+    expect(claim.mock.calls[0]![1].maxJobs).toBe(1000);
+    expect(await queue.counts()).toMatchObject({ running: 4 });
+  });
+
+  it('keeps each key in order across workers and retries, and a hot key starves nobody', async () => {
+    const [world, starts] = [new World(), [] as unknown[]];
+    const queue = world.open().queue('q', { backoffMs: 10 });
+    await queue.addMany([...range(20).map((input) => ({ input, key: 'hot' })), { input: 'cold', key: 'cold' }]);
+    for (const _ of range(2)) {
+      world
+        .open()
+        .queue('q', { backoffMs: 10 })
+        .work(async ({ input, attempt }) => {
+          starts.push(input);
+          await world.sleep(10);
+          if (input === 1 && attempt === 1) throw new Error('once');
+        });
+    }
+    await world.run(500);
+    expect(starts).toEqual([0, 'cold', 1, ...range(20).slice(1)]);
+  });
+
+  it.each([
+    [{ concurrency: 3 }, 3],
+    [{ rate: { limit: 2, windowMs: 60_000 } }, 2],
+    [{ keyConcurrency: 2 }, 4],
+    [{ keyConcurrency: 9, keyRate: { limit: 3, windowMs: 60_000 } }, 6],
+  ])('holds %j across workers', async (limits, count) => {
+    const world = new World();
+    const { seen, handler } = working(world);
+    await world
+      .open()
+      .queue('q')
+      .addMany(range(20).map((input) => ({ input, key: String(input % (count === 3 ? 20 : 2)) })));
+    for (const _ of range(3))
+      world
+        .open()
+        .queue('q', { limits })
+        .work(handler, { concurrency: 2 + Number(count > 4), drainMs: 0 });
+    await world.run(1000);
+    expect(seen).toHaveLength(count);
+  });
+});
+
+describe('failures', () => {
+  it('are retried with growing pauses, and end as a dead letter that can be retried', async () => {
+    const [world, starts] = [new World(), [] as number[]];
+    const queue = world.open({}, { random: () => 0 }).queue('q', { maxAttempts: 4, maxBackoffMs: 3000 });
+    await queue.add({ to: 'ann' }, { id: 'a' });
+    const worker = queue.work(({ attempt, token }) => {
+      if (token > 4) return attempt;
+      starts.push(world.clock.now());
+      throw Object.assign(new RangeError('refused', { cause: new Error('no mailbox') }), { code: 'E550' });
+    });
+    await world.run(5000, 100);
+    expect(starts).toEqual([0, 500, 1500, 3000]);
+    const error = {
+      name: 'RangeError',
+      code: 'E550',
+      message: 'refused: no mailbox',
+      stack: expect.stringContaining('worker.test'),
+    };
+    expect((await queue.list('dead')).jobs).toMatchObject([{ id: 'a', input: { to: 'ann' }, attempts: 4, error }]);
+    await expect(queue.result('a')).rejects.toMatchObject({ code: 'job-failed', cause: error });
+    expect(world.reports).toMatchObject(
+      range(4).map((at) => ({ queue: 'q', id: 'a', attempt: at + 1, isDead: at === 3 })),
+    );
+    expect(worker.status()).toMatchObject({ retried: 3, dead: 1 });
+    expect(await queue.retry(['a', 'nobody'])).toBe(1);
+    expect(await queue.result('a')).toBe(1);
+    expect(await queue.get('a')).not.toHaveProperty('error');
+  });
+
+  it('are not retried after a FinalError, and wait as long as an error asks', async () => {
+    const world = new World();
+    const queue = world.open().queue<number>('q');
+    await queue.addMany([0, 60_000, Number.MAX_SAFE_INTEGER].map((input, at) => ({ input, id: String(at) })));
+    queue.work(({ input }) => {
+      throw input === 0
+        ? new Error('wrapped', { cause: new FinalError('no') })
+        : Object.assign(new Error('busy'), { retryAfterMs: input });
+    });
+    await world.run();
+    expect(await queue.get('0')).toMatchObject({ state: 'dead', attempts: 1 });
+    expect(await queue.get('1')).toMatchObject({ state: 'waiting', runAt: world.clock.wall() + 60_000 });
+    expect((await queue.get('2'))!.runAt).toSatisfy(Number.isSafeInteger);
+  });
+
+  it.each([
+    ['undefined', undefined],
+    ['an object without a prototype', Object.create(null) as unknown],
+    ['a huge message', new Error('\0'.repeat(2e6))],
+    ['an odd stack', Object.assign(new Error('odd'), { stack: 1n })],
+  ])('are stored and reported for %s', async (_, thrown) => {
+    const world = new World();
+    const queue = world.open().queue('q', { maxAttempts: 1 });
+    await queue.add(1, { id: 'a' });
+    queue.work(() => Promise.reject(thrown));
+    await world.run();
+    expect((await queue.get('a'))!.error!.message.length).toBeLessThanOrEqual(8192);
+    expect(world.reports).toMatchObject([{ id: 'a', isDead: true }]);
+  });
+
+  it('include a handler that passes its time limit, whatever it returns, and one that never returns', async () => {
+    const world = new World();
+    const [queue, { seen, handler }] = [world.open().queue('q', { timeoutMs: 500, maxAttempts: 2 }), working(world)];
+    await queue.add(1, { id: 'a' });
+    const worker = queue.work((job) => (job.attempt === 1 ? handler(job) : never()));
+    await world.run(4000);
+    expect(reasonOf(seen[0]!)).toMatchObject({ code: 'timeout' });
+    expect(await queue.get('a')).toMatchObject({ state: 'dead', attempts: 2, error: { code: 'timeout' } });
+    expect(worker.status().running).toBe(0);
+  });
+
+  it('start no handler whose time ran out during the check of its input', async () => {
+    const [world, handler] = [new World(), vi.fn()];
+    await world.open().queue('q').add(1);
+    const validate = (value: unknown) => world.sleep(5000).then(() => ({ value }));
+    const input = { '~standard': { version: 1, vendor: 'slow', validate } } as const;
+    world.open().queue('q', { input, timeoutMs: 500, maxAttempts: 1 }).work(handler);
+    await world.run(6000);
+    expect(handler).not.toHaveBeenCalled();
+  });
+
+  it.each([false, true])('include a job that kills its process, also if answers are lost: %s', async (isLossy) => {
+    const [world, handler] = [new World(), vi.fn()];
+    const claim: JobEngine['claim'] = async (queue, claim) => {
+      const answer = await world.model.claim(queue, claim);
+      if (isLossy && !claim.isRepeat) throw away();
+      return answer;
+    };
+    const queue = world.open({ claim }).queue('q', { maxAttempts: 2 });
+    await queue.add(1, { id: 'a' });
+    for (const id of ['first', 'second']) {
+      await world.model.claim('q', { id, isRepeat: false, maxJobs: 1, ttlMs: 100, limits: {} });
+      await world.run(100);
+    }
+    queue.work(handler);
+    await world.run(200);
+    expect(await queue.get('a')).toMatchObject({ state: 'dead', attempts: 2, error: { code: 'lease-lost' } });
+    expect(world.reports).toContainEqual(expect.objectContaining({ id: 'a', attempt: 2, isDead: true }));
+    expect(handler).not.toHaveBeenCalled();
+  });
+
+  it('of the engine are reported and outlasted, to the onError of the worker if it has one', async () => {
+    const [world, onError] = [new World(), vi.fn()];
+    const changes: Partial<JobEngine> = { claim: () => Promise.reject(new Error('no such table')) };
+    const queue = world.open(changes).queue('q');
+    await queue.add(1, { id: 'a' });
+    queue.work(() => 1, { onError });
+    await world.run(5000);
+    delete changes.claim;
+    expect(await world.end(queue.result('a'))).toBe(1);
+    expect(onError).toHaveBeenCalledWith(new Error('no such table'));
+    expect(world.reports).toEqual([]);
+  });
+
+  it('end a worker whose engine was closed under it', async () => {
+    const world = new World();
+    const worker = world
+      .open({ claim: () => Promise.reject(new ClosedError('the pool')) })
+      .queue('q')
+      .work(() => {});
+    await world.run();
+    expect(world.reports).toMatchObject([{ code: 'closed' }]);
+    expect(worker.status().state).toBe('closed');
+  });
+});
+
+describe('a lease', () => {
+  it('is renewed for as long as the handler runs, also when a renewal gets no answer', async () => {
+    const world = new World();
+    const settle = vi
+      .fn<JobEngine['settle']>((queue, all) => world.model.settle(queue, all))
+      .mockImplementationOnce(never);
+    const [queue, { seen, handler }] = [world.open({ settle }).queue('q'), working(world, 100_000)];
+    await queue.add(1, { id: 'a' });
+    queue.work(handler, { concurrency: 2 });
+    await world.run(101_000, 1000);
+    expect(await queue.get('a')).toMatchObject({ state: 'done', attempts: 1 });
+    expect(seen[0]!.signal.aborted).toBe(false);
+  });
+
+  it('that cannot be renewed aborts the handler in time, with the cause; the next worker goes on from the checkpoint', async () => {
+    const world = new World();
+    const changes: Partial<JobEngine> = {};
+    const [queue, { seen, handler }] = [world.open(changes).queue('q'), working(world)];
+    await queue.add(1, { id: 'a' });
+    const former = queue.work((job) => job.checkpoint({ line: 7 }).then(() => handler(job)), { ttlMs: 3000 });
+    await world.run();
+    expect(seen[0]!.lastCheckpoint).toEqual({ line: 7 });
+    changes.claim = changes.settle = () => Promise.reject(away());
+    world
+      .open()
+      .queue('q')
+      .work(({ lastCheckpoint, attempt, token }) => ({ lastCheckpoint, attempt, token }));
+    await world.run(3000, 100);
+    expect(reasonOf(seen[0]!)).toMatchObject({ code: 'lease-lost', message: expect.stringContaining('no route') });
+    delete changes.settle;
+    await world.run(2000);
+    expect(await queue.result('a')).toEqual({ lastCheckpoint: { line: 7 }, attempt: 2, token: 2 });
+    await expect(seen[0]!.checkpoint(8)).rejects.toMatchObject({ code: 'lease-lost' });
+    expect(former.status()).toMatchObject({ lost: 1, done: 0 });
+  });
+
+  it.each(['waits', 'renews', 'returns'])('names a blocked event loop while the worker %s', async (what) => {
+    const world = new World();
+    const clock = world.freezable();
+    const settle: JobEngine['settle'] = async (queue, all) => {
+      if (what === 'renews' && clock.now() < 2000) await world.sleep(9000);
+      return world.model.settle(queue, all);
+    };
+    const queue = world.open({ settle }, { clock }).queue('q');
+    await queue.add(1, { id: 'a' });
+    queue.work(({ signal }) => world.sleep(what === 'returns' ? 6000 : Infinity, signal).then(() => 'former'), {
+      ttlMs: 3000,
+    });
+    await world.run(1100);
+    clock.freeze(5000);
+    world
+      .open()
+      .queue('q')
+      .work(() => 'next');
+    await world.run(12_000);
+    expect(await queue.result('a')).toBe('next');
+    expect(world.reports.map(({ message }) => message).join()).toMatch(/event loop was blocked .* for \d{4} ms/);
+  });
+
+  it('of a removed job ends, also when the worker gets a new job with its id', async () => {
+    const world = new World();
+    const [queue, { seen, handler }] = [world.open().queue('q'), working(world)];
+    await queue.addMany(['a', 'b'].map((id) => ({ id, input: 1 })));
+    queue.work(handler, { concurrency: 3, drainMs: 0 });
+    await world.run();
+    await queue.remove(['a', 'b']);
+    await queue.add(2, { id: 'a' });
+    await world.run(8000);
+    expect(seen.map((job) => reasonOf(job)?.code)).toEqual(['lease-lost', 'lease-lost', undefined]);
+    expect(await queue.get('a')).toMatchObject({ state: 'running', attempts: 1 });
+  });
+
+  it('that is over when the claim is answered is handed back, and reported', async () => {
+    const [world, attempts] = [new World(), [] as number[]];
+    const claim = vi.fn<JobEngine['claim']>((queue, claim) => world.model.claim(queue, claim));
+    claim.mockImplementationOnce((queue, claim) => world.model.claim(queue, claim).finally(() => world.sleep(500)));
+    const queue = world.open({ claim }).queue('q');
+    await queue.add(1);
+    queue.work(({ attempt, token }) => void attempts.push(attempt, token), { ttlMs: 400 });
+    await world.run(1000);
+    expect(attempts).toEqual([1, 2]);
+    expect(world.reports).toMatchObject([{ code: 'lease-lost', message: expect.stringContaining('ttlMs') }]);
+  });
+
+  it.each(['claim', 'settle'] as const)('survives a lost answer to %s: the job runs and counts once', async (call) => {
+    const [world, handler] = [new World(), vi.fn()];
+    const send = (queue: string, what: never): Promise<unknown> => world.model[call](queue, what);
+    const lossy = vi
+      .fn(send)
+      .mockImplementationOnce((queue, what) => send(queue, what).then(() => Promise.reject(away())));
+    const queue = world.open({ [call]: lossy }).queue('q');
+    await queue.add(1, { id: 'a' });
+    const worker = queue.work(handler);
+    await world.run(100);
+    expect(await queue.get('a')).toMatchObject({ state: 'done', attempts: 1 });
+    expect(handler).toHaveBeenCalledOnce();
+    expect(worker.status()).toMatchObject({ done: 1, lost: 0 });
+  });
+});
+
+describe('progress', () => {
+  it('is stored in the background, the last of many in one request, up to 4 KiB', async () => {
+    const world = new World();
+    const settle = vi.fn<JobEngine['settle']>((queue, all) => world.model.settle(queue, all));
+    const [queue, { seen, handler }] = [world.open({ settle }).queue('q'), working(world, 1000)];
+    await queue.add(1, { id: 'a' });
+    queue.work(handler);
+    await world.run();
+    seen[0]!.progress('x'.repeat(4094));
+    expect(() => seen[0]!.progress('x'.repeat(4095))).toThrow('4096');
+    await expect(seen[0]!.checkpoint('x'.repeat(1024 ** 2))).rejects.toMatchObject({ code: 'too-large' });
+    await world.run();
+    for (const percent of range(100)) seen[0]!.progress({ percent });
+    await world.run();
+    expect(await queue.get('a')).toMatchObject({ state: 'running', progress: { percent: 99 } });
+    expect(settle).toHaveBeenCalledTimes(2);
+  });
+
+  it('just before large results loses no job, and each request has at most 4 MiB', async () => {
+    const world = new World();
+    const settle = vi.fn<JobEngine['settle']>((queue, all) => world.model.settle(queue, all));
+    const queue = world
+      .open({ settle }, { clock: { ...world.freezable(), soon: (run) => void setImmediate(run) } })
+      .queue('q');
+    await queue.addMany(range(6).map((input) => ({ input })));
+    const worker = queue.work((job) => (job.progress(100), 'x'.repeat(1e6)), { concurrency: 6 });
+    await expect.poll(() => worker.status().done + worker.status().lost).toBe(6);
+    expect(world.reports).toEqual([]);
+    expect(settle.mock.calls.map(([, all]) => all.length)).toEqual([4, 2]);
+  });
+});
+
+describe('close', () => {
+  it('takes no more jobs, and renews until those that run are done', async () => {
+    const world = new World();
+    const jobs = world.open();
+    const [queue, { seen, handler }] = [world.open().queue('q'), working(world, 7000)];
+    await queue.addMany(['a', 'b'].map((id) => ({ id, input: 1 })));
+    const worker = jobs.queue('q').work(handler, { ttlMs: 600 });
+    await world.run();
+    const closed = jobs.close();
+    expect(worker.status().state).toBe('draining');
+    await world.end(closed);
+    expect(seen.map(reasonOf)).toEqual([undefined]);
+    expect(await queue.counts()).toMatchObject({ done: 1, waiting: 1 });
+    expect(worker.status().state).toBe('closed');
+    expect(world.reports).toEqual([]);
+  });
+
+  it('aborts the rest after drainMs, and hands them back at no cost', async () => {
+    const world = new World();
+    const [queue, { seen, handler }] = [world.open().queue('q', { maxAttempts: 1 }), working(world)];
+    await queue.addMany(['hears', 'deaf'].map((id) => ({ id, input: 1 })));
+    const worker = queue.work((job) => (job.id === 'deaf' ? never() : handler(job)), { concurrency: 2 });
+    await world.run();
+    await world.end(worker.close());
+    expect(reasonOf(seen[0]!)).toMatchObject({ code: 'closed' });
+    expect((await queue.list('waiting')).jobs).toMatchObject([{ attempts: 0 }, { attempts: 0 }]);
+  });
+
+  it('hands back jobs whose claim was on its way', async () => {
+    const [world, handler] = [new World(), vi.fn()];
+    const queue = world
+      .open({ claim: (queue, claim) => world.model.claim(queue, claim).finally(() => world.sleep(50)) })
+      .queue('q');
+    await queue.add(1, { id: 'a' });
+    const worker = queue.work(handler);
+    await world.run();
+    await world.end(worker.close());
+    expect(await queue.get('a')).toMatchObject({ state: 'waiting', attempts: 0 });
+    expect(handler).not.toHaveBeenCalled();
+  });
+
+  it('ends although the engine is away, and reports the result that it could not store', async () => {
+    const world = new World();
+    const queue = world.open({ settle: never }).queue('q');
+    await queue.add(1, { id: 'a' });
+    const worker = queue.work(() => 1);
+    await world.run();
+    await world.end(worker.close());
+    expect(world.reports).toContainEqual(expect.objectContaining({ id: 'a', code: 'closed' }));
+  });
+});

@@ -1,0 +1,70 @@
+import { onTestFinished } from 'vitest';
+import { pauseInBackground } from '../../../src/base/waiting/index.js';
+import { QuorateError, type Clock } from '../../../src/entries/core.js';
+import { Jobs, type FailedJob, type JobEngine, type JobsOptions } from '../../../src/entries/jobs.js';
+import { VirtualClock } from '../../../src/entries/testing.js';
+import { drive } from './drive.js';
+import { ModelEngine, overlay } from './model-engine.js';
+
+export const never = (): Promise<never> => new Promise(() => {});
+export const away = (outcome: 'failed' | 'unknown' = 'unknown') =>
+  new QuorateError('unavailable', 'no route', { outcome });
+export const range = (length: number): number[] => Array.from({ length }, (_, at) => at);
+
+/** A model, and processes that use it. */
+export class World {
+  readonly clock = new VirtualClock(0, 1.8e12);
+  readonly model = new ModelEngine(this.clock);
+  /** What all processes have reported. */
+  readonly reports: (Partial<FailedJob> & { code?: string; message: string })[] = [];
+
+  /** A process, with some members of its engine replaced. They may be changed later. */
+  open(changes: Partial<JobEngine> = {}, options: JobsOptions = {}): Jobs {
+    const onError = (error: unknown, job?: FailedJob) => {
+      const { code, message } = Object(error) as QuorateError;
+      this.reports.push({ code, message, ...job });
+    };
+    const engine = overlay(overlay(this.model, { close: async () => {} }), changes);
+    const jobs = new Jobs(engine, { clock: this.clock, onError, ...options });
+    onTestFinished(() => this.end(jobs.close(), 5000));
+    return jobs;
+  }
+
+  sleep(ms: number, signal?: AbortSignal): Promise<void> {
+    return pauseInBackground(this.clock, ms, signal);
+  }
+
+  /** Lets time pass. With 0, everything happens that needs no time. */
+  async run(ms = 0, stepMs = Math.max(10, ms / 50)): Promise<void> {
+    const until = this.clock.now() + ms;
+    for (await this.#turn(); this.clock.now() < until; await this.#turn())
+      await this.clock.run(Math.min(stepMs, until - this.clock.now()));
+  }
+
+  /** Lets time pass until the work ends. */
+  end<Value>(work: Promise<Value>, stepMs = 100): Promise<Value> {
+    return drive(this.clock, work, stepMs);
+  }
+
+  /** A clock of one process, whose timers wait while it is frozen. */
+  freezable(): Clock & { freeze(ms: number): void } {
+    const { clock } = this;
+    let thawsAt = 0;
+    return {
+      now: () => clock.now(),
+      wall: () => clock.wall(),
+      soon: (callback) => clock.soon(callback),
+      freeze: (ms) => void (thawsAt = clock.now() + ms),
+      after(ms, callback) {
+        const fire = () =>
+          clock.now() < thawsAt ? void (cancel = clock.after(thawsAt - clock.now(), fire)) : callback();
+        let cancel = clock.after(ms, fire);
+        return () => cancel();
+      },
+    };
+  }
+
+  #turn(): Promise<void> {
+    return new Promise((resolve) => setImmediate(resolve));
+  }
+}
