@@ -38,6 +38,7 @@ const packages = {
   'src/services/coordination/nats/*.ts': ['@nats-io/[a-z-]+', 'node:.*'],
   'src/services/coordination/zookeeper/*.ts': ['node-zookeeper-client', 'node:.*'],
   'src/services/jobs/schedules/timing.ts': ['croner'],
+  'src/tools/cli/transactions/load.ts': ['mysql2/promise', 'pg', 'postgres', 'node:.*'], // types only
 };
 
 /** The edges: the only files that name the platform's clock, randomness and network. */

@@ -20,7 +20,7 @@ export function copyCheckout(root: string, copy: string): void {
 
 /**
  * Makes a project that has the packed tarball installed: the package as npm would unpack it, its runtime dependencies as
- * the lockfile has them, its peers, and nothing else. With them the programs that try it out, and certificates for them.
+ * the lockfile has them, `ws`, and nothing else. With them the programs that try it out, and certificates for them.
  */
 export async function makeProject(checkout: string, project: string, children: Children): Promise<void> {
   const tool = async (cwd: string, command: string, ...args: readonly string[]): Promise<void> => {
@@ -45,17 +45,13 @@ export async function makeProject(checkout: string, project: string, children: C
   writeFileSync(join(project, 'certificates.json'), JSON.stringify(certificates));
 }
 
-/** The folders of what the package needs at run time, by the lockfile, and of what its adapters adapt. */
+/** The folders of what the package needs at run time, by the lockfile, and that of `ws`, which the programs use. */
 function runtimePackages(checkout: string): string[] {
   const lock = JSON.parse(readFileSync(join(checkout, 'package-lock.json'), 'utf8')) as {
     readonly packages: Readonly<Record<string, { readonly dev?: boolean; readonly devOptional?: boolean }>>;
   };
-  const manifest = JSON.parse(readFileSync(join(checkout, 'package.json'), 'utf8')) as {
-    readonly peerDependencies?: Readonly<Record<string, string>>;
-  };
-  const peers = Object.keys(manifest.peerDependencies ?? {}).map((name) => `node_modules/${name}`);
   return Object.entries(lock.packages)
     .filter(([path, { dev, devOptional }]) => path !== '' && dev !== true && devOptional !== true)
     .map(([path]) => path)
-    .concat(peers);
+    .concat('node_modules/ws');
 }

@@ -38,8 +38,7 @@ const READ_YAML = `import { openConfig } from 'quorate/config';
 
 describe('optional packages', () => {
   it('have no range of versions that could block npm install', () => {
-    const { peerDependencies } = JSON.parse(readFileSync('package.json', 'utf8')) as { peerDependencies: object };
-    expect(new Set(Object.values(peerDependencies))).toEqual(new Set(['*']));
+    expect(JSON.parse(readFileSync('package.json', 'utf8'))).not.toHaveProperty('peerDependencies');
   });
 
   it.each(['ws-7', 'ws-8.18'])('refuse %s when the transport opens, and say how to update it', (ws) => {

@@ -33,7 +33,7 @@ function setUp(contentType: string = Registry.PROMETHEUS_CONTENT_TYPE) {
   waits.add(0.7);
   const metrics = new Metrics({ labels: { worker: '1' }, onError: () => {} });
   metrics.add(cacheMetrics(new Cache()), { cache: 'a"\\\n' });
-  metrics.add(of(histogram('wait_seconds', 'Waits.', ['queue'], () => [['mail', waits]])));
+  metrics.add(of(histogram('wait_seconds', 'Waits.', ['queue'], () => [['mail', waits.status()]])));
   const unregister = registerMetrics(metrics, registry);
   return { registry, metrics, unregister };
 }
@@ -48,7 +48,7 @@ describe.each([Registry.PROMETHEUS_CONTENT_TYPE, Registry.OPENMETRICS_CONTENT_TY
         counter('jobs_total', 'Ever.', () => 2),
       ),
     );
-    metrics.add(of(histogram('skew_seconds', 'Skew.', () => new Histogram([-1, 1]))));
+    metrics.add(of(histogram('skew_seconds', 'Skew.', () => new Histogram([-1, 1]).status())));
     const { body } = metrics.render(type);
     for (const text of [await registry.metrics(), await registry.metrics()]) {
       expect(seriesOf(text)).toEqual(seriesOf(`${body}orders_total 1`));

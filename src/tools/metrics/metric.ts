@@ -1,10 +1,10 @@
-import type { Histogram, HistogramStatus } from '../../base/core/histogram.js';
+import type { HistogramStatus } from '../../base/core/histogram.js';
 
 /**
- * A value to show: true is 1, false is 0, and a text must be a number, such as `'42'`. Without one (`null`, `undefined`) nothing is shown.
- * Histograms have a `Histogram` or its status. Anything else, such as a promise, is reported as an error.
+ * A value to show: true is 1, false is 0. Without one (`null`, `undefined`) nothing is shown. Histograms have a `HistogramStatus`.
+ * Where no types prevent it, a bigint, a text such as `'42'` and a `Histogram` are converted. Anything else, such as a promise, is reported as an error.
  */
-export type MetricValue = number | bigint | string | boolean | Histogram | HistogramStatus | null | undefined;
+export type MetricValue = number | boolean | HistogramStatus | null | undefined;
 
 /** A value and its labels, in the order in which the metric names them. */
 export type MetricRow = readonly [...labels: string[], value: MetricValue];

@@ -7,8 +7,11 @@ import { joinFamilies } from './render.js';
 /** A `Registry` of the package `prom-client`, as far as it is used here. */
 export interface PromClientRegistry {
   readonly contentType: string;
+  /** Adds a metric. */
   registerMetric(metric: never): void;
+  /** Removes one. */
   removeSingleMetric(name: string): void;
+  /** Those that it has. */
   getMetricsAsArray(): readonly { readonly name: string; readonly type: unknown }[];
 }
 

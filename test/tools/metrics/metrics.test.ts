@@ -226,7 +226,7 @@ describe('what a collector gives', () => {
   }
 
   it.each(['42', '42.00', 42n])('may be the number %o', (value) => {
-    expect(scrape([gauge('a', 'A.', () => value)])).toMatchObject({ lines: ['a 42'], errors: [] });
+    expect(scrape([gauge('a', 'A.', () => value as never)])).toMatchObject({ lines: ['a 42'], errors: [] });
   });
 
   it.each<[typeof gauge, string, () => unknown]>([
@@ -264,7 +264,7 @@ describe('what a collector gives', () => {
   });
 
   it('may be a Histogram itself, with limits in any order, twice, and Infinity', () => {
-    expect(scrape([histogram('a', 'A.', () => counted([1e21, Infinity, 2.5, 5, 5]))]).lines).toEqual([
+    expect(scrape([histogram('a', 'A.', () => counted([1e21, Infinity, 2.5, 5, 5]).status())]).lines).toEqual([
       ...['2.5"} 0', '5.0"} 1', '1e+21"} 1', '+Inf"} 1'].map((end) => `a_bucket{le="${end}`),
       'a_sum 3',
       'a_count 1',
@@ -273,15 +273,15 @@ describe('what a collector gives', () => {
   });
 
   it.each([counted([-1]), counted([1], -3)])('has no sum in OpenMetrics if that may shrink (%#)', (values) => {
-    const shown = [histogram('a', 'A.', () => values)];
+    const shown = [histogram('a', 'A.', () => values as never)];
     expect(scrape(shown, OPEN).body).not.toMatch(/a_sum|a_count/);
     expect(scrape(shown).body).toMatch(/a_sum .*\na_count 1/);
   });
 
   it.each([
     ['a_total', gauge('a', 'A.', () => 1)],
-    ['a_total', histogram('a', 'A.', () => counted([1]))],
-    ['a_count_total', histogram('a', 'A.', () => counted([1]))],
+    ['a_total', histogram('a', 'A.', () => counted([1]).status())],
+    ['a_count_total', histogram('a', 'A.', () => counted([1]).status())],
     ['a_total_total', counter('a_total', 'A.', () => 1)],
     ['a_created_total', counter('a_total', 'A.', () => 1)],
   ])('keeps the series %s where OpenMetrics would take it for a part of another metric (%#)', (name, other) => {

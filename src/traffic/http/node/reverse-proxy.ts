@@ -8,10 +8,8 @@ import type { ReverseProxyOptions } from './proxy-options.js';
 
 /** What {@link reverseProxy} returns: a listener for `http.createServer`, and what there is to say to it. */
 export interface ReverseProxy extends AsyncDisposable {
-  /** Answers a request of HTTP/2. */
-  (request: Http2ServerRequest, response: Http2ServerResponse): void;
   /** Answers a request. As a listener for `checkContinue` too, it lets servers refuse a body before the client sends it. */
-  (request: IncomingMessage, response: ServerResponse): void;
+  (request: IncomingMessage | Http2ServerRequest, response: ServerResponse | Http2ServerResponse): void;
   /** Passes on WebSockets and other protocols: `server.on('upgrade', proxy.upgrade)`. */
   readonly upgrade: (request: IncomingMessage, socket: Duplex, head: Buffer) => void;
   /** What is known of each server, in the order of the list. */
