@@ -33,6 +33,7 @@ import { raftMutants } from './replication/raft/mutants.js';
 import { nodeMutants } from './replication/raft/node-mutants.js';
 import { resilienceMutants } from './traffic/resilience/mutants.js';
 import { rpcMutants } from './traffic/rpc/mutants.js';
+import { scheduleMutants } from './services/jobs/schedules/mutants.js';
 import { sessionTokenMutants } from './replication/session-token/mutants.js';
 import { stateMutants } from './replication/state/mutants.js';
 import { updateMutants } from './replication/state/update-mutants.js';
@@ -65,6 +66,7 @@ export const allMutants: Readonly<Record<string, readonly Mutant[]>> = {
   merge: mergeMutants,
   'session-token': sessionTokenMutants,
   coordination: coordinationMutants,
+  schedules: scheduleMutants,
   config: configMutants,
   quorum: quorumMutants,
   hashing: hashingMutants,

@@ -1,12 +1,16 @@
-import { Jobs, type Queue } from '../../../src/entries/jobs.js';
+import { memoryStore } from '../../../src/entries/coordination.js';
+import { Jobs, openSchedule, type Queue } from '../../../src/entries/jobs.js';
+import { Owners } from '../../services/coordination/owners.js';
 import { ModelEngine, overlay } from '../../services/jobs/model-engine.js';
 import { never } from '../../services/jobs/world.js';
 import type { Tables, Wait } from '../table.js';
 
 type Options = { readonly signal?: AbortSignal; readonly timeoutMs?: number };
 
+const DAILY = { cron: '@daily' };
+
 const SILENT = Object.fromEntries(
-  'add get states list counts queues setPaused retry remove'.split(' ').map((name) => [name, never]),
+  'add get states list counts queues setPaused retry remove schedules'.split(' ').map((name) => [name, never]),
 );
 
 /** A call to an engine that never answers. */
@@ -41,11 +45,31 @@ export default {
           'queue.resume': unanswered((queue, options) => queue.resume(options)),
           'queue.retry': unanswered((queue, options) => queue.retry('a', options)),
           'queue.remove': unanswered((queue, options) => queue.remove('a', options)),
+          'queue.schedule': unanswered((queue, options) => queue.schedule('s', { ...DAILY, ...options })),
+          'queue.unschedule': unanswered((queue, options) => queue.unschedule('s', options)),
+          'queue.schedules': unanswered((queue, options) => queue.schedules(options)),
         },
         async fails(options, { clock, keep }) {
           const queue = keep(new Jobs(new ModelEngine(clock), options)).queue('q');
           await queue.add(1);
           queue.work(() => Promise.reject(new Error('a bug')));
+        },
+      },
+      openSchedule: {
+        make: (more, { keep }) => openSchedule(keep(memoryStore()), 's', DAILY, () => {}, more),
+        waits: {
+          call: {
+            prepare({ clock, keep }) {
+              const store = keep(new Owners().open({ clock, get: never }));
+              return { call: (options) => openSchedule(store, 's', DAILY, () => {}, options) };
+            },
+          },
+          info: 'it is `get` of the store',
+          remove: 'it is `delete` of the store, and `close`',
+        },
+        async fails(options, { keep }) {
+          const handler = () => Promise.reject(new Error('a bug'));
+          keep(await openSchedule(keep(memoryStore()), 's', { everyMs: 20 }, handler, options));
         },
       },
     },

@@ -61,16 +61,16 @@ export class QueueSchedules {
     const signal = checkSignal(checkOptionKeys('schedule', given, `${DEFINITION_KEYS} signal`).signal);
     const definition = checkSize(checkDefinition(given));
     await draftOf(this.#link, this.#rules, definition.input, {}).check();
-    for (let isStored = false; !isStored;) {
+    for (;;) {
       const { now, schedules } = await this.#list(name, signal);
       const expected = schedules[0]?.text ?? null;
       const { record, warning } = redefine(name, expected, definition, now);
       if (warning !== undefined) warn(this.#link.reporting, warning.code, warning.message);
-      if (record === undefined) break;
+      if (record === undefined) return this.#follow(name, now);
       const text = JSON.stringify(record);
-      isStored = await (expected === null ? this.#create(name, text, signal) : this.#set(name, expected, text, signal));
+      const stored = expected === null ? this.#create(name, text, signal) : this.#set(name, expected, text, signal);
+      if (await stored) return this.#follow(name, now);
     }
-    return this.#follow(name);
   }
 
   /** See `Queue.unschedule`. */
@@ -108,8 +108,8 @@ export class QueueSchedules {
   }
 
   /** A name has one loop in a process, however often it is defined. */
-  #follow(name: string): Schedule {
-    const followed = this.#shared.loops.get(name) ?? this.#start(name);
+  #follow(name: string, now: number): Schedule {
+    const followed = this.#shared.loops.get(name) ?? this.#start(name, now);
     if (followed.handles++ > 0) followed.loop.wake();
     let closing: Promise<void> | undefined;
     const close = (): Promise<void> =>
@@ -117,13 +117,14 @@ export class QueueSchedules {
     return { name, close, [Symbol.asyncDispose]: close };
   }
 
-  #start(name: string): { readonly loop: ScheduleLoop; handles: number } {
+  #start(name: string, startedAt: number): { readonly loop: ScheduleLoop; handles: number } {
     const { clock, random, reporting } = this.#link;
     const { loops } = this.#shared;
     const report = reporter({ clock, ...reporting }, `the schedule ${name} of ${this.#rules.name} needs attention`);
     const disown = this.#link.own({ close: () => loop.close() });
     const onEnd = (): void => void (loops.delete(name), disown());
-    const loop = new ScheduleLoop({ name, clock, random, report, onEnd, read: (signal) => this.#read(name, signal) });
+    const read = (signal: AbortSignal): Promise<Reading> => this.#read(name, signal);
+    const loop = new ScheduleLoop({ name, startedAt, clock, random, report, onEnd, read });
     return loops.set(name, { loop, handles: 0 }).get(name)!;
   }
 

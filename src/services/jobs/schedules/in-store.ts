@@ -64,10 +64,11 @@ export async function openSchedule<Input = undefined>(
         return;
     }
   };
+  const startedAt = Math.floor(clock.wall());
   const limit = { clock, signal: checkSignal(options.signal), what: store.engine, timeoutMs: OPEN_MS };
   await withLimit(limit, (signal) => retryCall(store, signal, () => define(signal)));
   const loop = new ScheduleLoop({
-    ...{ name, clock, random: randomOf(store) ?? systemRandom },
+    ...{ name, startedAt, clock, random: randomOf(store) ?? systemRandom },
     report: reporterOf(store, options, `the schedule ${name} needs attention`),
     read: (signal) => read(store, key, runs, signal),
     onRecord: (record) => runs.follow(record),

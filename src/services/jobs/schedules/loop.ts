@@ -21,6 +21,8 @@ export interface Reading {
 /** What a loop needs. */
 export interface LoopOptions {
   readonly name: string;
+  /** The time that was read when this process defined the schedule. */
+  readonly startedAt: number;
   readonly clock: Clock;
   readonly random: () => number;
   readonly report: Report;
@@ -46,7 +48,8 @@ export class ScheduleLoop {
   readonly #options: LoopOptions;
   readonly #pause: WakeablePause;
   readonly #closed = new AbortController();
-  #startedAt: number | undefined;
+  #startedAt: number;
+  #hasLooked = false;
   #timing: { readonly when: string; readonly timing: Timing } | undefined;
   /** The slot that it last waited for. */
   #awaited: number | null = null;
@@ -61,6 +64,7 @@ export class ScheduleLoop {
 
   constructor(options: LoopOptions) {
     this.#options = options;
+    this.#startedAt = options.startedAt;
     this.#pause = new WakeablePause(options.clock);
     this.#running = this.#run().finally(holdProcess(options.clock));
   }
@@ -101,8 +105,9 @@ export class ScheduleLoop {
     const { clock, random, read } = this.#options;
     const reading = await read(signal);
     const [{ now }, readAt] = [reading, clock.now()];
-    const isFirst = this.#startedAt === undefined;
-    this.#startedAt = Math.min(this.#startedAt ?? now, now);
+    const isFirst = !this.#hasLooked;
+    this.#hasLooked = true;
+    this.#startedAt = Math.min(this.#startedAt, now);
     this.#seen = { now, times: now === this.#seen.now ? this.#seen.times + 1 : 0 };
     const record = this.#recordOf(reading);
     if (record === null || record.next === null) return Infinity;
@@ -143,7 +148,7 @@ export class ScheduleLoop {
   async #take(reading: Reading, record: ScheduleRecord): Promise<Step | null> {
     const when = JSON.stringify(whenOf(record.definition));
     if (this.#timing?.when !== when) this.#timing = { when, timing: timingOf(record.definition) };
-    const moment = { now: reading.now, startedAt: this.#startedAt!, maxRuns: this.#isFull ? 1 : Infinity };
+    const moment = { now: reading.now, startedAt: this.#startedAt, maxRuns: this.#isFull ? 1 : Infinity };
     const step = advance({ ...record, open: await reading.stillOpen(record) }, this.#timing.timing, moment);
     this.#unsure = step;
     const isStored = await reading.replace(step.record, step.slots).catch((cause: unknown) => {

@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 import { z } from 'zod';
-import { QuorateError, type Clock } from '../../../../src/entries/core.js';
+import { QuorateError, seededRandom, type Clock } from '../../../../src/entries/core.js';
 import { Jobs, type QueueOptions, type ScheduleDefinition } from '../../../../src/entries/jobs.js';
 import { VirtualClock } from '../../../../src/entries/testing.js';
 import { ModelEngine } from '../model-engine.js';
@@ -25,9 +25,15 @@ function world() {
     if (isStored) slots.push(...given.jobs.map(({ meta }) => JSON.parse(meta).slot - START));
     return isStored;
   });
+  const random = seededRandom(1);
   const replica = (options: QueueOptions = {}, own: Partial<Clock> = {}) => {
     const log = (_: string, message: string) => void warnings.push(message);
-    const jobs = new Jobs(engine, { clock: like(own), log, onError: (error) => errors.push(error as QuorateError) });
+    const jobs = new Jobs(engine, {
+      clock: like(own),
+      random,
+      log,
+      onError: (error) => errors.push(error as QuorateError),
+    });
     return Object.assign(jobs.queue('q', options), { stop: () => jobs.close() });
   };
   return {
@@ -39,6 +45,7 @@ function world() {
   };
 }
 
+const idOf = (slot: number) => `s@${new Date(START + slot).toISOString()}`;
 const seconds = (from: number, to: number) => Array.from({ length: to - from + 1 }, (_, at) => (from + at) * SECOND);
 
 describe('slots', () => {
@@ -87,7 +94,7 @@ describe('slots', () => {
       await clock.run(slot - 1 - clock.now());
       expect(slots).not.toContain(slot);
       await clock.run(1);
-      expect(await engine.remove('q', [`s@${new Date(START + slot).toISOString()}`])).toEqual([true]);
+      expect(await engine.remove('q', [idOf(slot)])).toEqual([true]);
     }
     expect(slots).toEqual(seconds(1, 3));
   });
@@ -182,6 +189,42 @@ describe('missed slots', () => {
     jump(lateMs);
     await clock.run(SECOND);
     expect(slots).toEqual(expected);
+  });
+
+  it('misses none while the definition is being stored', async () => {
+    const { clock, replica, slots, jump, changes } = world();
+    const change = changes.getMockImplementation()!;
+    changes.mockImplementationOnce((...all) => (jump(2500), change(...all)));
+    await replica().schedule('s', { everyMs: SECOND, missed: 'skip' });
+    await clock.run(300);
+    expect(slots).toEqual(seconds(1, 2));
+  });
+
+  it.each([1, 2, 3, 4, 5, 6])('runs or counts each slot once under all faults, with seed %d', async (seed) => {
+    const { clock, replica, slots, jump, changes, info, engine } = world();
+    const random = seededRandom(seed);
+    const missed = (['skip', 'latest', 'all'] as const)[seed % 3]!;
+    const definition = { everyMs: 2 * SECOND, missed, overlap: seed > 3 ? 'wait' : 'skip', maxBacklog: 9 } as const;
+    const queues = [0, 1, 2].map(() => replica({ maxJobs: 5 }));
+    const handles = await Promise.all(queues.map((queue) => queue.schedule('s', definition)));
+    const change = changes.getMockImplementation()!;
+    changes.mockImplementation(async (...all) => {
+      await new Promise<void>((arrive) => clock.after(random() ** 8 * 20_000, arrive));
+      const isStored = await change(...all);
+      if (random() < 0.2) throw new QuorateError('unavailable', 'the answer was lost');
+      return isStored;
+    });
+    for (let round = 0; round < 60; round++) {
+      const [dice, at] = [random(), round % 3];
+      if (dice < 0.1) jump((random() - 0.3) * MINUTE);
+      else if (dice < 0.3) handles[at] = await handles[at]!.close().then(() => queues[at]!.schedule('s', definition));
+      else if (dice < 0.8) await engine.remove('q', slots.slice(-9).map(idOf));
+      await clock.run(3 * SECOND);
+    }
+    const counts = await info();
+    expect(slots.length).toBeGreaterThan(9);
+    expect(slots).toEqual([...new Set(slots)].sort((a, b) => a - b));
+    expect(slots.length + counts.missed + counts.skipped).toBe((counts.next! - START) / definition.everyMs - 1);
   });
 
   it('leaves late slots to a replica that ran all the time', async () => {

@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 import { memoryStore, unavailableError, type CoordinationStore } from '../../../../src/entries/coordination.js';
-import type { QuorateError } from '../../../../src/entries/core.js';
+import { seededRandom, type QuorateError } from '../../../../src/entries/core.js';
 import {
   openSchedule,
   type ScheduleDefinition,
@@ -14,7 +14,7 @@ import { SimulatedProcess } from '../../coordination/simulated-process.js';
 /** Replicas of one schedule. Each run takes `runMs`, and ignores its signal. */
 function world(definition: ScheduleDefinition, runMs = 0, guards = true) {
   const errors: QuorateError[] = [];
-  const owners = new Owners({ onError: (error) => errors.push(error as QuorateError) });
+  const owners = new Owners({ random: seededRandom(1), onError: (error) => errors.push(error as QuorateError) });
   const [runs, ended] = [[] as (SlotRun & { readonly by: Replica })[], [] as number[]];
   const start = owners.clock.wall();
   type Replica = { readonly process: SimulatedProcess; readonly store: CoordinationStore };
@@ -61,13 +61,14 @@ describe.each([true, false])('with guards: %s', (guards) => {
     expect([runs.length, ended.length]).toEqual([2, 2]);
   });
 
-  it('runs each slot once though any answer may be lost', async () => {
+  it('runs each slot once though the answers to all writes and some reads are lost', async () => {
     const { owners, replica, runs } = world({ everyMs: 1000 }, 0, guards);
-    for (const every of [3, 4]) {
+    for (const every of [7, 11]) {
       let calls = 0;
       await replica({ ttlMs: 60_000 }, async (call) => {
         const result = await call();
-        if (owners.clock.now() > 0 && ++calls % every === 0) throw unavailableError('memory', 'the answer was lost');
+        const isLost = typeof result === 'bigint' || ++calls % every === 0;
+        if (isLost && owners.clock.now() > 0) throw unavailableError('memory', 'the answer was lost');
         return result;
       });
     }
@@ -88,6 +89,22 @@ it('counts a run that ended while the store was away for longer than the lock la
   isAway = false;
   await owners.run(5000, 50);
   expect(runs).toHaveLength(1);
+});
+
+it('does not count such a run once another replica has begun the slot again', async () => {
+  const { owners, replica, runs } = world({ everyMs: 10_000 }, 100);
+  let isAway = false;
+  const { store } = await replica({}, (call) =>
+    isAway ? Promise.reject(unavailableError('memory', 'it is away')) : call(),
+  );
+  await owners.run(10_050, 50);
+  isAway = true;
+  const other = await replica({ ttlMs: 60_000 });
+  while (runs.length < 2) await owners.run(10);
+  other.process.pause();
+  isAway = false;
+  await owners.run(3000, 50);
+  expect(JSON.parse((await store.get('schedules/s'))!.text).open).toHaveLength(1);
 });
 
 it('gives a slot up that five replicas died in', async () => {
