@@ -3,6 +3,7 @@ import type { CallOptions } from '../../io/requests/call-options.js';
 import { MAX_BATCH, type JobCounts, type JobEngine } from './engine.js';
 import type { Jobs } from './jobs.js';
 import type { Queue } from './queue.js';
+import type { ScheduleInfo } from './schedules/record.js';
 
 /** A queue with its counts. */
 export interface QueueCounts extends JobCounts {
@@ -56,6 +57,13 @@ export async function changeJobs(
       throw new QuorateError('not-found', `the queue ${queue.name} has no dead job ${id}: that job is ${job.state}`);
   }
   return queue[change](ids, options);
+}
+
+/** When a schedule is due, in a few words; or why that is not known. */
+export function whenText({ definition, problem }: ScheduleInfo): string {
+  if (definition === null) return problem ?? 'unknown';
+  const { cron, zone, everyMs } = definition;
+  return everyMs === undefined ? `${cron} (${zone})` : `every ${everyMs / 1000} s`;
 }
 
 /** What an operator gets for an id that a queue does not have. */

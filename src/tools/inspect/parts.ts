@@ -6,7 +6,7 @@ import type { Report } from '../../base/core/report.js';
 import type { Jobs } from '../../services/jobs/jobs.js';
 import type { EventLog } from './events.js';
 import { serversKind } from './kinds/balancer.js';
-import { isJobs, jobsPart } from './kinds/jobs.js';
+import { isJobs, jobsPart, memberOfJobs } from './kinds/jobs.js';
 import { hasMethods, type Additions, type Kind } from './kinds/kind.js';
 import { logKind } from './kinds/log.js';
 import { membershipKind } from './kinds/membership.js';
@@ -115,13 +115,21 @@ export class NamedPart {
 /** Names are parts of URLs. */
 const NAME = /^[\w.-]{1,64}$/;
 
-/** Adds all parts to `named`, in their order. @throws InvalidOptionError */
+/** Adds all parts to `named`, in their order, and `NAME.member` for queues that this process keeps. @throws InvalidOptionError */
 export function openParts(parts: Parts, named: Map<string, NamedPart>, listeners: PartListeners): void {
   const entries = checkRecord('parts', parts, 'an object with what is to be shown by name, such as { member }');
   for (const [name] of entries) {
     if (!NAME.test(name)) throw new InvalidOptionError('parts', name, 'names of letters, digits, _, . and -');
   }
-  for (const [name, part] of entries) named.set(name, new NamedPart(name, part, listeners));
+  const add = (name: string, given: Parts[string]): void => {
+    const opened = (part: object): void => {
+      listeners.opened(part);
+      const member = memberOfJobs(part);
+      if (member !== undefined && !Object.values(parts).includes(member)) add(`${name}.member`, member);
+    };
+    named.set(name, new NamedPart(name, given, { ...listeners, opened }));
+  };
+  for (const [name, part] of entries) add(name, part);
 }
 
 /** What is told of an error. */

@@ -1,7 +1,16 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { pause } from '../../../src/base/waiting/index.js';
 import { QuorateError } from '../../../src/entries/core.js';
-import { inspect, type Inspection, type InspectOptions, type JobsView } from '../../../src/entries/inspect.js';
+import {
+  inspect,
+  type Inspection,
+  type InspectOptions,
+  type JobsView,
+  type QueueView,
+} from '../../../src/entries/inspect.js';
+import { openJobsReplica } from '../../../src/entries/jobs/embedded.js';
+import { MemoryJournal } from '../../../src/entries/storage/memory.js';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
 import { Queues } from '../queues.js';
 import { ask, bearer, command, TOKEN } from './ask.js';
 
@@ -51,6 +60,28 @@ describe('the status of a Jobs', () => {
     expect([queues.length, moreQueues, queues.flatMap(({ deadLetters }) => deadLetters).length]).toEqual([50, 1, 50]);
   });
 
+  it('has the first 10 schedules of a queue', async () => {
+    const scene = new Inspected();
+    const mail = scene.jobs.queue('mail');
+    const defined = Array.from({ length: 11 }, (_, i) => mail.schedule(`s${i}`, { cron: '0 9 * * *' }));
+    await scene.within(1, Promise.all(defined));
+    const [{ schedules, moreSchedules }] = (await scene.look()).status.queues as [QueueView];
+    expect([schedules.length, moreSchedules]).toEqual([10, 1]);
+    expect(schedules[0]).toMatchObject({ name: 's0', when: '0 9 * * * (UTC)', next: Date.UTC(2027, 0, 15, 9) });
+  });
+
+  it.each(['as it is', 'as a promise', 'beside its member'])('has the embedded member, given %s', async (how) => {
+    const transport = new MemoryNetwork().transport('a');
+    await using jobs = await openJobsReplica({ transport, journal: new MemoryJournal(), members: { a: null } });
+    await jobs.member.ready();
+    const parts = how === 'beside its member' ? { jobs, own: jobs.member } : { jobs };
+    await using inspection = inspect(how === 'as a promise' ? { jobs: Promise.resolve(jobs) } : parts);
+    await jobs.queue('mail').add(1);
+    const { clusters } = (await ask(inspection, '/overview')).json;
+    expect(clusters).toMatchObject([{ part: 'own' in parts ? 'own' : 'jobs.member', leader: 'a' }]);
+    expect((await ask(inspection, '/readyz')).status).toBe(200);
+  });
+
   it('says how old the counts of a slow engine are, and lets it rest', async () => {
     const scene = new Inspected();
     scene.before = () => pause(scene.clock, 1000);
@@ -62,6 +93,11 @@ describe('the status of a Jobs', () => {
     await scene.clock.run(3000);
     await scene.look();
     expect(scene.reads).toBe(2);
+    await scene.clock.run(60_000);
+    expect(await scene.look()).toMatchObject({
+      status: { problem: first.status.problem },
+      verdict: { level: 'warning' },
+    });
   });
 
   it.each([

@@ -2,8 +2,16 @@ import type { Clock } from '../../../base/core/clock.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import { waitAtMost, withLimit } from '../../../base/waiting/index.js';
 import type { Jobs } from '../../../services/jobs/jobs.js';
-import { changeJobs, countQueues, knownQueue, retryDead, type QueueCounts } from '../../../services/jobs/operate.js';
+import {
+  changeJobs,
+  countQueues,
+  knownQueue,
+  retryDead,
+  whenText,
+  type QueueCounts,
+} from '../../../services/jobs/operate.js';
 import type { Queue } from '../../../services/jobs/queue.js';
+import type { ScheduleInfo } from '../../../services/jobs/schedules/record.js';
 import type { JobInfo } from '../../../services/jobs/values.js';
 import type { Part, PartArgument, PartCommand, Verdict } from '../part.js';
 import { hasMethods } from './kind.js';
@@ -24,6 +32,11 @@ const READ_WITHIN_MS = 10_000;
 /** After a slow read, the engine is left alone for so many times as long. */
 const REST = 4;
 
+/** Older counts are from an earlier visit, and not shown. */
+const MAX_AGE_MS = (REST + 2) * READ_WITHIN_MS;
+
+const NOT_YET = { problem: 'it has not answered yet', queues: [], moreQueues: 0 };
+
 /** The status of a `Jobs`. */
 export interface JobsView {
   readonly engine: string;
@@ -37,9 +50,12 @@ export interface JobsView {
   readonly moreQueues: number;
 }
 
-/** A queue, with its newest dead letters. */
+/** A queue, with its newest dead letters and its first schedules. */
 export interface QueueView extends QueueCounts {
   readonly deadLetters: readonly DeadLetter[];
+  readonly schedules: readonly (Omit<ScheduleInfo, 'definition' | 'problem'> & { readonly when: string })[];
+  /** How many schedules are left out. */
+  readonly moreSchedules: number;
 }
 
 /** A dead job. Long texts are cut. */
@@ -53,6 +69,12 @@ export interface DeadLetter extends Pick<JobInfo, 'id' | 'key' | 'attempts' | 'f
 /** By what it can do: a program may have two copies of the package. */
 export function isJobs(part: unknown): part is Jobs {
   return hasMethods<Jobs>(part, 'queue', 'queues') && hasMethods<Jobs['engine']>(part.engine, 'counts');
+}
+
+/** The member of the embedded engine that a part is, if it is one. */
+export function memberOfJobs(part: unknown): Part | undefined {
+  const { member } = isJobs(part) ? (part as { readonly member?: unknown }) : {};
+  return hasMethods<Part>(member, 'status') ? member : undefined;
 }
 
 /** The queues of a `Jobs`. The engine is asked only while somebody looks. */
@@ -71,8 +93,8 @@ export function jobsPart(jobs: Jobs, clock: Clock): Part {
 class Survey {
   readonly #jobs: Jobs;
   readonly #clock: Clock;
-  #found: Omit<JobsView, 'engine' | 'ageMs'> = { problem: 'it has not answered yet', queues: [], moreQueues: 0 };
-  #foundAt: number | undefined;
+  #found: Omit<JobsView, 'engine' | 'ageMs'> = NOT_YET;
+  #foundAt = -Infinity;
   #reading: Promise<void> | undefined;
   #restUntil = -Infinity;
 
@@ -82,8 +104,8 @@ class Survey {
   }
 
   view(): JobsView {
-    const now = this.#clock.now();
-    return { engine: this.#jobs.engine.name, ageMs: Math.round(now - (this.#foundAt ?? now)), ...this.#found };
+    const [engine, ageMs] = [this.#jobs.engine.name, Math.round(this.#clock.now() - this.#foundAt)];
+    return ageMs > MAX_AGE_MS ? { engine, ageMs: 0, ...NOT_YET } : { engine, ageMs, ...this.#found };
   }
 
   async look(): Promise<JobsView> {
@@ -121,9 +143,17 @@ async function readQueues(jobs: Jobs, signal: AbortSignal): Promise<Pick<JobsVie
   for (const counts of [...failing, ...all.filter(({ dead }) => dead === 0)].slice(0, MAX_SHOWN)) {
     const queue = jobs.queue(counts.name);
     const dead = counts.dead === 0 ? [] : (await queue.list('dead', { limit, signal })).jobs;
-    queues.push({ ...counts, deadLetters: dead.map(deadLetterOf) });
+    const defined = await queue.schedules({ signal });
+    const schedules = defined.slice(0, MAX_OF_QUEUE).map(scheduleOf);
+    const moreSchedules = defined.length - schedules.length;
+    queues.push({ ...counts, deadLetters: dead.map(deadLetterOf), schedules, moreSchedules });
   }
   return { queues, moreQueues: all.length - queues.length };
+}
+
+function scheduleOf(schedule: ScheduleInfo): QueueView['schedules'][number] {
+  const { name, last, next, missed, skipped } = schedule;
+  return { name, when: whenText(schedule), last, next, missed, skipped };
 }
 
 function deadLetterOf({ id, key, attempts, finishedAt, input, error }: JobInfo): DeadLetter {
@@ -133,6 +163,7 @@ function deadLetterOf({ id, key, attempts, finishedAt, input, error }: JobInfo):
 }
 
 function verdictOf({ engine, problem, queues }: JobsView): Verdict {
+  if (problem === NOT_YET.problem) return { level: 'warning', verdict: `The jobs on ${engine} are being counted.` };
   if (problem !== null) return { level: 'down', verdict: `The jobs on ${engine} cannot be read.` };
   const named = (some: readonly QueueView[]): string =>
     some.length === 1 ? `The queue ${some[0]!.name}` : `${some.length} queues`;

@@ -1,5 +1,6 @@
 import { statfs } from 'node:fs/promises';
 import { getHeapStatistics } from 'node:v8';
+import { memberOfJobs } from '../kinds/jobs.js';
 import type { Parts } from '../parts.js';
 import type { Part } from '../part.js';
 
@@ -37,7 +38,7 @@ export function disksPart(parts: Parts): Part {
 }
 
 function directoryOf(part: unknown): string[] {
-  const { journal } = Object(part) as { readonly journal?: { readonly directory?: unknown } };
+  const { journal } = Object(memberOfJobs(part) ?? part) as { readonly journal?: { readonly directory?: unknown } };
   return typeof journal?.directory === 'string' ? [journal.directory] : [];
 }
 

@@ -9,7 +9,7 @@ import { duration, moment, round } from './words.js';
 const FRESH_MS = 2000;
 
 /**
- * The queues of a `Jobs`, and their dead letters.
+ * The queues of a `Jobs`, their schedules and their dead letters.
  *
  * @param {string} name
  * @param {{ status: import('../kinds/jobs.js').JobsView, commands?: object }} part
@@ -28,6 +28,7 @@ export function jobsOf(name, { status: { engine, problem, ageMs, queues, moreQue
       queues.map((queue) => rowOf(queue, offer)),
     ),
     moreQueues > 0 && element('p', {}, `and ${round(moreQueues)} more`),
+    schedulesOf(queues),
     queues.filter(({ deadLetters }) => deadLetters.length > 0).map((queue) => deadLettersOf(queue, offer)),
   );
 }
@@ -57,6 +58,22 @@ function rowOf({ name, isPaused, waiting, delayed, oldestMs, running, done, dead
   ];
 }
 
+/** @param {number | null} at */
+function momentOf(at) {
+  return at === null ? '–' : moment(new Date(at).toISOString());
+}
+
+/** @param {readonly QueueView[]} queues */
+function schedulesOf(queues) {
+  const rows = queues.flatMap(({ name: queue, schedules, moreSchedules }) => [
+    ...schedules.map(({ name, when, last, next, missed, skipped }) => {
+      return [name, queue, when, momentOf(last), momentOf(next), round(missed), round(skipped)];
+    }),
+    ...(moreSchedules > 0 ? [[`and ${round(moreSchedules)} more`, queue]] : []),
+  ]);
+  return rows.length > 0 && tableOf(['schedule', 'queue', 'when', 'last', 'next', 'missed', 'skipped'], rows);
+}
+
 /**
  * @param {QueueView} queue
  * @param {Offer} offer
@@ -65,7 +82,7 @@ function deadLettersOf({ name: queue, dead, deadLetters }, offer) {
   const letters = deadLetters.map(({ id, key, attempts, finishedAt, input, error, stack }) => {
     const facts = [
       `${attempts} ${attempts === 1 ? 'attempt' : 'attempts'}`,
-      `dead since ${moment(new Date(finishedAt ?? 0).toISOString())}`,
+      `dead since ${momentOf(finishedAt)}`,
       ...(key === null ? [] : [`key ${key}`]),
     ];
     return element(
