@@ -64,6 +64,7 @@ const budgets = {
   './jobs/embedded': 115_000,
   './jobs/node': 150_000,
   './jobs': 30_000,
+  './jobs/sql': 50_000,
   './jobs/redis': 36_000,
   './sql': 13_000,
   './transaction': 72_300,

@@ -94,6 +94,11 @@ export async function createMissing(database: Database, schema: readonly string[
   await retryTemporary({ ...RETRIES, clock, random: systemRandom }, () => database.connection(attempt), isRace);
 }
 
+/** Whether a table is there. It cannot fail a transaction, as a query of a missing table would. */
+export function hasTable(dialect: SqlDialect, query: Query, table: string): Promise<boolean> {
+  return isThere(dialect, query, { kind: 'table', table, text: '' });
+}
+
 function partOf(text: string): Part {
   const kind = (['index', 'column'] as const).find((one) => FORMS[one].test(text)) ?? 'table';
   return { ...(FORMS[kind].exec(text)!.groups as { table: string; name?: string }), kind, text };

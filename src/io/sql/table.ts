@@ -43,7 +43,7 @@ const IS_OLD: Readonly<Record<SqlDialect, string>> = {
 };
 
 /** Checks the name of a table, which may stand behind that of a schema. @throws InvalidOptionError */
-function checkTable(option: string, table: string): string {
+export function checkTable(option: string, table: string): string {
   if (typeof table === 'string' && /^([a-z_]\w{0,62}\.)?[a-z_]\w{0,46}$/i.test(table)) return table;
   const allowed =
     'at most 47 letters, digits and _, not beginning with a digit; a schema and a dot may stand before it';
@@ -74,7 +74,7 @@ export function limitOf(call: string, options: { readonly limit?: number }): num
 }
 
 /** Checks that a database is one of this package, and not the pool or the handle of a driver. @throws InvalidOptionError */
-function checkDatabase(database: Database): Database {
+export function checkDatabase(database: Database): Database {
   const { dialect } = Object(database) as Partial<Database>;
   if (dialect !== undefined && Object.hasOwn(columnTypes, dialect)) return database;
   const allowed = 'what postgresDatabase(pool), mysqlDatabase(pool) or sqliteDatabase(handle) returns';

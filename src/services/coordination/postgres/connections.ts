@@ -12,7 +12,7 @@ type Postgres = typeof postgres;
 const RECONNECTS = { backoffMs: 50, maxBackoffMs: 1000 };
 
 /** Types of PostgreSQL, by their numbers: without them each statement would be described first, which takes a round trip. */
-const TEXT = 25;
+export const TEXT = 25;
 const BYTEA = 17;
 
 /** What comes before the hosts of a url, the hosts, and the rest. */
@@ -45,6 +45,27 @@ export function createPool(postgres: Postgres, options: PoolOptions): Pool {
   };
 }
 
+/** A pool of the package `postgres`, which has replaced so many others. */
+export function openPool(
+  postgres: Postgres,
+  { url, tls, callTimeoutMs, random }: ServerSettings & { readonly url: string },
+  replacements: number,
+  own: postgres.Options<Record<string, never>>,
+): ReturnType<Postgres> {
+  const [, before, list, after] = URL_PARTS.exec(url)!;
+  const hosts = list!.split(',');
+  hosts.push(...hosts.splice(0, replacements % hosts.length)); // a silent host must not be the first each time
+  return postgres(`${before}${hosts.join()}${after}`, {
+    ...own,
+    connect_timeout: callTimeoutMs / hosts.length / 1000,
+    backoff: (retries) => backOffMs(RECONNECTS, retries + 1, random) / 1000,
+    prepare: false, // transaction poolers may not know prepared statements
+    fetch_types: false,
+    ...(hosts.length > 1 && { target_session_attrs: 'primary' }),
+    ...(tls !== null && { ssl: { ...tls, rejectUnauthorized: true } }),
+  });
+}
+
 /** Some connections, which are replaced together when their server is silent or no longer the primary. */
 class Connections {
   /** Whether a statement was answered since a connection was last closed. */
@@ -67,20 +88,10 @@ class Connections {
   }
 
   #connect(): ReturnType<Postgres> {
-    const { url, tls, callTimeoutMs, random } = this.#options;
-    const [, before, list, after] = URL_PARTS.exec(url)!;
-    const hosts = list!.split(',');
-    hosts.push(...hosts.splice(0, this.#replacements % hosts.length)); // a silent host must not be the first each time
-    return this.#postgres(`${before}${hosts.join()}${after}`, {
+    return openPool(this.#postgres, this.#options, this.#replacements, {
       max: this.#max,
-      connect_timeout: callTimeoutMs / hosts.length / 1000,
-      backoff: (retries) => backOffMs(RECONNECTS, retries + 1, random) / 1000,
-      prepare: false, // transaction poolers may not know prepared statements
-      fetch_types: false,
       onclose: () => void (this.isConnected = false),
       onnotice: (notice) => void (notice['routine'] === 'SyncRepWaitForLSN' && this.#unconfirmed++),
-      ...(hosts.length > 1 && { target_session_attrs: 'primary' }),
-      ...(tls !== null && { ssl: { ...tls, rejectUnauthorized: true } }),
     });
   }
 

@@ -1,0 +1,179 @@
+import type { Cancel } from '../../../base/core/clock.js';
+import { ClosedError, isQuorateError, QuorateError, type Outcome } from '../../../base/core/errors.js';
+import { unlessAborted, waitAtMost } from '../../../base/waiting/index.js';
+import { createMissing, hasTable } from '../../../io/sql/create.js';
+import type { Database, SqlDialect, TransactionBounds } from '../../../io/sql/database.js';
+import { faultOf, fullReasonOf, isPermanent, isRefusedLogin } from '../../../io/sql/errors.js';
+import { rowsOf, type DriverQuery, type Query } from '../../../io/sql/query.js';
+import { Session } from './session.js';
+import { schemaOf } from './tables.js';
+
+/** The server ends a transaction whose process says nothing for this long, and so frees its locks. */
+const MAX_SILENCE_S = 3;
+
+/** How long a transaction of the user waits for a second connection, which creates the tables. */
+const CREATE_MS = 10_000;
+
+const RESET_MYSQL = 'SET SESSION wait_timeout = @quorate_silence, innodb_lock_wait_timeout = @quorate_row_wait';
+
+const inTurn =
+  (...texts: readonly string[]) =>
+  async (query: Query): Promise<void> => {
+    for (const text of texts) await query(text);
+  };
+
+const BOUNDS: Readonly<Record<SqlDialect, TransactionBounds | undefined>> = {
+  postgres: {
+    begin: inTurn(
+      'BEGIN ISOLATION LEVEL READ COMMITTED',
+      `SET LOCAL idle_in_transaction_session_timeout = ${MAX_SILENCE_S * 1000}`,
+    ),
+    end: inTurn('COMMIT'),
+    undo: inTurn('ROLLBACK'),
+  },
+  mysql: {
+    begin: inTurn(
+      `SET @quorate_silence = @@wait_timeout, @quorate_row_wait = @@innodb_lock_wait_timeout,
+        SESSION wait_timeout = ${MAX_SILENCE_S}, innodb_lock_wait_timeout = 1`,
+      'SET TRANSACTION ISOLATION LEVEL READ COMMITTED',
+      'START TRANSACTION',
+    ),
+    end: inTurn('COMMIT', RESET_MYSQL),
+    undo: inTurn('ROLLBACK', RESET_MYSQL),
+  },
+  sqlite: undefined,
+};
+
+export type Work<Result> = (session: Session) => Promise<Result>;
+
+/** Gets the signal of each call while it runs, to learn of a server that has fallen silent. */
+export type Follow = (signal: AbortSignal) => Cancel;
+
+/** Lends sessions on tables that are there, and gives errors the meaning that they have for an engine. */
+export class Access {
+  readonly database: Database;
+  readonly schema: readonly string[];
+  readonly #prefix: string;
+  readonly #follow: Follow | undefined;
+  #prepared: Promise<void> | undefined;
+  #hasTables = false;
+  /** Whether a statement outside a transaction runs at READ COMMITTED. At other levels it would fail after each wait for a row. */
+  #isReadCommitted = false;
+  #isClosed = false;
+
+  constructor(database: Database, prefix: string, follow?: Follow) {
+    this.#follow = follow;
+    this.database = database;
+    this.schema = schemaOf(database.dialect, prefix);
+    this.#prefix = prefix;
+  }
+
+  /** Creates the tables that are missing. */
+  createTables(): Promise<void> {
+    this.#prepared = undefined;
+    return this.#guard(undefined, 'failed', () => Promise.resolve());
+  }
+
+  /** Runs statements that change nothing. */
+  read<Result>(signal: AbortSignal | undefined, work: Work<Result>, ifLost: Outcome = 'failed'): Promise<Result> {
+    const { database } = this;
+    return this.#guard(signal, ifLost, () =>
+      database.retryConflicts(() => database.connection(this.#on(signal, work))),
+    );
+  }
+
+  /** Runs statements of PostgreSQL that each commit by themselves, so that a frozen process holds no lock. */
+  alone<Result>(signal: AbortSignal | undefined, work: Work<Result>): Promise<Result> {
+    const { database } = this;
+    const run = this.#on(signal, work);
+    return this.#guard(signal, 'unknown', () =>
+      this.#isReadCommitted
+        ? database.retryConflicts(() => database.connection(run))
+        : database.transaction(run, BOUNDS.postgres),
+    );
+  }
+
+  /** Runs a transaction at READ COMMITTED. `work` runs again after a deadlock. */
+  transaction<Result>(
+    signal: AbortSignal | undefined,
+    work: Work<Result>,
+    ifLost: Outcome = 'failed',
+  ): Promise<Result> {
+    const { database } = this;
+    return this.#guard(signal, ifLost, () => database.transaction(this.#on(signal, work), BOUNDS[database.dialect]));
+  }
+
+  /** Runs statements in a transaction of the user, whose errors stay as they are: the user may have to begin it again. */
+  async within<Result>(query: DriverQuery, signal: AbortSignal | undefined, work: Work<Result>): Promise<Result> {
+    const { dialect, clock } = this.database;
+    this.#checkOpen();
+    const plain: Query = async (text, values = []) => rowsOf(await query(text, [...values]));
+    this.#hasTables ||= await hasTable(dialect, plain, `${this.#prefix}_jobs`);
+    // SQLite has one writer, and that is the user. In a pool, the user may have the last connection.
+    if (!this.#hasTables && dialect !== 'sqlite')
+      await waitAtMost({ clock, signal, timeoutMs: CREATE_MS }, this.createTables());
+    if (this.#hasTables) return this.#on(signal, work)(query);
+    const message = 'the tables of the jobs are missing, and cannot be created during your transaction';
+    throw new QuorateError(
+      'missing-table',
+      `${message}; call createTables() before it, or run the statements in schema`,
+    );
+  }
+
+  close(): void {
+    this.#isClosed = true;
+  }
+
+  #checkOpen(): void {
+    if (this.#isClosed) throw new ClosedError('the engine of the jobs');
+  }
+
+  #on<Result>(signal: AbortSignal | undefined, work: Work<Result>): (query: DriverQuery) => Promise<Result> {
+    return (query) => {
+      signal?.throwIfAborted(); // it may have waited for its connection
+      return work(new Session(this.database.dialect, this.#prefix, query));
+    };
+  }
+
+  async #prepare(): Promise<void> {
+    await createMissing(this.database, this.schema);
+    this.#hasTables = true;
+    if (this.database.dialect !== 'postgres') return;
+    const [row] = await this.database.connection((query) => query("SELECT current_setting('transaction_isolation')"));
+    this.#isReadCommitted = Object.values(row!)[0] === 'read committed';
+  }
+
+  /** @param ifLost - what has happened when the connection ends during `call` */
+  async #guard<Result>(signal: AbortSignal | undefined, ifLost: Outcome, call: () => Promise<Result>): Promise<Result> {
+    this.#checkOpen();
+    signal?.throwIfAborted();
+    const unfollow = signal && this.#follow?.(signal);
+    let hasBegun = false;
+    try {
+      await unlessAborted((this.#prepared ??= this.#prepare()), signal);
+      hasBegun = true;
+      return await unlessAborted(call(), signal);
+    } catch (error) {
+      if (!hasBegun || isQuorateError(error, 'missing-table')) [this.#prepared, this.#hasTables] = [undefined, false];
+      throw error === signal?.reason ? error : engineError(error, hasBegun ? ifLost : 'failed');
+    } finally {
+      unfollow?.();
+    }
+  }
+}
+
+/** Gives the code `unavailable` to errors that may pass. */
+function engineError(error: unknown, ifLost: Outcome): unknown {
+  const passing = (outcome: Outcome, message = `the database failed: ${fullReasonOf(error)}; try again`): unknown =>
+    new QuorateError('unavailable', message, { cause: error, outcome });
+  if (isQuorateError(error, 'commit-unknown')) return passing('unknown');
+  if (isQuorateError(error, 'database-unavailable')) {
+    const { cause, message } = error;
+    if (isRefusedLogin(cause)) return new QuorateError('unauthorized', message, { cause });
+    if (isPermanent(cause)) return new QuorateError('wrong-server', message, { cause });
+    return passing(ifLost, message);
+  }
+  if (faultOf(error) === 'conflict') return passing(ifLost);
+  const isOfDriver = !isQuorateError(error) && typeof (Object(error) as { code?: unknown }).code === 'string';
+  return isOfDriver && !isPermanent(error) ? passing('unknown') : error;
+}

@@ -1,0 +1,176 @@
+import { faultOf } from '../../../io/sql/errors.js';
+import { queueFull, type NewJob } from '../engine.js';
+import { insertInPostgres } from './postgres.js';
+import type { Parent } from './rows.js';
+import type { Columns, Session } from './session.js';
+import { numberOrNull, raw, textOf } from './sql.js';
+import { BEHIND, placeOf, within } from './tables.js';
+
+/** A job to insert. */
+interface Addition {
+  readonly job: NewJob;
+  readonly path: string;
+  readonly parent: Parent | null;
+  /** The path of the job that the caller gave: this one, or an ancestor. */
+  readonly root: string;
+}
+
+/** How `add` is called. */
+interface Adding {
+  /** Whether the transaction is the user's. */
+  readonly isForeign: boolean;
+  /** The sizes of queues that were tidied, for a transaction that must not read them. */
+  readonly lastSizes: ReadonlyMap<string, number>;
+  /** Gets each queue whose sizes should be joined. */
+  readonly onUntidy: (queue: string) => void;
+}
+
+/** A queue with more rows of sizes is tidied. */
+const MAX_SIZES = 50;
+
+/**
+ * Adds jobs, and says of each whether it is new. It only inserts, so it holds nothing that others need, however long its transaction is
+ * open. A job with a key is inserted `BEHIND` with a note, which becomes visible with it.
+ */
+export async function add(session: Session, jobs: readonly NewJob[], adding: Adding): Promise<readonly boolean[]> {
+  if (jobs.length === 0) return [];
+  const paths = jobs.map(({ queue, id }) => within(queue, id));
+  const firstAt = new Map(paths.map((path, at) => [path, at] as const).reverse());
+  let additions = jobs.flatMap((job, at) => (firstAt.get(paths[at]!) === at ? flatten(job, null, paths[at]!) : []));
+  const { now, sizes } = await measure(session, additions, adding);
+  if (session.dialect !== 'postgres' || overflowOf(additions, sizes) !== undefined) {
+    const known = await session.find([...firstAt.keys()]);
+    additions = additions.filter(({ root }) => !known.has(root));
+  }
+  const overflow = overflowOf(additions, sizes)?.job;
+  if (overflow !== undefined) throw queueFull(overflow.queue, overflow.maxJobs);
+  const inserted = await insert(session, additions, now, adding);
+  await completeFamilies(session, additions, inserted);
+  return paths.map((path, at) => firstAt.get(path) === at && inserted.has(path));
+}
+
+function flatten(job: NewJob, parent: Parent | null, root: string): Addition[] {
+  const { queue, id, children } = job;
+  const own = { job, path: within(queue, id), parent, root };
+  if (children === null) return [own];
+  return [...children.jobs.flatMap((child, place) => flatten(child, [queue, id, children.group, place], root)), own];
+}
+
+/** The time, and how many unfinished jobs each queue has. */
+async function measure(session: Session, additions: readonly Addition[], { isForeign, lastSizes, onUntidy }: Adding) {
+  // Two serializable transactions that both read the sizes and add to them would end each other.
+  const isBlind = raw(
+    session.dialect === 'postgres' && isForeign ? "current_setting('transaction_isolation') = 'serializable'" : '1 = 0',
+  );
+  const sizes = new Map<string, number>();
+  let now = 0;
+  for (const queue of new Set(additions.map(({ job }) => job.queue))) {
+    const [row] =
+      await session.run`SELECT ${session.now} AS now, sum(amount) AS size, CASE WHEN ${isBlind} THEN NULL ELSE count(*) END AS parts
+      FROM ${session.table('sizes', 'by_order')} WHERE queue = ${queue} AND NOT (${isBlind})`;
+    const parts = numberOrNull(row!['parts']);
+    now = Number(row!['now']);
+    sizes.set(queue, parts === null ? (lastSizes.get(queue) ?? 0) : Number(row!['size']));
+    if (parts === null || parts > MAX_SIZES) onUntidy(queue);
+  }
+  return { now, sizes };
+}
+
+/** The first job that its queue has no room for. */
+function overflowOf(additions: readonly Addition[], before: ReadonlyMap<string, number>): Addition | undefined {
+  const sizes = new Map(before);
+  return additions.find(({ job }) => sizes.set(job.queue, sizes.get(job.queue)! + 1).get(job.queue)! > job.maxJobs);
+}
+
+/** Where a job stands that joins its queue now. */
+export function entering(
+  queue: string,
+  job: { key: string | null; priority: number; runAt: number | null },
+  now: number,
+) {
+  const { stage, tier, moment } = job.key === null ? placeOf(job, now, now) : { stage: BEHIND, tier: 0, moment: now };
+  return { stage, tier, moment, line: job.key === null ? null : within(queue, job.key), run_at: job.runAt };
+}
+
+function rowOf({ job, path, parent }: Addition, now: number): Columns {
+  const { queue, key, priority, input, meta, children } = job;
+  const runAt = children === null ? Math.max(now + job.delayMs, job.runAt) : null;
+  return Object.assign(entering(queue, { key, priority, runAt }, now), {
+    queue,
+    path,
+    job_key: key,
+    priority,
+    added_at: now,
+    input,
+    meta,
+    children: children?.jobs.length ?? 0,
+    family: children?.group ?? null,
+    parent: parent && JSON.stringify(parent),
+  });
+}
+
+/** Inserts jobs with their notes and sizes, and gives the paths of those that were not there. */
+async function insert(session: Session, additions: readonly Addition[], now: number, { isForeign }: Adding) {
+  if (additions.length === 0) return new Set<string>();
+  const rows = additions.map((addition) => rowOf(addition, now));
+  if (session.dialect === 'postgres')
+    return new Set((await insertInPostgres(session, rows, isForeign)).map((row) => textOf(row['path'])));
+  const inserted = await insertNew(session, rows);
+  const queues = new Map(inserted.map(({ line, queue }) => [line, queue]));
+  queues.delete(null);
+  await session.insert(
+    'notes',
+    Array.from(queues, ([line, queue]) => ({ queue, line, moment: 0 })),
+  );
+  await resize(
+    session,
+    inserted.map(({ queue }) => queue as string),
+    1,
+  );
+  return new Set(inserted.map(({ path }) => path as string));
+}
+
+/** In MySQL another transaction may have added an id meanwhile. That fails only the statement. */
+async function insertNew(session: Session, rows: readonly Columns[]): Promise<readonly Columns[]> {
+  try {
+    await session.run`${session.insertion('jobs', rows)}`;
+    return rows;
+  } catch (error) {
+    if (faultOf(error) !== 'duplicate') throw error;
+    if (rows.length === 1) return [];
+    const half = rows.length >> 1;
+    return [...(await insertNew(session, rows.slice(0, half))), ...(await insertNew(session, rows.slice(half)))];
+  }
+}
+
+/** Changes the size of a queue by `step` for each time that it is named. */
+export function resize(session: Session, queues: readonly string[], step: 1 | -1): Promise<void> {
+  const amounts = new Map<string, number>();
+  for (const queue of queues) amounts.set(queue, (amounts.get(queue) ?? 0) + step);
+  return session.insert(
+    'sizes',
+    Array.from(amounts, ([queue, amount]) => ({ queue, amount })),
+  );
+}
+
+/** Makes room for the outcomes of new children, and takes back those whose parent was a repeat. */
+async function completeFamilies(session: Session, additions: readonly Addition[], inserted: ReadonlySet<string>) {
+  const children = additions.filter(({ parent, path }) => parent !== null && inserted.has(path));
+  const places = children.filter(({ root }) => inserted.has(root)).map(({ parent }) => parent!);
+  await session.insert(
+    'children',
+    places.map(([, , family, place]) => ({ family, place })),
+  );
+  const orphans = children.filter(({ root }) => !inserted.has(root));
+  const found = await session.find(orphans.map(({ path }) => path));
+  await session.delete(
+    'jobs',
+    'seq',
+    Array.from(found.values(), ({ seq }) => seq),
+  );
+  await resize(
+    session,
+    orphans.map(({ job }) => job.queue),
+    -1,
+  );
+}

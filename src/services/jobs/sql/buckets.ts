@@ -1,0 +1,85 @@
+import { MAX_BATCH, type JobLimits, type JobRate } from '../engine.js';
+import type { Session } from './session.js';
+import { sql, textOf } from './sql.js';
+
+/** What rounding may add to a debt, in milliseconds. */
+const SLACK_MS = 0.001;
+
+/** The rates of a queue during one claim, which has its lock. The bucket of the queue has its name, and those of the keys their lines. */
+export class Buckets {
+  readonly #session: Session;
+  readonly #queue: string;
+  readonly #limits: JobLimits;
+  readonly #now: number;
+  /** How long each bucket that was read takes to be full. */
+  readonly #debts = new Map<string, number>();
+  readonly #charged = new Set<string>();
+
+  constructor(session: Session, queue: string, limits: JobLimits, now: number) {
+    this.#session = session;
+    this.#queue = queue;
+    this.#limits = limits;
+    this.#now = now;
+  }
+
+  /** Reads the buckets of the queue and of some keys. */
+  async read(lines: readonly string[]): Promise<void> {
+    const { rate, keyRate } = this.#limits;
+    const names = [...(rate ? [this.#queue] : []), ...(keyRate ? lines : [])].filter((name) => !this.#debts.has(name));
+    const table = this.#session.table('rates');
+    const rows = await this.#session.each(
+      names,
+      (part) => sql`SELECT line, full_at FROM ${table} WHERE line IN (${part})`,
+    );
+    for (const name of names) this.#debts.set(name, 0);
+    for (const row of rows) this.#debts.set(textOf(row['line']), Math.max(0, Number(row['full_at']) - this.#now));
+  }
+
+  /** How long the queue must wait for its next start. */
+  get waitMs(): number {
+    return this.#waitMs(this.#queue, this.#limits.rate);
+  }
+
+  /** The same for a key. */
+  waitMsOf(line: string | null): number {
+    return line === null ? 0 : this.#waitMs(line, this.#limits.keyRate);
+  }
+
+  /** Counts a start. */
+  charge(line: string | null): void {
+    this.#charge(this.#queue, this.#limits.rate);
+    if (line !== null) this.#charge(line, this.#limits.keyRate);
+  }
+
+  async write(): Promise<void> {
+    const rows = Array.from(this.#charged, (line) => ({
+      line,
+      queue: this.#queue,
+      full_at: this.#now + this.#debts.get(line)!,
+    }));
+    await this.#session.upsert('rates', 'line', 'full_at', rows);
+    if (rows.length > 0 && this.#limits.keyRate) await removeFullBuckets(this.#session, this.#queue);
+  }
+
+  #waitMs(name: string, rate: JobRate | undefined): number {
+    if (rate === undefined) return 0;
+    return Math.max(0, Math.ceil(this.#debts.get(name)! - rate.windowMs + rate.windowMs / rate.limit - SLACK_MS));
+  }
+
+  #charge(name: string, rate: JobRate | undefined): void {
+    if (rate === undefined) return;
+    this.#debts.set(name, this.#debts.get(name)! + rate.windowMs / rate.limit);
+    this.#charged.add(name);
+  }
+}
+
+/** Removes as many full buckets as one claim can make. Needs the lock of the queue. */
+export async function removeFullBuckets(session: Session, queue: string): Promise<void> {
+  const full = sql`SELECT line FROM ${session.table('rates', 'by_order')} WHERE queue = ${queue} AND full_at <= ${session.now} ORDER BY full_at`;
+  const rows = await session.run`${session.first(MAX_BATCH, full)}`;
+  await session.delete(
+    'rates',
+    'line',
+    rows.map((row) => textOf(row['line'])),
+  );
+}

@@ -1,0 +1,230 @@
+import { MAX_ANSWER_BYTES, MAX_BATCH, type Claim, type JobLimits } from '../engine.js';
+import { Buckets } from './buckets.js';
+import { firstHeld, firstNotes, frontsOf, laterOf, readNotes } from './notes.js';
+import { LOCKED_MS } from './postgres.js';
+import { ENTRY, type Entry } from './rows.js';
+import type { Columns, Session } from './session.js';
+import { numberOrNull, raw, sql, type Sql } from './sql.js';
+import { DELAYED, HELD, placeOf, READY, RUNNING, STARTED } from './tables.js';
+
+/** What a claim has started, as the jobs were before. */
+export interface Started {
+  readonly entries: readonly Entry[];
+  readonly nextInMs: number | null;
+}
+
+/** How often a claim looks for further jobs, when the limits of their keys have put off those that it found. */
+const MAX_ROUNDS = 8;
+
+const [ONE_MORE_ATTEMPT, NEXT_TOKEN] = [raw('attempts + 1'), raw('token + 1')];
+
+/** Whether claims must take turns. */
+export function hasLimits({ concurrency, rate, keyConcurrency = 1, keyRate }: JobLimits): boolean {
+  return (concurrency ?? rate ?? keyRate) !== undefined || keyConcurrency > 1;
+}
+
+/** What a claim has to do, and when there may be more. Times that never come are `Infinity`. */
+interface Outlook {
+  readonly now: number;
+  readonly isPaused: boolean;
+  readonly hasNotes: boolean;
+  readonly hasReady: boolean;
+  readonly dueAt: number;
+  readonly leaseEndsAt: number;
+  /** Counted only for a limit. */
+  readonly running: number;
+}
+
+/** Looks at a queue, without a lock. */
+export async function look(session: Session, queue: string, limits: JobLimits, leasesAfter = -1): Promise<Outlook> {
+  const { concurrency, keyConcurrency = 1 } = limits;
+  const any = (query: Sql): Sql => sql`(SELECT count(*) FROM (${query}) found)`;
+  const firstIn = (stage: number, condition?: Sql): Sql =>
+    sql`(${session.first(1, session.inStage(raw('moment'), queue, stage, condition))})`;
+  const [row] = await session.run`SELECT ${session.now} AS now,
+    (SELECT paused FROM ${session.table('queues')} WHERE queue = ${queue}) AS paused,
+    ${any(firstNotes(session, queue, 1))} + ${keyConcurrency > 1 ? any(firstHeld(session, queue, keyConcurrency, 1)) : 0} AS notes,
+    ${firstIn(READY)} AS ready, ${firstIn(DELAYED)} AS due, ${firstIn(RUNNING, sql`AND tier = 0 AND moment > ${leasesAfter}`)} AS lease,
+    ${concurrency === undefined ? 0 : any(session.first(concurrency, session.inStage(raw('seq'), queue, RUNNING)))} AS running`;
+  return {
+    now: Number(row!['now']),
+    isPaused: Number(row!['paused']) === 1,
+    hasNotes: Number(row!['notes']) > 0,
+    hasReady: row!['ready'] != null,
+    dueAt: numberOrNull(row!['due']) ?? Infinity,
+    leaseEndsAt: numberOrNull(row!['lease']) ?? Infinity,
+    running: Number(row!['running']),
+  };
+}
+
+/** How long until a job may start, if the rates allow it. */
+export function waitOf(outlook: Outlook, { concurrency = Infinity }: JobLimits): number {
+  const { now, isPaused, hasNotes, hasReady, dueAt, leaseEndsAt, running } = outlook;
+  if (isPaused) return Infinity;
+  const waitingAt = running >= concurrency ? Infinity : hasNotes || hasReady ? now : dueAt;
+  return Math.max(0, Math.min(waitingAt, leaseEndsAt) - now);
+}
+
+/** Gives the jobs that are running under a claim a new lease. */
+export async function reclaim(session: Session, queue: string, claim: Claim): Promise<readonly Entry[]> {
+  const running = await session.entries(session.inStage(session.sized, queue, RUNNING, sql`AND claim = ${claim.id}`));
+  const locked = await session.find(
+    running.map(({ path }) => path),
+    'wait',
+  );
+  const own = running.filter(({ path }) => locked.get(path)?.claim === claim.id && locked.get(path)!.stage === RUNNING);
+  const moment = sql`${session.now} + ${Math.ceil(claim.ttlMs)}`;
+  await session.update(own.map(({ seq }) => ({ seq, moment })));
+  return own;
+}
+
+/** Starts jobs, in a transaction. Only a claim with limits waits for the lock of its queue. */
+export async function start(session: Session, queue: string, claim: Claim): Promise<Started> {
+  const { limits } = claim;
+  const isLocked = hasLimits(limits) && (await session.lockQueue(queue, 'wait'));
+  const outlook = await look(session, queue, limits);
+  const { now } = outlook;
+  if (outlook.isPaused) return { entries: [], nextInMs: null };
+  if (outlook.hasNotes && (isLocked || (await session.lockQueue(queue, 'skip'))))
+    await readNotes(session, queue, limits.keyConcurrency ?? 1, now);
+  const ended = (stage: number, columns: Sql, limit: number): Promise<Entry[]> =>
+    session.entries(
+      session.first(limit, session.inStage(columns, queue, stage, sql`AND tier = 0 AND moment <= ${now}`), 'skip'),
+    );
+  if (outlook.dueAt <= now) {
+    const due = await ended(DELAYED, ENTRY, MAX_BATCH);
+    await session.update(due.map(({ seq, priority }) => ({ seq, stage: READY, tier: -priority })));
+  }
+  const turn = new Turn(session, queue, claim, outlook);
+  await turn.takeLost(outlook.leaseEndsAt <= now ? await ended(RUNNING, session.sized, MAX_BATCH) : []);
+  for (let round = 0; round < MAX_ROUNDS && (await turn.takeReady()); round++);
+  return turn.end();
+}
+
+/** The choices of one claim. */
+class Turn {
+  readonly #session: Session;
+  readonly #queue: string;
+  readonly #claim: Claim;
+  readonly #now: number;
+  readonly #buckets: Buckets;
+  readonly #taken: Entry[] = [];
+  readonly #changes: (Columns & { readonly seq: number })[] = [];
+  /** The keys whose next job has started or was held. */
+  readonly #noted = new Set<string>();
+  /** How many more may run. */
+  #places: number;
+  #bytes = 0;
+  /** How long the first lost job must wait for the rate of its key. */
+  #lostWaitMs = Infinity;
+
+  constructor(session: Session, queue: string, claim: Claim, { now, running }: Outlook) {
+    this.#session = session;
+    this.#queue = queue;
+    this.#claim = claim;
+    this.#now = now;
+    this.#buckets = new Buckets(session, queue, claim.limits, now);
+    this.#places = (claim.limits.concurrency ?? Infinity) - running;
+  }
+
+  /** How many more jobs the answer and the rate of the queue may take. */
+  get #room(): number {
+    return this.#bytes > MAX_ANSWER_BYTES || this.#buckets.waitMs > 0 ? 0 : this.#claim.maxJobs - this.#taken.length;
+  }
+
+  /** Takes jobs whose lease has run out. They have their place already. */
+  async takeLost(lost: readonly Entry[]): Promise<void> {
+    await this.#buckets.read(linesOf(lost));
+    for (const entry of lost) {
+      const waitMs = this.#buckets.waitMsOf(entry.line);
+      if (waitMs === 0 && this.#room > 0) this.#take(entry);
+      else this.#lostWaitMs = Math.min(this.#lostWaitMs, waitMs);
+    }
+  }
+
+  /** Takes the first ready jobs, and says whether it had to put off any. */
+  async takeReady(): Promise<boolean> {
+    const [session, { keyConcurrency = 1 }] = [this.#session, this.#claim.limits];
+    const limit = Math.min(this.#room, this.#places);
+    if (limit <= 0) return false;
+    await session.update(this.#changes.splice(0));
+    const ready = await session.entries(
+      session.first(limit, session.inStage(session.sized, this.#queue, READY), 'skip'),
+    );
+    const fresh = linesOf(ready.filter(({ standing }) => standing !== STARTED));
+    const fronts = await frontsOf(session, fresh);
+    const depth = Math.min(keyConcurrency, limit) - 1;
+    const later = await laterOf(session, depth > 0 ? fresh : [], depth, session.sized);
+    await this.#buckets.read(linesOf(ready));
+    let isAnyPutOff = false;
+    while (ready.length > 0 && Math.min(this.#room, this.#places) > 0) {
+      const entry = ready.shift()!;
+      const { seq, line } = entry;
+      const front = line === null || entry.standing === STARTED ? undefined : fronts.get(line)!;
+      const waitMs = this.#buckets.waitMsOf(line);
+      const isHeld = front !== undefined && front.started >= keyConcurrency;
+      if (isHeld || waitMs > 0) {
+        if (entry.stage !== READY) continue; // it is still behind, and the note of its key will find it
+        this.#changes.push(
+          isHeld
+            ? { seq, stage: HELD, tier: front.started }
+            : { seq, stage: DELAYED, tier: 0, moment: this.#now + waitMs },
+        );
+        if (isHeld) this.#noted.add(line!);
+        isAnyPutOff = true;
+        continue;
+      }
+      this.#take(entry);
+      this.#places--;
+      if (front === undefined) continue;
+      front.started++;
+      this.#noted.add(line!);
+      this.#offer(later.get(line!)?.shift(), ready);
+    }
+    return isAnyPutOff;
+  }
+
+  /** Puts the job behind one that has started among the ready ones, if it is due. */
+  #offer(entry: Entry | undefined, ready: Entry[]): void {
+    if (entry === undefined) return;
+    const { stage, tier } = placeOf(entry, this.#now, this.#now);
+    if (stage !== READY) return;
+    const before = ready.findIndex((other) => other.priority < -tier);
+    ready.splice(before === -1 ? ready.length : before, 0, entry);
+  }
+
+  #take(entry: Entry): void {
+    const { id: claim, ttlMs } = this.#claim;
+    const [seq, moment] = [entry.seq, this.#now + Math.ceil(ttlMs)];
+    this.#changes.push({
+      seq,
+      stage: RUNNING,
+      tier: 0,
+      moment,
+      standing: STARTED,
+      claim,
+      attempts: ONE_MORE_ATTEMPT,
+      token: NEXT_TOKEN,
+    });
+    this.#buckets.charge(entry.line);
+    this.#taken.push(entry);
+    this.#bytes += entry.bytes;
+  }
+
+  /** Writes what is left. */
+  async end(): Promise<Started> {
+    const [session, queue, { limits }] = [this.#session, this.#queue, this.#claim];
+    await session.update(this.#changes);
+    await session.insert(
+      'notes',
+      Array.from(this.#noted, (line) => ({ queue, line, moment: this.#now })),
+    );
+    await this.#buckets.write();
+    const outlook = await look(session, queue, limits, this.#lostWaitMs === Infinity ? -1 : this.#now);
+    const waitMs = Math.max(Math.min(waitOf(outlook, limits), this.#lostWaitMs), this.#buckets.waitMs);
+    const hasWorked = this.#taken.length + this.#changes.length > 0;
+    return { entries: this.#taken, nextInMs: waitMs === Infinity ? null : waitMs || (hasWorked ? 0 : LOCKED_MS) };
+  }
+}
+
+const linesOf = (entries: readonly Entry[]): string[] => [...new Set(entries.flatMap(({ line }) => line ?? []))];

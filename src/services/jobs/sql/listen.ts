@@ -1,0 +1,50 @@
+/** Listens on a channel of PostgreSQL until the function that it resolves with is called. `onEnd`: messages may have been missed. */
+export type Listen = (
+  channel: string,
+  onMessage: (text: string) => void,
+  onEnd: () => void,
+) => Promise<() => Promise<unknown>>;
+
+interface PgClient {
+  connect(): Promise<unknown>;
+  query(text: string): Promise<unknown>;
+  end(): Promise<unknown>;
+  on(event: string, listener: (message: { readonly payload: string }) => void): unknown;
+}
+
+/** What pools have that can listen: `listen` of the package `postgres`, or `Client` and `options` of `pg`. */
+interface Pool {
+  listen?(
+    channel: string,
+    onMessage: (text: string) => void,
+    onListen: () => void,
+  ): Promise<{ unlisten(): Promise<unknown> }>;
+  readonly Client?: new (options: unknown) => PgClient;
+  readonly options?: unknown;
+}
+
+/** How to listen by the driver of a pool, if it can. That takes a connection beside the pool, so a pool of one still works. */
+export function listenerOf(pool: Pool): Listen | undefined {
+  const { Client } = pool;
+  if (typeof pool.listen === 'function') {
+    return async (channel, onMessage, onEnd) => {
+      let starts = 0; // the package connects again by itself
+      const listening = await pool.listen!(channel, onMessage, () => starts++ > 0 && onEnd());
+      return () => listening.unlisten();
+    };
+  }
+  if (typeof Client !== 'function') return undefined;
+  return async (channel, onMessage, onEnd) => {
+    const client = new Client(pool.options);
+    client.on('error', onEnd);
+    client.on('notification', ({ payload }) => onMessage(payload));
+    try {
+      await client.connect();
+      await client.query(`LISTEN "${channel}"`);
+    } catch (error) {
+      client.end().catch(() => {}); // it may never have connected
+      throw error;
+    }
+    return () => client.end();
+  };
+}

@@ -1,0 +1,85 @@
+import type { SqlDialect } from '../../../io/sql/database.js';
+import type { Row } from '../../../io/sql/query.js';
+import { MAX_ANSWER_BYTES, type StoredJob } from '../engine.js';
+import { numberOrNull, raw, textOf, textOrNull, type Sql } from './sql.js';
+import { stateOf } from './tables.js';
+
+/** A job without its texts. */
+export interface Entry {
+  readonly seq: number;
+  readonly path: string;
+  /** Its queue and key, until it has finished. */
+  readonly line: string | null;
+  readonly stage: number;
+  readonly tier: number;
+  readonly moment: number;
+  readonly standing: number;
+  readonly priority: number;
+  readonly runAt: number | null;
+  readonly claim: string | null;
+  /** What its children are found by. */
+  readonly family: string | null;
+  readonly parent: Parent | null;
+  /** The size of its texts; 0 unless it was read with {@link bytesOf}. */
+  readonly bytes: number;
+}
+
+/** Where a child leaves its outcome. */
+export type Parent = readonly [queue: string, id: string, family: string, place: number];
+
+export const ENTRY = raw('seq, path, line, stage, tier, moment, standing, priority, run_at, claim, family, parent');
+
+export function entryOf(row: Row): Entry {
+  return {
+    seq: Number(row['seq']),
+    path: textOf(row['path']),
+    line: textOrNull(row['line']),
+    stage: Number(row['stage']),
+    tier: Number(row['tier']),
+    moment: Number(row['moment']),
+    standing: Number(row['standing']),
+    priority: Number(row['priority']),
+    runAt: numberOrNull(row['run_at']),
+    claim: textOrNull(row['claim']),
+    family: textOrNull(row['family']),
+    parent: JSON.parse(textOrNull(row['parent']) ?? 'null') as Parent | null,
+    bytes: Number(row['bytes'] ?? 0),
+  };
+}
+
+/** The column `bytes`: the size of some texts. */
+export function bytesOf(dialect: SqlDialect, columns = 'input meta progress checkpoint outcome'): Sql {
+  const size = (column: string): string =>
+    `coalesce(${dialect === 'sqlite' ? `length(CAST(${column} AS blob))` : `octet_length(${column})`}, 0)`;
+  return raw(`${columns.split(' ').map(size).join(' + ')} AS bytes`);
+}
+
+/** The first items, up to the one that passes the size of an answer. */
+export function fitting<Item extends { readonly bytes: number }>(items: readonly Item[]): Item[] {
+  let bytes = 0;
+  return items.filter((item) => (bytes += item.bytes) - item.bytes <= MAX_ANSWER_BYTES);
+}
+
+export const JOB = raw(`seq, path, job_key, priority, input, meta, stage, attempts, token, children, added_at, run_at,
+  finished_at, progress, checkpoint, outcome`);
+
+export function jobOf(queue: string, row: Row): StoredJob {
+  return {
+    queue,
+    id: textOf(row['path']).slice(queue.length + 1),
+    key: textOrNull(row['job_key']),
+    priority: Number(row['priority']),
+    input: textOf(row['input']),
+    meta: textOf(row['meta']),
+    state: stateOf(Number(row['stage'])),
+    attempts: Number(row['attempts']),
+    token: Number(row['token']),
+    children: Number(row['children']),
+    addedAt: Number(row['added_at']),
+    runAt: numberOrNull(row['run_at']),
+    finishedAt: numberOrNull(row['finished_at']),
+    progress: textOrNull(row['progress']),
+    checkpoint: textOrNull(row['checkpoint']),
+    outcome: textOrNull(row['outcome']),
+  };
+}

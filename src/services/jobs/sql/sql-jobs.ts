@@ -1,0 +1,56 @@
+import { checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
+import type { Database } from '../../../io/sql/database.js';
+import { poolOf } from '../../../io/sql/drivers.js';
+import { checkDatabase, checkTable } from '../../../io/sql/table.js';
+import { Jobs } from '../jobs.js';
+import { JOBS_KEYS, type JobsOptions } from '../link.js';
+import { listenerOf } from './listen.js';
+import { SqlEngine, type Connections } from './sql-engine.js';
+
+/** Options of {@link sqlJobs}. */
+export interface SqlJobsOptions extends JobsOptions {
+  /** What `postgresDatabase`, `mysqlDatabase` or `sqliteDatabase` returns. Its pool stays open when the jobs are closed. */
+  readonly database: Database;
+  /** How the names of the tables begin: up to 47 letters, digits and `_`, perhaps after a schema and a dot. @defaultValue `'quorate_jobs'` */
+  readonly prefix?: string;
+}
+
+/** {@link Jobs} in the tables of a database. Made by {@link sqlJobs} and {@link connectPostgresJobs}. */
+export class SqlJobs extends Jobs {
+  /** @internal */
+  constructor(connections: Connections, options: Omit<SqlJobsOptions, 'database'>) {
+    super(
+      new SqlEngine(connections, checkTable('prefix', options.prefix ?? 'quorate_jobs')),
+      pickOptions(options, JOBS_KEYS),
+    );
+  }
+
+  /** The statements that create the tables, for your own migrations. */
+  get schema(): readonly string[] {
+    return (this.engine as SqlEngine).access.schema;
+  }
+
+  /** Creates the tables unless they are there. The first call that needs them does so too. */
+  createTables(): Promise<void> {
+    return (this.engine as SqlEngine).access.createTables();
+  }
+}
+
+/**
+ * Queues of jobs in PostgreSQL 13, MariaDB 10.6, MySQL 8 or SQLite 3.35, or newer ones. A job can be added inside your own transaction, with
+ * the option `query` of `add`. This makes no request.
+ *
+ * @throws InvalidOptionError
+ */
+export function sqlJobs(options: SqlJobsOptions): SqlJobs {
+  checkOptionKeys(
+    'sqlJobs',
+    checkOptions('options', options, 'an object with database'),
+    `database prefix ${JOBS_KEYS}`,
+  );
+  const database = checkDatabase(options.database);
+  return new SqlJobs(
+    { database, listen: database.dialect === 'postgres' ? listenerOf(poolOf(database)) : undefined },
+    options,
+  );
+}
