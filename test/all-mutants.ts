@@ -17,6 +17,7 @@ import { outlierMutants } from './traffic/health/outlier-mutants.js';
 import { httpMutants } from './traffic/http/mutants.js';
 import { servingMutants } from './traffic/http/serving-mutants.js';
 import { inspectMutants } from './tools/inspect/mutants.js';
+import { jobsMutants } from './services/jobs/mutants.js';
 import { hostMutants } from './replication/log/mutants.js';
 import { clientSessionMutants } from './replication/sessions/mutants.js';
 import { rangesMutants } from './replication/merge/ranges/mutants.js';
@@ -67,6 +68,7 @@ export const allMutants: Readonly<Record<string, readonly Mutant[]>> = {
   'session-token': sessionTokenMutants,
   coordination: coordinationMutants,
   schedules: scheduleMutants,
+  jobs: jobsMutants,
   config: configMutants,
   quorum: quorumMutants,
   hashing: hashingMutants,

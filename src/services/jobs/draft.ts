@@ -46,9 +46,13 @@ export class JobDraft {
   /** Checks its input and those of its children. @internal */
   check(): Promise<unknown> | undefined {
     if (this.#schema === undefined && this.#children.length === 0) return undefined;
-    const children = this.#children.map((child) => child.check());
-    return (this.#checked ??= Promise.all([parseInput(this.#schema, this.job.input), ...children]));
+    return (this.#checked ??= Promise.all([parseInput(this.#schema, this.job.input), checkAll(this.#children)]));
   }
+}
+
+/** @throws QuorateError with code `invalid-input` */
+export function checkAll(drafts: readonly JobDraft[]): Promise<unknown> {
+  return Promise.all(drafts.flatMap((draft) => draft.check() ?? []));
 }
 
 /** @throws QuorateError with code `not-encodable` or `too-large`; InvalidOptionError */

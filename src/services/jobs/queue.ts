@@ -4,7 +4,7 @@ import { checkSignal } from '../../base/waiting/index.js';
 import { checkCallOptions, type CallOptions } from '../../io/requests/call-options.js';
 import type { DriverQuery } from '../../io/sql/query.js';
 import { weightOfJob, type Adder } from './adder.js';
-import { draftOf, JOB_KEYS, type JobDraft, type JobOptions } from './draft.js';
+import { checkAll, draftOf, JOB_KEYS, type JobDraft, type JobOptions } from './draft.js';
 import { MAX_BATCH, type JobCounts, type JobEngine, type JobPage, type JobState, type NewJob } from './engine.js';
 import type { Link } from './link.js';
 import { Results } from './results.js';
@@ -93,7 +93,7 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
       return draftOf(this.#link, this.#rules, job.input, job);
     });
     const steps = inSteps(drafts);
-    if (steps.length > 1) await Promise.all(drafts.map((draft) => draft.check()));
+    if (steps.length > 1) await checkAll(drafts);
     const added: AddedJob[] = [];
     try {
       for (const step of steps) added.push(...(await this.#send(step, options)));
@@ -241,12 +241,11 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
   ): Promise<AddedJob[]> {
     const { engine } = this.#link;
     let added: readonly boolean[];
-    if (query === undefined)
-      added = await this.#adder.add(jobs, Promise.all(drafts.map((draft) => draft.check())), signal);
+    if (query === undefined) added = await this.#adder.add(jobs, checkAll(drafts), signal);
     else {
       checkFunction('query', query);
       if (!engine.caps.transactions) throw new InvalidOptionError('query', query, `left out on ${engine.name}`);
-      await Promise.all(drafts.map((draft) => draft.check()));
+      await checkAll(drafts);
       added = await engine.add(jobs, { signal: checkSignal(signal), query });
     }
     return drafts.map(({ job, hasOwnId }, at) => ({ id: job.id, isNew: added[at]! || !hasOwnId }));

@@ -1,6 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
 import { ClosedError } from '../../../src/entries/core.js';
 import { FinalError, type Job, type JobEngine } from '../../../src/entries/jobs.js';
+import { freezable } from './faults.js';
 import { away, never, range, World } from './world.js';
 
 const reasonOf = ({ signal }: Job) => signal.reason as { code: string; message: string } | undefined;
@@ -274,7 +275,7 @@ describe('a lease', () => {
     const former = queue.work((job) => job.checkpoint({ line: 7 }).then(() => handler(job)), { ttlMs: 3000 });
     await world.run();
     expect(seen[0]!.lastCheckpoint).toEqual({ line: 7 });
-    changes.claim = changes.settle = () => Promise.reject(away());
+    for (const call of ['claim', 'settle'] as const) changes[call] = () => Promise.reject<never>(away());
     world
       .open()
       .queue('q')
@@ -288,9 +289,22 @@ describe('a lease', () => {
     expect(former.status()).toMatchObject({ lost: 1, done: 0 });
   });
 
+  it('counts from before its renewal was sent', async () => {
+    const world = new World();
+    const settle = vi.fn<JobEngine['settle']>(never);
+    settle.mockImplementationOnce((queue, all) => world.model.settle(queue, all).finally(() => world.sleep(900)));
+    const [queue, { seen, handler }] = [world.open({ settle }).queue('q'), working(world)];
+    await queue.add(1);
+    queue.work(handler, { ttlMs: 3000 });
+    await world.run(3900, 100);
+    expect(seen[0]!.signal.aborted).toBe(false);
+    await world.run(100);
+    expect(seen[0]!.signal.aborted).toBe(true);
+  });
+
   it.each(['waits', 'renews', 'returns'])('names a blocked event loop while the worker %s', async (what) => {
     const world = new World();
-    const clock = world.freezable();
+    const clock = freezable(world.clock);
     const settle: JobEngine['settle'] = async (queue, all) => {
       if (what === 'renews' && clock.now() < 2000) await world.sleep(9000);
       return world.model.settle(queue, all);
@@ -374,7 +388,7 @@ describe('progress', () => {
     const world = new World();
     const settle = vi.fn<JobEngine['settle']>((queue, all) => world.model.settle(queue, all));
     const queue = world
-      .open({ settle }, { clock: { ...world.freezable(), soon: (run) => void setImmediate(run) } })
+      .open({ settle }, { clock: { ...freezable(world.clock), soon: (run) => void setImmediate(run) } })
       .queue('q');
     await queue.addMany(range(6).map((input) => ({ input })));
     const worker = queue.work((job) => (job.progress(100), 'x'.repeat(1e6)), { concurrency: 6 });

@@ -1,6 +1,6 @@
 import { onTestFinished } from 'vitest';
 import { pauseInBackground } from '../../../src/base/waiting/index.js';
-import { QuorateError, type Clock } from '../../../src/entries/core.js';
+import { QuorateError } from '../../../src/entries/core.js';
 import { Jobs, type FailedJob, type JobEngine, type JobsOptions } from '../../../src/entries/jobs.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { drive } from './drive.js';
@@ -44,24 +44,6 @@ export class World {
   /** Lets time pass until the work ends. */
   end<Value>(work: Promise<Value>, stepMs = 100): Promise<Value> {
     return drive(this.clock, work, stepMs);
-  }
-
-  /** A clock of one process, whose timers wait while it is frozen. */
-  freezable(): Clock & { freeze(ms: number): void } {
-    const { clock } = this;
-    let thawsAt = 0;
-    return {
-      now: () => clock.now(),
-      wall: () => clock.wall(),
-      soon: (callback) => clock.soon(callback),
-      freeze: (ms) => void (thawsAt = clock.now() + ms),
-      after(ms, callback) {
-        const fire = () =>
-          clock.now() < thawsAt ? void (cancel = clock.after(thawsAt - clock.now(), fire)) : callback();
-        let cancel = clock.after(ms, fire);
-        return () => cancel();
-      },
-    };
   }
 
   #turn(): Promise<void> {

@@ -106,7 +106,7 @@ function limits(test: JobTest): ConformanceCase[] {
   return [
     test('runs no more jobs at once than concurrency', async (b) => {
       const limits = { concurrency: 2 };
-      await b.add(...numbers(5).map((id) => ({ id, priority: -id || 0 })));
+      await b.add(...numbers(5).map((id, at) => ({ id, priority: 5 - at })));
       const [first, second] = await b.only(['0', '1'], limits);
       await b.finish([first!]);
       await b.only(['2'], limits);

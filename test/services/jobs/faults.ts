@@ -1,0 +1,91 @@
+import { QuorateError, type Clock } from '../../../src/entries/core.js';
+import type { JobEngine } from '../../../src/entries/jobs.js';
+import type { VirtualClock } from '../../../src/entries/testing.js';
+import { overlay } from './model-engine.js';
+
+/** The clock of one process, whose timers wait while it is frozen. */
+export interface ProcessClock extends Clock {
+  /** `Infinity` is a crash. */
+  readonly freeze: (ms: number) => void;
+  readonly isFrozen: () => boolean;
+}
+
+export function freezable(clock: VirtualClock): ProcessClock {
+  let thawsAt = -1;
+  return {
+    now: () => clock.now(),
+    wall: () => clock.wall(),
+    soon: (callback) => clock.soon(callback),
+    freeze: (ms) => void (thawsAt = Math.max(thawsAt, clock.now() + ms)),
+    isFrozen: () => clock.now() <= thawsAt,
+    after(ms, callback) {
+      const fire = () =>
+        clock.now() < thawsAt ? void (cancel = clock.after(thawsAt - clock.now(), fire)) : callback();
+      let cancel = clock.after(ms, fire);
+      return () => cancel();
+    },
+  };
+}
+
+const CALLS = [
+  'add',
+  'claim',
+  'settle',
+  'get',
+  'states',
+  'childOutcomes',
+  'sweep',
+  'schedules',
+  'changeSchedule',
+] as const;
+
+/** The way from one process to an engine. Requests and answers are lost, late and doubled; wakes are lost. */
+export class FaultyLink {
+  readonly engine: JobEngine;
+  /** The chance of each fault. */
+  chance = 0.02;
+  cutUntil = 0;
+  readonly #world: VirtualClock;
+  readonly #process: Clock;
+  readonly #random: () => number;
+
+  constructor(server: JobEngine, world: VirtualClock, process: Clock, random: () => number) {
+    [this.#world, this.#process, this.#random] = [world, process, random];
+    const calls = CALLS.map((name) => {
+      const call = server[name].bind(server) as (...args: unknown[]) => Promise<unknown>;
+      // The last argument has the signal: a request that has left cannot be taken back.
+      return [name, (...args: unknown[]) => this.#send(() => call(...args.slice(0, -1)))] as const;
+    });
+    this.engine = overlay(server, {
+      ...Object.fromEntries(calls),
+      watch: (queue, topic, wake) => server.watch(queue, topic, () => void (this.#happens() || process.after(1, wake))),
+      close: async () => {},
+    });
+  }
+
+  #happens(): boolean {
+    return this.#random() < this.chance;
+  }
+
+  #delayMs(): number {
+    return 1 + Math.floor(this.#random() * (this.#happens() ? 1500 : 5));
+  }
+
+  #send(request: () => Promise<unknown>): Promise<unknown> {
+    return new Promise((resolve, reject) => {
+      const answer = (tell: () => void) => void this.#process.after(this.#delayMs(), tell);
+      const fail = (outcome: 'failed' | 'unknown') =>
+        answer(() => reject(new QuorateError('unavailable', 'the link broke', { outcome })));
+      const lose = () => void (this.#random() < 0.1 || fail('unknown'));
+      if (this.#world.now() < this.cutUntil) return fail('failed');
+      if (this.#happens()) this.#world.after(1 + this.#random() * 2000, () => void request().catch(() => {}));
+      if (this.#happens()) return lose();
+      this.#world.after(this.#delayMs(), () => {
+        request().then(
+          (value) => (this.#happens() ? lose() : answer(() => resolve(value))),
+          (error: unknown) => answer(() => reject(error)),
+        );
+      });
+    });
+  }
+}

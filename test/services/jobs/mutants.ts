@@ -1,0 +1,142 @@
+import type { Mutant } from '../../mutants.js';
+
+const [adding, queue, worker, simulation] = ['adding', 'queue', 'worker', 'simulation'].map(
+  (name) => `test/services/jobs/${name}.test.ts`,
+) as [string, string, string, string];
+
+/** Bugs of queues and workers, above any engine. */
+export const jobsMutants: readonly Mutant[] = [
+  {
+    name: 'a claim whose answer was lost is made anew',
+    suite: worker,
+    file: 'services/jobs/worker.ts',
+    find: 'isRepeat = sentAt !== undefined;',
+    replace: 'isRepeat = false;',
+  },
+  {
+    name: 'a job that kills its worker runs for ever',
+    suite: worker,
+    file: 'services/jobs/worker.ts',
+    find: 'if (attempts > this.#rules.maxAttempts)',
+    replace: 'if (false)',
+  },
+  {
+    name: 'a repeated claim gives a job one more attempt',
+    suite: worker,
+    file: 'services/jobs/worker.ts',
+    find: ' || (isRepeat && job.attempts > maxAttempts)',
+    replace: '',
+  },
+  {
+    name: 'a job starts after its lease is over',
+    suite: worker,
+    file: 'services/jobs/worker.ts',
+    find: 'this.#link.clock.now() >= run.validUntil',
+    replace: 'false',
+  },
+  {
+    name: 'a worker claims more than it can run',
+    suite: worker,
+    file: 'services/jobs/worker.ts',
+    find: 'Math.min(free, MAX_BATCH)',
+    replace: 'MAX_BATCH',
+  },
+  {
+    name: 'an aborted handler can succeed',
+    suite: worker,
+    file: 'services/jobs/worker.ts',
+    find: 'if (run.reason === undefined) return succeeded(result);',
+    replace: 'return succeeded(result);',
+  },
+  {
+    name: 'a handler starts after its attempt is over',
+    suite: worker,
+    file: 'services/jobs/worker.ts',
+    find: 'run.reason ?? this.#handler(',
+    replace: 'this.#handler(',
+  },
+  {
+    name: 'renewing ends when draining begins',
+    suite: worker,
+    file: 'services/jobs/worker.ts',
+    find: 'report: this.#reportEngine, signal: this.#ended.signal',
+    replace: 'report: this.#reportEngine, signal: this.#draining.signal',
+  },
+  {
+    name: 'a shutdown costs an attempt',
+    suite: worker,
+    file: 'services/jobs/worker.ts',
+    find: 'delayMs: 0, isUncounted: true',
+    replace: 'delayMs: 0',
+  },
+  {
+    name: 'a worker is not woken',
+    suite: worker,
+    file: 'services/jobs/worker.ts',
+    find: "engine.watch(queue, 'ready', () => this.#pause.wake())",
+    replace: '() => {}',
+  },
+  {
+    name: 'a handler goes on when its lease is over',
+    suite: simulation,
+    file: 'services/jobs/leases.ts',
+    find: 'expire: (run) => run.abort(leaseLost(run.stored.id, this.#whyLate())),',
+    replace: 'expire: () => {},',
+  },
+  {
+    name: 'a lease counts from the answer to its renewal',
+    suite: worker,
+    file: 'services/jobs/leases.ts',
+    find: 'run.validUntil = sentAt + ttlMs',
+    replace: 'run.validUntil = link.clock.now() + ttlMs',
+  },
+  {
+    name: 'a handler goes on beside the next one of its job',
+    suite: worker,
+    file: 'services/jobs/leases.ts',
+    find: 'this.#held.get(id)?.abort(leaseLost(id, TAKEN));',
+    replace: '',
+  },
+  {
+    name: 'one renewal without an answer loses all leases',
+    suite: worker,
+    file: 'services/jobs/leases.ts',
+    find: '{ signal }), timeoutMs)',
+    replace: '{ signal }))',
+  },
+  {
+    name: 'jobs are sent before their check ends',
+    suite: adding,
+    file: 'services/jobs/adder.ts',
+    find: 'await ready.promise;',
+    replace: '',
+  },
+  {
+    name: 'a full queue refuses the callers of others',
+    suite: adding,
+    file: 'services/jobs/adder.ts',
+    find: 'requests.length > 1 &&',
+    replace: 'false &&',
+  },
+  {
+    name: 'an add that may have happened has failed',
+    suite: adding,
+    file: 'services/jobs/link.ts',
+    find: "mayHaveHappened ||= meaningOf(error).outcome === 'unknown';",
+    replace: '',
+  },
+  {
+    name: 'a sweep stops after its first thousand',
+    suite: queue,
+    file: 'services/jobs/sweeper.ts',
+    find: 'if (count < MAX_BATCH) return all;',
+    replace: 'return all;',
+  },
+  {
+    name: 'dead jobs go in silence',
+    suite: queue,
+    file: 'services/jobs/sweeper.ts',
+    find: 'if (count === 0) return;',
+    replace: 'return;',
+  },
+];

@@ -1,0 +1,226 @@
+import { describe, expect, it } from 'vitest';
+import { seededRandom } from '../../../src/base/core/random.js';
+import { pauseInBackground } from '../../../src/base/waiting/index.js';
+import { Jobs, type Job, type JobEngine, type JobState, type QueueOptions } from '../../../src/entries/jobs.js';
+import { memoryJobs } from '../../../src/entries/jobs/embedded.js';
+import { VirtualClock } from '../../../src/entries/testing.js';
+import { budget } from '../../budget.js';
+import { drive } from './drive.js';
+import { FaultyLink, freezable, type ProcessClock } from './faults.js';
+import { ModelEngine, overlay } from './model-engine.js';
+import { never, range } from './world.js';
+
+const [TTL_MS, SLOT_MS, STORM_MS] = [900, 1000, 15_000];
+const EPOCH = 1.8e12;
+const RATE = { limit: 5, windowMs: 250 };
+const RULES = {
+  maxAttempts: 4,
+  backoffMs: 50,
+  timeoutMs: 2500,
+  limits: { concurrency: 4, rate: RATE },
+} satisfies QueueOptions;
+
+const slotOf = ({ meta }: { meta: string }) => (JSON.parse(meta) as { slot: number }).slot;
+
+interface Process {
+  readonly clock: ProcessClock;
+  readonly link: FaultyLink;
+  readonly jobs: Jobs;
+}
+
+/** A call of a handler. */
+interface Start {
+  readonly job: Job<number>;
+  readonly process: Process;
+  readonly at: number;
+  /** Whether it was the owner of its job until it returned; unset while it runs. */
+  wasOwner?: boolean;
+}
+
+/** Two producers and three workers, each a process of its own, under faults. */
+class Storm {
+  readonly clock = new VirtualClock(0, EPOCH);
+  readonly server: JobEngine;
+  readonly starts: Start[] = [];
+  readonly acknowledged = new Set<string>();
+  /** The tokens that callers got as results. */
+  readonly results = new Map<string, unknown>();
+  /** Each slot as often as it was added: its id hides a second time only while the first job is kept. */
+  readonly slots: number[] = [];
+  readonly violations: string[] = [];
+  readonly reported = new Set<unknown>();
+  readonly #random: () => number;
+  readonly #producers: Process[];
+  readonly #workers: Process[];
+  readonly #calls: Promise<unknown>[] = [];
+
+  constructor(open: (clock: VirtualClock) => JobEngine, seed: number) {
+    const engine = open(this.clock);
+    const changeSchedule: JobEngine['changeSchedule'] = async (queue, change) => {
+      const isChanged = await engine.changeSchedule(queue, change);
+      if (isChanged) this.slots.push(...change.jobs.map(slotOf));
+      return isChanged;
+    };
+    this.server = overlay(engine, { changeSchedule });
+    this.#random = seededRandom(seed);
+    this.#producers = range(2).map(() => this.#process());
+    this.#workers = range(3).map(() => this.#worker());
+  }
+
+  async run(): Promise<void> {
+    for (let n = 0; this.clock.now() < STORM_MS; n++) {
+      this.#add(n);
+      if (this.#random() < 0.12) this.#strike();
+      await this.clock.run(this.#random() < 0.5 ? 0 : this.#below(400));
+    }
+    const all = [...this.#producers, ...this.#workers];
+    for (const { link } of all) link.chance = 0;
+    await drive(this.clock, Promise.all(this.#calls), 500);
+    await this.clock.run(12_000); // for requests that hang
+    const isBusy = async () => (({ waiting, running }) => waiting + running > 0)(await this.server.counts('q'));
+    while ((await isBusy()) && this.clock.now() < 120_000) await this.clock.run(1000);
+    await drive(this.clock, Promise.all(all.map(({ jobs }) => jobs.close())), 500);
+  }
+
+  async stored(queue: string, ...states: JobState[]) {
+    const pages = states.map((state) => this.server.list(queue, { state, after: null, limit: 1000 }));
+    return (await Promise.all(pages)).flatMap(({ jobs }) => jobs);
+  }
+
+  #below(limit: number): number {
+    return Math.floor(this.#random() * limit);
+  }
+
+  #process(): Process {
+    const [clock, random] = [freezable(this.clock), this.#random];
+    const link = new FaultyLink(this.server, this.clock, clock, random);
+    const onError = (error: unknown) => this.reported.add((error as { code?: string }).code);
+    return { clock, link, jobs: new Jobs(link.engine, { clock, random, onError, pollMs: 1000, timeoutMs: 12_000 }) };
+  }
+
+  #worker(): Process {
+    const process = this.#process();
+    const options = { concurrency: 2, ttlMs: TTL_MS, drainMs: 200 };
+    process.jobs.queue<number>('q', RULES).work((job) => this.#handle(job, process), options);
+    const ticks = process.jobs.queue('ticks');
+    const definition = { everyMs: SLOT_MS, missed: 'all', overlap: 'allow' } as const;
+    ticks.schedule('tick', definition).catch(() => {}); // the others carry on
+    return process;
+  }
+
+  /** Each key belongs to one producer, which does not await its calls. */
+  #add(n: number): void {
+    const lane = this.#below(8);
+    const queue = this.#producers[lane % 2]!.jobs.queue('q', RULES);
+    const children = this.#random() < 0.05 ? [queue.child(n), queue.child(n)] : [];
+    const delayMs = children.length === 0 && this.#random() < 0.1 ? 300 : 0;
+    const added = queue.add(n, { key: lane < 6 ? `k${lane}` : undefined, priority: this.#below(3), delayMs, children });
+    const call = added.then(async ({ id }) => {
+      this.acknowledged.add(id);
+      if (n % 10 === 0) this.results.set(id, await queue.result(id, { timeoutMs: 120_000 }));
+    });
+    this.#calls.push(
+      call.catch(
+        (error: { code: string }) => /^(timeout|job-failed)$/.test(error.code) || this.violations.push(error.code),
+      ),
+    );
+  }
+
+  #strike(): void {
+    const [at, kind] = [this.#below(3), this.#below(5)];
+    const worker = this.#workers[at]!;
+    const cut = ({ link }: Process) => (link.cutUntil = this.clock.now() + this.#below(2000));
+    if (kind === 0) worker.clock.freeze(this.#below(2500));
+    else if (kind === 1) cut(worker);
+    else if (kind === 2) [...this.#producers, ...this.#workers].forEach(cut);
+    else {
+      if (kind === 3) worker.clock.freeze(Infinity);
+      else void worker.jobs.close();
+      this.#workers[at] = this.#worker();
+    }
+  }
+
+  async #handle(job: Job<number>, process: Process): Promise<number> {
+    const owners = this.starts.filter(
+      ({ job, process, wasOwner }) => wasOwner === undefined && !job.signal.aborted && !process.clock.isFrozen(),
+    );
+    if (owners.length >= RULES.limits.concurrency) this.violations.push(`${job.id} starts beyond the limit`);
+    if (owners.some((other) => other.job.id === job.id || (job.key !== null && other.job.key === job.key)))
+      this.violations.push(`${job.id} starts beside another job of its key`);
+    const start: Start = { job, process, at: this.clock.now() };
+    this.starts.push(start);
+    const fate = this.#random();
+    try {
+      job.progress(job.token);
+      if (fate < 0.02) await never();
+      await job.children();
+      await pauseInBackground(process.clock, this.#below(fate < 0.1 ? 2000 : 100));
+      if (fate > 0.8) await job.checkpoint(job.token);
+      if (fate > 0.85) throw new Error('bad luck');
+      return job.token;
+    } finally {
+      start.wasOwner = !job.signal.aborted;
+    }
+  }
+}
+
+async function check(storm: Storm): Promise<void> {
+  const { starts, acknowledged } = storm;
+  expect(storm.violations).toEqual([]);
+  expect(await storm.stored('q', 'waiting', 'running'), 'stranded jobs').toEqual([]);
+  const finished = new Map((await storm.stored('q', 'done', 'dead')).map((job) => [job.id, job]));
+  expect(
+    [...acknowledged].filter((id) => !finished.has(id)),
+    'lost jobs',
+  ).toEqual([]);
+  for (const { id, state, outcome } of finished.values()) {
+    const own = starts.filter(({ job }) => job.id === id);
+    const tokens = own.map(({ job }) => job.token);
+    expect(tokens, `the tokens of ${id}`).toEqual([...new Set(tokens)].sort((a, b) => a - b));
+    expect(own.filter(({ job }) => job.attempt > RULES.maxAttempts)).toEqual([]);
+    const { result, error } = JSON.parse(outcome!) as { result?: number; error?: object };
+    if (state === 'dead') expect(error).toBeDefined();
+    else expect([result, own.at(-1)!.wasOwner], `the result of ${id}`).toEqual([tokens.at(-1), true]);
+    if (storm.results.has(id)) expect(storm.results.get(id)).toBe(result);
+  }
+  for (const key of range(6).map((lane) => `k${lane}`)) {
+    const order = starts.filter(({ job }) => job.key === key && acknowledged.has(job.id)).map(({ job }) => job.input);
+    expect(order, `the order of ${key}`).toEqual([...order].sort((a, b) => a - b));
+  }
+  // A handler starts within the lease of its claim.
+  const allowed = (ms: number) => RATE.limit * (1 + (ms + TTL_MS) / RATE.windowMs);
+  expect(starts.every((first, from) => starts.slice(from).every(({ at }, more) => more < allowed(at - first.at)))).toBe(
+    true,
+  );
+  const ticks = await storm.stored('ticks', 'waiting');
+  const slots = ticks.map(slotOf).sort((a, b) => a - b);
+  expect(slots, 'the slots').toEqual(slots.map((_, at) => slots[0]! + at * SLOT_MS));
+  expect(storm.slots).toEqual(slots);
+  expect(slots.at(-1)).toBeGreaterThanOrEqual(EPOCH + STORM_MS);
+  expect(
+    ticks.filter((job) => job.runAt! < slotOf(job)),
+    'early runs',
+  ).toEqual([]);
+}
+
+describe.each([
+  ['the model', (clock: VirtualClock) => new ModelEngine(clock)],
+  ['the embedded engine', (clock: VirtualClock) => memoryJobs({ clock }).engine],
+])('under all faults, on %s', (_, open) => {
+  const reported = new Set<unknown>();
+
+  it.each(range(budget(2, 60)))(
+    'no job is lost, keys keep their order, and no former worker wins: seed %i',
+    async (seed) => {
+      const storm = new Storm(open, seed);
+      await storm.run();
+      await check(storm);
+      expect(storm.acknowledged.size).toBeGreaterThan(50);
+      for (const code of storm.reported) reported.add(code);
+      await storm.server.close();
+    },
+  );
+
+  it('the faults were felt', () =>
+    expect([...reported]).toEqual(expect.arrayContaining(['lease-lost', 'timeout', 'unavailable'])));
+});
