@@ -24,6 +24,7 @@ const CLUSTER = `  quorate cluster start --id ID --directory DIRECTORY --member 
       Copies the journal of the leader to a new directory on this machine, and verifies the copy.
 
   --group NAME                with these five: the members replicate a state of yours, whose group is raft by default
+  --group jobs                with all six: the members keep queues of jobs in place of a store
 `;
 
 const KEYS = `  quorate kv get KEY | put KEY VALUE | delete KEY | list [PREFIX] | watch [PREFIX]
@@ -86,6 +87,33 @@ const TRANSACTIONS = `  quorate transactions [--stuck] [--limit NUMBER]
   --secret-file FILE          the secret that members, or nodes, and clients share
 `;
 
+const JOBS = `  quorate jobs [queues [QUEUE]]
+      Lists the queues with their counts. "delayed" is a part of "waiting", and "oldest" is how long a job that could start has waited.
+  quorate jobs list QUEUE [--state dead|running|waiting|done] [--limit NUMBER]
+      Lists jobs, by default 100 of all states, in this order. Finished ones come newest first.
+  quorate jobs show QUEUE ID
+      Shows a job with its input, and its result or its error with the stack.
+  quorate jobs add QUEUE [JSON] [--id ID] [--key KEY] [--priority NUMBER] [--delay SECONDS] [--create]
+      Adds a job. The schema of the queue is checked by its worker. Write a negative priority as --priority=-5.
+  quorate jobs pause QUEUE [--create] | resume QUEUE
+      Lets no worker start a job, or ends that. Jobs that run will finish.
+  quorate jobs retry QUEUE ID ... | retry QUEUE --all
+      Lets dead jobs run again, with all their attempts.
+  quorate jobs remove QUEUE ID ...
+      Deletes jobs in any state. If one of the ids is not there, retry and remove change nothing and exit with 1.
+  quorate jobs schedules [QUEUE]
+      Lists schedules with their last and next runs.
+
+  --create                    accepts a queue that the engine does not list: one that is new, or empty
+  --member ID=HOST:PORT       a member of the embedded engine; repeated. Or QUORATE_MEMBERS. To run one: cluster start --group jobs
+  --cluster NAME              the name of their cluster; default quorate. Or QUORATE_CLUSTER
+  --secret-file FILE          the secret that members and clients share
+  --database URL              postgres://USER:PASSWORD@HOST/DATABASE, mysql://USER:PASSWORD@HOST/DATABASE or sqlite:FILE. Or
+                              QUORATE_DATABASE
+  --prefix TEXT               how the names of its tables begin; default quorate_jobs
+  --store URL                 redis://, redis+cluster:// or redis+sentinel://, with ?prefix= and TLS as for kv. Or QUORATE_STORE
+`;
+
 const SUPERVISOR = `  quorate supervise [CONFIG]
       Runs the programs of a configuration, and starts them again when they end. SIGTERM stops them, SIGHUP reads the programs
       again, SIGUSR2 ends the agent without them. CONFIG is a file with JSON; default supervisor.json.
@@ -126,7 +154,7 @@ const GENERAL = `  --json                      JSON on standard output, one obje
 Exit codes: 0 as wished, 1 what was asked for is not so or could not be done, 2 the call or its input is wrong.
 `;
 
-const TITLE = `quorate: a store that several processes share, locks on it, transactions, programs that run on, and the journals of servers
+const TITLE = `quorate: a store that several processes share, locks on it, transactions, jobs, programs that run on, and the journals of servers
 `;
 
 /** What explains a command. */
@@ -136,6 +164,7 @@ const TOPICS = new Map([
   ['lock', [LOCKS, STORE, GENERAL]],
   ['elect', [LOCKS, STORE, GENERAL]],
   ['transactions', [TRANSACTIONS, GENERAL]],
+  ['jobs', [JOBS, GENERAL]],
   ['supervise', [SUPERVISOR, GENERAL]],
   ['deploy', [SUPERVISOR, GENERAL]],
   ['journal', [JOURNAL, GENERAL]],
@@ -143,7 +172,7 @@ const TOPICS = new Map([
 
 /** What `--help` prints: all, or what is about one command. */
 export function helpOf(command = ''): string {
-  return (TOPICS.get(command) ?? [TITLE, CLUSTER, KEYS, LOCKS, STORE, TRANSACTIONS, SUPERVISOR, JOURNAL, GENERAL]).join(
-    '\n',
-  );
+  return (
+    TOPICS.get(command) ?? [TITLE, CLUSTER, KEYS, LOCKS, STORE, TRANSACTIONS, JOBS, SUPERVISOR, JOURNAL, GENERAL]
+  ).join('\n');
 }

@@ -4,6 +4,8 @@ import { meaningOf } from '../../base/core/error-meaning.js';
 import { isQuorateError } from '../../base/core/errors.js';
 import { parseCommand } from './arguments.js';
 import { helpOf } from './help.js';
+import { JOBS_OPTIONS, parseJobsCommand } from './jobs/arguments.js';
+import { runJobsCommand } from './jobs/run.js';
 import { runJournalCommand } from './journal.js';
 import { UsageError, type Streams } from './shell.js';
 import { isStoreCommand, LOCK_OPTIONS, parseStoreCommand, type StoreCommand } from './store/arguments.js';
@@ -30,6 +32,7 @@ export async function runCommand(args: readonly string[], given: Streams): Promi
     if (isStoreCommand(call)) return await runStoreCommand(parseStoreCommand(call, process.env), streams);
     if (call[0] === 'transactions')
       return await runTransactionCommand(parseTransactionCommand(call, process.env), streams);
+    if (call[0] === 'jobs') return await runJobsCommand(parseJobsCommand(call.slice(1), process.env), streams);
     if (isSuperviseCommand(call)) return await runSuperviseCommand(parseSuperviseCommand(call), streams);
     const command = parseCommand(args);
     if (command.type === 'help') streams.out(helpOf(command.topic));
@@ -47,6 +50,7 @@ function commandFirst(args: readonly string[]): readonly string[] {
     ...CLUSTER_OPTIONS,
     ...LOCK_OPTIONS,
     ...TRANSACTION_OPTIONS,
+    ...JOBS_OPTIONS,
     ...SUPERVISE_OPTIONS,
     'as-new-cluster': { type: 'string' },
   } as const;

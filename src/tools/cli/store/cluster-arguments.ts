@@ -1,3 +1,4 @@
+import { GROUP as JOBS } from '../../../services/jobs/embedded/replica.js';
 import { journalKeysOf, KEY_OPTIONS, type JournalKeys } from '../journal-keys.js';
 import { numberOf, parseOptions, shown, wrong } from '../shell.js';
 import { memberOf, STORE_OPTIONS, storeChoice, type StoreChoice } from './choice.js';
@@ -32,6 +33,8 @@ export interface StartCommand {
   readonly type: 'start';
   readonly json: boolean;
   readonly store: StoreChoice;
+  /** Whether the member keeps queues in place of a store. */
+  readonly keepsJobs: boolean;
   readonly id: string;
   readonly directory: string;
   readonly keys: JournalKeys | null;
@@ -80,7 +83,6 @@ type Verb = (typeof VERBS)[number];
 /** Which commands take an option. Scripts of version 0.1 may give those of `start` to `status` too. */
 const TAKEN_BY: Readonly<Record<string, readonly Verb[] | undefined>> = {
   ...Object.fromEntries(Object.keys(START_OPTIONS).map((name) => [name, ['start', 'status']])),
-  group: VERBS.slice(1),
   learner: ['add'],
   force: ['add', 'remove'],
 };
@@ -134,6 +136,10 @@ function operationOf(verb: Exclude<Verb, 'start'>, operands: readonly string[], 
 
 function startCommand(values: Values, store: StoreChoice): StartCommand {
   const keys = journalKeysOf(values);
+  const keepsJobs = values.group === JOBS;
+  if (values.group !== undefined && !keepsJobs)
+    throw wrong(`--group is not an option of cluster start, except as --group ${JOBS}`);
+  if (keepsJobs && values['etcd-port'] !== undefined) throw wrong(`--etcd-port needs a store, not --group ${JOBS}`);
   const { id, directory, listen = null, join = false, rejoin = false, moved = false, json = false } = values;
   if (id === undefined) throw wrong('--id must name this member');
   if (directory === undefined) throw wrong('--directory must say where this member keeps its journal');
@@ -148,7 +154,8 @@ function startCommand(values: Values, store: StoreChoice): StartCommand {
   const http = httpOf(values);
   if (http === null && limits.etcdPort === null && (guards.hosts.length > 0 || guards.tokenFile !== null))
     throw wrong('--token-file and --allow-host need --http-port or --etcd-port');
-  return { type: 'start', json, store, id, directory, keys, listen, join, rejoin, moved, http, ...limits, ...guards };
+  const member = { keepsJobs, id, directory, keys, listen, join, rejoin, moved };
+  return { type: 'start', json, store, ...member, http, ...limits, ...guards };
 }
 
 function httpOf({ 'http-port': port, 'http-host': host, 'token-file': tokenFile }: Values): StartCommand['http'] {

@@ -98,7 +98,9 @@ function endpointsOf({ hosts, path }: Pick<StoreUrl, 'hosts' | 'path'>, tls: Sto
 }
 
 /** Leaves out the options that the address does not have. */
-function given<Options extends object>(options: Options): { [Name in keyof Options]?: NonNullable<Options[Name]> } {
+export function given<Options extends object>(
+  options: Options,
+): { [Name in keyof Options]?: NonNullable<Options[Name]> } {
   return Object.fromEntries(Object.entries(options).filter(([, value]) => value !== undefined)) as object;
 }
 

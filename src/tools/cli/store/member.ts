@@ -1,13 +1,17 @@
 import { once } from 'node:events';
 import { readTextFile } from '../../../base/config/node/text-file.js';
 import { parseAddress } from '../../../base/core/address.js';
+import { systemClock } from '../../../base/core/system.js';
 import { deferred, unlessAborted } from '../../../base/waiting/index.js';
 import { seePage } from '../../../replication/log/log-errors.js';
 import type { MemberProblem } from '../../../replication/log/problems.js';
 import { every } from '../../../replication/state/every.js';
 import type { StoreMember } from '../../../services/coordination/embedded/replica.js';
 import { openStore } from '../../../services/coordination/node/member.js';
-import { openInspection, type OpenInspectionOptions } from '../../inspect/node/open.js';
+import type { MemberJobs } from '../../../services/jobs/embedded/replica.js';
+import { openJobs } from '../../../services/jobs/node/member.js';
+import { openInspection, type OpenInspection, type OpenInspectionOptions } from '../../inspect/node/open.js';
+import { jobMetrics } from '../../metrics/collectors/jobs.js';
 import { raftMetrics, sessionMetrics, storeMetrics } from '../../metrics/collectors/raft.js';
 import { Metrics } from '../../metrics/metrics.js';
 import { readJournalKeys } from '../journal-keys.js';
@@ -20,6 +24,10 @@ import { serveGateway } from './gateway.js';
 /** Prints what happens: as data, or for people. */
 type Tell = (data: object, text: string) => void;
 
+type Member = StoreMember | MemberJobs['member'];
+
+const memberOf = (kept: StoreMember | MemberJobs): Member => ('member' in kept ? kept.member : kept);
+
 /** A problem is printed when two looks in a row find it, so an election is none. In milliseconds. */
 const LOOK_MS = 3000;
 
@@ -31,17 +39,19 @@ export async function runMember(call: StartCommand, { out, error }: Streams): Pr
   const guards = { hosts: call.hosts, ...token };
   if (rejoin) error(`quorate: ${id} asks the others to take it back, if its directory is empty\n`);
   const early = rejoin ? null : untilSignal(); // asking the others may take long, and a signal then ends the process at once
-  const member = await open(call);
+  const kept = await open(call);
+  const member = memberOf(kept);
   const stopped = early ?? untilSignal();
   const failure = deferred<never>();
   member.node.on('failed', failure.reject);
   const ended = unlessAborted(failure.promise, stopped).catch((reason: unknown) =>
     stopped.aborted ? null : { reason },
   );
-  const opened: { close(): unknown }[] = [member];
+  const opened: { close(): unknown }[] = [kept];
   try {
-    if (call.etcdPort !== null) opened.push(closing(await serveGateway(member, call.etcdPort, guards)));
-    const page = call.http && (await openInspection({ store: member }, pageOptions(member, call, tell, guards)));
+    if (call.etcdPort !== null && !('member' in kept))
+      opened.push(closing(await serveGateway(kept, call.etcdPort, guards)));
+    const page = call.http && (await openPage(kept, { ...call.http, ...guards }, tell));
     if (page !== null) opened.push(page);
     const where = `${id} listens on ${listen ?? store.members[id]}${page === null ? '' : `, with its page at ${page.url}`}`;
     tell({ state: 'started', ...(page !== null && { url: page.url }) }, `${where}; waiting for the others`);
@@ -55,36 +65,38 @@ export async function runMember(call: StartCommand, { out, error }: Streams): Pr
   tell({ state: 'stopped' }, `${id} has stopped`);
 }
 
-async function open(call: StartCommand): Promise<StoreMember> {
-  const { id, directory, keys, join, rejoin, moved, store, listen, maxBytes } = call;
-  return openStore({
+async function open(call: StartCommand): Promise<StoreMember | MemberJobs> {
+  const { keepsJobs, id, directory, keys, join, rejoin, moved, store, listen, maxBytes } = call;
+  const options = {
     ...{ id, directory, join, rejoin, moved },
     ...(await connectionOf(store)),
     ...(keys !== null && { encryption: await readJournalKeys(keys) }),
     ...(listen !== null && { listen: parseAddress('--listen', listen) }),
     ...(maxBytes !== null && { maxBytes }),
-  });
+  };
+  return keepsJobs ? openJobs(options) : openStore(options);
 }
 
 function closing(server: Awaited<ReturnType<typeof serveGateway>>): { close(): Promise<unknown> } {
   return { close: () => (server.close().closeAllConnections(), once(server, 'close')) };
 }
 
-function pageOptions(member: StoreMember, { http }: StartCommand, tell: Tell, guards: object): OpenInspectionOptions {
+function openPage(kept: StoreMember | MemberJobs, options: OpenInspectionOptions, tell: Tell): Promise<OpenInspection> {
   const metrics = new Metrics();
-  metrics.add(raftMetrics(member));
-  metrics.add(storeMetrics(member));
-  metrics.add(sessionMetrics(member));
-  return {
-    ...http,
-    ...guards,
+  metrics.add(raftMetrics(memberOf(kept)));
+  if ('member' in kept)
+    metrics.add(jobMetrics(kept, { onError: () => {} })); // its problems are printed
+  else metrics.add(storeMetrics(kept));
+  metrics.add(sessionMetrics(memberOf(kept)));
+  return openInspection('member' in kept ? { jobs: kept } : { store: kept }, {
+    ...options,
     metrics,
     onCommand: (command) => tell({ command }, `command ${JSON.stringify(command)}`),
-  };
+  });
 }
 
 /** Prints who leads, and what this member is after a change of members. */
-function tellChanges({ node }: StoreMember, tell: Tell): void {
+function tellChanges({ node }: Member, tell: Tell): void {
   const roleOf = (): string => {
     const { id, members, learners } = node.status();
     return members.includes(id) ? 'a voter' : learners.includes(id) ? 'a learner' : 'no member';
@@ -101,7 +113,7 @@ function tellChanges({ node }: StoreMember, tell: Tell): void {
 }
 
 /** A member at another address than the log has works as long as it dials the others, and is missed at the next election. */
-function addressProblems({ node }: StoreMember, given: string | undefined): MemberProblem[] {
+function addressProblems({ node }: Member, given: string | undefined): MemberProblem[] {
   const { id, addresses } = node.status();
   const stored = addresses[id];
   if (typeof stored !== 'string' || stored === given) return [];
@@ -111,10 +123,10 @@ function addressProblems({ node }: StoreMember, given: string | undefined): Memb
 }
 
 /** Prints each lasting problem once, and when all are over. Returns what ends that. */
-function tellProblems(member: StoreMember, address: string | undefined, print: Streams['error']): () => void {
+function tellProblems(member: Member, address: string | undefined, print: Streams['error']): () => void {
   const keyOf = ({ member: id, reason }: MemberProblem): string => `${id} ${reason}`;
   let [seen, told] = [new Set<string>(), new Set<string>()];
-  return every(member.clock, LOOK_MS, async () => {
+  return every(systemClock, LOOK_MS, async () => {
     const problems = [...member.status().problems, ...addressProblems(member, address)];
     const lasting = problems.filter((problem) => seen.has(keyOf(problem)));
     for (const problem of lasting.filter((one) => !told.has(keyOf(one))))

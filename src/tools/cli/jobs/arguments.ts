@@ -1,0 +1,130 @@
+import type { JobOptions } from '../../../services/jobs/draft.js';
+import type { JobState } from '../../../services/jobs/engine.js';
+import { MAX_MS } from '../../../services/jobs/rules.js';
+import { numberOf, parseOptions, shown, wrong } from '../shell.js';
+import { STORE_OPTIONS, storeChoice, type StoreChoice } from '../store/choice.js';
+
+export const JOBS_OPTIONS = {
+  ...STORE_OPTIONS,
+  database: { type: 'string' },
+  prefix: { type: 'string' },
+  state: { type: 'string' },
+  limit: { type: 'string' },
+  id: { type: 'string' },
+  key: { type: 'string' },
+  priority: { type: 'string' },
+  delay: { type: 'string' },
+  create: { type: 'boolean' },
+  all: { type: 'boolean' },
+} as const;
+
+/** Where the queues are: in a database, or on Redis or members. */
+export type JobsPlace = { readonly database: string; readonly prefix: string | undefined } | StoreChoice;
+
+/** What is done with one queue. */
+export type QueueAction =
+  | { readonly type: 'list'; readonly states: readonly JobState[]; readonly limit: number }
+  | { readonly type: 'show'; readonly id: string }
+  | { readonly type: 'add'; readonly input: unknown; readonly options: JobOptions }
+  | { readonly type: 'pause' | 'resume' | 'retry-all' }
+  | { readonly type: 'retry' | 'remove'; readonly ids: readonly string[] };
+
+/** What `quorate jobs` was asked for. */
+export type JobsCommand = { readonly json: boolean; readonly at: JobsPlace } & (
+  | { readonly type: 'queues' | 'schedules'; readonly queue: string | undefined }
+  | { readonly type: 'queue'; readonly queue: string; readonly mayBeNew: boolean; readonly action: QueueAction }
+);
+
+type Values = ReturnType<typeof parseOptions<typeof JOBS_OPTIONS>>['values'];
+
+/** What follows each command: in words, and how many arguments that is. */
+const VERBS = {
+  queues: ['one QUEUE at most', 0, 1],
+  list: ['QUEUE', 1, 1],
+  show: ['QUEUE and ID', 2, 2],
+  add: ['QUEUE and the input as JSON', 1, 2],
+  pause: ['QUEUE', 1, 1],
+  resume: ['QUEUE', 1, 1],
+  retry: ['QUEUE, and either ids or --all', 1, Infinity],
+  remove: ['QUEUE and ids', 2, Infinity],
+  schedules: ['one QUEUE at most', 0, 1],
+} as const;
+type Verb = keyof typeof VERBS;
+
+/** Which commands take an option. */
+const TAKEN_BY: Readonly<Record<string, readonly Verb[] | undefined>> = {
+  ...{ state: ['list'], limit: ['list'], all: ['retry'], create: ['add', 'pause'] },
+  ...{ id: ['add'], key: ['add'], priority: ['add'], delay: ['add'] },
+};
+
+const STATES: readonly JobState[] = ['dead', 'running', 'waiting', 'done'];
+
+/** Understands what follows `jobs`. `null` for `--help`. @throws UsageError */
+export function parseJobsCommand(args: readonly string[], environment: NodeJS.ProcessEnv): JobsCommand | null {
+  const { values, positionals } = parseOptions(args, JOBS_OPTIONS);
+  if (values.help === true) return null;
+  const [given = 'queues', ...operands] = positionals;
+  if (!Object.hasOwn(VERBS, given))
+    throw wrong(`jobs needs one of ${Object.keys(VERBS).join(', ')}, found ${shown(given)}`);
+  const verb = given as Verb;
+  const stray = Object.keys(values).find((name) => TAKEN_BY[name]?.includes(verb) === false);
+  if (stray !== undefined) throw wrong(`--${stray} is not an option of jobs ${verb}`);
+  const [takes, least, most] = VERBS[verb];
+  const [queue, ...rest] = operands;
+  const isUnclear = verb === 'retry' && rest.length > 0 === (values.all === true);
+  if (operands.length < least || operands.length > most || isUnclear)
+    throw wrong(`jobs ${verb} takes ${takes}, found ${operands.map(shown).join(' ') || 'nothing'}`);
+  const common = { json: values.json ?? false, at: placeOf(values, environment) };
+  if (verb === 'queues' || verb === 'schedules') return { ...common, type: verb, queue };
+  const action = actionOf(verb, rest, values);
+  return { ...common, type: 'queue', queue: queue!, mayBeNew: values.create ?? false, action };
+}
+
+function actionOf(type: Exclude<Verb, 'queues' | 'schedules'>, rest: readonly string[], values: Values): QueueAction {
+  switch (type) {
+    case 'list': {
+      const states = STATES.filter((state) => state === (values.state ?? state));
+      if (states.length === 0)
+        throw wrong(`--state must be one of ${STATES.join(', ')}, found ${shown(values.state!)}`);
+      return { type, states, limit: Math.floor(numberOf('--limit', values.limit ?? '100', 1_000_000, 1)) };
+    }
+    case 'show':
+      return { type, id: rest[0]! };
+    case 'add': {
+      const priority = numberOf('--priority', values.priority ?? '0', 1000, -1000);
+      const delayMs = 1000 * numberOf('--delay', values.delay ?? '0', MAX_MS / 1000);
+      return { type, input: inputOf(rest[0]), options: { id: values.id, key: values.key, priority, delayMs } };
+    }
+    case 'retry':
+    case 'remove':
+      return values.all === true ? { type: 'retry-all' } : { type, ids: rest };
+    default:
+      return { type };
+  }
+}
+
+function inputOf(text: string | undefined): unknown {
+  try {
+    return text === undefined ? undefined : JSON.parse(text);
+  } catch {
+    throw wrong(`the input must be JSON, such as '{"to":"ann"}' or '"a text"', found ${shown(text!.slice(0, 100))}`);
+  }
+}
+
+/** Options come before the environment. */
+function placeOf(values: Values, environment: NodeJS.ProcessEnv): JobsPlace {
+  const options = (['member', 'database', 'store'] as const).filter((name) => values[name] !== undefined);
+  const variables = ['QUORATE_MEMBERS', 'QUORATE_DATABASE', 'QUORATE_STORE'].filter((name) => environment[name]);
+  const [first, second] = options.length > 0 ? options.map((name) => `--${name}`) : variables;
+  if (first === undefined)
+    throw wrong(
+      'no engine is given: use --member ID=HOST:PORT for each member, --database URL or --store redis://HOST',
+    );
+  if (second !== undefined) throw wrong(`${first} and ${second} name two engines; give one of them as an option`);
+  if (!/database/i.test(first)) {
+    if (values.prefix !== undefined) throw wrong('--prefix belongs to --database; Redis takes ?prefix= in --store');
+    return storeChoice(values, environment);
+  }
+  if (values.cluster !== undefined) throw wrong('--cluster belongs to --member');
+  return { database: values.database ?? environment['QUORATE_DATABASE']!, prefix: values.prefix };
+}

@@ -1,0 +1,61 @@
+import { whenText, type QueueCounts } from '../../../services/jobs/operate.js';
+import type { ScheduleInfo } from '../../../services/jobs/schedules/record.js';
+import type { JobInfo } from '../../../services/jobs/values.js';
+import { asText } from '../terminal.js';
+import { table } from '../text.js';
+
+/** How many characters of an input or an error a list shows. */
+const CELL = 60;
+
+const cut = (text = ''): string => (text.length > CELL ? `${text.slice(0, CELL - 1)}…` : text);
+
+const timeText = (at: number | null): string => (at === null ? '' : new Date(at).toISOString());
+
+/** Queues with their counts, for people. */
+export function queuesText(queues: readonly QueueCounts[]): string {
+  if (queues.length === 0) return 'there are no queues\n';
+  const rows = queues.map(({ name, waiting, delayed, oldestMs, running, done, dead, isPaused }) => [
+    name,
+    ...[waiting, delayed, running, done, dead].map(String),
+    oldestMs === 0 ? '' : `${Math.round(oldestMs / 100) / 10} s`,
+    isPaused ? 'paused' : '',
+  ]);
+  return table([['queue', 'waiting', 'delayed', 'running', 'done', 'dead', 'oldest', ''], ...rows]);
+}
+
+/** Schedules, for people. */
+export function schedulesText(schedules: readonly (ScheduleInfo & { readonly queue: string })[]): string {
+  if (schedules.length === 0) return 'there are no schedules\n';
+  const rows = schedules.map((one) => {
+    const { queue, name, last, next, missed, skipped } = one;
+    return [queue, name, whenText(one), timeText(last), timeText(next), String(missed), String(skipped)];
+  });
+  return table([['queue', 'schedule', 'when', 'last', 'next', 'missed', 'skipped'], ...rows]);
+}
+
+/** A job as a row of {@link jobsText}. */
+export function jobRow({ id, state, key, attempts, addedAt, input, error }: JobInfo): string[] {
+  return [id, state, key ?? '', String(attempts), timeText(addedAt), cut(JSON.stringify(input)), cut(error?.message)];
+}
+
+/** A list of jobs, for people. */
+export function jobsText(rows: readonly string[][]): string {
+  if (rows.length === 0) return 'there are no such jobs\n';
+  return table([['id', 'state', 'key', 'attempts', 'added', 'input', 'error'], ...rows]);
+}
+
+/** All of a job, for people. */
+export function jobText(job: JobInfo): string {
+  const { queue, id, state, key, priority, attempts, input, progress, result, error } = job;
+  const values = Object.entries({ input, progress, result }).map(([name, value]) => [name, JSON.stringify(value)]);
+  const facts = [
+    ...Object.entries({ queue, id, state, key, priority, attempts }).map(([name, value]) => [name, `${value ?? ''}`]),
+    ['added', timeText(job.addedAt)],
+    ['due', timeText(job.runAt) || 'when its children have finished'],
+    ['finished', timeText(job.finishedAt)],
+    ...values,
+    ['error', error?.message],
+  ].filter((fact): fact is string[] => Boolean(fact[1]));
+  const stack = typeof error?.stack === 'string' ? error.stack.split('\n') : [];
+  return table(facts) + stack.map((line) => `  | ${asText(line)}\n`).join('');
+}

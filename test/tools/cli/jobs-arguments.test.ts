@@ -1,0 +1,44 @@
+import { expect, it } from 'vitest';
+import { parseJobsCommand } from '../../../src/tools/cli/jobs/arguments.js';
+import { runCommand } from '../../../src/tools/cli/run.js';
+
+async function quorate(line: string): Promise<[code: number, text: string]> {
+  let text = '';
+  const print = (more: string): void => void (text += more);
+  return [await runCommand(line.split(' '), { out: print, error: print }), text];
+}
+
+it.each(['jobs --help', 'help jobs', 'jobs retry -h', '--help'])('quorate %s explains the commands', async (line) => {
+  expect(await quorate(line)).toEqual([0, expect.stringContaining('quorate jobs retry QUEUE')]);
+});
+
+it.each([
+  ['jobs', 'no engine is given'],
+  ['jobs purge mail', 'jobs needs one of queues, list'],
+  ['jobs constructor', 'jobs needs one of'],
+  ['jobs show mail', 'takes QUEUE and ID, found mail'],
+  ['jobs retry mail', 'either ids or --all'],
+  ['jobs retry mail a --all', 'either ids or --all'],
+  ['jobs remove mail --all', '--all is not an option of jobs remove'],
+  ['jobs list mail --create', '--create is not an option of jobs list'],
+  ['jobs list mail --state failed --store redis://x', '--state must be one of'],
+  ['--limit 0 jobs list mail --store redis://x', '--limit must be a number from 1'],
+  ['jobs add mail {to:1} --store redis://x', 'the input must be JSON'],
+  ['jobs add mail 1 --priority 1001 --store redis://x', '--priority must be'],
+  ['jobs --store redis://x --database sqlite:x', 'name two engines'],
+  ['jobs --store redis://x --prefix t', '--prefix belongs to --database'],
+  ['jobs --store etcd://user:hidden@x', 'must name Redis'],
+  ['cluster start --group raft --member a=x:1', 'except as --group jobs'],
+  ['cluster start --group jobs --etcd-port 1 --member a=x:1', '--etcd-port needs a store'],
+])('quorate %s is a wrong call', async (line, message) => {
+  const [code, text] = await quorate(line);
+  expect([code, text]).toEqual([2, expect.stringContaining(message)]);
+  expect(text).not.toContain('hidden');
+});
+
+it('takes an option before the environment, and does not guess between two variables', () => {
+  const environment = { QUORATE_MEMBERS: 'a=x:1', QUORATE_DATABASE: 'sqlite:x' };
+  expect(parseJobsCommand(['--store', 'redis://x'], environment)?.at).toMatchObject({ url: 'redis://x' });
+  expect(parseJobsCommand([], { ...environment, QUORATE_MEMBERS: '' })?.at).toEqual({ database: 'sqlite:x' });
+  expect(() => parseJobsCommand([], environment)).toThrow('QUORATE_MEMBERS and QUORATE_DATABASE name two engines');
+});
