@@ -8,6 +8,7 @@ import { clockMutants } from './base/clock/mutants.js';
 import { codecMutants } from './base/codec/mutants.js';
 import { configMutants } from './base/config/mutants.js';
 import { coordinationMutants } from './services/coordination/mutants.js';
+import { redisJobsMutants } from './services/jobs/redis/mutants.js';
 import { heartbeatMutants } from './traffic/detector/heartbeats/mutants.js';
 import { detectorMutants } from './traffic/detector/mutants.js';
 import { hashingMutants } from './base/hashing/mutants.js';
@@ -69,6 +70,7 @@ export const allMutants: Readonly<Record<string, readonly Mutant[]>> = {
   coordination: coordinationMutants,
   schedules: scheduleMutants,
   jobs: jobsMutants,
+  'jobs-redis': redisJobsMutants,
   config: configMutants,
   quorum: quorumMutants,
   hashing: hashingMutants,

@@ -1,0 +1,42 @@
+import type { Mutant } from '../../../mutants.js';
+
+const suite = 'test/services/jobs/redis/production.system.test.ts';
+
+/** Bugs by which Redis loses jobs, or workers stop. */
+export const redisJobsMutants: readonly Mutant[] = [
+  {
+    name: 'a full Redis refuses claims',
+    suite,
+    file: 'services/jobs/redis/script.ts',
+    find: 'function writes.claim()\n  go_on_when_full()',
+    replace: 'function writes.claim()',
+  },
+  {
+    name: 'a script of jobs stops halfway for lack of a right',
+    suite,
+    file: 'services/jobs/redis/script.ts',
+    find: 'if not redis.acl_check_cmd(unpack(command)) then',
+    replace: 'if false then',
+  },
+  {
+    name: 'jobs go on after Redis has evicted a key',
+    suite,
+    file: 'services/jobs/redis/script.ts',
+    find: 'keys_there > 0 and keys_there < #KEYS',
+    replace: 'false',
+  },
+  {
+    name: 'rate buckets stay in Redis for ever',
+    suite,
+    file: 'services/jobs/redis/script.ts',
+    find: '  forget_full_buckets(queue)\n',
+    replace: '',
+  },
+  {
+    name: 'nobody is woken for what was published while the subscription was lost',
+    suite,
+    file: 'services/coordination/redis/connection.ts',
+    find: '        onGap();\n',
+    replace: '',
+  },
+];

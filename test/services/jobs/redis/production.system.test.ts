@@ -1,0 +1,231 @@
+import { spawnSync } from 'node:child_process';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { deferred } from '../../../../src/base/waiting/index.js';
+import type { Claim, Jobs, JobLimits } from '../../../../src/entries/jobs.js';
+import { connectRedisJobs, type RedisJobsOptions } from '../../../../src/entries/jobs/redis.js';
+import { isInstalled } from '../../../engines/installed.js';
+import { startRedis, startRedisCluster, startSentinels, untilCopied } from '../../../engines/redis.js';
+import { writeTlsFiles } from '../../../engines/tls-files.js';
+import { until } from '../../../engines/until.js';
+import { bundledForTests } from '../../../process/bundle.js';
+import { freePorts } from '../../../process/free-ports.js';
+
+const HOUR = 3_600_000;
+const program = bundledForTests(['test/services/jobs/redis/one-job.ts']);
+
+/** Its workers do not poll. */
+async function open(url: string, more: Partial<RedisJobsOptions> = {}): Promise<Jobs> {
+  const jobs = await connectRedisJobs({ url, pollMs: HOUR, log: () => {}, ...more });
+  onTestFinished(() => jobs.close());
+  return jobs;
+}
+
+async function start(...config: readonly string[]) {
+  const server = await startRedis(...config);
+  onTestFinished(() => server.stop());
+  const url = `redis://127.0.0.1:${server.port}`;
+  const sizes = async (): Promise<unknown[]> => [
+    ...(await Promise.all(['records', 'texts', 'values'].map((key) => server.call('HLEN', `quorate:jobs:${key}`)))),
+    ...(await Promise.all(['states', 'turns'].map((key) => server.call('ZCARD', `quorate:jobs:${key}`)))),
+  ];
+  return { server, url, sizes, jobs: await open(url), queue: (await open(url)).queue('q') };
+}
+
+let claims = 0;
+
+async function claim({ engine }: Jobs, given: Partial<Claim> = {}) {
+  const asked = { id: `${claims++}`, isRepeat: false, maxJobs: 1000, ttlMs: HOUR, limits: {}, ...given };
+  const { jobs } = await engine.claim('q', asked);
+  const done = jobs.map(({ id }) => ({ id, claim: asked.id, type: 'done' as const, outcome: '{}' }));
+  return { ids: jobs.map(({ id }) => id), finish: () => engine.settle('q', done) };
+}
+
+/** Resolves when a worker has done a new job. */
+async function roundTrip(jobs: Jobs): Promise<void> {
+  const queue = jobs.queue('q');
+  await queue.result((await queue.add('job')).id);
+}
+
+const many = <Job>(length: number, job: (at: number) => Job): Job[] => Array.from({ length }, (_, at) => job(at));
+
+describe.runIf(isInstalled('redis'))('jobs on Redis', () => {
+  it.each([
+    [['appendonly yes', 'maxmemory 100mb', 'maxmemory-policy allkeys-lru'], [/allkeys-lru/]],
+    [['appendonly yes', 'maxmemory 100mb', 'maxmemory-policy volatile-lru'], []],
+    [['rename-command CONFIG ""'], [/appendonly no/]],
+  ])('with %j warn of %s', async (config, patterns) => {
+    const { url } = await start(...config);
+    const warnings: string[] = [];
+    await open(url, { log: (_level, message) => void warnings.push(message) });
+    expect(warnings).toEqual(patterns.map((pattern): unknown => expect.stringMatching(pattern)));
+  });
+
+  it('open without the right to ask for settings', async () => {
+    const { url } = await start('user app on >secret ~* &* +@all -info -config');
+    await (await open(url, { username: 'app', password: 'secret' })).queue('q').add(1);
+  });
+
+  it('refuse to go on when a key was evicted, or has another format', async () => {
+    const { server, queue } = await start();
+    await queue.add(1);
+    await server.call('HSET', 'quorate:jobs:values', 'format', '2');
+    await expect(queue.add(2)).rejects.toThrow(/unknown format/);
+    await server.call('HSET', 'quorate:jobs:values', 'format', '1');
+    await server.call('DEL', 'quorate:jobs:turns');
+    await expect(queue.add(2)).rejects.toThrow(/evicted/);
+  });
+
+  it('are refused by a full server, which still lets workers empty it', async () => {
+    const { server, jobs, queue } = await start();
+    await queue.addMany(['a', 'b', 'c'].map((id) => ({ id, key: id, input: id })));
+    await server.call('CONFIG', 'SET', 'maxmemory', '1');
+    await expect(queue.add('d', { id: 'd' })).rejects.toMatchObject({ code: 'queue-full', outcome: 'failed' });
+    await expect(queue.add('d')).rejects.toThrow(/maxmemory/);
+    await queue.pause();
+    await queue.resume();
+    expect(await queue.remove('a')).toBe(1);
+    await claim(jobs, { id: 'mine', limits: { keyRate: { limit: 5, windowMs: 1 } } });
+    const ends = [{ id: 'b', type: 'done' } as const, { id: 'c', type: 'dead' } as const];
+    await jobs.engine.settle(
+      'q',
+      ends.map((end) => ({ ...end, claim: 'mine', outcome: '{}' })),
+    );
+    expect(await queue.retry('c')).toBe(1);
+    expect(await jobs.engine.sweep('q', { state: 'done', maxAgeMs: 0, maxCount: 0 })).toBe(1);
+    expect(await queue.counts()).toMatchObject({ waiting: 1, running: 0, done: 0, dead: 0 });
+  });
+
+  it.each(['zadd', 'zrem', 'hdel', 'publish'])('write nothing for a user without %s', async (command) => {
+    const { url, sizes } = await start(`user app on >secret ~* &* +@all -${command}`);
+    const jobs = await open(url, { username: 'app', password: 'secret' });
+    await expect(jobs.queue('q').add(1)).rejects.toMatchObject({ code: 'unauthorized', outcome: 'failed' });
+    expect(await sizes()).toEqual([0, 0, 0, 0, 0]);
+  });
+
+  it('take certificates, and keep prefixes apart', async () => {
+    await using files = await writeTlsFiles();
+    const { tls, paths } = files;
+    const [port] = await freePorts(1);
+    const certificates = [`tls-cert-file ${paths.cert}`, `tls-key-file ${paths.key}`, `tls-ca-cert-file ${paths.ca}`];
+    const { jobs } = await start(`tls-port ${port}`, ...certificates);
+    const other = await open(`redis://127.0.0.1:${port}`, { tls, prefix: 'other:' });
+    await other.queue('q').add(1);
+    expect([await jobs.queues(), await other.queues()]).toEqual([[], ['q']]);
+  });
+
+  it('outlive a crash and the loss of the script, and wake a worker afterwards', async () => {
+    const { server, jobs, queue } = await start('appendonly yes', 'appendfsync always');
+    await queue.add('later', { id: 'kept', delayMs: HOUR });
+    queue.work(() => {});
+    await roundTrip(jobs);
+    await server.restart();
+    await roundTrip(jobs);
+    await server.call('SCRIPT', 'FLUSH');
+    await roundTrip(jobs);
+    expect(await queue.get('kept')).toMatchObject({ input: 'later' });
+  });
+
+  it('wake watchers when they listen again', async () => {
+    const { server, jobs, queue } = await start();
+    const seen = deferred();
+    const look = async () => (await queue.counts()).waiting > 0 && seen.resolve();
+    jobs.engine.watch('q', 'ready', () => void look().catch(() => {}));
+    await until(async () => String(await server.call('PUBSUB', 'CHANNELS')) !== '');
+    await server.call('CLIENT', 'KILL', 'TYPE', 'pubsub');
+    await queue.add(1);
+    await seen.promise;
+  });
+
+  it('say whether a call that failed may have had an effect', async () => {
+    const { server, jobs } = await start();
+    await server.call('CLIENT', 'PAUSE', HOUR, 'WRITE');
+    const pausing = jobs.engine.setPaused('q', true).catch((error: unknown) => error);
+    await until(async () => String(await server.call('INFO', 'clients')).includes('blocked_clients:1'));
+    await server.restart();
+    expect(await pausing).toMatchObject({ outcome: 'unknown' });
+    expect(await jobs.queue('q').counts()).toMatchObject({ isPaused: false }); // it was not sent again
+    await server.call('REPLICAOF', '127.0.0.1', (await freePorts(1))[0]!);
+    await expect(claim(jobs)).rejects.toMatchObject({ code: 'unavailable', outcome: 'failed' });
+  });
+
+  it('give no more jobs to a claim that arrives after its repeat', async () => {
+    const { jobs, queue } = await start();
+    await queue.addMany(['a', 'b'].map((id) => ({ id, input: id })));
+    await claim(jobs, { id: 'late', maxJobs: 1, isRepeat: true });
+    expect((await claim(jobs, { id: 'late', maxJobs: 1 })).ids).toEqual(['a']);
+  });
+
+  it('cost a claim as many commands with a hot key and delayed jobs as without', async () => {
+    const { server, jobs, queue } = await start();
+    const commandsWith = async (count: number): Promise<string[]> => {
+      await queue.addMany(many(count, () => ({ input: 0, key: `hot${count}` })));
+      await queue.addMany(many(count, () => ({ input: 0, priority: 1, delayMs: HOUR })));
+      await server.call('CONFIG', 'RESETSTAT');
+      const { ids, finish } = await claim(jobs);
+      const stats = String(await server.call('INFO', 'commandstats'));
+      expect(ids).toHaveLength(1);
+      await finish();
+      await claim(jobs);
+      return stats.match(/cmdstat_[hz](?!ello)\w+:calls=\d+/g)!.sort();
+    };
+    expect(await commandsWith(2)).toEqual(await commandsWith(3000));
+  });
+
+  it('are found behind delayed jobs of every priority', async () => {
+    const { jobs, queue } = await start();
+    await queue.addMany(many(2001, (at) => ({ input: 0, priority: at - 1000, delayMs: HOUR })));
+    await queue.addMany(many(1000, () => ({ input: 0, priority: -1000 })));
+    expect((await claim(jobs)).ids).toHaveLength(1000);
+    expect(await queue.counts()).toMatchObject({ delayed: 2001 });
+  });
+
+  it('leave nothing behind of keys, rates and children', async () => {
+    const { jobs, queue, sizes } = await start();
+    const limits: JobLimits = { rate: { limit: 1000, windowMs: 1 }, keyRate: { limit: 1, windowMs: 1 } };
+    await queue.addMany(many(50, (at) => ({ input: 0, key: `${at % 20}`, children: [queue.child(0)] })));
+    await until(async () => {
+      await (await claim(jobs, { limits })).finish();
+      await jobs.engine.sweep('q', { state: 'done', maxAgeMs: 0, maxCount: 0 });
+      return String(await sizes()) === '1,1,2,1,1'; // the marks, and the counter
+    });
+    expect(await jobs.queues()).toEqual([]);
+  });
+
+  it('keep a process alive for an answer, and not for a connection', async () => {
+    const { url } = await start();
+    const { status, stdout } = spawnSync(process.execPath, [program('one-job'), url], { timeout: 30_000 });
+    expect({ status, stdout: String(stdout) }).toEqual({ status: 0, stdout: '2\n' });
+  });
+
+  it('follow a failover by sentinels', async () => {
+    const { primary, replica, sentinels, hosts, stop } = await startSentinels();
+    onTestFinished(stop);
+    const jobs = await open(`redis+sentinel://${hosts}/main`);
+    jobs.queue('q').work(() => {});
+    await roundTrip(jobs);
+    await untilCopied(primary, replica);
+    await until(async () => (await sentinels[0]!.call('SENTINEL', 'FAILOVER', 'main')) === 'OK');
+    await until(async () => String(await replica.call('PUBSUB', 'CHANNELS')).includes('quorate:'));
+    await roundTrip(jobs);
+    expect(await jobs.queue('q').counts()).toMatchObject({ done: 2 });
+  });
+
+  it('go on at each step of the move of their slot', async () => {
+    const { primary, second, stop } = await startRedisCluster();
+    onTestFinished(stop);
+    const jobs = await open(`redis+cluster://127.0.0.1:${second.port}`);
+    jobs.queue('q').work(() => {});
+    await roundTrip(jobs);
+    const keys = (await primary.call('KEYS', '*')) as string[];
+    const slot = Number(await primary.call('CLUSTER', 'KEYSLOT', keys[0]!));
+    const [from, to] = [String(await primary.call('CLUSTER', 'MYID')), String(await second.call('CLUSTER', 'MYID'))];
+    await second.call('CLUSTER', 'SETSLOT', slot, 'IMPORTING', from);
+    await primary.call('CLUSTER', 'SETSLOT', slot, 'MIGRATING', to);
+    await roundTrip(jobs);
+    await primary.call('MIGRATE', '127.0.0.1', second.port, '', 0, 5000, 'KEYS', ...keys);
+    await roundTrip(jobs);
+    for (const node of [second, primary]) await node.call('CLUSTER', 'SETSLOT', slot, 'NODE', to);
+    await roundTrip(jobs);
+    expect(await jobs.queue('q').counts()).toMatchObject({ done: 4 });
+  });
+});
