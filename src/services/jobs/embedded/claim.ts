@@ -113,7 +113,8 @@ function keyWaitMs(state: Readable, { queue, limits }: Terms, { key }: Row): num
 function waitMs(state: Readable, bucket: string, rate: JobRate | undefined): number {
   if (rate === undefined) return 0;
   const stepMs = rate.windowMs / rate.limit;
-  return Math.max(0, Math.ceil(fillMs(state, bucket) + stepMs * 0.999 - rate.windowMs)); // sums of steps are not exact
+  const slackMs = Math.min(0.001, stepMs / 2); // sums of steps are not exact
+  return Math.max(0, Math.ceil(fillMs(state, bucket) + stepMs - slackMs - rate.windowMs));
 }
 
 function fillMs({ buckets, context }: Readable, bucket: string): number {

@@ -94,42 +94,51 @@ export interface Row {
 
 const STATES = ['waiting', 'running', 'done', 'dead'] as const;
 
-/** The end of a packed row that has not started, and has neither children nor a parent. It is left out. */
-const FRESH = [null, 0, 0, false, 0, 0, null] as const;
-
-/** As JSON, with times and the order as differences, which are short. */
+/** Its fields with NUL between them. `null` is empty, and times and the order are differences, which are short. */
 export function pack(row: Row): string {
-  const { number, addedAt, runAt, at } = row;
-  const times = [addedAt, runAt === null ? null : runAt - addedAt, at === null ? null : at - addedAt];
-  const always = [row.queue, row.id, row.key, row.priority, STATES.indexOf(row.state), row.order - number, ...times];
-  const rest = [row.claim, row.attempts, row.token, row.wasLost, row.children, row.openChildren, row.parent];
-  return JSON.stringify(rest.every((value, index) => value === FRESH[index]) ? always : [...always, rest]);
+  const { addedAt, runAt, at, key, claim, parent } = row;
+  return [
+    row.queue,
+    row.id,
+    key === null ? null : `=${key}`,
+    row.priority,
+    addedAt,
+    STATES.indexOf(row.state),
+    row.order - row.number,
+    runAt === null ? null : runAt - addedAt,
+    at === null ? null : at - addedAt,
+    claim === null ? null : `=${claim}`,
+    row.attempts,
+    row.token,
+    Number(row.wasLost),
+    row.children,
+    row.openChildren,
+    parent?.[0],
+    parent?.[1],
+  ].join('\0');
 }
 
-type Packed = [string, string, string | null, number, number, number, number, number | null, number | null, Rest?];
-type Rest = readonly [string | null, number, number, boolean, number, number, Row['parent']];
-
 export function unpack(number: number, text: string): Row {
-  const [queue, id, key, priority, state, order, addedAt, runAt, at, rest = FRESH] = JSON.parse(text) as Packed;
-  const [claim, attempts, token, wasLost, children, openChildren, parent] = rest;
+  const fields = text.split('\0');
+  const addedAt = Number(fields[4]);
   return {
     number,
-    queue,
-    id,
-    key,
-    priority,
+    queue: fields[0]!,
+    id: fields[1]!,
+    key: fields[2] === '' ? null : fields[2]!.slice(1),
+    priority: Number(fields[3]),
     addedAt,
-    state: STATES[state]!,
-    order: number + order,
-    runAt: runAt === null ? null : addedAt + runAt,
-    at: at === null ? null : addedAt + at,
-    claim,
-    attempts,
-    token,
-    wasLost,
-    children,
-    openChildren,
-    parent,
+    state: STATES[Number(fields[5])]!,
+    order: number + Number(fields[6]),
+    runAt: fields[7] === '' ? null : addedAt + Number(fields[7]),
+    at: fields[8] === '' ? null : addedAt + Number(fields[8]),
+    claim: fields[9] === '' ? null : fields[9]!.slice(1),
+    attempts: Number(fields[10]),
+    token: Number(fields[11]),
+    wasLost: fields[12] === '1',
+    children: Number(fields[13]),
+    openChildren: Number(fields[14]),
+    parent: fields[15] === '' ? null : [Number(fields[15]), Number(fields[16])],
   };
 }
 
@@ -153,9 +162,9 @@ export function tallyOf({ queues }: Readable, queue: string): Readonly<Tally> {
   return queues.get(queue) ?? UNUSED;
 }
 
-/** The key of something in a queue. */
-export function named(queue: string, name: string): string {
-  return `${queue}\0${name}`;
+/** The key of something in a queue. A text that `+` has made would keep its parts in memory. */
+export function named(queue: string, ...names: string[]): string {
+  return [queue, ...names].join('\0');
 }
 
 /** The keys of a queue or of a line, from a name on. */
@@ -165,17 +174,16 @@ export function within(queue: string, from = ''): { from: string; to: string } {
 
 /** Eight characters that sort as whole numbers below 2^48 do. */
 export function digits(number: number): string {
-  const [high, low] = [Math.floor(number / 2 ** 24), number % 2 ** 24];
-  return String.fromCharCode(
-    ...[48 + (high >> 18), 48 + ((high >> 12) & 63), 48 + ((high >> 6) & 63), 48 + (high & 63)],
-    ...[48 + (low >> 18), 48 + ((low >> 12) & 63), 48 + ((low >> 6) & 63), 48 + (low & 63)],
-  );
+  return fourDigits(Math.floor(number / 2 ** 24)) + fourDigits(number % 2 ** 24);
+}
+
+function fourDigits(bits: number): string {
+  return String.fromCharCode(48 + (bits >> 18), 48 + ((bits >> 12) & 63), 48 + ((bits >> 6) & 63), 48 + (bits & 63));
 }
 
 export const TOP_PRIORITY = 1000;
 
 /** Two characters that sort higher priorities first. */
 export function rank(priority: number): string {
-  const place = TOP_PRIORITY - priority;
-  return String.fromCharCode(48 + (place >> 6), 48 + (place & 63));
+  return fourDigits(TOP_PRIORITY - priority).slice(2);
 }

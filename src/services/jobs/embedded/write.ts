@@ -265,12 +265,12 @@ function isInLine({ key, claim }: Row): boolean {
 }
 
 function placeInLine({ queue, key, order }: Row): string {
-  return named(named(queue, key!), digits(order));
+  return named(queue, key!, digits(order));
 }
 
 function placeInIndex({ queue, state, priority, at, order }: Row): string {
   if (state === 'waiting') return named(queue, rank(priority) + digits(at!) + digits(order));
-  return state === 'running' ? named(queue, digits(at!) + digits(order)) : named(named(queue, state), digits(order));
+  return state === 'running' ? named(queue, digits(at!) + digits(order)) : named(queue, state, digits(order));
 }
 
 function bytesOfChild({ outcome }: Pick<ChildOutcome, 'outcome'>): number {

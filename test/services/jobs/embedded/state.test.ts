@@ -1,0 +1,166 @@
+import { describe, expect, it, vi } from 'vitest';
+import { nextRandom, seedRandom } from '../../../../src/base/core/random.js';
+import type { JobEngine, JobLimits, Settlement } from '../../../../src/entries/jobs.js';
+import { memoryJobs } from '../../../../src/entries/jobs/embedded.js';
+import { VirtualClock } from '../../../../src/entries/testing.js';
+import { isEmpty } from '../../../../src/replication/state/store.js';
+import { EmbeddedEngine } from '../../../../src/services/jobs/embedded/engine.js';
+import { MemoryAccess } from '../../../../src/services/jobs/embedded/memory.js';
+import { jobsState } from '../../../../src/services/jobs/embedded/state.js';
+import { ModelEngine } from '../model-engine.js';
+import { claimOf, newJob, newJobs } from './drafts.js';
+
+function open(maxBytes = 2 ** 30) {
+  const clock = new VirtualClock(0, 1.8e12);
+  const access = new MemoryAccess(jobsState({ maxBytes }), clock);
+  return { clock, store: access.store, engine: new EmbeddedEngine(access, clock) };
+}
+
+it('runs a delayed job of memoryJobs on a virtual clock', async () => {
+  const [clock, handler] = [new VirtualClock(), vi.fn()];
+  await using jobs = memoryJobs({ clock });
+  jobs.queue('mail').work(handler);
+  const added = jobs.queue('mail').add('hello', { delayMs: 60_000 });
+  await clock.run(59_999);
+  expect(handler).not.toHaveBeenCalled();
+  await clock.run(1);
+  expect(handler).toHaveBeenCalledExactlyOnceWith(expect.objectContaining({ id: (await added).id, input: 'hello' }));
+  await Promise.all([jobs.close(), clock.run(0)]);
+});
+
+describe('maxBytes', () => {
+  const full = { code: 'queue-full', outcome: 'failed', message: expect.stringContaining('maxBytes') };
+
+  it('takes jobs up to the limit, and none of a call that passes it', async () => {
+    const { engine } = open(1000);
+    await expect(engine.add([newJob('a'), newJob('b', { input: 'x'.repeat(399) })])).rejects.toMatchObject(full);
+    expect(await engine.add([newJob('a'), newJob('b', { input: 'x'.repeat(398) })])).toEqual([true, true]);
+    const change = { name: 's', expected: null, text: 't', jobs: [newJob('c')] };
+    await expect(engine.changeSchedule('q', change)).rejects.toMatchObject(full);
+  });
+
+  it('lets workers go on beyond it, drops repeats, and has room again after a removal', async () => {
+    const { engine } = open(400);
+    await engine.add([newJob('a')]);
+    await engine.claim('q', claimOf('c'));
+    expect(await engine.settle('q', [{ id: 'a', claim: 'c', type: 'done', outcome: 'x'.repeat(999) }])).toEqual([true]);
+    expect(await engine.add([newJob('a')])).toEqual([false]);
+    await engine.remove('q', ['a']);
+    expect(await engine.add([newJob('b')])).toEqual([true]);
+  });
+
+  it('counts the buckets of rates until they are full', async () => {
+    const { engine, clock } = open(400);
+    await engine.add([newJob('a', { key: 'k' })]);
+    await engine.claim('q', claimOf('c', { limits: { keyRate: { limit: 1, windowMs: 5000 } } }));
+    await engine.remove('q', ['a']);
+    await expect(engine.add([newJob('b')])).rejects.toMatchObject(full);
+    clock.advance(6000);
+    expect(await engine.add([newJob('b')])).toEqual([true]);
+  });
+
+  it.each([0, 2 * 1024 ** 3 + 1])('is not %d', (maxBytes) => {
+    expect(() => memoryJobs({ maxBytes })).toThrow(/maxBytes/);
+  });
+});
+
+it('runs no command for the claims and sweeps of an idle worker', async () => {
+  const { engine, store } = open();
+  await engine.add([newJob('later', { delayMs: 500 })]);
+  const run = vi.spyOn(store, 'run');
+  expect(await engine.claim('q', claimOf('c'))).toEqual({ jobs: [], nextInMs: 500 });
+  expect(await engine.sweep('q', { state: 'done', maxAgeMs: 0, maxCount: 0 })).toBe(0);
+  expect(run).not.toHaveBeenCalled();
+});
+
+it.each([
+  ['ready', () => ({})],
+  ['behind one key', () => ({ key: 'hot' })],
+  ['due together', () => ({ delayMs: 10 })],
+  ['delayed with a higher priority', (at: number) => ({ delayMs: 1000 + at, priority: 1 })],
+])('reads as many rows for a claim whatever the number of jobs that are %s', async (_, more) => {
+  const readsWith = async (count: number): Promise<number> => {
+    const { engine, clock, store } = open();
+    await engine.add([...newJobs(count, more), newJob('last')]);
+    clock.advance(10);
+    const get = vi.spyOn(store.collection('rows', 'orderedMap') as never as Map<number, string>, 'get');
+    expect((await engine.claim('q', claimOf('c', { maxJobs: 5 }))).jobs).not.toEqual([]);
+    return get.mock.calls.length;
+  };
+  expect(await readsWith(900)).toBe(await readsWith(10));
+});
+
+it('puts off 1,000 jobs in one claim whose keys have used their rate, and comes back for the rest', async () => {
+  const { engine } = open();
+  const limits = { keyRate: { limit: 1, windowMs: 1000 }, keyConcurrency: 2 };
+  await engine.add(newJobs(1000, (at) => ({ key: `k${at}` })));
+  await engine.claim('q', claimOf('first', { maxJobs: 1000, limits }));
+  await engine.add(newJobs(1000, (at) => ({ id: `second${at}`, key: `k${at}` })));
+  await engine.add([newJob('free')]);
+  expect(await engine.claim('q', claimOf('c', { limits }))).toEqual({ jobs: [], nextInMs: 0 });
+  expect(await engine.claim('q', claimOf('d', { limits }))).toMatchObject({ jobs: [{ id: 'free' }], nextInMs: 1000 });
+});
+
+it('lists a waiting job behind more finished ones than a query looks at', async () => {
+  const { engine } = open();
+  const jobs = newJobs(10_001);
+  await engine.add([...jobs, newJob('z', { delayMs: 1 })]);
+  while ((await engine.claim('q', claimOf('c', { maxJobs: 1000 }))).nextInMs === 0);
+  const page = await engine.list('q', { state: 'waiting', after: null, limit: 10 });
+  expect(page).toMatchObject({ jobs: [{ id: 'z' }], next: null });
+});
+
+it.each([1, 2, 3, 4, 5, 6])(
+  'answers random calls as the model does, and keeps nothing afterwards: seed %d',
+  async (seed) => {
+    const { engine, clock, store } = open();
+    const model = new ModelEngine(clock);
+    const random = seedRandom(seed, 0);
+    const pick = <Item>(...items: Item[]): Item => items[Math.floor(nextRandom(random) * items.length)]!;
+    const ids = Array.from({ length: 12 }, (_, at) => `j${at}`);
+    const limits: JobLimits = pick({}, { concurrency: 3 }, { rate: { limit: 4, windowMs: 40 } });
+    const held: { id: string; claim: string }[] = [];
+    const both = async <Answer>(call: (engine: JobEngine) => Promise<Answer>): Promise<Answer> => {
+      const answer = await call(engine);
+      expect(answer).toEqual(await call(model));
+      return answer;
+    };
+    const draft = (id: string) =>
+      newJob(id, { key: pick(null, 'a', 'b'), priority: pick(0, 0, 1), delayMs: pick(0, 0, 7) });
+    for (let step = 0; step < 300; step++) {
+      const [id, claim] = [pick(...ids), `c${step}`];
+      const children = { group: claim, jobs: [draft(`${claim}-0`), draft(`${claim}-1`)] };
+      const job = pick(draft(id), draft(id), { ...draft(id), delayMs: 0, children });
+      const ending = pick<object>(
+        { type: 'done' },
+        { type: 'dead' },
+        { type: 'retry', delayMs: 5 },
+        { type: 'renew', ttlMs: 1e6 },
+      );
+      const settlement = { id, claim, ...held.pop(), ...ending, outcome: claim } as Settlement;
+      await pick<() => unknown>(
+        () => both((engine) => engine.add([job])),
+        () => both((engine) => engine.retry('q', [id])),
+        () => both((engine) => engine.remove('q', [id])),
+        () => clock.advance(pick(1, 4)),
+      )();
+      await both((engine) => engine.settle('q', [settlement]));
+      const jobs = await both(async (engine) => (await engine.claim('q', claimOf(claim, { limits, ttlMs: 1e6 }))).jobs);
+      held.unshift(
+        ...jobs.map(({ id }) => ({ id, claim })),
+        ...(settlement.type === 'renew' ? [settlement] : []).map(({ id, claim }) => ({ id, claim })),
+      );
+      await both((engine) => Promise.all([engine.counts('q'), engine.get('q', id)]));
+    }
+    clock.advance(2000);
+    for (const state of ['running', 'waiting', 'dead', 'done'] as const) {
+      const { jobs } = await engine.list('q', { state, after: null, limit: 1000 });
+      await engine.remove(
+        'q',
+        jobs.map(({ id }) => id),
+      );
+    }
+    const used = store.collections.filter(({ collection }) => !isEmpty(collection));
+    expect(used.map(({ name }) => name)).toEqual(['sequence', 'forgotten']);
+  },
+);

@@ -1,0 +1,59 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import type { MemberJobs } from '../../../../src/entries/jobs/embedded.js';
+import { connectJobs, openJobs } from '../../../../src/entries/jobs/node.js';
+import { jobEngineCases } from '../../../../src/entries/testing.js';
+import { freePorts } from '../../../process/free-ports.js';
+import { runCases } from '../../../tools/testing/conformance/run-cases.js';
+
+const folder = mkdtempSync(join(tmpdir(), 'quorate-jobs-'));
+afterAll(() => rmSync(folder, { recursive: true, force: true }));
+
+async function addresses(...ids: string[]): Promise<Record<string, string>> {
+  const ports = await freePorts(ids.length);
+  return Object.fromEntries(ids.map((id, at) => [id, `127.0.0.1:${ports[at]!}`]));
+}
+
+describe('three members', () => {
+  let members: Record<string, string>;
+  let opened: MemberJobs[];
+  beforeAll(async () => {
+    members = await addresses('a', 'b', 'c');
+    opened = await Promise.all(
+      Object.keys(members).map((id) => openJobs({ id, members, directory: join(folder, id) })),
+    );
+    await Promise.all(opened.map(({ member }) => member.ready()));
+  });
+  afterAll(async () => {
+    for (const jobs of opened) await jobs.close();
+  });
+
+  runCases(jobEngineCases({ place: () => ({ open: async () => (await connectJobs({ members })).engine }) }));
+
+  it('run a job on a member that a client has added, and serve operators', async () => {
+    await using client = await connectJobs({ members });
+    await using _ = opened[1]!.queue<number>('squares').work(({ input }) => input ** 2);
+    const squares = client.queue<number, number>('squares');
+    expect(await squares.result((await squares.add(7)).id)).toBe(49);
+    expect((await client.cluster.clusterStatus()).leader).toMatch(/^[abc]$/);
+    await client.cluster.backUp(join(folder, 'backup'));
+  });
+});
+
+it('drains workers before its member stops, and has their results after a restart', async () => {
+  const options = { id: 'lone', members: await addresses('lone'), directory: join(folder, 'lone') };
+  const listeners = process.listenerCount('SIGTERM');
+  const jobs = await openJobs({ ...options, stopOnSignals: true });
+  expect(process.listenerCount('SIGTERM')).toBe(listeners + 1);
+  await jobs.queue('mail').addMany([
+    { input: 1, id: 'first' },
+    { input: 2, id: 'second' },
+  ]);
+  await new Promise((resolve) => jobs.queue('mail').work(() => (resolve(jobs.close()), 'sent')));
+  expect(process.listenerCount('SIGTERM')).toBe(listeners);
+  await using again = await openJobs(options);
+  expect(await again.queue('mail').get('first')).toMatchObject({ state: 'done', result: 'sent' });
+  expect(await again.queue('mail').get('second')).toMatchObject({ state: 'waiting', attempts: 0 });
+});
