@@ -35,6 +35,7 @@ import { raftMutants } from './replication/raft/mutants.js';
 import { nodeMutants } from './replication/raft/node-mutants.js';
 import { resilienceMutants } from './traffic/resilience/mutants.js';
 import { rpcMutants } from './traffic/rpc/mutants.js';
+import { embeddedJobsMutants } from './services/jobs/embedded/mutants.js';
 import { scheduleMutants } from './services/jobs/schedules/mutants.js';
 import { sessionTokenMutants } from './replication/session-token/mutants.js';
 import { stateMutants } from './replication/state/mutants.js';
@@ -68,6 +69,7 @@ export const allMutants: Readonly<Record<string, readonly Mutant[]>> = {
   merge: mergeMutants,
   'session-token': sessionTokenMutants,
   coordination: coordinationMutants,
+  'jobs-embedded': embeddedJobsMutants,
   schedules: scheduleMutants,
   jobs: jobsMutants,
   'jobs-redis': redisJobsMutants,

@@ -4,7 +4,7 @@ import { named, rowAt, tallyOf, TOP_PRIORITY, within, type Readable, type Row } 
 import type { Write } from './write.js';
 
 /** How long the workers whose leases ended while no member led have to come back, in milliseconds: longer than they pause between attempts. */
-export const GRACE_MS = 2500;
+const GRACE_MS = 2500;
 
 /** What a claim goes by. */
 export interface Terms {

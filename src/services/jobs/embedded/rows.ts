@@ -61,7 +61,7 @@ export interface Tally extends Record<JobState, number> {
   finished: number;
 }
 
-export const UNUSED: Readonly<Tally> = {
+const UNUSED: Readonly<Tally> = {
   ...{ waiting: 0, running: 0, done: 0, dead: 0, delayed: 0, schedules: 0 },
   ...{ isPaused: false, keyConcurrency: 1, ready: 0, finished: 0 },
 };

@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { inspect } from '../../../../src/entries/inspect.js';
 import type { MemberJobs } from '../../../../src/entries/jobs/embedded.js';
 import { connectJobs, openJobs } from '../../../../src/entries/jobs/node.js';
 import { jobEngineCases } from '../../../../src/entries/testing.js';
@@ -38,6 +39,7 @@ describe('three members', () => {
     const squares = client.queue<number, number>('squares');
     expect(await squares.result((await squares.add(7)).id)).toBe(49);
     expect((await client.cluster.clusterStatus()).leader).toMatch(/^[abc]$/);
+    await inspect({ member: opened[0]!.member }).close();
     await client.cluster.backUp(join(folder, 'backup'));
   });
 });

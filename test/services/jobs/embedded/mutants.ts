@@ -1,0 +1,44 @@
+import type { Mutant } from '../../../mutants.js';
+
+const conformance = 'test/services/jobs/embedded/conformance.test.ts';
+const state = 'test/services/jobs/embedded/state.test.ts';
+const cluster = 'test/services/jobs/embedded/cluster.test.ts';
+
+/** Bugs by which the embedded engine runs a job out of turn, takes a former worker's word, or fills its memory. */
+export const embeddedJobsMutants: readonly Mutant[] = [
+  {
+    name: 'takes the result of a former worker',
+    suite: conformance,
+    file: 'services/jobs/embedded/state.ts',
+    find: 'row?.claim !== settlement.claim',
+    replace: 'row === undefined',
+  },
+  {
+    name: 'starts a job while another of its key runs',
+    suite: conformance,
+    file: 'services/jobs/embedded/write.ts',
+    find: '(state.started.get(line) ?? 0) <',
+    replace: '(state.started.get(line) ?? 0) <=',
+  },
+  {
+    name: 'keeps the counts of keys that have no jobs',
+    suite: state,
+    file: 'services/jobs/embedded/write.ts',
+    find: 'if (sum === 0) counts.delete(key);',
+    replace: 'if (sum < 0) counts.delete(key);',
+  },
+  {
+    name: 'returns more jobs from a command than a result may have',
+    suite: cluster,
+    file: 'services/jobs/embedded/state.ts',
+    find: 'MOST_RESULT_BYTES = 16_000',
+    replace: 'MOST_RESULT_BYTES = 17_000',
+  },
+  {
+    name: 'gives jobs away as soon as an outage is over',
+    suite: cluster,
+    file: 'services/jobs/embedded/claim.ts',
+    find: 'GRACE_MS = 2500',
+    replace: 'GRACE_MS = 0',
+  },
+];
