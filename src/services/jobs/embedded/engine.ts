@@ -9,6 +9,7 @@ import { receivedJob, type SweepRule } from './read.js';
 import type { JobsState } from './state.js';
 
 type Topic = 'ready' | 'finished';
+type Answer<Name extends Exclude<keyof Seam.JobEngine, 'name' | 'caps'>> = ReturnType<Seam.JobEngine[Name]>;
 
 /** How an engine reaches its state: as a member, as a client, or in memory. */
 export interface JobsAccess {
@@ -39,7 +40,7 @@ export class EmbeddedEngine implements Seam.JobEngine {
     this.#clock = clock;
   }
 
-  add(jobs: readonly Seam.NewJob[], options?: CallOptions) {
+  add(jobs: readonly Seam.NewJob[], options?: CallOptions): Answer<'add'> {
     return this.#call(options, (state) => state.add(jobs));
   }
 
@@ -57,20 +58,20 @@ export class EmbeddedEngine implements Seam.JobEngine {
     });
   }
 
-  settle(queue: string, settlements: readonly Seam.Settlement[], options?: CallOptions) {
+  settle(queue: string, settlements: readonly Seam.Settlement[], options?: CallOptions): Answer<'settle'> {
     return this.#call(options, (state) => state.settle(queue, settlements));
   }
 
-  async get(queue: string, id: string, options?: CallOptions) {
+  async get(queue: string, id: string, options?: CallOptions): Answer<'get'> {
     const sent = await this.#call(options, (state) => state.get(queue, id));
     return sent && receivedJob(sent)[0];
   }
 
-  states(queue: string, ids: readonly string[], options?: CallOptions) {
+  states(queue: string, ids: readonly string[], options?: CallOptions): Answer<'states'> {
     return this.#call(options, (state) => state.states(queue, ids));
   }
 
-  async list(queue: string, page: Parameters<Seam.JobEngine['list']>[1], options?: CallOptions) {
+  async list(queue: string, page: Parameters<Seam.JobEngine['list']>[1], options?: CallOptions): Answer<'list'> {
     for (let { after } = page; ;) {
       const { jobs, next } = await this.#call(options, (state) => state.page(queue, page.state, after, page.limit));
       if (jobs.length > 0 || next === null) return { jobs: jobs.map((sent) => receivedJob(sent)[0]), next };
@@ -78,41 +79,41 @@ export class EmbeddedEngine implements Seam.JobEngine {
     }
   }
 
-  childOutcomes(queue: string, id: string, from: number, options?: CallOptions) {
+  childOutcomes(queue: string, id: string, from: number, options?: CallOptions): Answer<'childOutcomes'> {
     return this.#call(options, (state) => state.childOutcomes(queue, id, from));
   }
 
-  counts(queue: string, options?: CallOptions) {
+  counts(queue: string, options?: CallOptions): Answer<'counts'> {
     return this.#call(options, (state) => state.counts(queue));
   }
 
-  queues(options?: CallOptions) {
+  queues(options?: CallOptions): Answer<'queues'> {
     return this.#call(options, (state) => state.queues());
   }
 
-  setPaused(queue: string, isPaused: boolean, options?: CallOptions) {
+  setPaused(queue: string, isPaused: boolean, options?: CallOptions): Answer<'setPaused'> {
     return this.#call(options, (state) => state.setPaused(queue, isPaused));
   }
 
-  retry(queue: string, ids: readonly string[], options?: CallOptions) {
+  retry(queue: string, ids: readonly string[], options?: CallOptions): Answer<'retry'> {
     return this.#call(options, (state) => state.retry(queue, ids));
   }
 
-  remove(queue: string, ids: readonly string[], options?: CallOptions) {
+  remove(queue: string, ids: readonly string[], options?: CallOptions): Answer<'remove'> {
     return this.#call(options, (state) => state.remove(queue, ids));
   }
 
-  sweep(queue: string, rule: SweepRule, options?: CallOptions) {
+  sweep(queue: string, rule: SweepRule, options?: CallOptions): Answer<'sweep'> {
     return this.#call(options, async (state) =>
       (await state.hasOutdated(queue, rule)) ? state.sweep(queue, rule) : 0,
     );
   }
 
-  schedules(queue: string, name: string | null, options?: CallOptions) {
+  schedules(queue: string, name: string | null, options?: CallOptions): Answer<'schedules'> {
     return this.#call(options, (state) => state.schedules(queue, name));
   }
 
-  changeSchedule(queue: string, change: Seam.ScheduleChange, options?: CallOptions) {
+  changeSchedule(queue: string, change: Seam.ScheduleChange, options?: CallOptions): Answer<'changeSchedule'> {
     return this.#call(options, (state) => state.changeSchedule(queue, change));
   }
 

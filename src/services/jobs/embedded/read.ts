@@ -1,4 +1,11 @@
-import { MAX_ANSWER_BYTES, type ChildOutcome, type JobCounts, type JobState, type StoredJob } from '../engine.js';
+import {
+  MAX_ANSWER_BYTES,
+  type ChildOutcome,
+  type JobCounts,
+  type JobPage,
+  type JobState,
+  type StoredJob,
+} from '../engine.js';
 import {
   digits,
   firstRow,
@@ -54,7 +61,7 @@ export function bytesOf(values: readonly (number | Text)[]): number {
 }
 
 function utf8Length(text: string): number {
-  return /[^\0-\x7f]/.test(text) ? new TextEncoder().encode(text).length : text.length; // eslint-disable-line no-control-regex -- ASCII
+  return /[^\0-\x7f]/.test(text) ? new TextEncoder().encode(text).length : text.length;
 }
 
 /** The first ready job of each priority, from one downwards. It may be due later. */
@@ -78,7 +85,7 @@ export function countsOf(state: Readable, queue: string): JobCounts {
 }
 
 /** A page of jobs. It may be empty and have a next one, when the jobs that it looked at were in other states. */
-export function pageOf(state: Readable, queue: string, wanted: JobState, after: Text, limit: number) {
+export function pageOf(state: Readable, queue: string, wanted: JobState, after: Text, limit: number): JobPage<SentJob> {
   const jobs: SentJob[] = [];
   let [bytes, scanned, next] = [0, 0, after];
   for (const [place, number] of tallyOf(state, queue)[wanted] === 0 ? [] : candidates(state, queue, wanted, after)) {

@@ -153,7 +153,11 @@ export function rowOf(state: Readable, queue: string, id: string): Row | undefin
 }
 
 /** The row that is first in a range of an index. */
-export function firstRow(state: Readable, index: OrderedMapReader<string, number>, range: Range<string>) {
+export function firstRow(
+  state: Readable,
+  index: OrderedMapReader<string, number>,
+  range: Range<string>,
+): Row | undefined {
   for (const [, number] of index.entries(range)) return rowAt(state, number);
   return undefined;
 }

@@ -32,7 +32,7 @@ const MAX_BYTES = 2 * 1024 ** 3;
 const MOST_RESULT_BYTES = 16_000;
 
 /** What a claim returns: its jobs, or only their numbers if they are too large for a result. */
-export type ClaimResult = { readonly nextInMs: number | null } & (
+type ClaimResult = { readonly nextInMs: number | null } & (
   { readonly jobs: readonly SentJob[] } | { readonly numbers: readonly number[] }
 );
 
@@ -40,6 +40,7 @@ export type ClaimResult = { readonly nextInMs: number | null } & (
 export type JobsState = ReturnType<typeof jobsState>;
 
 /** Defines the state. @throws InvalidOptionError */
+// eslint-disable-next-line @typescript-eslint/explicit-module-boundary-types -- it is inferred from the functions
 export function jobsState({ maxBytes = MAX_BYTES, ledForMs = () => Infinity }: Settings = {}) {
   checkNumber('maxBytes', maxBytes, { min: 1, max: MAX_BYTES });
   const termsOf = ({ context }: Readable, queue: string, limits: JobLimits): Terms => {

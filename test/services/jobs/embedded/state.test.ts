@@ -3,6 +3,7 @@ import { nextRandom, seedRandom } from '../../../../src/base/core/random.js';
 import type { JobEngine, JobLimits, Settlement } from '../../../../src/entries/jobs.js';
 import { memoryJobs } from '../../../../src/entries/jobs/embedded.js';
 import { VirtualClock } from '../../../../src/entries/testing.js';
+import type { KeyOrderedMap } from '../../../../src/replication/state/collections/ordered-map.js';
 import { isEmpty } from '../../../../src/replication/state/store.js';
 import { EmbeddedEngine } from '../../../../src/services/jobs/embedded/engine.js';
 import { MemoryAccess } from '../../../../src/services/jobs/embedded/memory.js';
@@ -83,7 +84,7 @@ it.each([
     const { engine, clock, store } = open();
     await engine.add([...newJobs(count, more), newJob('last')]);
     clock.advance(10);
-    const get = vi.spyOn(store.collection('rows', 'orderedMap') as never as Map<number, string>, 'get');
+    const get = vi.spyOn(store.collection('rows', 'orderedMap') as KeyOrderedMap<number, string>, 'get');
     expect((await engine.claim('q', claimOf('c', { maxJobs: 5 }))).jobs).not.toEqual([]);
     return get.mock.calls.length;
   };
