@@ -1,15 +1,14 @@
-import { setImmediate } from 'node:timers/promises';
 import { onTestFinished } from 'vitest';
 import { Jobs, type Queue } from '../../src/entries/jobs.js';
 import { VirtualClock } from '../../src/entries/testing.js';
 import { ModelEngine } from '../services/jobs/model-engine.js';
 
-/** Lets chains of promises of any length come to rest, before the time passes and after. */
+/** Lets long chains of promises come to rest, before the time passes and after. */
 class PatientClock extends VirtualClock {
   override async run(ms: number): Promise<void> {
-    await setImmediate();
+    await new Promise(setImmediate);
     await super.run(ms);
-    await setImmediate();
+    await new Promise(setImmediate);
   }
 }
 

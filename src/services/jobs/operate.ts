@@ -1,6 +1,6 @@
 import { QuorateError } from '../../base/core/errors.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
-import { MAX_BATCH, type JobCounts, type JobEngine } from './engine.js';
+import { MAX_BATCH, type JobCounts, type JobEngine, type JobPage } from './engine.js';
 import type { Jobs } from './jobs.js';
 import type { Queue } from './queue.js';
 import type { ScheduleInfo } from './schedules/record.js';
@@ -76,9 +76,9 @@ export async function retryDead(queue: Queue, options?: CallOptions): Promise<nu
   const ids: string[] = [];
   let after: string | null = null;
   do {
-    const page = await queue.list('dead', { ...options, after, limit: MAX_BATCH });
+    const page: JobPage<{ readonly id: string }> = await queue.list('dead', { ...options, after, limit: MAX_BATCH });
     ids.push(...page.jobs.map(({ id }) => id));
-    after = page.next as string | null;
+    after = page.next;
   } while (after !== null);
   return queue.retry(ids.reverse(), options);
 }

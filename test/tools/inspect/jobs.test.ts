@@ -14,6 +14,12 @@ import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
 import { Queues } from '../queues.js';
 import { ask, bearer, command, TOKEN } from './ask.js';
 
+interface Shown {
+  readonly kind: string;
+  readonly status: JobsView;
+  readonly verdict: object;
+}
+
 class Inspected extends Queues {
   readonly inspection: Inspection;
 
@@ -23,8 +29,8 @@ class Inspected extends Queues {
     onTestFinished(() => this.inspection.close());
   }
 
-  async look(): Promise<{ kind: string; status: JobsView; verdict: object }> {
-    return (await this.within(450, ask(this.inspection, '/status'))).json.parts.jobs;
+  async look(): Promise<Shown> {
+    return (await this.within(450, ask(this.inspection, '/status'))).json.parts.jobs as Shown;
   }
 }
 

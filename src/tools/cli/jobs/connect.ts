@@ -17,6 +17,9 @@ import type { JobsPlace } from './arguments.js';
 /** Several elections, and less than the patience of a person. */
 const OPTIONS = { timeoutMs: 10_000 };
 
+/** Shorter, so that the error says why the members do not answer. */
+const CALL_MS = 4000;
+
 /** Opens the queues that a call names, for one command. @throws UsageError */
 export async function withJobs(at: JobsPlace, use: (jobs: Jobs) => Promise<void>): Promise<void> {
   if (!('database' in at)) {
@@ -44,7 +47,7 @@ async function requireTables(database: Database, prefix: string): Promise<void> 
 }
 
 async function connect(choice: StoreChoice): Promise<Jobs> {
-  if (choice.url === null) return connectJobs({ ...(await connectionOf(choice)), ...OPTIONS });
+  if (choice.url === null) return connectJobs({ ...(await connectionOf(choice)), ...OPTIONS, callTimeoutMs: CALL_MS });
   if (!/^rediss?(\+sentinel|\+cluster)?:/.test(choice.url))
     throw wrong('--store and QUORATE_STORE must name Redis for jobs, such as redis://HOST; for SQL use --database URL');
   const url = await readStoreUrl(choice.url, ['prefix']);
