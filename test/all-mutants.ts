@@ -37,6 +37,7 @@ import { resilienceMutants } from './traffic/resilience/mutants.js';
 import { rpcMutants } from './traffic/rpc/mutants.js';
 import { embeddedJobsMutants } from './services/jobs/embedded/mutants.js';
 import { scheduleMutants } from './services/jobs/schedules/mutants.js';
+import { sqlJobsMutants } from './services/jobs/sql/mutants.js';
 import { sessionTokenMutants } from './replication/session-token/mutants.js';
 import { stateMutants } from './replication/state/mutants.js';
 import { updateMutants } from './replication/state/update-mutants.js';
@@ -94,6 +95,7 @@ export const allMutants: Readonly<Record<string, readonly Mutant[]>> = {
   'merge-ranges': rangesMutants,
   codec: codecMutants,
   sql: sqlMutants,
+  'jobs-sql': sqlJobsMutants,
   storage: storageMutants,
   testing: testingMutants,
   messages: messagesMutants,

@@ -94,9 +94,9 @@ export async function createMissing(database: Database, schema: readonly string[
   await retryTemporary({ ...RETRIES, clock, random: systemRandom }, () => database.connection(attempt), isRace);
 }
 
-/** Whether a table is there. It cannot fail a transaction, as a query of a missing table would. */
+/** Whether a table is there. It does not end a transaction of PostgreSQL, nor begin the snapshot of one in MySQL. */
 export function hasTable(dialect: SqlDialect, query: Query, table: string): Promise<boolean> {
-  return isThere(dialect, query, { kind: 'table', table, text: '' });
+  return isThere(dialect, query, { kind: dialect === 'postgres' ? 'table' : 'column', table, name: '1', text: '' });
 }
 
 function partOf(text: string): Part {

@@ -115,7 +115,8 @@ async function insert(session: Session, additions: readonly Addition[], now: num
   const rows = additions.map((addition) => rowOf(addition, now));
   if (session.dialect === 'postgres')
     return new Set((await insertInPostgres(session, rows, isForeign)).map((row) => textOf(row['path'])));
-  const inserted = await insertNew(session, rows);
+  const inserted = session.dialect === 'mysql' ? await reserve(session, rows) : rows;
+  await session.insert('jobs', inserted);
   const queues = new Map(inserted.map(({ line, queue }) => [line, queue]));
   queues.delete(null);
   await session.insert(
@@ -130,16 +131,17 @@ async function insert(session: Session, additions: readonly Addition[], now: num
   return new Set(inserted.map(({ path }) => path as string));
 }
 
-/** In MySQL another transaction may have added an id meanwhile. That fails only the statement. */
-async function insertNew(session: Session, rows: readonly Columns[]): Promise<readonly Columns[]> {
+/** Takes the ids of jobs in MySQL, and gives those that got theirs. Another transaction may have been faster, which fails only the statement. */
+async function reserve(session: Session, rows: readonly Columns[]): Promise<readonly Columns[]> {
   try {
-    await session.run`${session.insertion('jobs', rows)}`;
+    const ids = rows.map(({ path }) => ({ path }));
+    await session.run`${session.insertion('ids', ids)}`;
     return rows;
   } catch (error) {
     if (faultOf(error) !== 'duplicate') throw error;
     if (rows.length === 1) return [];
     const half = rows.length >> 1;
-    return [...(await insertNew(session, rows.slice(0, half))), ...(await insertNew(session, rows.slice(half)))];
+    return [...(await reserve(session, rows.slice(0, half))), ...(await reserve(session, rows.slice(half)))];
   }
 }
 
@@ -163,11 +165,7 @@ async function completeFamilies(session: Session, additions: readonly Addition[]
   );
   const orphans = children.filter(({ root }) => !inserted.has(root));
   const found = await session.find(orphans.map(({ path }) => path));
-  await session.delete(
-    'jobs',
-    'seq',
-    Array.from(found.values(), ({ seq }) => seq),
-  );
+  await session.erase([...found.values()]);
   await resize(
     session,
     orphans.map(({ job }) => job.queue),

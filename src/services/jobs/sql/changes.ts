@@ -116,7 +116,7 @@ export async function retry(session: Session, queue: string, ids: readonly strin
       ' ',
     );
     return sql`INSERT INTO ${session.table('jobs')} (path, ${KEPT})
-      SELECT substr(path, 2), ${KEPT} FROM ${session.table('jobs', 'PRIMARY')} WHERE seq IN (${part}) ORDER BY CASE seq ${order} END`;
+      SELECT substr(path, 2), ${KEPT} ${session.from('jobs', 'seq', part)} ORDER BY CASE seq ${order} END`;
   });
   await session.delete('jobs', 'seq', seqs);
   await session.insert(
@@ -144,21 +144,8 @@ export async function remove(session: Session, queue: string, ids: readonly stri
     open.map((entry) => ({ entry, state: 'removed' })),
     await timeOf(session),
   );
-  await erase(session, [...found.values()]);
+  await session.erase([...found.values()]);
   return { answers: ids.map((id) => found.has(within(queue, id))), parentQueues };
-}
-
-async function erase(session: Session, entries: readonly Entry[]): Promise<void> {
-  await session.delete(
-    'jobs',
-    'seq',
-    entries.map(({ seq }) => seq),
-  );
-  await session.delete(
-    'children',
-    'family',
-    entries.flatMap(({ family }) => family ?? []),
-  );
 }
 
 /** A query for finished jobs, the newest first. */
@@ -182,7 +169,7 @@ export async function sweep(session: Session, queue: string, rule: Parameters<Jo
   }
   const isOld = sql`AND tier = 0 AND moment <= ${last.moment} AND (moment < ${last.moment} OR seq <= ${last.seq})`;
   const old = await session.entries(session.first(MAX_BATCH, session.inStage(ENTRY, queue, stage, isOld), 'skip'));
-  await erase(session, old);
+  await session.erase(old);
   return old.length;
 }
 

@@ -42,7 +42,7 @@ export async function claimInPostgres(session: Session, queue: string, claim: Cl
   const { now } = session;
   const firstIn = (stage: number): Sql => sql`(${session.first(1, session.inStage(raw('moment'), queue, stage))})`;
   const ready = session.inStage(
-    sql`seq, line, tier, moment, ${bytesOf('postgres')}`,
+    sql`ctid AS address, seq, line, tier, moment, ${bytesOf('postgres')}`,
     queue,
     READY,
     raw('AND (SELECT is_open AND is_plain FROM seen)'),
@@ -57,12 +57,13 @@ export async function claimInPostgres(session: Session, queue: string, claim: Cl
     started AS (
       UPDATE ${session.table('jobs')} SET stage = ${RUNNING}, tier = 0, moment = ${now} + ${Math.ceil(claim.ttlMs)}, standing = ${STARTED},
         claim = ${claim.id}, attempts = attempts + 1, token = token + 1
-      WHERE seq = ANY (ARRAY(SELECT seq FROM picked WHERE bytes_before <= ${MAX_ANSWER_BYTES}))
+      WHERE ctid = ANY (ARRAY(SELECT address FROM picked WHERE bytes_before <= ${MAX_ANSWER_BYTES}))
         AND NOT EXISTS (SELECT FROM picked WHERE line IS NOT NULL)
       RETURNING ${JOB})
     SELECT json_build_object('isOpen', is_open, 'waitMs', wait_ms,
       'isPlain', is_plain AND NOT EXISTS (SELECT FROM picked WHERE line IS NOT NULL),
-      'ready', (SELECT count(*) FROM (${session.first(claim.maxJobs + 1, session.inStage(raw('1'), queue, READY))}) waiting),
+      'hasMore', (SELECT count(*) FROM started) = ${claim.maxJobs} OR (SELECT count(*) FROM started) <
+        (SELECT count(*) FROM (${session.first(claim.maxJobs, session.inStage(raw('1'), queue, READY))}) waiting),
       'order', ARRAY(SELECT seq FROM picked ORDER BY tier, moment, seq),
       'rows', (SELECT json_agg(started) FROM started))::text AS answer FROM seen`;
   const answer = JSON.parse(textOf(row!['answer'])) as Answer;
@@ -70,7 +71,7 @@ export async function claimInPostgres(session: Session, queue: string, claim: Cl
   if (!answer.isPlain) return undefined;
   const started = new Map(answer.rows?.map((job) => [job['seq'], { ...jobOf(queue, job), wasLost: false }]));
   const jobs = answer.order.flatMap((seq) => started.get(seq) ?? []);
-  if (answer.ready > jobs.length) return { jobs, nextInMs: jobs.length > 0 ? 0 : LOCKED_MS };
+  if (answer.hasMore) return { jobs, nextInMs: jobs.length > 0 ? 0 : LOCKED_MS };
   return { jobs, nextInMs: jobs.length > 0 ? Math.min(answer.waitMs ?? Infinity, claim.ttlMs) : answer.waitMs };
 }
 
@@ -79,8 +80,8 @@ interface Answer {
   readonly isPlain: boolean;
   /** Until the first delay or lease ends. */
   readonly waitMs: number | null;
-  /** How many jobs were ready, up to one more than were asked for. */
-  readonly ready: number;
+  /** Whether ready jobs may be left. */
+  readonly hasMore: boolean;
   readonly order: readonly number[];
   readonly rows: readonly Row[] | null;
 }

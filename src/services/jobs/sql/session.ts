@@ -35,7 +35,7 @@ export class Session {
   }
 
   /** A table. MySQL is told the index: a scan would wait for each row that an open transaction has added. */
-  table(name: Table, index?: 'PRIMARY' | 'path' | 'by_order' | 'by_line'): Sql {
+  table(name: Table, index?: 'PRIMARY' | 'by_path' | 'by_order' | 'by_line'): Sql {
     return raw(`${this.prefix}_${name}${index && this.dialect === 'mysql' ? ` FORCE INDEX (${index})` : ''}`);
   }
 
@@ -80,20 +80,20 @@ export class Session {
   async find(paths: readonly string[], locking?: Locking): Promise<Map<string, Entry>> {
     const isLockedAtOnce = this.dialect !== 'mysql' || locking === undefined;
     const rows = await this.each(paths, (part) => {
-      const found = sql`SELECT ${ENTRY} FROM ${this.table('jobs', 'path')} WHERE path IN (${part})`;
+      const found = sql`SELECT ${ENTRY} FROM ${this.table('jobs', 'by_path')} WHERE path IN (${part})`;
       return isLockedAtOnce && locking ? sql`${found} ORDER BY path ${this.lock(locking)}` : found;
     });
-    // In MySQL, an add of the same id locks the index of the paths until its transaction ends.
+    // MySQL would lock the next path too, which an open transaction may have added.
     const entries = isLockedAtOnce ? rows : await this.reread(rows.map(entryOf), ENTRY, locking);
     return new Map(entries.map(entryOf).map((entry) => [entry.path, entry]));
   }
 
   /** Columns of those jobs that are still there, in their order. */
   async reread(entries: readonly Entry[], columns = JOB, locking?: Locking): Promise<Row[]> {
+    const seqs = entries.map(({ seq }) => seq);
     const rows = await this.each(
-      entries.map(({ seq }) => seq),
-      (part) =>
-        sql`SELECT ${columns} FROM ${this.table('jobs', 'PRIMARY')} WHERE seq IN (${part}) ${this.lock(locking)}`,
+      seqs,
+      (part) => sql`SELECT ${columns} ${this.from('jobs', 'seq', part)} ${this.lock(locking)}`,
     );
     const bySeq = new Map(rows.map((row) => [Number(row['seq']), row]));
     return entries.filter(({ seq }) => bySeq.has(seq)).map(({ seq }) => bySeq.get(seq)!);
@@ -136,11 +136,26 @@ export class Session {
   /** Deletes rows by the first column of their primary key. */
   async delete(table: Table, column: string, keys: readonly Value[], condition = NOTHING): Promise<void> {
     const target = this.dialect === 'mysql' ? this.table(table) : NOTHING;
-    await this.each(
-      keys,
-      (part) =>
-        sql`DELETE ${target} FROM ${this.table(table, 'PRIMARY')} WHERE ${raw(column)} IN (${part}) ${condition}`,
+    await this.each(keys, (part) => sql`DELETE ${target} ${this.from(table, column, part)} ${condition}`);
+  }
+
+  /** Deletes jobs, with the outcomes of their children. */
+  async erase(entries: readonly Entry[]): Promise<void> {
+    const [seqs, paths] = [entries.map(({ seq }) => seq), entries.map(({ path }) => path)];
+    const families = entries.flatMap(({ family }) => family ?? []);
+    await this.delete('jobs', 'seq', seqs);
+    await this.delete('children', 'family', families);
+    if (this.dialect === 'mysql') await this.delete('ids', 'path', paths);
+  }
+
+  /** Finds rows by the first column of their primary key. For `IN`, MySQL reads a small table whole, and waits for each of its rows. */
+  from(table: Table, column: string, keys: readonly Value[]): Sql {
+    if (this.dialect !== 'mysql') return sql`FROM ${this.table(table)} WHERE ${raw(column)} IN (${keys})`;
+    const given = joined(
+      keys.map((key) => sql`SELECT ${key} AS wanted`),
+      ' UNION ALL ',
     );
+    return sql`FROM (${given}) given STRAIGHT_JOIN ${this.table(table, 'PRIMARY')} WHERE ${raw(column)} = wanted`;
   }
 
   /** Takes the lock of a queue until the transaction ends, and says whether it has it. No transaction of a user ever holds it. */

@@ -136,7 +136,7 @@ export class SqlEngine implements Seam.JobEngine {
       );
       for (const [at, { id }] of rest.entries()) if (answers[at]) held.add(id);
     }
-    if (settlements.some(({ type }) => type !== 'renew')) this.#announceEnds(queue);
+    if (settlements.some(({ type }) => type !== 'renew')) this.#wakes.announce(`ready ${queue}`, `finished ${queue}`);
     return settlements.map(({ id }) => held.has(id));
   }
 
@@ -148,7 +148,7 @@ export class SqlEngine implements Seam.JobEngine {
 
   async remove(queue: string, ids: readonly string[], { signal }: CallOptions = {}): Answer<'remove'> {
     const answers = await this.#change(signal, (session) => remove(session, queue, ids));
-    this.#announceEnds(queue);
+    this.#wakes.announce(`ready ${queue}`, `finished ${queue}`);
     return answers;
   }
 
@@ -159,11 +159,6 @@ export class SqlEngine implements Seam.JobEngine {
       this.#wakes.announce(`ready ${queue}`);
     }
     return answers;
-  }
-
-  #announceEnds(queue: string): void {
-    this.#wakes.announce(`ready ${queue}`);
-    this.#wakes.announce(`finished ${queue}`);
   }
 
   async sweep(

@@ -71,7 +71,7 @@ const NAME: Readonly<Record<SqlDialect, string>> = {
   sqlite: 'text',
 };
 
-const TABLES = ['queues', 'schedules', 'rates', 'sizes', 'notes', 'children', 'jobs'] as const;
+const TABLES = ['queues', 'schedules', 'rates', 'sizes', 'notes', 'children', 'ids', 'jobs'] as const;
 export type Table = (typeof TABLES)[number];
 
 function columnsOf(dialect: SqlDialect): Readonly<Record<Table, string>> {
@@ -88,10 +88,12 @@ function columnsOf(dialect: SqlDialect): Readonly<Record<Table, string>> {
     // Keys (`line`) and parents (`path`) that need a look. Writers only insert.
     notes: `${seq}, ${queue}, line ${name}, path ${name}, moment bigint NOT NULL`,
     children: `family ${name} NOT NULL, place integer NOT NULL, state varchar(7), outcome ${text}, PRIMARY KEY (family, place)`,
+    // Only in MySQL, where a unique index that is not the primary key would also lock the neighbours of an id.
+    ids: `path ${name} NOT NULL PRIMARY KEY`,
     jobs: `${seq}, added_at bigint NOT NULL, moment bigint NOT NULL, run_at bigint, finished_at bigint,
       attempts integer NOT NULL DEFAULT 0, token integer NOT NULL DEFAULT 0, children integer NOT NULL, tier integer NOT NULL,
       stage smallint NOT NULL, standing smallint NOT NULL DEFAULT ${LATER}, priority smallint NOT NULL,
-      ${queue}, path ${name} NOT NULL UNIQUE, job_key ${name}, line ${name}, claim ${name}, family ${name}, parent ${text},
+      ${queue}, path ${name} NOT NULL ${dialect === 'mysql' ? ', INDEX by_path (path)' : 'UNIQUE'}, job_key ${name}, line ${name}, claim ${name}, family ${name}, parent ${text},
       input ${text} NOT NULL, meta ${text} NOT NULL, progress ${text}, checkpoint ${text}, outcome ${text}`,
   };
 }
@@ -110,7 +112,7 @@ const VACUUM = ' WITH (autovacuum_vacuum_scale_factor = 0.02)';
 /** The statements that create the tables. That of the jobs comes last. */
 export function schemaOf(dialect: SqlDialect, prefix: string): readonly string[] {
   const columns = columnsOf(dialect);
-  return TABLES.flatMap((table) => {
+  return TABLES.filter((table) => table !== 'ids' || dialect === 'mysql').flatMap((table) => {
     const name = `${prefix}_${table}`;
     const indexes = INDEXES.filter(([of]) => of === table);
     const create = `CREATE TABLE IF NOT EXISTS ${name} (${columns[table].replace(/\s+/g, ' ')}`;

@@ -17,7 +17,7 @@ const POLL_MS = 250;
 /** The time between two tests of the channel. */
 const TEST_MS = 5000;
 /** The pause after a send, in which further messages are joined. */
-const SEND_MS = 5;
+const SEND_MS = 20;
 
 /**
  * Wakes the watchers of this process at once, and those of others by a channel. A channel can fail in silence, as behind a pooler, so it
@@ -31,6 +31,7 @@ export class Wakes {
   #sending: Promise<void> | undefined;
   /** Aborts when the last watcher has gone. */
   #watching = new AbortController();
+  readonly #closed = new AbortController();
   #isHeard = false;
 
   constructor(clock: Clock, channel: Channel | undefined) {
@@ -57,10 +58,10 @@ export class Wakes {
   }
 
   /** Wakes them in all processes. Commits that notify wait for each other, so this follows the commit. */
-  announce(message: string): void {
-    this.wake(message);
+  announce(...messages: readonly string[]): void {
+    for (const message of messages) this.wake(message);
     if (this.#channel === undefined) return;
-    this.#unsent.add(message);
+    for (const message of messages) this.#unsent.add(message);
     this.#sending ??= this.#send(this.#channel);
   }
 
@@ -68,6 +69,7 @@ export class Wakes {
   async close(): Promise<void> {
     this.#watchers.clear();
     this.#watching.abort();
+    this.#closed.abort();
     await this.#sending;
   }
 
@@ -76,7 +78,7 @@ export class Wakes {
       const messages = [...this.#unsent];
       this.#unsent.clear();
       await channel.send(messages).catch(() => {}); // workers also poll, and report a database that is away
-      if (this.#unsent.size > 0) await pauseInBackground(this.#clock, SEND_MS);
+      await pauseInBackground(this.#clock, SEND_MS, this.#closed.signal);
     }
     this.#sending = undefined;
   }

@@ -1,0 +1,50 @@
+import { onTestFinished } from 'vitest';
+import { systemClock } from '../../../../src/entries/core.js';
+import { sqlJobs } from '../../../../src/entries/jobs/sql.js';
+import { Database, type Query } from '../../../../src/entries/sql.js';
+import { deferred } from '../../../../src/base/waiting/index.js';
+import { JobBench } from '../../../../src/tools/testing/conformance/job-bench.js';
+
+let benches = 0;
+
+/** Two engines and a new queue, until the test ends. */
+export async function benchOn(database: Database, other = database, prefix = 'quorate_jobs'): Promise<JobBench> {
+  const [first, second] = [sqlJobs({ database, prefix }), sqlJobs({ database: other, prefix })];
+  onTestFinished(async () => void (await Promise.all([first.close(), second.close()])));
+  await first.createTables();
+  return new JobBench(first.engine, second.engine, `queue${benches++}`, { clock: systemClock, patienceMs: 20_000 });
+}
+
+/** A transaction that stays open until it is ended. */
+export async function begin(database: Database) {
+  const [opened, ending] = [deferred<Query>(), deferred()];
+  const ended = database.transaction((query) => (opened.resolve(query), ending.promise));
+  return {
+    query: await opened.promise,
+    commit: () => (ending.resolve(), ended),
+    rollBack: () => (ending.reject(new Error('rolled back')), ended.catch(() => {})),
+  };
+}
+
+/** The same database, with a function that stands before each statement. */
+export function intercepted(
+  database: Database,
+  run: (text: string, send: () => Promise<unknown>) => unknown,
+): Database {
+  return new Database({
+    dialect: database.dialect,
+    async connect() {
+      const [opened, released] = [deferred<Query>(), deferred<boolean>()];
+      const lent = database.connection(async (query, discard) => {
+        opened.resolve(query);
+        if (await released.promise) discard();
+      });
+      lent.catch(opened.reject);
+      const query = await opened.promise;
+      return {
+        query: (text, values) => run(text, () => query(text, values)),
+        release: (isBroken) => (released.resolve(isBroken), lent.catch(() => {})),
+      };
+    },
+  });
+}

@@ -1,0 +1,43 @@
+import type { Mutant } from '../../../mutants.js';
+
+const suite = 'test/services/jobs/sql/sqlite.test.ts';
+const folder = 'services/jobs/sql';
+
+/** Bugs of queues in tables. */
+export const sqlJobsMutants: readonly Mutant[] = [
+  {
+    name: 'a job that a higher limit of its key has freed starts under a lower one',
+    suite,
+    file: `${folder}/claim.ts`,
+    find: 'front !== undefined && front.started >= keyConcurrency',
+    replace: 'false',
+  },
+  {
+    name: 'the end of a job leaves no note for its key',
+    suite,
+    file: `${folder}/changes.ts`,
+    find: 'if (line !== null) notes.set(',
+    replace: 'if (false) notes.set(',
+  },
+  {
+    name: 'workers are woken before the transaction has committed',
+    suite,
+    file: `${folder}/sql-engine.ts`,
+    find: 'afterCommit(query, () => this.#wakeFor(jobs));',
+    replace: 'this.#wakeFor(jobs);',
+  },
+  {
+    name: 'the sizes of a queue are lost when they are joined',
+    suite,
+    file: `${folder}/changes.ts`,
+    find: "await session.insert('sizes', [{ queue, amount }]);",
+    replace: '',
+  },
+  {
+    name: 'a commit without an answer counts as failed',
+    suite,
+    file: `${folder}/access.ts`,
+    find: "'commit-unknown')) return passing('unknown')",
+    replace: "'commit-unknown')) return passing('failed')",
+  },
+];

@@ -1,0 +1,104 @@
+import pg from 'pg';
+import postgres from 'postgres';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { connectPostgresJobs, sqlJobs } from '../../../../src/entries/jobs/sql.js';
+import { postgresDatabase } from '../../../../src/entries/sql.js';
+import { VirtualClock } from '../../../../src/entries/testing.js';
+import { isInstalled } from '../../../engines/installed.js';
+import { administer, postgresUrl, startPostgres, type PostgresServer } from '../../../engines/postgres.js';
+import { until } from '../../../engines/until.js';
+import { begin, benchOn } from './bench.js';
+
+describe.runIf(isInstalled('postgres'))('jobs on PostgreSQL', () => {
+  let server: PostgresServer;
+  beforeAll(async () => void (server = await startPostgres()));
+  afterAll(() => server.stop());
+
+  function open(driver: string, max: number, settings = {}, user?: string) {
+    const url = postgresUrl(server.port, user);
+    const pool =
+      driver === 'pg' ? new pg.Pool({ connectionString: url, max }) : postgres(url, { max, onnotice: () => {} });
+    onTestFinished(() => pool.end());
+    return postgresDatabase(pool, settings);
+  }
+
+  it.each(['pg', 'postgres'])(
+    'wakes by NOTIFY with a pool of one of %s, also after its connection ended',
+    async (driver) => {
+      const clock = new VirtualClock(); // so nothing polls
+      const bench = await benchOn(open(driver, 1), open(driver, 1, { clock }));
+      const listeners = "FROM pg_stat_activity WHERE query ILIKE 'listen%'";
+      let wakes = 0;
+      expect(bench.other.caps.wakes).toBe(true);
+      bench.other.watch(bench.queue, 'ready', () => wakes++);
+      for (const id of ['a', 'b']) {
+        await until(
+          async () => (await clock.advance(100), (await administer(server.port, `SELECT ${listeners}`)).length === 1),
+        );
+        wakes = 0;
+        await bench.add(id);
+        await until(async () => wakes > 0);
+        await administer(server.port, `SELECT pg_terminate_backend(pid, 10000) ${listeners}`);
+      }
+    },
+  );
+
+  it('lets two serializable transactions add to one key', async () => {
+    const database = open('pg', 4);
+    const bench = await benchOn(database);
+    const both = [await begin(database), await begin(database)];
+    for (const { query } of both) await query('SET TRANSACTION ISOLATION LEVEL SERIALIZABLE');
+    for (const [at, { query }] of [...both, ...both].entries())
+      await bench.engine.add(bench.jobs({ id: `${at}`, key: 'k' }), { query });
+    for (const { commit } of both) await commit();
+    expect(await bench.engine.counts(bench.queue)).toMatchObject({ waiting: 4 });
+  });
+
+  it('gives way to a transaction that adds the same ids in another order', async () => {
+    const database = open('pg', 4, { maxRetries: 0 });
+    const bench = await benchOn(database);
+    const { query, commit } = await begin(database);
+    await bench.engine.add(bench.jobs('a'), { query });
+    const adding = bench.add('b', 'a').catch((error: unknown) => error);
+    await until(
+      async () =>
+        (await administer(server.port, "SELECT FROM pg_stat_activity WHERE query LIKE 'WITH added%'")).length > 1,
+    );
+    await bench.engine.add(bench.jobs('b'), { query });
+    await commit();
+    expect(await adding).not.toMatchObject({ cause: { code: '40P01' } });
+  });
+
+  it('works in a schema with the rights to rows alone', async () => {
+    const prefix = 'work.jobs';
+    const { schema } = sqlJobs({ database: open('pg', 1), prefix });
+    const grants = [
+      'GRANT USAGE ON SCHEMA work TO few',
+      'GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA work TO few',
+    ];
+    await administer(server.port, 'CREATE USER few', 'CREATE SCHEMA work', ...schema, ...grants);
+    const jobs = await connectPostgresJobs({ url: postgresUrl(server.port, 'few'), prefix });
+    onTestFinished(() => jobs.close());
+    const queue = jobs.queue('q', { limits: { rate: { limit: 9, windowMs: 9 } } });
+    queue.work(() => 'done');
+    expect(await queue.result((await queue.add(1, { key: 'k' })).id)).toBe('done');
+  });
+
+  it('says what is wrong with a url', async () => {
+    const connect = (url: string) => connectPostgresJobs({ url });
+    await expect(connect(postgresUrl(server.port, 'nobody'))).rejects.toMatchObject({ code: 'unauthorized' });
+    await expect(connect(`${postgresUrl(server.port)}x`)).rejects.toMatchObject({ code: 'wrong-server' });
+    await expect(connect('mysql://127.0.0.1')).rejects.toMatchObject({ code: 'invalid-option' });
+  });
+
+  it('goes on by url after a crash of the server', async () => {
+    const jobs = await connectPostgresJobs({ url: postgresUrl(server.port), onError: () => {} });
+    onTestFinished(() => jobs.close());
+    const queue = jobs.queue<string>('crash');
+    queue.work(({ input }) => input);
+    await queue.add('before', { id: 'a', delayMs: 200 });
+    await server.restart();
+    await queue.add('after', { id: 'b' });
+    expect([await queue.result('a'), await queue.result('b')]).toEqual(['before', 'after']);
+  });
+});

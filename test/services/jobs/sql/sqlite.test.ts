@@ -1,0 +1,102 @@
+import Sqlite from 'libsql';
+import { describe, expect, it, vi } from 'vitest';
+import { sqlJobs } from '../../../../src/entries/jobs/sql.js';
+import { sqliteDatabase } from '../../../../src/entries/sql.js';
+import { until } from '../../../engines/until.js';
+import { begin, benchOn, intercepted } from './bench.js';
+
+const inMemory = () => sqliteDatabase(new Sqlite(':memory:'));
+const count = async (database: ReturnType<typeof inMemory>, table: string) =>
+  (await database.connection((query) => query(`SELECT count(*) AS n FROM quorate_jobs_${table}`)))[0]!['n'] as number;
+
+describe('jobs in SQLite', () => {
+  it('runs a job that a transaction adds, and leaves the database open', async () => {
+    const database = inMemory();
+    const jobs = sqlJobs({ database, pollMs: 3_600_000 });
+    const queue = jobs.queue<number, number>('double');
+    await jobs.createTables();
+    queue.work(({ input }) => input * 2);
+    const { id } = await database.transaction((query) => queue.add(21, { query }));
+    expect(await queue.result(id)).toBe(42);
+    await jobs.close();
+    expect(await count(database, 'jobs')).toBe(1);
+  });
+
+  it('wakes watchers at the commit, and forgets a job that was rolled back', async () => {
+    const database = inMemory();
+    const bench = await benchOn(database);
+    const wake = vi.fn();
+    bench.engine.watch(bench.queue, 'ready', wake);
+    for (const [id, end, wakes] of [['a', 'rollBack', 0] as const, ['b', 'commit', 1] as const]) {
+      const open = await begin(database);
+      wake.mockClear();
+      await bench.engine.add(bench.jobs({ id, key: 'k' }), { query: open.query });
+      await open[end]();
+      expect(wake).toHaveBeenCalledTimes(wakes);
+    }
+    await bench.only(['b']);
+  });
+
+  it('does not create tables in a transaction, and takes those of a migration', async () => {
+    const database = inMemory();
+    const jobs = sqlJobs({ database });
+    const add = () => database.transaction((query) => jobs.queue('q').add(1, { query }));
+    await expect(add()).rejects.toMatchObject({ code: 'missing-table' });
+    for (const text of jobs.schema) await database.connection((query) => query(text));
+    expect(await add()).toMatchObject({ isNew: true });
+  });
+
+  it('refuses a pool in place of a database, a bad prefix and a made-up page', async () => {
+    expect(() => sqlJobs({ database: new Sqlite(':memory:') as never })).toThrow(/sqliteDatabase/);
+    expect(() => sqlJobs({ database: inMemory(), prefix: 'a b' })).toThrow(/prefix/);
+    const queue = sqlJobs({ database: inMemory() }).queue('q');
+    await expect(queue.list('done', { after: 'x' })).rejects.toThrow(/next of a page/);
+  });
+
+  it('keeps the next job of a key behind one that has started, when the limit of the key falls', async () => {
+    const bench = await benchOn(inMemory());
+    await bench.add(...['a', 'b'].map((id) => ({ id, key: 'k' })));
+    const job = await bench.next('a', { limits: { keyConcurrency: 2 } });
+    await bench.add({ id: 'first', priority: 1 });
+    await bench.next('first', { limits: { keyConcurrency: 2 } });
+    await bench.none();
+    await bench.none(); // reads the note of the first
+    await bench.settle(job, { type: 'done' });
+    await bench.only(['b']);
+  });
+
+  it('joins the rows of sizes and notes, with no worker', async () => {
+    const database = inMemory();
+    const bench = await benchOn(database);
+    for (let at = 0; at < 120; at++) await bench.add({ id: `${at}`, key: 'hot', maxJobs: 120 });
+    expect(await count(database, 'sizes')).toBeLessThan(60);
+    expect(await count(database, 'notes')).toBeLessThan(60);
+    await expect(bench.add({ id: 'more', maxJobs: 120 })).rejects.toMatchObject({ code: 'queue-full' });
+  });
+
+  it('keeps nothing of keys, buckets and children that are gone', async () => {
+    const database = inMemory();
+    const bench = await benchOn(database);
+    const limits = { keyRate: { limit: 1, windowMs: 1 } };
+    await bench.add({ id: 'parent', key: 'p', children: { group: 'g', jobs: bench.jobs({ id: 'child', key: 'c' }) } });
+    for (const id of ['child', 'parent']) await bench.settle(await bench.next(id, { limits }), { type: 'done' });
+    await until(async () => {
+      await bench.engine.sweep(bench.queue, { state: 'done', maxAgeMs: 0, maxCount: 0 });
+      return (await count(database, 'rates')) === 0;
+    });
+    for (const table of ['jobs', 'notes', 'children']) expect(await count(database, table), table).toBe(0);
+  });
+
+  it.each([
+    [/^INSERT INTO quorate_jobs_jobs/, 'failed'],
+    [/^COMMIT/, 'unknown'],
+  ])('says what a connection that ends at %s means', async (at, outcome) => {
+    let isCut = false;
+    const reset = Object.assign(new Error('reset'), { code: 'ECONNRESET' });
+    const bench = await benchOn(
+      intercepted(inMemory(), (text, send) => (isCut && at.test(text) ? Promise.reject(reset) : send())),
+    );
+    isCut = true;
+    await expect(bench.add('a')).rejects.toMatchObject({ code: 'unavailable', outcome });
+  });
+});
