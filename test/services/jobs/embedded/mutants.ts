@@ -15,7 +15,7 @@ export const embeddedJobsMutants: readonly Mutant[] = [
   },
   {
     name: 'starts a job while another of its key runs',
-    suite: conformance,
+    suite: state,
     file: 'services/jobs/embedded/write.ts',
     find: '(state.started.get(line) ?? 0) <',
     replace: '(state.started.get(line) ?? 0) <=',
