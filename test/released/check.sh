@@ -74,6 +74,11 @@ check 8ede0d96/mixed/state mixed-state.mjs 8ede0d96 next
 check 8ede0d96/mixed/store mixed-store.mjs 8ede0d96 next
 check 8ede0d96/mixed/services mixed-services.mjs 8ede0d96 next
 
+export RELEASED_DATA="$here/data-unreleased"
+for part in "$RELEASED_DATA"/*; do
+  check "unreleased/data/${part##*/}" open-parts.mjs next "${part##*/}"
+done
+
 if [ "$failed" -eq 0 ] && [ $((passed + skipped)) -gt 0 ]; then
   echo "ok: $passed passed, $failed failed, $skipped skipped"
 else

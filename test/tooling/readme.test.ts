@@ -1,11 +1,13 @@
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { startEtcd } from '../engines/etcd.js';
 import { isInstalled } from '../engines/installed.js';
-import { startPostgres } from '../engines/postgres.js';
-import { blocksOf, GuideProgram } from './guide-program.js';
+import { postgresUrl, startPostgres } from '../engines/postgres.js';
+import { startRedis } from '../engines/redis.js';
+import { blocksOf, GuideProgram, type RunningProgram } from './guide-program.js';
 
 const ids = ['a', 'b', 'c'];
-const [store, job, etcdLine, postgresLine] = blocksOf('README.md') as [string, string, string, string];
+const [store = '', jobs = '', sqlLine = '', redisLine = '', job = '', etcdLine = '', postgresLine = ''] =
+  blocksOf('README.md');
 
 describe('the first program of the README', () => {
   let program: GuideProgram;
@@ -27,7 +29,46 @@ describe('the first program of the README', () => {
   });
 });
 
-describe('the job of the README', () => {
+describe('the schedule and the queue of the README', () => {
+  /** With a slot each second. The replica that is killed may repeat a mail that it had sent. */
+  async function expectEachSlot(line?: string, env: NodeJS.ProcessEnv = {}): Promise<void> {
+    const source = jobs.replace('0 3 * * *', '* * * * * *').replace(/^const jobs = .*\n/m, (own) => line ?? own);
+    const program = await GuideProgram.open(source, 4120, env);
+    onTestFinished(() => program.close());
+    const replicas = ids.map((id) => program.start(id));
+    const slotsOf = ({ printed }: RunningProgram): number[] =>
+      printed.filter((text) => text.endsWith(' ann')).map((text) => Date.parse(/@(\S+)/.exec(text)![1]!) / 1000);
+    const slots = (): number[] => [...new Set(replicas.flatMap(slotsOf))].sort((a, b) => a - b);
+    await expect.poll(() => slots().length, { timeout: 60_000 }).toBeGreaterThan(1);
+    const killed = replicas.find((replica) => slotsOf(replica).length > 0)!;
+    killed.child.kill('SIGKILL');
+    const first = slots()[0]!;
+    const expected = Array.from({ length: slots().length + 4 }, (_, at) => first + at);
+    await expect.poll(slots, { timeout: 90_000 }).toEqual(expect.arrayContaining(expected));
+    const ofOthers = replicas.filter((replica) => replica !== killed).flatMap(slotsOf);
+    expect(new Set(ofOthers).size).toBe(ofOthers.length);
+  }
+
+  it('have 15 lines at most', () => {
+    expect(jobs.trimEnd().split('\n').length).toBeLessThanOrEqual(15);
+  });
+
+  it('run each slot once while a replica is killed', () => expectEachSlot());
+
+  it.runIf(isInstalled('postgres'))('do so on PostgreSQL, with one line changed', async () => {
+    const server = await startPostgres();
+    onTestFinished(() => server.stop());
+    await expectEachSlot(sqlLine, { DATABASE_URL: postgresUrl(server.port) });
+  });
+
+  it.runIf(isInstalled('redis'))('do so on Redis, with one line changed', async () => {
+    const server = await startRedis('appendonly yes');
+    onTestFinished(() => server.stop());
+    await expectEachSlot(redisLine, { REDIS_URL: `redis://127.0.0.1:${server.port}` });
+  });
+});
+
+describe('the lock of the README', () => {
   /** The job with another line in place of the one that opens the store. */
   function jobWith(line: string): string {
     expect(line).toMatch(/^const store = .*\n$/);

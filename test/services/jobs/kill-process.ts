@@ -23,7 +23,7 @@ for (const queue of [orders, ticks]) {
     { concurrency: 8, ttlMs: 500 },
   );
 }
-await ticks.schedule('tick', { everyMs: SLOT_MS, missed: 'all', overlap: 'allow' });
+await ticks.schedule('tick', { everyMs: SLOT_MS, missed: 'all', maxBacklog: 1000, overlap: 'allow' });
 
 const name = crypto.randomUUID().slice(0, 8);
 for (let n = 0; n < 60; n++) {

@@ -1,0 +1,48 @@
+// Jobs in each state, a key with a backlog, a parent, a paused queue and a schedule, on any engine.
+import { FinalError } from 'quorate/jobs';
+import { holds, KEEP_MS, never, plain, same, until } from './tools.js';
+
+const keep = { done: { maxAgeMs: KEEP_MS }, dead: { maxAgeMs: KEEP_MS } };
+const IDS = ['done', 'dead', 'running', 'second', 'third', 'later', 'parent'];
+const NIGHTLY = { cron: '0 3 * * *', zone: 'Europe/Berlin' };
+
+/** Leaves a handler running, as a process that is killed does. */
+export async function makeJobs(jobs) {
+  const [mails, parts] = [jobs.queue('mails', { keep }), jobs.queue('parts', { keep })];
+  await parts.pause();
+  for (const id of ['done', 'dead']) await mails.add({ to: 'Kovač 😀' }, { id });
+  for (const id of ['running', 'second', 'third']) await mails.add(id, { id, key: 'ann' });
+  await mails.add(null, { id: 'later', delayMs: KEEP_MS, priority: 5 });
+  await mails.add(null, { id: 'parent', children: [parts.child(2), parts.child(3)] });
+  const handler = async (job) => {
+    if (job.id === 'dead') throw new FinalError('no such address');
+    return job.id === 'done'
+      ? { sent: true }
+      : job
+          .checkpoint({ page: 7 })
+          .then(() => job.progress(0.5))
+          .then(never);
+  };
+  mails.work(handler, { ttlMs: 1000, onError: () => {} });
+  await until('a job runs', async () => (await mails.get('running')).progress === 0.5);
+  await jobs.queue('reports').schedule('nightly', NIGHTLY);
+  return plain({ jobs: await Promise.all(IDS.map((id) => mails.get(id))) });
+}
+
+export async function checkJobs(jobs, expected) {
+  const [mails, parts] = [jobs.queue('mails', { keep }), jobs.queue('parts', { keep })];
+  holds(await Promise.all(IDS.map((id) => mails.get(id))), expected.jobs, 'the jobs');
+  holds(await parts.counts(), { waiting: 2, isPaused: true }, 'the paused queue');
+  holds(await jobs.queue('reports').schedules(), [{ name: 'nightly', definition: NIGHTLY }], 'the schedule');
+  same((await mails.add(null, { id: 'done' })).isNew, false, 'a repeated id');
+
+  const order = [];
+  const handler = async (job) => (order.push(job.id), job.lastCheckpoint ?? (await job.children()));
+  mails.work(handler, { onError: () => {} });
+  same(await mails.result('running'), { page: 7 }, 'the checkpoint');
+  await mails.result('third');
+  same(order, ['running', 'second', 'third'], 'the order of a key');
+  parts.work(({ input }) => input ** 2);
+  await parts.resume();
+  holds(await mails.result('parent'), [{ value: 4 }, { value: 9 }], 'the results of the children');
+}
