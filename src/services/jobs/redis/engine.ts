@@ -211,6 +211,9 @@ export class RedisJobEngine implements Seam.JobEngine {
 function refusalOf(words: string, keys: readonly string[]): QuorateError | undefined {
   const [, maxJobs, queue] = /^QUEUEFULL (\d+) (\S+)/.exec(words) ?? [];
   if (queue !== undefined) return queueFull(queue, Number(maxJobs));
+  const [, right] = /^NORIGHT (.*?);/.exec(words) ?? [];
+  if (right !== undefined)
+    return new QuorateError('unauthorized', `Redis: the user may not run ${right}; give the user this right`);
   if (words.startsWith('OOM '))
     return new QuorateError(
       'queue-full',

@@ -1,10 +1,8 @@
 /** Lua, after `LAYOUT`: how jobs enter, move up in their keys, start and finish. */
 export const FLOW = String.raw`
-local last_order -- is written when the call ends
-
 local function next_order()
-  last_order = (last_order or tonumber(call('HGET', VALUES, 'order')) or 0) + 1
-  return last_order
+  set(VALUES, 'order', (get(VALUES, 'order') or 0) + 1)
+  return digits(get(VALUES, 'order'))
 end
 
 local news = {} -- is published when the call ends
@@ -13,12 +11,12 @@ local function announce(topic, queue) news[topic .. ' ' .. queue] = true end
 -- Keys
 
 local function started_of(queue, key)
-  return tonumber(call('HGET', VALUES, within(queue, 'started' .. key))) or 0
+  return tonumber(get(VALUES, within(queue, 'started' .. key))) or 0
 end
 
 local function add_started(job, change)
   local field, started = within(job.queue, 'started' .. job.key), started_of(job.queue, job.key) + change
-  if started > 0 then call('HSET', VALUES, field, started) else call('HDEL', VALUES, field) end
+  set(VALUES, field, started > 0 and started)
 end
 
 local function next_of_key(queue, key)
@@ -57,8 +55,9 @@ end
 local function tell_parent(job, state)
   local parent = load_job(job.parent_queue, job.parent_id)
   if not parent or parent.group ~= job.parent_group then return end
-  local outcome = state ~= 'removed' and call('HGET', TEXTS, text_field(job, 'outcome'))
-  local is_first_end = set_text(parent, job.child_index, outcome and state .. ' ' .. outcome or state) == 1
+  local outcome = state ~= 'removed' and get(TEXTS, text_field(job, 'outcome'))
+  local is_first_end = not get(TEXTS, text_field(parent, job.child_index))
+  set_text(parent, job.child_index, outcome and state .. ' ' .. outcome or state)
   if not is_first_end then return end
   parent.open_children = parent.open_children - 1
   if parent.open_children == 0 then
@@ -95,7 +94,7 @@ end
 
 local function load_bucket(queue, name, rate)
   local bucket = { queue = queue, name = name, rate = rate, debt = 0 }
-  local stored = rate ~= NO_RATE and call('HGET', VALUES, within(queue, 'bucket' .. name))
+  local stored = rate ~= NO_RATE and get(VALUES, within(queue, 'bucket' .. name))
   if stored then
     local at, debt, in_turns = cmsgpack.unpack(stored)
     bucket.debt, bucket.in_turns = math.max(0, debt - (now - at)), in_turns
@@ -110,27 +109,26 @@ local function take_from(bucket)
   if bucket.rate == NO_RATE then return end
   bucket.debt = bucket.debt + bucket.rate.step
   local in_turns = within(bucket.queue, 'bucket' .. digits(full_at(bucket)) .. digits(0) .. bucket.name)
-  call('HSET', VALUES, within(bucket.queue, 'bucket' .. bucket.name), cmsgpack.pack(now, bucket.debt, in_turns))
+  set(VALUES, within(bucket.queue, 'bucket' .. bucket.name), cmsgpack.pack(now, bucket.debt, in_turns))
   replace(TURNS, bucket.in_turns, in_turns)
   bucket.in_turns = in_turns
 end
 
 -- Claims
 
-local function turns_up_to(queue, kind, number)
-  return range(TURNS, within(queue, kind), MAX_BATCH, '', digits(math.floor(number) + 1))
+local function turns_up_to(queue, kind, number, limit)
+  return range(TURNS, within(queue, kind), limit or MAX_BATCH, '', digits(math.floor(number) + 1))
 end
 
 local function first_turn(queue, kind)
   local first = range(TURNS, within(queue, kind), 1)[1]
-  if first then return parse_turn(first) end
-  return math.huge
+  return first and number_of_turn(first) or math.huge
 end
 
--- The rank, time and id of the first ready job at this rank or after it.
+-- The rank and time of the first ready job at this rank or after it.
 local function first_ready(queue, rank)
   local first = range(TURNS, within(queue, 'ready'), 1, string.format('%04d', rank))[1]
-  if first then return tonumber(string.sub(first, 1, 4)), parse_turn(string.sub(first, 5)) end
+  if first then return tonumber(string.sub(first, 1, 4)), number_of_turn(string.sub(first, 5)) end
 end
 
 -- Iterates over the priorities that have ready jobs: the rank, and the earliest time.
@@ -140,15 +138,20 @@ end
 
 local function forget_full_buckets(queue)
   for _, turn in ipairs(turns_up_to(queue, 'bucket', now)) do
-    local _, name = parse_turn(turn)
-    call('HDEL', VALUES, within(queue, 'bucket' .. name))
-    call('ZREM', TURNS, within(queue, 'bucket' .. turn))
+    set(VALUES, within(queue, 'bucket' .. id_of_turn(turn)), nil)
+    replace(TURNS, within(queue, 'bucket' .. turn), nil)
   end
 end
 
+local function ids_up_to(queue, ...)
+  local ids = turns_up_to(queue, ...)
+  for at, turn in ipairs(ids) do ids[at] = id_of_turn(turn) end
+  read_jobs_ahead(queue, ids)
+  return ids
+end
+
 local function release_up_to(queue, hold, level)
-  for _, turn in ipairs(turns_up_to(queue, hold, level)) do
-    local _, id = parse_turn(turn)
+  for _, id in ipairs(ids_up_to(queue, hold, level)) do
     local job = load_job(queue, id)
     release(job)
     save_job(job)
@@ -182,6 +185,8 @@ local function offer(claim, id)
   return move_up(job.queue, job.key, claim.key_concurrency)
 end
 
+local READ_AHEAD = 100
+
 -- Enough to pass all 2,001 priorities and fill a batch. What is left waits for the next claim.
 local steps_left = 4 * MAX_BATCH
 
@@ -190,22 +195,25 @@ local function goes_on(claim)
   return steps_left > 0 and #claim.rows < claim.max_jobs and not is_answer_full() and wait_of(claim.bucket) <= 0
 end
 
+-- Offers some due jobs of a rank. Returns the rank to go on with: a job that moves up in its key may have a better one.
+local function offer_ready(claim, rank)
+  local limit = math.min(READ_AHEAD, claim.room, claim.max_jobs - #claim.rows)
+  for _, id in ipairs(ids_up_to(claim.queue, ready(rank), now, limit)) do
+    local moved_up = goes_on(claim) and offer(claim, id)
+    if moved_up and not moved_up.hold and rank_of(moved_up) < rank then return rank_of(moved_up) end
+  end
+  return rank
+end
+
 local function start_jobs(claim)
-  while goes_on(claim) do
-    local lost_at, id = first_turn(claim.queue, 'lease')
-    if lost_at > now then break end
-    offer(claim, id)
+  for _, id in ipairs(ids_up_to(claim.queue, 'lease', now)) do
+    if goes_on(claim) then offer(claim, id) end
   end
   local from = 0
   while claim.room > 0 and goes_on(claim) do
-    local rank, since, id = first_ready(claim.queue, from)
+    local rank, since = first_ready(claim.queue, from)
     if not rank then break end
-    if since > now then
-      from = rank + 1
-    else
-      local moved_up = offer(claim, id)
-      from = moved_up and not moved_up.hold and math.min(rank, rank_of(moved_up)) or rank
-    end
+    from = since > now and rank + 1 or offer_ready(claim, rank)
   end
 end
 

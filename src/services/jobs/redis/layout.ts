@@ -6,8 +6,15 @@ import { MAX_ANSWER_BYTES, MAX_BATCH } from '../engine.js';
  */
 export const KEYS = ['jobs:records', 'jobs:texts', 'jobs:values', 'jobs:states', 'jobs:turns'] as const;
 
+/** What the record of a job has, in this order. */
+const FIELDS = [
+  ...['state', 'order', 'key', 'priority', 'attempts', 'token', 'added_at', 'run_at', 'finished_at'],
+  ...['has_started', 'free_since', 'hold', 'hold_level', 'claim', 'lease_until'],
+  ...['children', 'open_children', 'group', 'parent_queue', 'parent_id', 'parent_group', 'child_index'],
+];
+
 /**
- * Lua: how jobs are kept. This is a stored format. Each field and member begins with its queue and a NUL. The sorted sets have one score, so
+ * Lua, after `BUFFER`: how jobs are kept. This is a stored format. Each field and member begins with its queue and a NUL. The sorted sets have one score, so
  * they sort by their members, in which numbers have 16 digits.
  *
  * | Key | Has |
@@ -19,24 +26,28 @@ export const KEYS = ['jobs:records', 'jobs:texts', 'jobs:values', 'jobs:states',
  * | `turns` | what a claim looks at, by kind and number: see `turn_of` |
  */
 export const LAYOUT = String.raw`
-local RECORDS, TEXTS, VALUES, STATES, TURNS = unpack(KEYS)
 local MAX_BATCH, MAX_ANSWER_BYTES = ${MAX_BATCH}, ${MAX_ANSWER_BYTES}
 local END = '\255' -- in no UTF-8
-local call = redis.call
 local time = call('TIME')
 local now = time[1] * 1000 + math.floor(time[2] / 1000)
 
-local function digits(number) return string.format('%016.0f', number) end
+local formatted = {} -- the jobs of a call share most of their times
+
+local function digits(number)
+  formatted[number] = formatted[number] or string.format('%016.0f', number)
+  return formatted[number]
+end
+
 local function sized(text) return #text .. ':' .. text end
 local function within(queue, name) return queue .. '\0' .. name end
 
 local function count(index, prefix)
-  return call('ZLEXCOUNT', index, '[' .. prefix, '(' .. prefix .. END)
+  return query('ZLEXCOUNT', index, '[' .. prefix, '(' .. prefix .. END)
 end
 
 -- The first members that begin with a prefix, without it.
 local function range(index, prefix, limit, from, before)
-  local found = call('ZRANGEBYLEX', index, '[' .. prefix .. (from or ''), '(' .. prefix .. (before or END), 'LIMIT', 0, limit)
+  local found = query('ZRANGEBYLEX', index, '[' .. prefix .. (from or ''), '(' .. prefix .. (before or END), 'LIMIT', 0, limit)
   for at, member in ipairs(found) do found[at] = string.sub(member, #prefix + 1) end
   return found
 end
@@ -74,33 +85,25 @@ local function turn_of(job)
   end
 end
 
-local function parse_turn(rest)
-  return tonumber(string.sub(rest, 1, 16)), string.sub(rest, 33)
-end
+local function number_of_turn(rest) return tonumber(string.sub(rest, 1, 16)) end
+local function id_of_turn(rest) return string.sub(rest, 33) end
 
 local function members_of(job)
-  local turn, tail = turn_of(job), digits(job.order) .. job.id
-  return within(job.queue, standing_of(job) .. tail), turn and within(job.queue, turn .. tail)
+  local queue, turn = job.queue, turn_of(job)
+  return queue .. '\0' .. standing_of(job) .. job.order .. job.id, turn and queue .. '\0' .. turn .. job.order .. job.id
 end
 
-local function replace(index, old, new)
-  if old == new then return end
-  if old then call('ZREM', index, old) end
-  if new then call('ZADD', index, 0, new) end
+local function read_jobs_ahead(queue, ids)
+  local fields = {}
+  for at, id in ipairs(ids) do fields[at] = within(queue, id) end
+  read_ahead(RECORDS, fields)
 end
-
-local FIELDS = {
-  'state', 'order', 'key', 'priority', 'attempts', 'token', 'added_at', 'run_at', 'finished_at',
-  'has_started', 'free_since', 'hold', 'hold_level', 'claim', 'lease_until',
-  'children', 'open_children', 'group', 'parent_queue', 'parent_id', 'parent_group', 'child_index',
-}
 
 local function read_job(queue, id)
-  local record = call('HGET', RECORDS, within(queue, id))
+  local record = get(RECORDS, within(queue, id))
   if not record then return nil end
-  local job, values = { queue = queue, id = id }, cmsgpack.unpack(record)
-  for at = 1, #FIELDS do job[FIELDS[at]] = values[at] or nil end
-  return job
+  local ${FIELDS.join()} = cmsgpack.unpack(record)
+  return { queue = queue, id = id, ${FIELDS.map((name) => `${name} = ${name}`).join()} }
 end
 
 -- Reads a job in order to change it. Save it before it is loaded again.
@@ -112,9 +115,7 @@ end
 
 -- Writes a job, and moves it to where its fields say that it belongs.
 local function save_job(job)
-  local values = {}
-  for at = 1, #FIELDS do values[at] = job[FIELDS[at]] or false end
-  call('HSET', RECORDS, within(job.queue, job.id), cmsgpack.pack(values))
+  set(RECORDS, within(job.queue, job.id), cmsgpack.pack(${FIELDS.map((name) => `job.${name}`).join()}))
   local in_states, in_turns = members_of(job)
   replace(STATES, job.in_states, in_states)
   replace(TURNS, job.in_turns, in_turns)
@@ -130,13 +131,13 @@ local function text_fields(job)
 end
 
 local function set_text(job, name, text)
-  if text then return call('HSET', TEXTS, text_field(job, name), text) end
+  if text then set(TEXTS, text_field(job, name), text) end
 end
 
 local function delete_job(job)
-  call('HDEL', RECORDS, within(job.queue, job.id))
-  call('HDEL', TEXTS, unpack(text_fields(job)))
-  for index = 0, job.children - 1 do call('HDEL', TEXTS, text_field(job, index)) end
+  set(RECORDS, within(job.queue, job.id), nil)
+  for _, field in ipairs(text_fields(job)) do set(TEXTS, field, nil) end
+  for index = 0, job.children - 1 do set(TEXTS, text_field(job, index), nil) end
   replace(STATES, job.in_states, nil)
   replace(TURNS, job.in_turns, nil)
 end
@@ -146,7 +147,7 @@ local function is_answer_full() return answer_bytes > MAX_ANSWER_BYTES end
 
 -- A job for the answer.
 local function row_of(job, was_lost)
-  local texts = call('HMGET', TEXTS, unpack(text_fields(job)))
+  local texts = query('HMGET', TEXTS, unpack(text_fields(job)))
   for _, text in ipairs(texts) do answer_bytes = answer_bytes + #(text or '') end
   return {
     job.id, job.key or false, job.priority, job.state, job.attempts, job.token, job.children,

@@ -1,3 +1,4 @@
+import { BUFFER } from './buffer.js';
 import { FLOW } from './flow.js';
 import { LAYOUT } from './layout.js';
 
@@ -22,10 +23,14 @@ local function each(take)
   return results
 end
 
--- A full server refuses only the first write of a script, and never one that deletes.
-local function go_on_when_full() call('HDEL', VALUES, 'nothing') end
+-- Reads the jobs whose ids are each so many arguments apart, from the next one on.
+local function read_named_jobs(queue, stride)
+  local ids = {}
+  for at = taken + 1, #ARGV, stride do ids[#ids + 1] = ARGV[at] end
+  read_jobs_ahead(queue, ids)
+end
 
-local reads, writes = {}, {}
+local operations = {}
 
 local function take_job()
   local job = { queue = text(), id = text(), key = text(), priority = number(), input = text(), meta = text() }
@@ -54,22 +59,24 @@ local function insert(job)
   enter(job)
 end
 
-function writes.add()
-  local new, seen, sizes = {}, {}, {}
-  local answers = each(function()
-    local job = take_job()
-    local field = within(job.queue, job.id)
-    if seen[field] or call('HGET', RECORDS, field) then return false end
-    require_room(job, sizes)
-    seen[field], new[#new + 1] = true, job
-    return true
-  end)
+function operations.add()
+  local jobs, fields, answers, new, seen, sizes = each(take_job), {}, {}, {}, {}, {}
+  for at, job in ipairs(jobs) do fields[at] = within(job.queue, job.id) end
+  read_ahead(RECORDS, fields)
+  for at, field in ipairs(fields) do
+    answers[at] = not (seen[field] or get(RECORDS, field))
+    if answers[at] then
+      require_room(jobs[at], sizes)
+      seen[field], new[#new + 1] = true, jobs[at]
+    end
+  end
+  if #new > 0 then begin_writing(true) end
   for _, job in ipairs(new) do insert(job) end
   return answers
 end
 
-function writes.claim()
-  go_on_when_full()
+function operations.claim()
+  begin_writing() -- also for nothing: an idle worker must learn that its server has become a replica
   local queue = text()
   local claim = { queue = queue, id = text(), max_jobs = number(), ttl = number(), rows = {} }
   -- Any claim may be a repeat: a first attempt that was given up can arrive after the second.
@@ -92,9 +99,9 @@ function writes.claim()
   return { claim.rows, next_in(claim) }
 end
 
-function writes.settle()
-  go_on_when_full()
+function operations.settle()
   local queue = text()
+  read_named_jobs(queue, 8)
   return each(function()
     local job, claim, kind, ms, uncounted = load_job(queue, text()), text(), text(), number(), number()
     local progress, checkpoint, outcome = text(), text(), text()
@@ -116,9 +123,9 @@ function writes.settle()
   end)
 end
 
-function writes.retry()
-  go_on_when_full()
+function operations.retry()
   local queue = text()
+  read_named_jobs(queue, 1)
   return each(function()
     local job = load_job(queue, text())
     if not job or job.state ~= 'dead' then return false end
@@ -128,9 +135,9 @@ function writes.retry()
   end)
 end
 
-function writes.remove()
-  go_on_when_full()
+function operations.remove()
   local queue = text()
+  read_named_jobs(queue, 1)
   return each(function()
     local job = load_job(queue, text())
     if not job then return false end
@@ -140,65 +147,64 @@ function writes.remove()
   end)
 end
 
-function writes.sweep()
+function operations.sweep()
   local queue = text()
   local prefix, max_age, max_count = within(queue, text()), number(), number()
-  local too_old = call('ZLEXCOUNT', STATES, '[' .. prefix, '(' .. prefix .. sized(digits(math.max(0, now - max_age))))
+  local too_old = query('ZLEXCOUNT', STATES, '[' .. prefix, '(' .. prefix .. sized(digits(math.max(0, now - max_age))))
   local old = range(STATES, prefix, math.min(MAX_BATCH, math.max(too_old, count(STATES, prefix) - max_count)))
-  for _, member in ipairs(old) do
-    delete_job(load_job(queue, id_after_state(member)))
-    announce('finished', queue)
-  end
+  for at, member in ipairs(old) do old[at] = id_after_state(member) end
+  read_jobs_ahead(queue, old)
+  for _, id in ipairs(old) do delete_job(load_job(queue, id)) end
+  if #old > 0 then announce('finished', queue) end
   return #old
 end
 
-function writes.set_paused()
-  go_on_when_full()
+function operations.set_paused()
   local queue = text()
   local mark = within(queue, 'paused')
-  if number() == 1 then return call('ZADD', STATES, 0, mark) end
+  if number() == 1 then return replace(STATES, nil, mark) end
+  replace(STATES, mark, nil)
   announce('ready', queue)
-  return call('ZREM', STATES, mark)
 end
 
-function writes.change_schedule()
+function operations.change_schedule()
   local field, expected, new = within(text(), 'schedule' .. text()), text(), text()
-  if (call('HGET', VALUES, field) or nil) ~= expected then return false end
-  writes.add()
-  go_on_when_full()
-  if new then call('HSET', VALUES, field, new) else call('HDEL', VALUES, field) end
+  if get(VALUES, field) ~= expected then return false end
+  operations.add()
+  set(VALUES, field, new)
   replace(STATES, expected and field, new and field)
   return true
 end
 
-function reads.schedules()
+function operations.schedules()
   local prefix, only, found = within(text(), 'schedule'), text(), {}
   for _, name in ipairs(only and { only } or range(STATES, prefix, -1)) do
-    local stored = call('HGET', VALUES, prefix .. name)
+    local stored = get(VALUES, prefix .. name)
     if stored then table.insert(found, { name, stored }) end
   end
   return { now, found }
 end
 
-function reads.get()
+function operations.get()
   local job = read_job(text(), text())
   return job and row_of(job) or false
 end
 
-function reads.states()
+function operations.states()
   local queue = text()
+  read_named_jobs(queue, 1)
   return each(function()
     local job = read_job(queue, text())
     return job and job.state
   end)
 end
 
-function reads.list()
+function operations.list()
   local queue, state, after, limit = text(), text(), text(), number()
   local prefix, rows = within(queue, state), {}
   local members = (state == 'done' or state == 'dead')
-    and call('ZREVRANGEBYLEX', STATES, '(' .. prefix .. (after or END), '[' .. prefix, 'LIMIT', 0, limit + 1)
-    or call('ZRANGEBYLEX', STATES, '(' .. prefix .. (after or ''), '(' .. prefix .. END, 'LIMIT', 0, limit + 1)
+    and query('ZREVRANGEBYLEX', STATES, '(' .. prefix .. (after or END), '[' .. prefix, 'LIMIT', 0, limit + 1)
+    or query('ZRANGEBYLEX', STATES, '(' .. prefix .. (after or ''), '(' .. prefix .. END, 'LIMIT', 0, limit + 1)
   for at, member in ipairs(members) do
     if at > limit or is_answer_full() then return { rows, after } end
     after = string.sub(member, #prefix + 1)
@@ -207,10 +213,10 @@ function reads.list()
   return { rows, false }
 end
 
-function reads.child_outcomes()
+function operations.child_outcomes()
   local job, found = read_job(text(), text()), {}
   for index = number(), (job and job.children or 0) - 1 do
-    local ending = not is_answer_full() and call('HGET', TEXTS, text_field(job, index))
+    local ending = not is_answer_full() and get(TEXTS, text_field(job, index))
     if not ending then break end
     local space = string.find(ending, ' ', 1, true)
     local outcome = space and string.sub(ending, space + 1) or false
@@ -220,18 +226,18 @@ function reads.child_outcomes()
   return found
 end
 
-function reads.counts()
+function operations.counts()
   local queue, delayed, oldest = text(), 0, now
   for rank, since in ranks(queue) do
     local prefix = within(queue, ready(rank))
-    delayed = delayed + call('ZLEXCOUNT', TURNS, '[' .. prefix .. digits(now + 1), '(' .. prefix .. END)
+    delayed = delayed + query('ZLEXCOUNT', TURNS, '[' .. prefix .. digits(now + 1), '(' .. prefix .. END)
     oldest = math.min(oldest, since)
   end
   local function size(name) return count(STATES, within(queue, name)) end
   return { size('waiting'), size('running'), size('done'), size('dead'), delayed, now - oldest, size('paused') }
 end
 
-function reads.queues()
+function operations.queues()
   local names, from = {}, '\0'
   while #names < MAX_BATCH do
     local member = range(STATES, '', 1, from)[1]
@@ -243,34 +249,24 @@ function reads.queues()
 end
 `;
 
-/** Lua: runs the operation that the first argument names. Redis undoes nothing, so all that can refuse it comes before its first write. */
+/** Lua: runs the operation that the first argument names. */
 const MAIN = String.raw`
-local CHANNEL, FORMAT = RECORDS, '1'
+local FORMAT = '1'
 
-local keys_there, format = call('EXISTS', unpack(KEYS)), call('HGET', VALUES, 'format')
+local keys_there = call('EXISTS', unpack(KEYS))
 if keys_there > 0 and keys_there < #KEYS then return redis.error_reply('KEYSLOST of jobs') end
-if keys_there > 0 and format ~= FORMAT then return redis.error_reply('OTHERFORMAT of jobs') end
-if reads[ARGV[1]] then return reads[ARGV[1]]() end
+if keys_there > 0 and get(VALUES, 'format') ~= FORMAT then return redis.error_reply('OTHERFORMAT of jobs') end
 
-for _, command in ipairs({
-  { 'HSET', VALUES, '', '' }, { 'HDEL', VALUES, '' }, { 'HMGET', VALUES, '' }, { 'ZADD', STATES, 0, '' }, { 'ZREM', STATES, '' },
-  { 'ZRANGEBYLEX', STATES, '-', '+' }, { 'ZLEXCOUNT', STATES, '-', '+' }, { 'PUBLISH', CHANNEL, '' },
-}) do
-  if not redis.acl_check_cmd(unpack(command)) then
-    return redis.error_reply('NOPERM this user may not run ' .. command[1] .. ' on ' .. command[2])
-  end
-end
-
-local answer = writes[ARGV[1]]()
-if last_order then call('HSET', VALUES, 'order', last_order) end
-if keys_there == 0 then -- No key is ever empty: so a lost one is noticed, and a cluster finds all of them while it moves their slot.
-  go_on_when_full()
+local answer = operations[ARGV[1]]()
+for _, key in ipairs(KEYS) do flush(key) end
+if is_writing and keys_there == 0 then
+  -- No key is ever empty: so a lost one is noticed, and a cluster finds all of them while it moves their slot.
   for _, hash in ipairs({ RECORDS, TEXTS, VALUES }) do call('HSET', hash, 'format', FORMAT) end
-  for _, index in ipairs({ STATES, TURNS }) do call('ZADD', index, 0, '') end
+  for _, index in ipairs({ STATES, TURNS }) do call('ZADD', index, '0', '') end
 end
 for message in pairs(news) do call('PUBLISH', CHANNEL, message) end
 return answer
 `;
 
 /** All that jobs do in Redis: one operation for each call, as an atomic step by the clock of the server. */
-export const SCRIPT = LAYOUT + FLOW + OPERATIONS + MAIN;
+export const SCRIPT = BUFFER + LAYOUT + FLOW + OPERATIONS + MAIN;

@@ -7,14 +7,14 @@ export const redisJobsMutants: readonly Mutant[] = [
   {
     name: 'a full Redis refuses claims',
     suite,
-    file: 'services/jobs/redis/script.ts',
-    find: 'function writes.claim()\n  go_on_when_full()',
-    replace: 'function writes.claim()',
+    file: 'services/jobs/redis/buffer.ts',
+    find: 'if needs_memory then',
+    replace: 'if true then',
   },
   {
     name: 'a script of jobs stops halfway for lack of a right',
     suite,
-    file: 'services/jobs/redis/script.ts',
+    file: 'services/jobs/redis/buffer.ts',
     find: 'if not redis.acl_check_cmd(unpack(command)) then',
     replace: 'if false then',
   },

@@ -1,0 +1,85 @@
+/**
+ * Lua: the access to Redis. A command costs far more than an argument, so reads are made ahead and writes are joined. A sorted set is brought up
+ * to date before it is read, and all else when the call ends.
+ */
+export const BUFFER = String.raw`
+local RECORDS, TEXTS, VALUES, STATES, TURNS = unpack(KEYS)
+local CHANNEL = RECORDS
+local call = redis.call
+
+-- Of each hash the fields that were read or changed, and of each key the changes that wait. false is none.
+local known = { [RECORDS] = {}, [TEXTS] = {}, [VALUES] = {} }
+local changes = { [RECORDS] = {}, [TEXTS] = {}, [VALUES] = {}, [STATES] = {}, [TURNS] = {} }
+local is_writing = false
+
+-- Redis undoes nothing, so a script must not be stopped after its first write.
+local function begin_writing(needs_memory)
+  for _, command in ipairs({
+    { 'HSET', VALUES, '', '' }, { 'HDEL', VALUES, '' }, { 'HMGET', VALUES, '' }, { 'ZADD', STATES, '0', '' }, { 'ZREM', STATES, '' },
+    { 'ZRANGEBYLEX', STATES, '-', '+' }, { 'ZLEXCOUNT', STATES, '-', '+' }, { 'PUBLISH', CHANNEL, '' },
+  }) do
+    if not redis.acl_check_cmd(unpack(command)) then
+      error(redis.error_reply('NORIGHT ' .. command[1] .. ' on ' .. command[2] .. ';'))
+    end
+  end
+  -- A full server refuses only the first write of a script, and never one that deletes.
+  if needs_memory then call('HSET', VALUES, 'nothing', '') end
+  call('HDEL', VALUES, 'nothing')
+  is_writing = true
+end
+
+local MAX_ARGUMENTS = 2000 -- unpack takes no more than 8000
+
+local function write_all(command, key, arguments)
+  for at = 1, #arguments, MAX_ARGUMENTS do
+    if not is_writing then begin_writing() end
+    call(command, key, unpack(arguments, at, math.min(at + MAX_ARGUMENTS - 1, #arguments)))
+  end
+end
+
+local function flush(key)
+  if not next(changes[key]) then return end
+  local is_hash, added, size, deleted = known[key], {}, 0, {}
+  for name, value in pairs(changes[key]) do
+    if value then
+      added[size + 1], added[size + 2], size = is_hash and name or '0', is_hash and value or name, size + 2
+    else
+      deleted[#deleted + 1] = name
+    end
+  end
+  changes[key] = {}
+  write_all(is_hash and 'HSET' or 'ZADD', key, added)
+  write_all(is_hash and 'HDEL' or 'ZREM', key, deleted)
+end
+
+local function query(command, key, ...)
+  flush(key)
+  return call(command, key, ...)
+end
+
+local function get(hash, field)
+  if known[hash][field] == nil then known[hash][field] = call('HGET', hash, field) end
+  return known[hash][field] or nil
+end
+
+-- Up to MAX_ARGUMENTS fields.
+local function read_ahead(hash, fields)
+  if #fields == 0 then return end
+  local values = known[hash]
+  for at, value in ipairs(call('HMGET', hash, unpack(fields))) do
+    if values[fields[at]] == nil then values[fields[at]] = value end
+  end
+end
+
+-- nil deletes.
+local function set(hash, field, value)
+  known[hash][field], changes[hash][field] = value or false, value or false
+end
+
+-- Either member may be nil.
+local function replace(index, old, new)
+  if old == new then return end
+  if old then changes[index][old] = false end
+  if new then changes[index][new] = true end
+end
+`;
