@@ -55,9 +55,10 @@ end
 local function tell_parent(job, state)
   local parent = load_job(job.parent_queue, job.parent_id)
   if not parent or parent.group ~= job.parent_group then return end
-  local outcome = state ~= 'removed' and get(TEXTS, text_field(job, 'outcome'))
-  local is_first_end = not get(TEXTS, text_field(parent, job.child_index))
-  set_text(parent, job.child_index, outcome and state .. ' ' .. outcome or state)
+  local outcome = state ~= 'removed' and text_of(job, 'outcome')
+  local field = text_field(parent, job.child_index)
+  local is_first_end = not get(TEXTS, field)
+  set(TEXTS, field, outcome and state .. ' ' .. outcome or state)
   if not is_first_end then return end
   parent.open_children = parent.open_children - 1
   if parent.open_children == 0 then

@@ -9,6 +9,7 @@ export const KEYS = ['jobs:records', 'jobs:texts', 'jobs:values', 'jobs:states',
 /** What the record of a job has, in this order. */
 const FIELDS = [
   ...['state', 'order', 'key', 'priority', 'attempts', 'token', 'added_at', 'run_at', 'finished_at'],
+  ...['input', 'meta', 'progress', 'checkpoint', 'outcome'],
   ...['has_started', 'free_since', 'hold', 'hold_level', 'claim', 'lease_until'],
   ...['children', 'open_children', 'group', 'parent_queue', 'parent_id', 'parent_group', 'child_index'],
 ];
@@ -19,8 +20,8 @@ const FIELDS = [
  *
  * | Key | Has |
  * | --- | --- |
- * | `records` | the small fields of each job |
- * | `texts` | its input and other texts, and how its children ended |
+ * | `records` | each job |
+ * | `texts` | its long texts, and how its children ended |
  * | `values` | schedules, rate buckets, and the number of started jobs of each key that has any |
  * | `states` | each job by state, group and order; the names of schedules; the mark of a paused queue |
  * | `turns` | what a claim looks at, by kind and number: see `turn_of` |
@@ -125,18 +126,25 @@ end
 -- The name of a text is a word, or the index of a child.
 local function text_field(job, name) return job.queue .. '\0' .. job.id .. '\0' .. name end
 
-local function text_fields(job)
-  local start = text_field(job, '')
-  return { start .. 'input', start .. 'meta', start .. 'progress', start .. 'checkpoint', start .. 'outcome' }
+local MAX_SHORT_BYTES = 512
+local TEXT_NAMES = { 'input', 'meta', 'progress', 'checkpoint', 'outcome' }
+
+-- The record is written at each step, so it has only short texts. For a long one it has true. nil leaves the text as it is.
+local function set_text(job, name, text)
+  if not text then return end
+  local is_long = #text > MAX_SHORT_BYTES
+  if is_long or job[name] == true then set(TEXTS, text_field(job, name), is_long and text) end
+  job[name] = is_long or text
 end
 
-local function set_text(job, name, text)
-  if text then set(TEXTS, text_field(job, name), text) end
+local function text_of(job, name)
+  if job[name] == true then return get(TEXTS, text_field(job, name)) end
+  return job[name]
 end
 
 local function delete_job(job)
   set(RECORDS, within(job.queue, job.id), nil)
-  for _, field in ipairs(text_fields(job)) do set(TEXTS, field, nil) end
+  for _, name in ipairs(TEXT_NAMES) do set_text(job, name, '') end
   for index = 0, job.children - 1 do set(TEXTS, text_field(job, index), nil) end
   replace(STATES, job.in_states, nil)
   replace(TURNS, job.in_turns, nil)
@@ -145,13 +153,18 @@ end
 local answer_bytes = 0
 local function is_answer_full() return answer_bytes > MAX_ANSWER_BYTES end
 
+local function answered(text)
+  answer_bytes = answer_bytes + #(text or '')
+  return text or false
+end
+
 -- A job for the answer.
 local function row_of(job, was_lost)
-  local texts = query('HMGET', TEXTS, unpack(text_fields(job)))
-  for _, text in ipairs(texts) do answer_bytes = answer_bytes + #(text or '') end
   return {
     job.id, job.key or false, job.priority, job.state, job.attempts, job.token, job.children,
-    job.added_at, job.run_at or false, job.finished_at or false, was_lost and 1 or 0, unpack(texts),
+    job.added_at, job.run_at or false, job.finished_at or false, was_lost and 1 or 0,
+    answered(text_of(job, 'input')), answered(text_of(job, 'meta')), answered(text_of(job, 'progress')),
+    answered(text_of(job, 'checkpoint')), answered(text_of(job, 'outcome')),
   }
 end
 

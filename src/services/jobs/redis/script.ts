@@ -55,7 +55,7 @@ local function insert(job)
   if job.children > 0 then job.open_children, job.run_at = job.children, nil end
   job.added_at, job.token = now, 0
   set_text(job, 'input', job.input)
-  if job.meta ~= '' then set_text(job, 'meta', job.meta) end
+  set_text(job, 'meta', job.meta)
   enter(job)
 end
 
@@ -219,9 +219,7 @@ function operations.child_outcomes()
     local ending = not is_answer_full() and get(TEXTS, text_field(job, index))
     if not ending then break end
     local space = string.find(ending, ' ', 1, true)
-    local outcome = space and string.sub(ending, space + 1) or false
-    answer_bytes = answer_bytes + #(outcome or '')
-    table.insert(found, { string.sub(ending, 1, (space or 0) - 1), outcome })
+    table.insert(found, { string.sub(ending, 1, (space or 0) - 1), answered(space and string.sub(ending, space + 1)) })
   end
   return found
 end

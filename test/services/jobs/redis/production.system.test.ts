@@ -179,10 +179,12 @@ describe.runIf(isInstalled('redis'))('jobs on Redis', () => {
     expect(await queue.counts()).toMatchObject({ delayed: 2001 });
   });
 
-  it('leave nothing behind of keys, rates and children', async () => {
+  it('leave nothing behind of long texts, keys, rates and children', async () => {
     const { jobs, queue, sizes } = await start();
     const limits: JobLimits = { rate: { limit: 1000, windowMs: 1 }, keyRate: { limit: 1, windowMs: 1 } };
-    await queue.addMany(many(50, (at) => ({ input: 0, key: `${at % 20}`, children: [queue.child(0)] })));
+    await queue.addMany(
+      many(50, (at) => ({ input: 'x'.repeat(485 + at), key: `${at % 20}`, children: [queue.child(0)] })),
+    );
     await until(async () => {
       await (await claim(jobs, { limits })).finish();
       await jobs.engine.sweep('q', { state: 'done', maxAgeMs: 0, maxCount: 0 });
