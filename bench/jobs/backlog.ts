@@ -1,0 +1,63 @@
+// The process that fills a queue of one engine, and times claims.
+import type { Jobs } from 'quorate/jobs';
+import { memoryJobs } from 'quorate/jobs/embedded';
+import { connectRedisJobs } from 'quorate/jobs/redis';
+import { connectPostgresJobs } from 'quorate/jobs/sql';
+import { answer } from '../child.js';
+import { median } from '../harness.js';
+import { liveBytes } from '../memory.js';
+import { AT_ONCE, INPUT, times } from './contenders.js';
+
+/** Without `fillTo`, the answer is the milliseconds of a claim. With it, the bytes of heap that each new job took besides its input. */
+export interface Question {
+  readonly engine: keyof typeof ENGINES;
+  readonly url: string;
+  readonly fillTo?: number;
+}
+
+const ENGINES = {
+  embedded: async () => memoryJobs({ maxBytes: 2 ** 30 }),
+  Redis: (url: string) => connectRedisJobs({ url, log: () => {} }),
+  PostgreSQL: (url: string) => connectPostgresJobs({ url }),
+};
+
+const CLAIMS = 60;
+
+let opened: Jobs | undefined;
+let waiting = 0;
+
+const add = (jobs: Jobs, count: number): Promise<unknown> =>
+  jobs.queue('q', { maxJobs: Infinity }).addMany(times(count, { input: INPUT }));
+
+async function fill(jobs: Jobs, size: number): Promise<number> {
+  const [bytes, count] = [liveBytes(), size - waiting];
+  for (; waiting < size; waiting += 1000) await add(jobs, 1000);
+  return (liveBytes() - bytes) / count - JSON.stringify(INPUT).length;
+}
+
+async function claimMs(jobs: Jobs): Promise<number> {
+  const took: number[] = [];
+  while (took.length < CLAIMS) {
+    const claim = crypto.randomUUID();
+    const start = performance.now();
+    const given = await jobs.engine.claim('q', {
+      id: claim,
+      isRepeat: false,
+      maxJobs: AT_ONCE,
+      ttlMs: 60_000,
+      limits: {},
+    });
+    took.push(performance.now() - start);
+    await jobs.engine.settle(
+      'q',
+      given.jobs.map(({ id }) => ({ id, claim, type: 'done' })),
+    );
+    await add(jobs, given.jobs.length);
+  }
+  return median(took.slice(CLAIMS / 2));
+}
+
+answer(async ({ engine, url, fillTo }: Question) => {
+  opened ??= await ENGINES[engine](url);
+  return fillTo === undefined ? claimMs(opened) : fill(opened, fillTo);
+});

@@ -1,0 +1,129 @@
+import { join } from 'node:path';
+import type { OpenJobsOptions } from 'quorate/jobs/node';
+import { postgresUrl, startPostgres } from '../../test/engines/postgres.js';
+import { startRedis } from '../../test/engines/redis.js';
+import { Child } from '../child.js';
+import { Scratch } from '../cluster/scratch.js';
+import type { MeasuredCase, Suite, Unit } from '../harness.js';
+import type { Question } from '../jobs/backlog.js';
+import { CLUSTER } from '../jobs/contenders.js';
+import type { Figures, Trial } from '../jobs/trial.js';
+import { peer } from '../peers.js';
+import { freePorts } from '../ports.js';
+
+/*
+ * Jobs of 128 bytes with empty handlers, 64 at a time. Each write waits for the disk. Each contender adds and works in one process, which is a
+ * client of Redis, of PostgreSQL or of three members. Then, once and without the disk: what a claim costs with a thousand waiting jobs, and
+ * with a million (or JOBS).
+ */
+
+const JOBS = Number(process.env['JOBS'] ?? 1_000_000);
+const ENGINES = ['embedded', 'PostgreSQL', 'Redis'] as const;
+const PEERS = { embedded: ['bullmq'], PostgreSQL: ['pg-boss', 'graphile-worker'], Redis: ['bullmq'] } as const;
+const FIGURES: readonly (readonly [keyof Figures, string, Unit])[] = [
+  ['adds', 'add', 'ops/s'],
+  ['bulkAdds', 'add, 1,000 in a call', 'ops/s'],
+  ['done', 'work', 'ops/s'],
+  ['addToDone', 'from add to done', 'ops/s'],
+  ['idleMs', 'from add to an idle handler', 'ms'],
+];
+
+const programOf = (name: string): URL => new URL(`../jobs/${name}.ts`, import.meta.url);
+const constant = (name: string, unit: Unit, value: number): MeasuredCase => ({ name, unit, measure: () => value });
+
+async function backlogCases(): Promise<MeasuredCase[]> {
+  const [redis, postgres] = await Promise.all([startRedis(), startPostgres()]);
+  const urls = { embedded: '', PostgreSQL: postgresUrl(postgres.port), Redis: `redis://127.0.0.1:${redis.port}` };
+  const subjects = ENGINES.map((engine) => {
+    const child = new Child<Question, number>(programOf('backlog'), ['--max-old-space-size=4096']);
+    return { engine, child, ask: (more?: { fillTo: number }) => child.ask({ engine, url: urls[engine], ...more }) };
+  });
+  const cases: MeasuredCase[] = [];
+  try {
+    for (const fillTo of [1000, JOBS]) {
+      const [bytes] = await Promise.all(subjects.map(({ ask }) => ask({ fillTo })));
+      if (fillTo === JOBS) cases.push(constant('embedded: heap of a job besides its input', 'bytes', bytes!));
+      for (const { engine, ask } of subjects)
+        cases.push(constant(`${engine}: claim 64 of ${fillTo.toLocaleString('en')} jobs`, 'ms', await ask()));
+    }
+    return cases;
+  } finally {
+    for (const { child } of subjects) child.close();
+    await Promise.all([redis.stop(), postgres.stop()]);
+  }
+}
+
+async function startServers() {
+  const scratch = new Scratch('jobs');
+  const redis = await startRedis('appendonly yes', 'appendfsync always', `dir ${scratch.directory}`);
+  scratch.watch(redis.process);
+  const postgres = await startPostgres(true);
+  scratch.watch(postgres.process);
+  const members = Object.fromEntries((await freePorts(3)).map((port, at) => [`n${at}`, `127.0.0.1:${port}`]));
+  const children = await Promise.all(
+    Object.keys(members).map(async (id) => {
+      const child = new Child<OpenJobsOptions, void>(programOf('member'));
+      await child.ask({ id, cluster: CLUSTER, members, directory: join(scratch.directory, id) });
+      return child;
+    }),
+  );
+  return {
+    urls: {
+      embedded: JSON.stringify(members),
+      PostgreSQL: postgresUrl(postgres.port),
+      Redis: `redis://127.0.0.1:${redis.port}`,
+    },
+    async stop(): Promise<void> {
+      for (const child of children) child.close();
+      await Promise.all([redis.stop(), postgres.stop()]);
+      await scratch.end();
+    },
+  };
+}
+
+/** A contender has one trial in each round, which gives all its figures. */
+class Trials {
+  readonly #child = new Child<Trial, Figures>(programOf('trial'));
+  readonly #rounds: Promise<Figures>[] = [];
+
+  constructor(
+    readonly name: Trial['name'],
+    readonly url: string,
+  ) {}
+
+  measuring(figure: keyof Figures): Pick<MeasuredCase, 'measure' | 'close'> {
+    const { name, url } = this;
+    let round = 0;
+    return {
+      measure: async (seconds) => (await (this.#rounds[round++] ??= this.#child.ask({ name, url, seconds })))[figure],
+      close: () => this.#child.close(),
+    };
+  }
+}
+
+const suite: Suite = async () => {
+  if (!(JOBS >= 2000)) throw new Error('JOBS must be a number of at least 2000');
+  const backlog = await backlogCases();
+  const { urls, stop } = await startServers();
+  const peers = {
+    bullmq: new Trials('bullmq', urls.Redis),
+    'pg-boss': new Trials('pg-boss', urls.PostgreSQL),
+    'graphile-worker': new Trials('graphile-worker', urls.PostgreSQL),
+  };
+  const cases = ENGINES.flatMap((engine) => {
+    const ours = new Trials(engine, urls[engine]);
+    return FIGURES.flatMap(([figure, what, unit]): MeasuredCase[] => {
+      const name = `${engine}: ${what}`;
+      const others = PEERS[engine].map((other) => ({
+        name,
+        unit,
+        peer: peer(other),
+        ...peers[other].measuring(figure),
+      }));
+      return [{ name, unit, ...ours.measuring(figure) }, ...others];
+    });
+  });
+  return [...cases, ...backlog.with(-1, { ...backlog.at(-1)!, close: stop })];
+};
+
+export default suite;
