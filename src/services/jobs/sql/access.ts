@@ -26,7 +26,8 @@ const BOUNDS: Readonly<Record<SqlDialect, TransactionBounds | undefined>> = {
   postgres: {
     begin: inTurn(
       'BEGIN ISOLATION LEVEL READ COMMITTED',
-      `SET LOCAL idle_in_transaction_session_timeout = ${MAX_SILENCE_S * 1000}`,
+      // To compile a statement takes far longer than any of ours runs.
+      `SELECT set_config('idle_in_transaction_session_timeout', '${MAX_SILENCE_S}s', true), set_config('jit', 'off', true)`,
     ),
     end: inTurn('COMMIT'),
     undo: inTurn('ROLLBACK'),
@@ -71,25 +72,35 @@ export class Access {
   /** Creates the tables that are missing. */
   createTables(): Promise<void> {
     this.#prepared = undefined;
-    return this.#guard(undefined, 'failed', () => Promise.resolve());
+    return this.#guard(
+      undefined,
+      () => 'failed',
+      () => Promise.resolve(),
+    );
   }
 
   /** Runs statements that change nothing. */
   read<Result>(signal: AbortSignal | undefined, work: Work<Result>, ifLost: Outcome = 'failed'): Promise<Result> {
     const { database } = this;
-    return this.#guard(signal, ifLost, () =>
-      database.retryConflicts(() => database.connection(this.#on(signal, work))),
+    return this.#guard(
+      signal,
+      () => ifLost,
+      () => database.retryConflicts(() => database.connection(this.#on(signal, work))),
     );
   }
 
   /** Runs statements of PostgreSQL that each commit by themselves, so that a frozen process holds no lock. */
   alone<Result>(signal: AbortSignal | undefined, work: Work<Result>): Promise<Result> {
     const { database } = this;
-    const run = this.#on(signal, work);
-    return this.#guard(signal, 'unknown', () =>
-      this.#isReadCommitted
-        ? database.retryConflicts(() => database.connection(run))
-        : database.transaction(run, BOUNDS.postgres),
+    let outcome: Outcome = 'failed';
+    const run = this.#on(signal, (session) => ((outcome = 'unknown'), work(session)));
+    return this.#guard(
+      signal,
+      () => outcome,
+      () =>
+        this.#isReadCommitted
+          ? database.retryConflicts(() => database.connection(run))
+          : database.transaction(run, BOUNDS.postgres),
     );
   }
 
@@ -100,7 +111,11 @@ export class Access {
     ifLost: Outcome = 'failed',
   ): Promise<Result> {
     const { database } = this;
-    return this.#guard(signal, ifLost, () => database.transaction(this.#on(signal, work), BOUNDS[database.dialect]));
+    return this.#guard(
+      signal,
+      () => ifLost,
+      () => database.transaction(this.#on(signal, work), BOUNDS[database.dialect]),
+    );
   }
 
   /** Runs statements in a transaction of the user, whose errors stay as they are: the user may have to begin it again. */
@@ -144,7 +159,11 @@ export class Access {
   }
 
   /** @param ifLost - what has happened when the connection ends during `call` */
-  async #guard<Result>(signal: AbortSignal | undefined, ifLost: Outcome, call: () => Promise<Result>): Promise<Result> {
+  async #guard<Result>(
+    signal: AbortSignal | undefined,
+    ifLost: () => Outcome,
+    call: () => Promise<Result>,
+  ): Promise<Result> {
     this.#checkOpen();
     signal?.throwIfAborted();
     const unfollow = signal && this.#follow?.(signal);
@@ -155,7 +174,7 @@ export class Access {
       return await unlessAborted(call(), signal);
     } catch (error) {
       if (!hasBegun || isQuorateError(error, 'missing-table')) [this.#prepared, this.#hasTables] = [undefined, false];
-      throw error === signal?.reason ? error : engineError(error, hasBegun ? ifLost : 'failed');
+      throw error === signal?.reason ? error : engineError(error, hasBegun ? ifLost() : 'failed');
     } finally {
       unfollow?.();
     }

@@ -87,7 +87,7 @@ export function entering(
   queue: string,
   job: { key: string | null; priority: number; runAt: number | null },
   now: number,
-) {
+): Columns & { readonly line: string | null } {
   const { stage, tier, moment } = job.key === null ? placeOf(job, now, now) : { stage: BEHIND, tier: 0, moment: now };
   return { stage, tier, moment, line: job.key === null ? null : within(queue, job.key), run_at: job.runAt };
 }

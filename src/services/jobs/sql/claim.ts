@@ -8,7 +8,7 @@ import { numberOrNull, raw, sql, type Sql } from './sql.js';
 import { DELAYED, HELD, placeOf, READY, RUNNING, STARTED } from './tables.js';
 
 /** What a claim has started, as the jobs were before. */
-export interface Started {
+interface Started {
   readonly entries: readonly Entry[];
   readonly nextInMs: number | null;
 }
@@ -50,7 +50,7 @@ export async function look(session: Session, queue: string, limits: JobLimits, l
     now: Number(row!['now']),
     isPaused: Number(row!['paused']) === 1,
     hasNotes: Number(row!['notes']) > 0,
-    hasReady: row!['ready'] != null,
+    hasReady: row!['ready'] !== null,
     dueAt: numberOrNull(row!['due']) ?? Infinity,
     leaseEndsAt: numberOrNull(row!['lease']) ?? Infinity,
     running: Number(row!['running']),

@@ -69,9 +69,11 @@ function ownConnections(
   let [replacements, isOpen] = [0, true];
   const open = (): postgres.Sql => openPool(driver, settings, replacements++, { max, onnotice: () => {} });
   let pool = open();
+  let endListening = (): void => {};
   const replace = (old: postgres.Sql): void => {
     if (old !== pool || !isOpen) return;
     pool = open();
+    endListening();
     old.end({ timeout: callTimeoutMs / 1000 }).catch(report);
   };
   const connect = async (): Promise<SqlConnection> => {
@@ -91,7 +93,7 @@ function ownConnections(
   };
   return {
     database: new Database({ dialect: 'postgres', connect, clock }),
-    listen: (...given) => listenerOf(pool)!(...given),
+    listen: (channel, onMessage, onEnd) => listenerOf(pool)!(channel, onMessage, (endListening = onEnd)),
     follow(signal) {
       const used = pool;
       return onAbort(signal, () => isQuorateError(signal.reason, 'timeout') && replace(used));

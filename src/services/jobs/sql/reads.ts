@@ -109,7 +109,7 @@ export async function schedules(
 ): ReturnType<JobEngine['schedules']> {
   const rows = await session.run`SELECT now, name, body FROM (SELECT ${session.now} AS now) clock
     LEFT JOIN ${session.table('schedules')} ON queue = ${queue} ${name === null ? raw('') : sql`AND name = ${name}`} ORDER BY name`;
-  const found = rows.filter((row) => row['name'] != null);
+  const found = rows.filter((row) => row['name'] !== null);
   return {
     now: Number(rows[0]!['now']),
     schedules: found.map((row) => ({ name: textOf(row['name']), text: textOf(row['body']) })),

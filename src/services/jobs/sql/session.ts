@@ -8,7 +8,7 @@ import { nowIn, type Table } from './tables.js';
 export type Columns = Readonly<Record<string, Value | undefined>>;
 
 /** Whether to wait for rows that others have locked, or to leave them out. */
-export type Locking = 'wait' | 'skip';
+type Locking = 'wait' | 'skip';
 
 const NOTHING = raw('');
 

@@ -54,7 +54,7 @@ export function textOf(value: unknown): string {
 }
 
 /** The same for a column that may be NULL. */
-export const textOrNull = (value: unknown): string | null => (value == null ? null : textOf(value));
+export const textOrNull = (value: unknown): string | null => (value === null ? null : textOf(value));
 
 /** The number in a column that may be NULL. Drivers give large ones as text. */
-export const numberOrNull = (value: unknown): number | null => (value == null ? null : Number(value));
+export const numberOrNull = (value: unknown): number | null => (value === null ? null : Number(value));

@@ -33,7 +33,7 @@ describe.runIf(isInstalled('postgres'))('jobs on PostgreSQL', () => {
       bench.other.watch(bench.queue, 'ready', () => wakes++);
       for (const id of ['a', 'b']) {
         await until(
-          async () => (await clock.advance(100), (await administer(server.port, `SELECT ${listeners}`)).length === 1),
+          async () => (clock.advance(100), (await administer(server.port, `SELECT ${listeners}`)).length === 1),
         );
         wakes = 0;
         await bench.add(id);
@@ -89,6 +89,17 @@ describe.runIf(isInstalled('postgres'))('jobs on PostgreSQL', () => {
     await expect(connect(postgresUrl(server.port, 'nobody'))).rejects.toMatchObject({ code: 'unauthorized' });
     await expect(connect(`${postgresUrl(server.port)}x`)).rejects.toMatchObject({ code: 'wrong-server' });
     await expect(connect('mysql://127.0.0.1')).rejects.toMatchObject({ code: 'invalid-option' });
+  });
+
+  it('says that an add has failed only if it had no connection', async () => {
+    const pool = new pg.Pool({ connectionString: postgresUrl(server.port) });
+    const bench = await benchOn(postgresDatabase(pool));
+    const reset = Object.assign(new Error('reset'), { code: 'ECONNRESET' });
+    const broken = { query: () => Promise.reject(reset), release() {} };
+    await pool.end();
+    await expect(bench.add('a')).rejects.toMatchObject({ code: 'unavailable', outcome: 'failed' });
+    Object.assign(pool, { connect: async () => broken });
+    await expect(bench.add('a')).rejects.toMatchObject({ code: 'unavailable', outcome: 'unknown' });
   });
 
   it('goes on by url after a crash of the server', async () => {
