@@ -100,7 +100,12 @@ export class Run {
     const { queue, id, key, attempts, token, meta, checkpoint } = this.stored;
     const signal = (): AbortSignal => this.signal;
     const job = {
-      ...{ queue, id, input, key, attempt: attempts, token },
+      queue,
+      id,
+      input,
+      key,
+      attempt: attempts,
+      token,
       slot: (decode(meta) as Meta | undefined)?.slot,
       lastCheckpoint: decode(checkpoint),
       get signal() {

@@ -72,6 +72,14 @@ function keys(test: JobTest): ConformanceCase[] {
       await b.add(...keyed('k0'));
       await b.only(['k0']);
     }),
+    test('holds back a job that is added while the only other one of its key runs', async (b) => {
+      await b.add(...keyed('k0'));
+      const running = await b.only(['k0']);
+      await b.add(...keyed('k1'), 'free');
+      await b.only(['free']);
+      await b.finish(running);
+      await b.only(['k1']);
+    }),
     test('lets a delay or a retry hold up its key, until the job is removed', async (b) => {
       await b.add({ id: 'k0', key: 'k', delayMs: HOUR }, ...keyed('k1', 'k2', 'k3', 'k4', 'k5'));
       await b.none({}, HOUR);
