@@ -73,7 +73,7 @@ async function startServers() {
       PostgreSQL: postgresUrl(postgres.port),
       Redis: `redis://127.0.0.1:${redis.port}`,
     },
-    async stop(): Promise<void> {
+    stop: async (): Promise<void> => {
       for (const child of children) child.close();
       await Promise.all([redis.stop(), postgres.stop()]);
       await scratch.end();
