@@ -203,7 +203,7 @@ export interface JobEngine {
   queues(options?: CallOptions): Promise<readonly string[]>;
   /** Whether claims give nothing. */
   setPaused(queue: string, isPaused: boolean, options?: CallOptions): Promise<void>;
-  /** Makes dead jobs wait again, last of their key and with no attempts. Says of each whether it was dead. */
+  /** Makes dead jobs wait again with no attempts, last of their key in the order of `ids`. Says of each whether it was dead. */
   retry(queue: string, ids: readonly string[], options?: CallOptions): Promise<readonly boolean[]>;
   /** Removes jobs in any state, but not their children. Says of each whether it was there. */
   remove(queue: string, ids: readonly string[], options?: CallOptions): Promise<readonly boolean[]>;

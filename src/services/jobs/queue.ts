@@ -173,7 +173,10 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
     return this.#call('resume', options, (engine, signal) => engine.setPaused(this.name, false, { signal }));
   }
 
-  /** Lets dead jobs run again, with all their attempts and behind the others of their key. Says how many were dead. */
+  /**
+   * Lets dead jobs run again, with all their attempts. Says how many were dead. They go to the end of their key in the order of `ids`, so
+   * reverse those of {@link Queue.list}, which come newest first.
+   */
   retry(ids: string | Iterable<string>, options?: CallOptions): Promise<number> {
     return this.#change('retry', ids, options);
   }

@@ -9,7 +9,10 @@ import { SqlEngine, type Connections } from './sql-engine.js';
 
 /** Options of {@link sqlJobs}. */
 export interface SqlJobsOptions extends JobsOptions {
-  /** What `postgresDatabase`, `mysqlDatabase` or `sqliteDatabase` returns. Its pool stays open when the jobs are closed. */
+  /**
+   * What `postgresDatabase`, `mysqlDatabase` or `sqliteDatabase` returns. Its pool stays open when the jobs are closed. Leases are renewed
+   * through it, so handlers must not hold all its connections.
+   */
   readonly database: Database;
   /** How the names of the tables begin: up to 47 letters, digits and `_`, perhaps after a schema and a dot. @defaultValue `'quorate_jobs'` */
   readonly prefix?: string;

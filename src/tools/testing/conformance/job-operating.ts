@@ -95,6 +95,12 @@ function changing(test: JobTest): ConformanceCase[] {
       same('a job that is done', await b.engine.retry(b.queue, ['0']), [false]);
       fits('counts', await b.engine.counts(b.queue), { waiting: 0, done: 3, dead: 0 });
     }),
+    test('retries the jobs of a key in the order of the given ids', async (b) => {
+      await b.add(...numbers(3).map((id) => ({ id, key: 'k' })));
+      for (const id of numbers(3)) await b.finish([await b.next(id)], 'dead');
+      await b.engine.retry(b.queue, ['1', '2', '0']);
+      for (const id of ['1', '2', '0']) await b.finish(await b.only([id]));
+    }),
     test('forgets a removed job, and refuses its worker when the id is used again', async (b) => {
       await b.add('a');
       const former = await b.next('a');
