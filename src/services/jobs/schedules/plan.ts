@@ -44,7 +44,21 @@ export function redefine(name: string, text: string | null, definition: Definiti
   if (JSON.stringify(whenOf(definition)) === JSON.stringify(whenOf(old.definition))) return { record };
   const since = Math.max(now, old.last ?? 0); // the clock may have gone back
   const first = firstOf(definition, since);
-  return { record: { ...record, since, next: old.next !== null && old.next <= now ? old.next : first } };
+  if (old.next === null || old.next > now) return { record: { ...record, since, next: first } };
+  const { count, slots } = dueAfter(old.next, old, now);
+  const changed = { ...record, since, next: slots[0] ?? old.next, missed: old.missed + count };
+  if (count === 0) return { record: changed };
+  const message = `the schedule ${name} missed ${count} of its former slots: its times have changed, so only the last that was due is kept`;
+  return { record: changed, warning: new QuorateError('slot-missed', message) };
+}
+
+/** How many slots of a record are due after this one, and the last of them. */
+function dueAfter(slot: number, { definition, since }: ScheduleRecord, now: number): ReturnType<Timing['between']> {
+  try {
+    return timingOf(definition).between(Math.max(slot, since), now, 1);
+  } catch {
+    return { count: 0, slots: [] }; // times that cannot be computed here, as of an unknown zone, can still be replaced
+  }
 }
 
 function checksumOf(definition: Definition): number {

@@ -312,6 +312,17 @@ describe('definitions', () => {
     expect(slots).toEqual([3 * HOUR]);
   });
 
+  it('keeps the last of several slots that were due, and tells of the others', async () => {
+    const { clock, replica, slots, jump, info, warnings } = world();
+    await (await replica().schedule('s', { cron: '0 3 * * *' })).close();
+    jump(4 * DAY + 10 * HOUR);
+    await replica().schedule('s', { cron: '0 4 * * *' });
+    await clock.run(SECOND);
+    expect(slots).toEqual([4 * DAY + 3 * HOUR]);
+    expect(await info()).toMatchObject({ missed: 4, next: START + 5 * DAY + 4 * HOUR });
+    expect(warnings).toEqual([expect.stringContaining('missed 4 of its former slots')]);
+  });
+
   it('lets no replaced one come back within a day, but with a higher version', async () => {
     const { replica, info, jump, warnings } = world();
     const define = async (input: string, version = 0) => {
