@@ -12,7 +12,7 @@ export interface JobRate {
   readonly windowMs: number;
 }
 
-/** What holds across all workers of a queue. Each attempt counts as a start. */
+/** What holds across all workers of a queue. Each attempt counts as a start. Rates with different `windowMs` count apart. */
 export interface JobLimits {
   /** How many jobs run at once. @defaultValue any number */
   readonly concurrency?: number;
@@ -178,6 +178,8 @@ export interface JobEngine {
    *
    * Of the jobs of a key that have not started, only the one that was added first can start, and only while fewer than `keyConcurrency` have
    * started and not finished. So a delay or a retry holds up its key, and a dead job does not. The cost must not grow with the backlog.
+   *
+   * A job that an earlier claim put off by another rate waits at most `windowMs / limit` of this one.
    */
   claim(queue: string, claim: Claim, options?: CallOptions): Promise<Claimed>;
   /**

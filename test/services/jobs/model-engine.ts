@@ -20,8 +20,8 @@ interface Row {
 class QueueData {
   readonly rows = new Map<string, Row>();
   readonly schedules = new Map<string, string>();
-  /** When the bucket of the queue (`null`) and of each key is full. */
-  readonly fullAt = new Map<string | null, number>();
+  /** When the buckets of the queue and of each key are full, by window. */
+  readonly fullAt = new Map<string, number>();
   isPaused = false;
 }
 
@@ -133,7 +133,10 @@ export class ModelEngine implements Seam.JobEngine {
     const own = claim.isRepeat ? running().filter((row) => row.claim === claim.id) : [];
     for (const row of own) row.leaseUntil = now + claim.ttlMs;
     if (own.length > 0) return { jobs: own.map(({ job }) => ({ ...job, wasLost: false })), nextInMs: 0 };
-    const rules = ({ job }: Row) => [[null, rate] as const, [job.key, job.key === null ? undefined : keyRate] as const];
+    const rules = ({ job }: Row) => [
+      [`${rate?.windowMs}`, rate] as const,
+      [`${keyRate?.windowMs}/${job.key}`, job.key === null ? undefined : keyRate] as const,
+    ];
     const sinceOf = (row: Row) =>
       row.job.state === 'running' ? row.leaseUntil : Math.max(row.job.runAt ?? Infinity, row.freeSince!);
     const allowedAt = (row: Row) =>

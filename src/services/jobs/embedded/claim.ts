@@ -1,6 +1,6 @@
 import { MAX_ANSWER_BYTES, MAX_BATCH, type Claim, type JobLimits, type JobRate } from '../engine.js';
 import { bytesOf, heads, sentJob, type SentJob } from './read.js';
-import { named, rowAt, tallyOf, TOP_PRIORITY, within, type Readable, type Row } from './rows.js';
+import { digits, firstRow, named, rowAt, tallyOf, TOP_PRIORITY, within, type Readable, type Row } from './rows.js';
 import type { Write } from './write.js';
 
 /** How long the workers whose leases ended while no member led have to come back, in milliseconds: longer than they pause between attempts. */
@@ -59,6 +59,8 @@ function startJobs(write: Write, terms: Terms, hasRoom: () => boolean, start: (r
     if (row.at! > now || !hasRoom()) break;
     if (lostInMs(state, terms, row) === 0) start(row);
   }
+  for (let left = MAX_BATCH, row; left > 0 && (row = firstOverThrottled(state, terms)); left--)
+    write.move(row, 'waiting', now);
   let [priority, postponed] = [TOP_PRIORITY, 0];
   while (tally.running < concurrency && postponed < MAX_BATCH && hasRoom()) {
     const row = firstDue(state, queue, priority);
@@ -68,7 +70,7 @@ function startJobs(write: Write, terms: Terms, hasRoom: () => boolean, start: (r
     if (delayMs === 0) {
       priority = Math.max(priority, start(row)?.priority ?? priority);
     } else {
-      write.move(row, 'waiting', now + delayMs); // so that no claim meets it until its key has room
+      write.throttle(row, now + delayMs);
       postponed++;
     }
   }
@@ -77,6 +79,12 @@ function startJobs(write: Write, terms: Terms, hasRoom: () => boolean, start: (r
 function firstDue(state: Readable, queue: string, priority: number): Row | undefined {
   for (const row of heads(state, queue, priority)) if (row.at! <= state.context.time) return row;
   return undefined;
+}
+
+/** A job that was put off for longer than these terms could: by a rate that has since been raised or removed. */
+function firstOverThrottled(state: Readable, { queue, limits: { keyRate } }: Terms): Row | undefined {
+  const longestMs = keyRate === undefined ? 0 : Math.ceil(keyRate.windowMs / keyRate.limit);
+  return firstRow(state, state.throttled, within(queue, digits(state.context.time + longestMs + 1)));
 }
 
 /** When a claim has something to do, unless the queue changes. 0: now. `null`: never. */
@@ -93,7 +101,7 @@ export function nextInMs(state: Readable, terms: Terms): number | null {
     if (soonest === 0 || row.at! > time) break;
   }
   if (tally.waiting > 0 && tally.running < concurrency) {
-    if (tally.keyConcurrency !== keyConcurrency) soonest = 0;
+    if (tally.keyConcurrency !== keyConcurrency || firstOverThrottled(state, terms)) soonest = 0;
     for (const { at } of heads(state, queue)) if ((soonest = Math.min(soonest, at! - time)) <= 0) break;
   }
   return soonest === Infinity ? null : Math.max(soonest, waitMs(state, queue, limits.rate));
@@ -109,12 +117,17 @@ function keyWaitMs(state: Readable, { queue, limits }: Terms, { key }: Row): num
   return key === null ? 0 : waitMs(state, named(queue, key), limits.keyRate);
 }
 
-/** When a bucket has room for one start. */
-function waitMs(state: Readable, bucket: string, rate: JobRate | undefined): number {
+/** When the bucket of a queue or a key has room for one start. */
+function waitMs(state: Readable, owner: string, rate: JobRate | undefined): number {
   if (rate === undefined) return 0;
   const stepMs = rate.windowMs / rate.limit;
   const slackMs = Math.min(0.001, stepMs / 2); // sums of steps are not exact
-  return Math.max(0, Math.ceil(fillMs(state, bucket) + stepMs - slackMs - rate.windowMs));
+  return Math.max(0, Math.ceil(fillMs(state, bucketOf(owner, rate)) + stepMs - slackMs - rate.windowMs));
+}
+
+/** What a bucket lacks is a share of its window, and would mean something else in another one. */
+function bucketOf(owner: string, { windowMs }: JobRate): string {
+  return named(String(windowMs), owner);
 }
 
 function fillMs({ buckets, context }: Readable, bucket: string): number {
@@ -122,8 +135,9 @@ function fillMs({ buckets, context }: Readable, bucket: string): number {
   return Math.max(0, ms - (context.time - at));
 }
 
-function spend({ state, now }: Write, bucket: string, rate: JobRate | undefined): void {
+function spend({ state, now }: Write, owner: string, rate: JobRate | undefined): void {
   if (rate === undefined) return;
+  const bucket = bucketOf(owner, rate);
   const ms = fillMs(state, bucket) + rate.windowMs / rate.limit;
   // At a whole second, so that one entry of the log removes many.
   state.buckets.set(bucket, [now, ms], { expiresAt: Math.ceil((now + ms + 1) / 1000) * 1000 });

@@ -25,6 +25,8 @@ export const collections = {
   ready: orderedMap<string, number>(),
   /** How many of these can start at a later time, by that time. Times that have passed are forgotten by and by. */
   delays: orderedMap<string, number>(),
+  /** Those of `ready` that the rate of their key has put off, by the time until which it did. */
+  throttled: orderedMap<string, number>(),
   /** Running jobs, by the end of their lease. */
   leases: orderedMap<string, number>(),
   /** Done and dead jobs, in the order in which they ended. */

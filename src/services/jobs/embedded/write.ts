@@ -135,8 +135,15 @@ export class Write {
     this.#countDelay(row, 1);
   }
 
+  /** Puts off a ready job, so that no claim meets it until the rate of its key has room. */
+  throttle(row: Row, until: number): void {
+    this.move(row, 'waiting', until);
+    this.state.throttled.set(placeInTime(row), row.number);
+  }
+
   #leaveIndex(row: Row): void {
     if (row.at === null) return;
+    if (row.state === 'waiting' && row.key !== null) this.state.throttled.delete(placeInTime(row));
     this.#indexOf(row).delete(placeInIndex(row));
     this.#countDelay(row, -1);
   }
@@ -268,9 +275,14 @@ function placeInLine({ queue, key, order }: Row): string {
   return named(queue, key!, digits(order));
 }
 
-function placeInIndex({ queue, state, priority, at, order }: Row): string {
+function placeInTime({ queue, at, order }: Row): string {
+  return named(queue, digits(at!) + digits(order));
+}
+
+function placeInIndex(row: Row): string {
+  const { queue, state, priority, at, order } = row;
   if (state === 'waiting') return named(queue, rank(priority) + digits(at!) + digits(order));
-  return state === 'running' ? named(queue, digits(at!) + digits(order)) : named(queue, state, digits(order));
+  return state === 'running' ? placeInTime(row) : named(queue, state, digits(order));
 }
 
 function bytesOfChild({ outcome }: Pick<ChildOutcome, 'outcome'>): number {

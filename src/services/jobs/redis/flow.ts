@@ -87,13 +87,14 @@ end
 
 -- Rates: GCRA. A bucket has the time until it is full, since a sum with the date would round small steps away.
 
-local NO_RATE = { step = 0, slack = 1e15 }
+local NO_RATE = { window = 0, step = 0, slack = 1e15 }
 
 local function rate_of(limit, window)
-  return limit and { step = window / limit, slack = window - window / limit + 0.001 } or NO_RATE
+  return limit and { window = window, step = window / limit, slack = window - window / limit + 0.001 } or NO_RATE
 end
 
-local function load_bucket(queue, name, rate)
+local function load_bucket(queue, owner, rate)
+  local name = digits(rate.window) .. owner -- a debt would mean something else in another window
   local bucket = { queue = queue, name = name, rate = rate, debt = 0 }
   local stored = rate ~= NO_RATE and get(VALUES, within(queue, 'bucket' .. name))
   if stored then
@@ -144,15 +145,21 @@ local function forget_full_buckets(queue)
   end
 end
 
-local function ids_up_to(queue, ...)
-  local ids = turns_up_to(queue, ...)
-  for at, turn in ipairs(ids) do ids[at] = id_of_turn(turn) end
-  read_jobs_ahead(queue, ids)
-  return ids
+-- The jobs that a longer window than that of the claim has throttled.
+local function over_throttled(claim, limit)
+  return range(TURNS, within(claim.queue, 'throttled'), limit, digits(now + claim.key_rate.window + 1))
 end
 
-local function release_up_to(queue, hold, level)
-  for _, id in ipairs(ids_up_to(queue, hold, level)) do
+local function ids_of(queue, turns)
+  for at, turn in ipairs(turns) do turns[at] = id_of_turn(turn) end
+  read_jobs_ahead(queue, turns)
+  return turns
+end
+
+local function ids_up_to(queue, ...) return ids_of(queue, turns_up_to(queue, ...)) end
+
+local function release_all(queue, turns)
+  for _, id in ipairs(ids_of(queue, turns)) do
     local job = load_job(queue, id)
     release(job)
     save_job(job)
@@ -170,7 +177,8 @@ local function offer(claim, id)
   if leaves_line then admit(job, claim.key_concurrency) end
   if job.key and not job.hold then
     local bucket = load_bucket(job.queue, '+' .. job.key, claim.key_rate)
-    if wait_of(bucket) > 0 then job.hold, job.hold_level = 'throttled', full_at(bucket) else take_from(bucket) end
+    local level = math.min(full_at(bucket), now + bucket.rate.window) -- the clock may have gone back
+    if wait_of(bucket) > 0 then job.hold, job.hold_level = 'throttled', level else take_from(bucket) end
   end
   if job.hold then return save_job(job) end
 
@@ -221,7 +229,7 @@ end
 local function next_in(claim)
   local queue = claim.queue
   local at = math.min(first_turn(queue, 'lease'), first_turn(queue, 'throttled') - claim.key_rate.slack)
-  if first_turn(queue, 'crowded') < claim.key_concurrency then at = now end
+  if first_turn(queue, 'crowded') < claim.key_concurrency or over_throttled(claim, 1)[1] then at = now end
   if claim.room > 0 then
     for _, since in ranks(queue) do
       at = math.min(at, since)

@@ -93,8 +93,9 @@ function operations.claim()
   claim.room = (number() or math.huge) - count(STATES, within(queue, 'running'))
   claim.bucket = load_bucket(queue, '', rate_of(number(), number()))
   claim.key_concurrency, claim.key_rate = number(), rate_of(number(), number())
-  release_up_to(queue, 'crowded', claim.key_concurrency - 1)
-  release_up_to(queue, 'throttled', now + claim.key_rate.slack)
+  release_all(queue, turns_up_to(queue, 'crowded', claim.key_concurrency - 1))
+  release_all(queue, turns_up_to(queue, 'throttled', now + claim.key_rate.slack))
+  release_all(queue, over_throttled(claim, MAX_BATCH))
   start_jobs(claim)
   return { claim.rows, next_in(claim) }
 end

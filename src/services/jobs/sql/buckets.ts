@@ -5,7 +5,10 @@ import { sql, textOf } from './sql.js';
 /** What rounding may add to a debt, in milliseconds. */
 const SLACK_MS = 0.001;
 
-/** The rates of a queue during one claim, which has its lock. The bucket of the queue has its name, and those of the keys their lines. */
+/** The bucket of a queue, or of the line of a key. Its debt would mean something else in another window. */
+const nameOf = (owner: string, { windowMs }: JobRate): string => `${windowMs}:${owner}`;
+
+/** The rates of a queue during one claim, which has its lock. */
 export class Buckets {
   readonly #session: Session;
   readonly #queue: string;
@@ -25,7 +28,8 @@ export class Buckets {
   /** Reads the buckets of the queue and of some keys. */
   async read(lines: readonly string[]): Promise<void> {
     const { rate, keyRate } = this.#limits;
-    const names = [...(rate ? [this.#queue] : []), ...(keyRate ? lines : [])].filter((name) => !this.#debts.has(name));
+    const ofKeys = keyRate ? lines.map((line) => nameOf(line, keyRate)) : [];
+    const names = [...(rate ? [nameOf(this.#queue, rate)] : []), ...ofKeys].filter((name) => !this.#debts.has(name));
     const table = this.#session.table('rates');
     const rows = await this.#session.each(
       names,
@@ -61,13 +65,17 @@ export class Buckets {
     if (rows.length > 0 && this.#limits.keyRate) await removeFullBuckets(this.#session, this.#queue);
   }
 
-  #waitMs(name: string, rate: JobRate | undefined): number {
+  #waitMs(owner: string, rate: JobRate | undefined): number {
     if (rate === undefined) return 0;
-    return Math.max(0, Math.ceil(this.#debts.get(name)! - rate.windowMs + rate.windowMs / rate.limit - SLACK_MS));
+    return Math.max(
+      0,
+      Math.ceil(this.#debts.get(nameOf(owner, rate))! - rate.windowMs + rate.windowMs / rate.limit - SLACK_MS),
+    );
   }
 
-  #charge(name: string, rate: JobRate | undefined): void {
+  #charge(owner: string, rate: JobRate | undefined): void {
     if (rate === undefined) return;
+    const name = nameOf(owner, rate);
     this.#debts.set(name, this.#debts.get(name)! + rate.windowMs / rate.limit);
     this.#charged.add(name);
   }

@@ -5,7 +5,7 @@ import { LOCKED_MS } from './postgres.js';
 import { ENTRY, type Entry } from './rows.js';
 import type { Columns, Session } from './session.js';
 import { numberOrNull, raw, sql, type Sql } from './sql.js';
-import { DELAYED, HELD, placeOf, READY, RUNNING, STARTED } from './tables.js';
+import { DELAYED, HELD, placeOf, READY, RUNNING, STARTED, THROTTLED } from './tables.js';
 
 /** What a claim has started, as the jobs were before. */
 interface Started {
@@ -23,6 +23,16 @@ export function hasLimits({ concurrency, rate, keyConcurrency = 1, keyRate }: Jo
   return (concurrency ?? rate ?? keyRate) !== undefined || keyConcurrency > 1;
 }
 
+/** The longest that these limits put off a job. */
+function longestWaitMs({ keyRate }: JobLimits): number {
+  return keyRate === undefined ? 0 : Math.ceil(keyRate.windowMs / keyRate.limit);
+}
+
+/** The condition for jobs that were put off for longer, by a rate that has since been raised or removed. */
+function isOverThrottled(session: Session, limits: JobLimits): Sql {
+  return sql`AND tier = ${THROTTLED} AND moment > ${session.now} + ${longestWaitMs(limits)}`;
+}
+
 /** What a claim has to do, and when there may be more. Times that never come are `Infinity`. */
 interface Outlook {
   readonly now: number;
@@ -30,6 +40,8 @@ interface Outlook {
   readonly hasNotes: boolean;
   readonly hasReady: boolean;
   readonly dueAt: number;
+  readonly throttledUntil: number;
+  readonly hasOverThrottled: boolean;
   readonly leaseEndsAt: number;
   /** Counted only for a limit. */
   readonly running: number;
@@ -44,7 +56,8 @@ export async function look(session: Session, queue: string, limits: JobLimits, l
   const [row] = await session.run`SELECT ${session.now} AS now,
     (SELECT paused FROM ${session.table('queues')} WHERE queue = ${queue}) AS paused,
     ${any(firstNotes(session, queue, 1))} + ${keyConcurrency > 1 ? any(firstHeld(session, queue, keyConcurrency, 1)) : 0} AS notes,
-    ${firstIn(READY)} AS ready, ${firstIn(DELAYED)} AS due, ${firstIn(RUNNING, sql`AND tier = 0 AND moment > ${leasesAfter}`)} AS lease,
+    ${firstIn(DELAYED, sql`AND tier = ${THROTTLED}`)} AS throttled, ${firstIn(DELAYED, isOverThrottled(session, limits))} AS over_throttled,
+    ${firstIn(READY)} AS ready, ${firstIn(DELAYED, raw('AND tier = 0'))} AS due, ${firstIn(RUNNING, sql`AND tier = 0 AND moment > ${leasesAfter}`)} AS lease,
     ${concurrency === undefined ? 0 : any(session.first(concurrency, session.inStage(raw('seq'), queue, RUNNING)))} AS running`;
   return {
     now: Number(row!['now']),
@@ -52,6 +65,8 @@ export async function look(session: Session, queue: string, limits: JobLimits, l
     hasNotes: Number(row!['notes']) > 0,
     hasReady: row!['ready'] !== null,
     dueAt: numberOrNull(row!['due']) ?? Infinity,
+    throttledUntil: numberOrNull(row!['throttled']) ?? Infinity,
+    hasOverThrottled: row!['over_throttled'] != null,
     leaseEndsAt: numberOrNull(row!['lease']) ?? Infinity,
     running: Number(row!['running']),
   };
@@ -59,9 +74,10 @@ export async function look(session: Session, queue: string, limits: JobLimits, l
 
 /** How long until a job may start, if the rates allow it. */
 export function waitOf(outlook: Outlook, { concurrency = Infinity }: JobLimits): number {
-  const { now, isPaused, hasNotes, hasReady, dueAt, leaseEndsAt, running } = outlook;
+  const { now, isPaused, hasNotes, hasReady, hasOverThrottled, dueAt, throttledUntil, leaseEndsAt, running } = outlook;
   if (isPaused) return Infinity;
-  const waitingAt = running >= concurrency ? Infinity : hasNotes || hasReady ? now : dueAt;
+  const freeAt = hasNotes || hasReady || hasOverThrottled ? now : Math.min(dueAt, throttledUntil);
+  const waitingAt = running >= concurrency ? Infinity : freeAt;
   return Math.max(0, Math.min(waitingAt, leaseEndsAt) - now);
 }
 
@@ -87,16 +103,20 @@ export async function start(session: Session, queue: string, claim: Claim): Prom
   if (outlook.isPaused) return { entries: [], nextInMs: null };
   if (outlook.hasNotes && (isLocked || (await session.lockQueue(queue, 'skip'))))
     await readNotes(session, queue, limits.keyConcurrency ?? 1, now);
-  const ended = (stage: number, columns: Sql, limit: number): Promise<Entry[]> =>
-    session.entries(
-      session.first(limit, session.inStage(columns, queue, stage, sql`AND tier = 0 AND moment <= ${now}`), 'skip'),
+  const hasEnded = (tier: number): Sql => sql`AND tier = ${tier} AND moment <= ${now}`;
+  const batchOf = (stage: number, columns: Sql, condition: Sql): Promise<Entry[]> =>
+    session.entries(session.first(MAX_BATCH, session.inStage(columns, queue, stage, condition), 'skip'));
+  const admit = async (condition: Sql): Promise<void> => {
+    const due = await batchOf(DELAYED, ENTRY, condition);
+    await session.update(
+      due.map(({ seq, priority, moment }) => ({ seq, stage: READY, tier: -priority, moment: Math.min(moment, now) })),
     );
-  if (outlook.dueAt <= now) {
-    const due = await ended(DELAYED, ENTRY, MAX_BATCH);
-    await session.update(due.map(({ seq, priority }) => ({ seq, stage: READY, tier: -priority })));
-  }
+  };
+  if (outlook.dueAt <= now) await admit(hasEnded(0));
+  if (outlook.throttledUntil <= now) await admit(hasEnded(THROTTLED));
+  if (outlook.hasOverThrottled) await admit(isOverThrottled(session, limits));
   const turn = new Turn(session, queue, claim, outlook);
-  await turn.takeLost(outlook.leaseEndsAt <= now ? await ended(RUNNING, session.sized, MAX_BATCH) : []);
+  await turn.takeLost(outlook.leaseEndsAt <= now ? await batchOf(RUNNING, session.sized, hasEnded(0)) : []);
   for (let round = 0; round < MAX_ROUNDS && (await turn.takeReady()); round++);
   return turn.end();
 }
@@ -168,7 +188,12 @@ class Turn {
         this.#changes.push(
           isHeld
             ? { seq, stage: HELD, tier: front.started }
-            : { seq, stage: DELAYED, tier: 0, moment: this.#now + waitMs },
+            : {
+                seq,
+                stage: DELAYED,
+                tier: THROTTLED,
+                moment: this.#now + Math.min(waitMs, longestWaitMs(this.#claim.limits)),
+              },
         );
         if (isHeld) this.#noted.add(line!);
         isAnyPutOff = true;

@@ -5,7 +5,7 @@ import { firstNotes } from './notes.js';
 import { bytesOf, JOB, jobOf } from './rows.js';
 import type { Columns, Session } from './session.js';
 import { raw, sql, textOf, type Sql } from './sql.js';
-import { MICROS, movementOf, DELAYED, READY, RUNNING, STARTED, within } from './tables.js';
+import { MICROS, movementOf, DELAYED, READY, RUNNING, STARTED, THROTTLED, within } from './tables.js';
 
 const ADDED = `queue text, path text, job_key text, line text, stage smallint, tier integer, moment bigint, priority smallint,
   added_at bigint, run_at bigint, input text, meta text, children integer, family text, parent text`;
@@ -40,7 +40,8 @@ export const LOCKED_MS = 10;
 /** Claims without limits. `undefined` if there is more to do than to start ready jobs that have no key. */
 export async function claimInPostgres(session: Session, queue: string, claim: Claim): Promise<Claimed | undefined> {
   const { now } = session;
-  const firstIn = (stage: number): Sql => sql`(${session.first(1, session.inStage(raw('moment'), queue, stage))})`;
+  const firstIn = (stage: number, condition?: Sql): Sql =>
+    sql`(${session.first(1, session.inStage(raw('moment'), queue, stage, condition))})`;
   const ready = session.inStage(
     sql`ctid AS address, seq, line, tier, moment, ${bytesOf('postgres')}`,
     queue,
@@ -48,7 +49,8 @@ export async function claimInPostgres(session: Session, queue: string, claim: Cl
     raw('AND (SELECT is_open AND is_plain FROM seen)'),
   );
   const [row] = await session.run`WITH seen AS MATERIALIZED (
-      SELECT wait_ms, coalesce(wait_ms > 0, true) AND (SELECT count(*) FROM (${firstNotes(session, queue, 1)}) notes) = 0 AS is_plain,
+      SELECT wait_ms, coalesce(wait_ms > 0, true) AND (SELECT count(*) FROM (${firstNotes(session, queue, 1)}) notes) = 0
+          AND ${firstIn(DELAYED, sql`AND tier = ${THROTTLED}`)} IS NULL AS is_plain,
         NOT EXISTS (SELECT FROM ${session.table('queues')} WHERE queue = ${queue} AND paused = 1) AS is_open
       FROM (SELECT least(${firstIn(DELAYED)}, ${firstIn(RUNNING)}) - ${now} AS wait_ms OFFSET 0) timed),
     picked AS MATERIALIZED (

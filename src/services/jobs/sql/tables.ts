@@ -12,11 +12,15 @@ import type { JobState, Settlement } from '../engine.js';
  * | HELD       | started jobs of its key      | when it joined its key               |
  * | PARENT     | 0                            | when only its children were left     |
  * | DELAYED    | 0                            | when it is due                       |
+ * | DELAYED    | THROTTLED                    | when the rate of its key has room    |
  * | READY      | minus its priority           | since when it could start            |
  * | RUNNING    | 0                            | the end of its lease                 |
  * | DONE, DEAD | 0                            | when it finished, in microseconds    |
  */
 export const [BEHIND, HELD, PARENT, DELAYED, READY, RUNNING, DONE, DEAD] = [0, 1, 2, 3, 4, 5, 6, 7] as const;
+
+/** The tier of delayed jobs that a claim with another rate may free sooner. */
+export const THROTTLED = 1;
 
 /** The `standing` of an unfinished job in its key. At most one job of a key is `NEXT`. */
 export const [LATER, NEXT, STARTED] = [0, 1, 2] as const;

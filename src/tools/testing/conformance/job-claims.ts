@@ -146,6 +146,17 @@ function limits(test: JobTest): ConformanceCase[] {
       await b.none(limits, HOUR);
     }),
     ...(['rate', 'keyRate'] as const).map((name) =>
+      test(`does not let jobs wait for a former ${name}, and counts on when it comes back`, async (b) => {
+        const by = (limit: number, windowMs: number) => ({ [name]: { limit, windowMs } });
+        const former = by(1, 9 * HOUR);
+        await b.add(...keyed('k0', 'k1', 'k2', 'k3', 'k4'));
+        for (const [at, limits] of [former, {}, by(1, HOUR), by(1_000_000, 9 * HOUR)].entries()) {
+          await b.finish([await b.next(`k${at}`, { limits, maxJobs: 1 })]);
+          await b.none(former, 9 * HOUR);
+        }
+      }),
+    ),
+    ...(['rate', 'keyRate'] as const).map((name) =>
       test(`starts more jobs as time passes, by ${name}`, async (b) => {
         await b.add(...keyed('k0', 'k1', 'k2', 'k3'));
         const from = await b.now();
