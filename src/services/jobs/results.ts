@@ -8,13 +8,20 @@ import {
   withAnySignal,
   withLimit,
   onAbort,
+  pauseInBackground,
   type Deferred,
 } from '../../base/waiting/index.js';
-import { MAX_BATCH, type StoredJob } from './engine.js';
+import { MAX_BATCH, type JobState, type StoredJob } from './engine.js';
 import { BACK_OFF, type Link } from './link.js';
 import { decode, failedError, type Outcome } from './values.js';
 
 const MAX_WAITERS = 10_000;
+
+/** How many jobs are read at once. Each may have megabytes, and renewals share the connections. */
+const MAX_READS = 16;
+
+/** A look asks for the jobs of all callers, so the next one waits 10 ms for each full hundred that are left. */
+const restMs = (waiters: number): number => 10 * Math.floor(waiters / 100);
 
 interface Waiter extends Deferred<StoredJob | null> {
   readonly id: string;
@@ -61,7 +68,7 @@ export class Results {
   }
 
   async #look(): Promise<void> {
-    const { engine, random, pollMs, closed } = this.#link;
+    const { engine, clock, random, pollMs, closed } = this.#link;
     this.#isLooking = true;
     const unwatch = engine.watch(this.#queue, 'finished', () => this.#pause.wake());
     for (let failures = 0; this.#waiters.size > 0;) {
@@ -73,6 +80,8 @@ export class Results {
         failures++;
         for (const waiter of waiters) this.#fail(waiter, error);
       }
+      const ms = restMs(this.#waiters.size);
+      if (ms > 0) await pauseInBackground(clock, ms, closed);
       // Also when all have left: the next caller then needs no new watch.
       await this.#pause.wait(failures === 0 ? pollMs : backOffMs(BACK_OFF, failures, random), closed);
     }
@@ -82,17 +91,18 @@ export class Results {
 
   async #answer(waiters: readonly Waiter[]): Promise<void> {
     const [link, queue] = [this.#link, this.#queue];
-    const ids = [...new Set(waiters.map(({ id }) => id))];
+    const byId = new Map(waiters.map(({ id }) => [id, [] as Waiter[]]));
+    for (const waiter of waiters) byId.get(waiter.id)!.push(waiter);
+    const ids = [...byId.keys()];
     const states = await link.attempt(link.closed, (signal) => link.engine.states(queue, ids, { signal }));
-    const ended = ids.filter((_, at) => states[at] !== 'waiting' && states[at] !== 'running');
-    const read = async (id: string) =>
-      [id, await link.attempt(link.closed, (signal) => link.engine.get(queue, id, { signal }))] as const;
-    const jobs = new Map(await Promise.all(ended.map(read)));
-    for (const waiter of waiters) {
-      const job = jobs.get(waiter.id);
-      if (job === undefined || job?.state === 'waiting' || job?.state === 'running') noteError(waiter.signal);
-      else if (this.#waiters.delete(waiter)) waiter.resolve(job);
-    }
+    for (const { signal } of waiters) noteError(signal);
+    const read = async (id: string): Promise<void> => {
+      const job = await link.attempt(link.closed, (signal) => link.engine.get(queue, id, { signal }));
+      if (hasEnded(job?.state))
+        for (const waiter of byId.get(id)!) if (this.#waiters.delete(waiter)) waiter.resolve(job);
+    };
+    const ended = ids.filter((_, at) => hasEnded(states[at]));
+    while (ended.length > 0) await Promise.all(ended.splice(0, MAX_READS).map(read));
   }
 
   /** After an error that may pass, each caller waits up to a limit of its own. */
@@ -100,4 +110,9 @@ export class Results {
     if (isTemporary(error)) noteError(waiter.signal, error);
     else if (this.#waiters.delete(waiter)) waiter.reject(error);
   }
+}
+
+/** A job that is not there has ended too. */
+function hasEnded(state: JobState | null | undefined): boolean {
+  return state !== 'waiting' && state !== 'running';
 }

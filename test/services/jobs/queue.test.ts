@@ -3,7 +3,7 @@ import { z } from 'zod';
 import { Jobs, type JobEngine } from '../../../src/entries/jobs.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { ModelEngine } from './model-engine.js';
-import { away, range, World } from './world.js';
+import { away, never, range, World } from './world.js';
 
 it('runs a parent with the results of its children, after a retry of one', async () => {
   const [clock, onError] = [new VirtualClock(), vi.fn()];
@@ -104,6 +104,29 @@ describe('result', () => {
     });
     delete changes.states;
     expect(await world.end(patient)).toBe(7);
+  });
+
+  it('reads a few jobs at a time, so that large results leave room for other calls', async () => {
+    const world = new World();
+    const get = vi.fn(never).mockImplementationOnce(world.model.get.bind(world.model) as never);
+    const queue = world.open({ get }).queue('q');
+    const added = await queue.addMany(range(100).map((input) => ({ input })));
+    queue.work(() => {}, { concurrency: 100 });
+    await world.run();
+    void Promise.allSettled(added.map(({ id }) => queue.result(id)));
+    await world.run();
+    expect(get).toHaveBeenCalledTimes(1 + 16);
+  });
+
+  it('does not ask for a crowd of callers again at each job that ends', async () => {
+    const world = new World();
+    const states = vi.fn(world.model.states.bind(world.model));
+    const queue = world.open({ states }).queue('q');
+    const added = await queue.addMany(range(300).map((input) => ({ input, delayMs: input < 20 ? input : 1e6 })));
+    const results = added.map(({ id }) => queue.result(id).catch(() => {}));
+    queue.work(({ input }) => input);
+    expect(await world.end(Promise.all(results.slice(0, 20)), 1)).toEqual(range(20));
+    expect(states.mock.calls.length).toBeLessThan(6);
   });
 
   it('lets 10,000 callers wait, and ends them on close', async () => {
