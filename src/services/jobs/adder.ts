@@ -80,11 +80,14 @@ export class Adder {
       await ready.promise;
       this.#waiting -= weight;
     }
-    await this.#send(requests, false);
+    await this.#send(requests, false, []);
   }
 
-  /** @param mayHaveHappened - whether an earlier request with these jobs may have had an effect */
-  async #send(all: readonly Request[], mayHaveHappened: boolean): Promise<void> {
+  /**
+   * @param mayHaveHappened - whether an earlier request with these jobs may have had an effect
+   * @param later - the rest of their batch
+   */
+  async #send(all: readonly Request[], mayHaveHappened: boolean, later: readonly Request[]): Promise<void> {
     const requests = all.filter(({ hasLeft }) => !hasLeft);
     if (requests.length === 0) return;
     try {
@@ -95,10 +98,37 @@ export class Adder {
       const error = mayHaveHappened ? withUnknownOutcome(thrown) : thrown;
       if (requests.length > 1 && isQuorateError(error, 'queue-full')) {
         // One caller's full queue must not refuse the others.
-        const half = requests.length >> 1;
-        for (const part of [requests.slice(0, half), requests.slice(half)])
-          await this.#send(part, error.outcome === 'unknown');
-      } else for (const { result } of requests) result.reject(error);
+        const second = requests.splice(requests.length >> 1);
+        await this.#send(requests, error.outcome === 'unknown', [...second, ...later]);
+        await this.#send(second, error.outcome === 'unknown', later);
+      } else {
+        for (const { result } of requests) result.reject(error);
+        if (isQuorateError(error, 'queue-full')) await this.#refuseAlike(requests[0]!, later, error);
+      }
+    }
+  }
+
+  /** Where one job found no room, other new ones that are no smaller find none. Asking for each would hold up all queues. */
+  async #refuseAlike(refused: Request, later: readonly Request[], error: unknown): Promise<void> {
+    const link = this.#link;
+    const { queue, maxJobs } = refused.jobs[0]!;
+    const isAlike = ({ jobs: [job, second], weight, hasLeft }: Request): boolean =>
+      !hasLeft &&
+      !second &&
+      !job!.children &&
+      job!.queue === queue &&
+      job!.maxJobs === maxJobs &&
+      weight >= refused.weight;
+    const alike = isAlike({ ...refused, hasLeft: false }) ? later.filter(isAlike) : [];
+    if (alike.length === 0) return;
+    const ids = [...new Set(alike.map(({ jobs }) => jobs[0]!.id))];
+    const states = await link
+      .attempt(link.closed, (signal) => link.engine.states(queue, ids, { signal }))
+      .catch(() => []); // then each is sent
+    const fresh = new Set(ids.filter((_, at) => states[at] === null));
+    for (const request of alike.filter(({ jobs }) => fresh.has(jobs[0]!.id))) {
+      request.hasLeft = true;
+      request.result.reject(error);
     }
   }
 

@@ -199,6 +199,21 @@ describe('add', () => {
     expect(requests).toEqual([[3]]);
   });
 
+  it('refuses a burst for a full queue in a few requests, but not known ids or other queues', async () => {
+    const world = new World();
+    const add = vi.fn(world.model.add.bind(world.model));
+    const jobs = world.open({ add });
+    const queue = jobs.queue('q', { maxJobs: 10 });
+    const burst = range(200).map((n) => queue.add(n, { id: `${n}` }));
+    const ends = await Promise.allSettled([...burst, queue.add(0, { id: '0' }), jobs.queue('other').add(0)]);
+    expect(ends.map((end) => ('value' in end ? end.value.isNew : (end.reason as { code: string }).code))).toEqual([
+      ...range(200).map((n) => n < 10 || 'queue-full'),
+      false,
+      true,
+    ]);
+    expect(add.mock.calls.length).toBeLessThan(30);
+  });
+
   it('lets 100 full requests wait in a process, and no more', async () => {
     const [world, controller] = [new World(), new AbortController()];
     const queue = world.open({ add: never }).queue('q');
