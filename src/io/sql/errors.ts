@@ -66,9 +66,12 @@ const MYSQL_NUMBERS: Readonly<Record<number, SqlFault>> = {
 /** Names that drivers and Node.js give to lost connections. */
 const LOST = /^(08|E?CONN|EPIPE|ETIMEDOUT|PROTOCOL_|ER_SOCKET|ER_CMD_CONNECTION_CLOSED|CONNECTION_)/;
 
-/** How `pg` and `mysql2` begin the messages that have no code. Users' text may stand anywhere else in a message. */
+/**
+ * How `pg` and `mysql2` begin the messages that have no code. Users' text may stand anywhere else in a message. After `query_timeout` of `pg`
+ * the statement goes on, and ROLLBACK may never be sent.
+ */
 const LOST_WORDS =
-  /^(connection (terminated|ended|closed|is closed|lost)|client (has encountered|was closed)|can't .* closed state$)/i;
+  /^(connection (terminated|ended|closed|is closed|lost)|client (has encountered|was closed)|query read timeout$|can't .* closed state$)/i;
 
 /** The error of MariaDB and MySQL for any option of the server that forbids a statement. */
 const OPTION_PREVENTS = 1290;
