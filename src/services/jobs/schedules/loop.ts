@@ -60,7 +60,7 @@ export class ScheduleLoop {
   #seen = { now: -1, times: 0 };
   /** A step whose answer has not come. */
   #unsure: Step | undefined;
-  #lastProblem = '';
+  #lastProblem: QuorateError | undefined;
 
   constructor(options: LoopOptions) {
     this.#options = options;
@@ -130,7 +130,12 @@ export class ScheduleLoop {
   #recordOf({ now, text }: Reading): ScheduleRecord | null {
     const { name, onRecord } = this.#options;
     const record = text === null ? null : readRecord(name, text);
-    if (record === null) return null;
+    if (record === null) {
+      const why = 'it was removed, or the engine has lost its data';
+      const message = `the schedule ${name} is no longer stored, and does not run: ${why}; to go on, define it again`;
+      return (this.#reportOnce(new QuorateError('not-found', message)), null);
+    }
+    if (this.#lastProblem?.code === 'not-found') this.#lastProblem = undefined;
     if (record instanceof QuorateError) return (this.#reportOnce(record), null);
     onRecord?.(record);
     if (this.#unsure?.record.next === record.next) this.#reportLosses(this.#unsure);
@@ -179,7 +184,7 @@ export class ScheduleLoop {
   }
 
   #reportOnce(error: QuorateError): void {
-    if (error.message !== this.#lastProblem) this.#options.report(error);
-    this.#lastProblem = error.message;
+    if (error.message !== this.#lastProblem?.message) this.#options.report(error);
+    this.#lastProblem = error;
   }
 }

@@ -351,6 +351,18 @@ describe('definitions', () => {
     expect(slots).toEqual([80_000]);
   });
 
+  it('says once for each time that its schedule is gone, as after a restart without data', async () => {
+    const { clock, replica, errors } = world();
+    await replica().schedule('s', { everyMs: HOUR });
+    for (const times of [1, 2]) {
+      await replica().unschedule('s');
+      await clock.run(MINUTE);
+      expect(errors.map(({ code }) => code)).toEqual(Array(times).fill('not-found'));
+      await (await replica().schedule('s', { everyMs: HOUR })).close();
+      await clock.run(MINUTE);
+    }
+  });
+
   it('has one loop for a name, until its last handle closes or it is removed here', async () => {
     const { clock, replica, slots, engine } = world();
     const queue = replica();
