@@ -3,8 +3,9 @@ import { ClosedError, isQuorateError, QuorateError, type Outcome } from '../../.
 import { unlessAborted, waitAtMost } from '../../../base/waiting/index.js';
 import { createMissing, hasTable } from '../../../io/sql/create.js';
 import type { Database, SqlDialect, TransactionBounds } from '../../../io/sql/database.js';
-import { faultOf, fullReasonOf, isPermanent, isRefusedLogin } from '../../../io/sql/errors.js';
+import { faultOf, fullReasonOf, isForbidden, isPermanent, isRefusedLogin } from '../../../io/sql/errors.js';
 import { rowsOf, type DriverQuery, type Query } from '../../../io/sql/query.js';
+import { MAX_CALL_BYTES } from '../engine.js';
 import { Session } from './session.js';
 import { schemaOf } from './tables.js';
 
@@ -14,7 +15,11 @@ const MAX_SILENCE_S = 3;
 /** How long a transaction of the user waits for a second connection, which creates the tables. */
 const CREATE_MS = 10_000;
 
-const RESET_MYSQL = 'SET SESSION wait_timeout = @quorate_silence, innodb_lock_wait_timeout = @quorate_row_wait';
+/** A statement of MySQL has the texts of a call, which may take twice their size, and its names. */
+const MIN_PACKET_BYTES = 4 * MAX_CALL_BYTES;
+
+const RESET_MYSQL =
+  'SET SESSION wait_timeout = @quorate_silence, innodb_lock_wait_timeout = @quorate_row_wait, sql_safe_updates = @quorate_safe';
 
 const inTurn =
   (...texts: readonly string[]) =>
@@ -34,8 +39,8 @@ const BOUNDS: Readonly<Record<SqlDialect, TransactionBounds | undefined>> = {
   },
   mysql: {
     begin: inTurn(
-      `SET @quorate_silence = @@wait_timeout, @quorate_row_wait = @@innodb_lock_wait_timeout,
-        SESSION wait_timeout = ${MAX_SILENCE_S}, innodb_lock_wait_timeout = 1`,
+      `SET @quorate_silence = @@wait_timeout, @quorate_row_wait = @@innodb_lock_wait_timeout, @quorate_safe = @@sql_safe_updates,
+        SESSION wait_timeout = ${MAX_SILENCE_S}, innodb_lock_wait_timeout = 1, sql_safe_updates = 0`,
       'SET TRANSACTION ISOLATION LEVEL READ COMMITTED',
       'START TRANSACTION',
     ),
@@ -151,11 +156,19 @@ export class Access {
   }
 
   async #prepare(): Promise<void> {
-    await createMissing(this.database, this.schema);
+    const { database } = this;
+    await database.connection((query) => checkServer(database.dialect, query));
+    await createMissing(database, this.schema).catch((cause: unknown) => {
+      if (!isForbidden(cause)) throw cause;
+      const message = `the tables of the jobs cannot be created: ${fullReasonOf(cause)}`;
+      throw new QuorateError('no-permission', `${message}; let their owner run the statements in jobs.schema`, {
+        cause,
+      });
+    });
     this.#hasTables = true;
-    if (this.database.dialect !== 'postgres') return;
-    const [row] = await this.database.connection((query) => query("SELECT current_setting('transaction_isolation')"));
-    this.#isReadCommitted = Object.values(row!)[0] === 'read committed';
+    if (database.dialect !== 'postgres') return;
+    const isolation = await database.connection((query) => valueOf(query, "current_setting('transaction_isolation')"));
+    this.#isReadCommitted = isolation === 'read committed';
   }
 
   /** @param ifLost - what has happened when the connection ends during `call` */
@@ -179,6 +192,26 @@ export class Access {
       unfollow?.();
     }
   }
+}
+
+async function valueOf(query: Query, expression: string): Promise<string> {
+  const [row] = await query(`SELECT ${expression}`);
+  return String(Object.values(row!)[0]);
+}
+
+/** Refuses a server that cannot store each result: a worker would repeat that write for ever, and hold up all its others. */
+async function checkServer(dialect: SqlDialect, query: Query): Promise<void> {
+  if (dialect === 'postgres') {
+    const encoding = await valueOf(query, "current_setting('server_encoding')");
+    if (encoding === 'UTF8' || encoding === 'SQL_ASCII') return;
+    throw new QuorateError('wrong-server', `the database has the encoding ${encoding}; keep jobs in one with UTF8`);
+  }
+  const bytes = dialect === 'mysql' ? Number(await valueOf(query, '@@max_allowed_packet')) : Infinity;
+  if (bytes < MIN_PACKET_BYTES)
+    throw new QuorateError(
+      'wrong-server',
+      `max_allowed_packet is ${bytes}; for jobs, set it to ${MIN_PACKET_BYTES} or more`,
+    );
 }
 
 /** Gives the code `unavailable` to errors that may pass. */

@@ -5,6 +5,9 @@ import { statement } from '../../../io/sql/statement.js';
 /** In a statement, a text becomes a parameter, a number is written out, and a list gets commas. */
 export type Value = string | number | null | Sql | readonly Value[];
 
+/** What MySQL takes as it is, whatever the character set of the connection and `sql_mode`. Other texts are sent as bytes. */
+const PLAIN = /^[ -~]+$/;
+
 /** A statement, or a part of one. */
 export class Sql {
   readonly #parts: readonly string[];
@@ -19,7 +22,8 @@ export class Sql {
   run(dialect: SqlDialect, query: DriverQuery): Promise<readonly Row[]> {
     const parameters: string[] = [];
     const write = (value: Value): string => {
-      if (typeof value === 'string') return `$${parameters.push(value)}`;
+      if (typeof value === 'string')
+        return dialect === 'mysql' && !PLAIN.test(value) ? `X'${hexOf(value)}'` : `$${parameters.push(value)}`;
       if (value === null) return 'NULL';
       if (typeof value === 'number') return value < 0 ? `(${value})` : `${value}`;
       if (!(value instanceof Sql)) return value.map(write).join();
@@ -48,7 +52,17 @@ export function inParts<Item>(items: readonly Item[]): (readonly Item[])[] {
 
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
 
-/** The text in a column. MySQL gives names as bytes. */
+const encoder = new TextEncoder();
+const DIGITS = encoder.encode('0123456789abcdef');
+
+function hexOf(text: string): string {
+  const bytes = encoder.encode(text);
+  const digitAt = (_: number, at: number): number =>
+    DIGITS[at % 2 === 0 ? bytes[at >> 1]! >> 4 : bytes[at >> 1]! & 15]!;
+  return decoder.decode(new Uint8Array(2 * bytes.length).map(digitAt));
+}
+
+/** The text in a column. MySQL gives bytes. */
 export function textOf(value: unknown): string {
   return typeof value === 'string' ? value : decoder.decode(value as Uint8Array);
 }

@@ -79,8 +79,9 @@ const TABLES = ['queues', 'schedules', 'rates', 'sizes', 'notes', 'children', 'i
 export type Table = (typeof TABLES)[number];
 
 function columnsOf(dialect: SqlDialect): Readonly<Record<Table, string>> {
-  const [name, { text, serial }] = [NAME[dialect], columnTypes[dialect]];
-  const [queue, seq] = [`queue ${name} NOT NULL`, `seq ${serial}`];
+  // MySQL would convert a text to the character set of the connection.
+  const [name, text] = [NAME[dialect], dialect === 'mysql' ? 'longblob' : 'text'];
+  const [queue, seq] = [`queue ${name} NOT NULL`, `seq ${columnTypes[dialect].serial}`];
   return {
     // Its row is the lock of a queue.
     queues: `${queue} PRIMARY KEY, paused smallint NOT NULL DEFAULT 0`,
