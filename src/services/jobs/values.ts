@@ -97,16 +97,19 @@ export function weightOf(...texts: readonly (string | undefined)[]): number {
   return Math.max(1, (bytes * MAX_BATCH) / MAX_CALL_BYTES);
 }
 
-/** The outcome of an attempt that threw this. */
+/** The outcome of an attempt that threw this. Never throws. */
 export function failureOf(thrown: unknown): string {
-  const { name = 'Error', code, stack } = (isError(thrown) ? thrown : {}) as Partial<Error> & { code?: unknown };
-  const reasons = isError(thrown) ? causesOf(thrown).map(reasonOf) : [reasonOf(thrown)];
-  const message = reasons.reduce((all, reason) => (all.includes(reason) ? all : `${all}: ${reason}`));
-  const shortened = (_: string, value: unknown): unknown =>
-    typeof value === 'string' ? value.slice(0, MAX_ERROR_LENGTH) : value;
-  const ifText = (value: unknown): string | undefined => (typeof value === 'string' ? value : undefined);
-  const error = { name: String(name), message, code: ifText(code), stack: ifText(stack) };
-  return JSON.stringify({ error }, shortened);
+  const ifText = (value: unknown): string | undefined =>
+    typeof value === 'string' ? value.slice(0, MAX_ERROR_LENGTH) : undefined;
+  try {
+    const { name, message, code, stack } = Object(thrown) as Readonly<Record<string, unknown>>;
+    const reasons = isError(thrown) ? causesOf(thrown).map(reasonOf) : [ifText(message) ?? reasonOf(thrown)];
+    const joined = reasons.reduce((all, reason) => (all.includes(reason) ? all : `${all}: ${reason}`));
+    const error = { name: ifText(name) ?? 'Error', message: ifText(joined), code: ifText(code), stack: ifText(stack) };
+    return JSON.stringify({ error });
+  } catch {
+    return failureOf('the error cannot be read');
+  }
 }
 
 /** What a caller gets for a job that has no result. */

@@ -177,6 +177,8 @@ describe('failures', () => {
     ['an object without a prototype', Object.create(null) as unknown],
     ['a huge message', new Error('\0'.repeat(2e6))],
     ['an odd stack', Object.assign(new Error('odd'), { stack: 1n })],
+    ['a name that is no text', Object.assign(new Error('odd'), { name: Object.create(null) as unknown })],
+    ['a getter that throws', Object.defineProperty(new Error('odd'), 'stack', { get: () => JSON.parse('') as never })],
   ])('are stored and reported for %s', async (_, thrown) => {
     const world = new World();
     const queue = world.open().queue('q', { maxAttempts: 1 });
@@ -185,6 +187,15 @@ describe('failures', () => {
     await world.run();
     expect((await queue.get('a'))!.error!.message.length).toBeLessThanOrEqual(8192);
     expect(world.reports).toMatchObject([{ id: 'a', isDead: true }]);
+  });
+
+  it('keep the words of a plain object that stands for an error', async () => {
+    const [world, error] = [new World(), { message: 'no such row', code: 'P116' }];
+    const queue = world.open().queue('q', { maxAttempts: 1 });
+    await queue.add(1, { id: 'a' });
+    queue.work(() => Promise.reject(error as unknown as Error));
+    await world.run();
+    expect(await queue.get('a')).toMatchObject({ error });
   });
 
   it('include a handler that passes its time limit, whatever it returns, and one that never returns', async () => {
