@@ -16,6 +16,8 @@ interface Request {
   readonly result: Deferred<readonly boolean[]>;
   isSent: boolean;
   hasLeft: boolean;
+  /** Stops the call that has it, if nobody waits for that. */
+  cancelIfLeft?: () => void;
 }
 
 /** The share of a batch that a job takes, with its children. */
@@ -23,19 +25,30 @@ export function weightOfJob({ input, meta, children }: NewJob): number {
   return (children?.jobs ?? []).reduce((sum, child) => sum + weightOfJob(child), weightOf(input, meta));
 }
 
-/** Sends the jobs of all callers in the order of their calls, many in one request. */
+/** The keys of a job and its children, each with its queue. */
+function linesOf({ queue, key, children }: NewJob): string[] {
+  return [...(key === null ? [] : [`${queue}/${key}`]), ...(children?.jobs.flatMap(linesOf) ?? [])];
+}
+
+/**
+ * Sends the jobs of all callers in the order of their calls, many in one request. A request that must wait for an id of an open transaction
+ * goes aside, and only the later jobs of its keys follow it.
+ */
 export class Adder {
   readonly #link: Link;
   readonly #batch: Batch<Request>;
+  readonly #aside: Batch<Request>;
+  /** The last request of each key that is aside. */
+  readonly #linesAside = new Map<string, Request>();
   #waiting = 0;
-  /** Stops the request that is on its way, if nobody waits for it. */
-  #cancelIfLeft: (() => void) | undefined;
   #last: Promise<void> = Promise.resolve();
+  #lastAside: Promise<void> = Promise.resolve();
 
   constructor(link: Link) {
     this.#link = link;
     const joining = { clock: link.clock, weightOf: ({ weight }: Request) => weight };
     this.#batch = new Batch(MAX_BATCH, (requests) => this.#sendChecked(requests), joining);
+    this.#aside = new Batch(MAX_BATCH, (requests) => this.#send(requests, true, [], true), joining);
   }
 
   /**
@@ -52,7 +65,7 @@ export class Adder {
       throw new OverloadedError('the jobs that wait to be sent', MAX_WAITING_BATCHES * MAX_BATCH);
     const weight = jobs.reduce((sum, job) => sum + weightOfJob(job), 0);
     const [ready, result] = [deferred(), deferred<readonly boolean[]>()];
-    const request = { jobs, weight, ready, result, isSent: false, hasLeft: false };
+    const request: Request = { jobs, weight, ready, result, isSent: false, hasLeft: false };
     checked.then(() => ready.resolve(), result.reject);
     this.#waiting += weight;
     this.#last = this.#batch.add(request);
@@ -65,14 +78,14 @@ export class Adder {
     } catch (error) {
       request.hasLeft = true;
       ready.resolve();
-      this.#cancelIfLeft?.();
+      request.cancelIfLeft?.();
       throw error;
     }
   }
 
   /** Resolves when all that was added so far has its answer. */
   flushed(): Promise<void> {
-    return this.#last;
+    return this.#last.then(() => this.#lastAside);
   }
 
   async #sendChecked(requests: readonly Request[]): Promise<void> {
@@ -83,15 +96,40 @@ export class Adder {
     await this.#send(requests, false, []);
   }
 
+  #putAside(request: Request): void {
+    const lines = request.jobs.flatMap(linesOf);
+    for (const line of lines) this.#linesAside.set(line, request);
+    this.#waiting += request.weight;
+    this.#lastAside = this.#aside.add(request).then(() => {
+      this.#waiting -= request.weight;
+      for (const line of lines) if (this.#linesAside.get(line) === request) this.#linesAside.delete(line);
+    });
+  }
+
+  #mustFollow({ jobs }: Request): boolean {
+    return this.#linesAside.size > 0 && jobs.flatMap(linesOf).some((line) => this.#linesAside.has(line));
+  }
+
   /**
    * @param mayHaveHappened - whether an earlier request with these jobs may have had an effect
    * @param later - the rest of their batch
    */
-  async #send(all: readonly Request[], mayHaveHappened: boolean, later: readonly Request[]): Promise<void> {
+  async #send(
+    all: readonly Request[],
+    mayHaveHappened: boolean,
+    later: readonly Request[],
+    isAside = false,
+  ): Promise<void> {
     const requests = all.filter(({ hasLeft }) => !hasLeft);
+    const follower = isAside ? -1 : requests.findIndex((request) => this.#mustFollow(request));
+    if (follower !== -1) {
+      await this.#send(requests.slice(0, follower), mayHaveHappened, later); // it may share another key with these
+      this.#putAside(requests[follower]!);
+      return this.#send(requests.slice(follower + 1), mayHaveHappened, later);
+    }
     if (requests.length === 0) return;
     try {
-      const added = await this.#call(requests);
+      const added = await this.#call(requests, !isAside);
       let at = 0;
       for (const { jobs, result } of requests) result.resolve(added.slice(at, (at += jobs.length)));
     } catch (thrown) {
@@ -99,8 +137,10 @@ export class Adder {
       if (requests.length > 1 && isQuorateError(error, 'queue-full')) {
         // One caller's full queue must not refuse the others.
         const second = requests.splice(requests.length >> 1);
-        await this.#send(requests, error.outcome === 'unknown', [...second, ...later]);
-        await this.#send(second, error.outcome === 'unknown', later);
+        await this.#send(requests, error.outcome === 'unknown', [...second, ...later], isAside);
+        await this.#send(second, error.outcome === 'unknown', later, isAside);
+      } else if (!isAside && isQuorateError(error, 'conflict')) {
+        for (const request of requests) this.#putAside(request);
       } else {
         for (const { result } of requests) result.reject(error);
         if (isQuorateError(error, 'queue-full')) await this.#refuseAlike(requests[0]!, later, error);
@@ -132,13 +172,11 @@ export class Adder {
     }
   }
 
-  #call(requests: readonly Request[]): Promise<readonly boolean[]> {
+  #call(requests: readonly Request[], givesWay: boolean): Promise<readonly boolean[]> {
     const jobs = requests.flatMap((request) => request.jobs);
     const controller = new AbortController();
-    for (const request of requests) request.isSent = true;
-    this.#cancelIfLeft = () => void (requests.every(({ hasLeft }) => hasLeft) && controller.abort());
-    return this.#link
-      .call(controller.signal, (signal) => this.#link.engine.add(jobs, { signal }))
-      .finally(() => (this.#cancelIfLeft = undefined));
+    const cancelIfLeft = (): void => void (requests.every(({ hasLeft }) => hasLeft) && controller.abort());
+    for (const request of requests) [request.isSent, request.cancelIfLeft] = [true, cancelIfLeft];
+    return this.#link.call(controller.signal, (signal) => this.#link.engine.add(jobs, { signal, givesWay }));
   }
 }

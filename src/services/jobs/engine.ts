@@ -168,10 +168,14 @@ export interface JobEngine {
   /**
    * Adds jobs in order, and says of each whether it is new: one whose id the queue has, in any state, is dropped.
    *
-   * @param options - `query` is the user's transaction, which the jobs become a part of
+   * @param options - `query` is the user's transaction, which the jobs become a part of. With `givesWay`, an engine that would wait long for
+   *   an id of another transaction may throw `conflict`, and then adds none
    * @throws QuorateError with code `queue-full`, and then adds none
    */
-  add(jobs: readonly NewJob[], options?: CallOptions & { readonly query?: DriverQuery }): Promise<readonly boolean[]>;
+  add(
+    jobs: readonly NewJob[],
+    options?: CallOptions & { readonly query?: DriverQuery; readonly givesWay?: boolean },
+  ): Promise<readonly boolean[]>;
   /**
    * Starts jobs, without waiting for any: first those whose lease ran out, then due ones by priority, then by the time since when they could
    * start. A paused queue gives none.

@@ -66,8 +66,8 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
   }
 
   /**
-   * Adds a job, and resolves when it is stored. Calls of one `Jobs` keep their order, also if you do not await them. To repeat a call whose
-   * outcome is `unknown`, give the job an `id`.
+   * Adds a job, and resolves when it is stored. Calls of one `Jobs` keep their order in each key, also if you do not await them. To repeat a
+   * call whose outcome is `unknown`, give the job an `id`.
    *
    * @throws QuorateError with code `invalid-input`, `not-encodable`, `too-large` or `queue-full`; InvalidOptionError
    */

@@ -1,5 +1,7 @@
 import { describe, expect, expectTypeOf, it, vi } from 'vitest';
 import { z } from 'zod';
+import { deferred } from '../../../src/base/waiting/index.js';
+import { QuorateError } from '../../../src/entries/core.js';
 import { Jobs, type JobEngine, type JobOptions, type QueueOptions } from '../../../src/entries/jobs.js';
 import { away, never, range, World } from './world.js';
 
@@ -167,6 +169,30 @@ describe('add', () => {
       .queue('small', { maxJobs: 1 })
       .addMany([{ input: 1 }, { input: 2 }]);
     await expect(world.end(added)).rejects.toMatchObject({ code: 'queue-full', outcome: 'failed' });
+  });
+
+  it('goes on beside a job whose id is held, keeps the order of its key, and closes after it', async () => {
+    const [world, free, { requests, add }] = [new World(), deferred(), recording()];
+    const held: JobEngine['add'] = async (jobs, options) => {
+      if (jobs.some(({ id }) => id === 'held')) {
+        if (options?.givesWay === true) throw new QuorateError('conflict', 'held');
+        await free.promise;
+      }
+      return add(jobs);
+    };
+    const jobs = world.open({ add: held });
+    const queue = jobs.queue('q');
+    void queue.add(1, { id: 'held', key: 'k' });
+    await world.run();
+    void queue.add(2, { key: 'j', children: [queue.child(0, { key: 'k' })] });
+    void queue.add(3, { key: 'j' });
+    void queue.add(4, { key: 'other' });
+    await world.run();
+    const closing = jobs.close();
+    await world.run();
+    free.resolve();
+    await closing;
+    expect(requests).toEqual([[4], [1], [2, 3]]);
   });
 
   it('adds a job once whose answer was lost', async () => {

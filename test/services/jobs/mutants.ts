@@ -112,6 +112,13 @@ export const jobsMutants: readonly Mutant[] = [
     replace: '',
   },
   {
+    name: 'a job passes an earlier one of its key that waits for its id',
+    suite: adding,
+    file: 'services/jobs/adder.ts',
+    find: 'follower !== -1',
+    replace: 'false',
+  },
+  {
     name: 'a full queue refuses the callers of others',
     suite: adding,
     file: 'services/jobs/adder.ts',

@@ -1,8 +1,9 @@
 import type { Cancel } from '../../../base/core/clock.js';
-import type { Outcome } from '../../../base/core/errors.js';
+import { QuorateError, type Outcome } from '../../../base/core/errors.js';
 import { waitAtMost } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import type { Database } from '../../../io/sql/database.js';
+import { isLockTimeout } from '../../../io/sql/errors.js';
 import { afterCommit } from '../../../io/sql/statements.js';
 import type * as Seam from '../engine.js';
 import { MAX_BATCH } from '../engine.js';
@@ -66,10 +67,15 @@ export class SqlEngine implements Seam.JobEngine {
   }
 
   async add(jobs: readonly Seam.NewJob[], options: Parameters<Seam.JobEngine['add']>[1] = {}): Answer<'add'> {
-    const { signal, query } = options;
+    const { signal, query, givesWay = false } = options;
     if (query === undefined) {
       const isOneStatement = this.#isPostgres && jobs.every(({ children }) => children === null);
-      const added = await this.access[isOneStatement ? 'alone' : 'transaction'](signal, this.#adding(jobs));
+      const added = await this.access[isOneStatement ? 'alone' : 'transaction'](signal, (session) =>
+        this.#adding(jobs)(session).catch((error: unknown) => {
+          if (!givesWay || !isLockTimeout(error)) throw error;
+          throw new QuorateError('conflict', 'an open transaction has the id of a job'); // with its cause it would be repeated
+        }),
+      );
       this.#wakeFor(jobs);
       return added;
     }

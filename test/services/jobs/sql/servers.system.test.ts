@@ -56,6 +56,21 @@ onEachDatabase(
       },
     );
 
+    it('lets only the later adds of its key wait behind an id of an open transaction', async () => {
+      const jobs = sqlJobs({ database: here.database, prefix: 'aside' });
+      onTestFinished(() => jobs.close());
+      await jobs.createTables();
+      const [queue, open] = [jobs.queue('q'), await begin(here.database)];
+      await queue.add(1, { id: 'same', query: open.query });
+      const waiting = [queue.add(2, { id: 'same', key: 'k' })];
+      await queue.counts(); // so that the next are in another request
+      waiting.push(queue.add(3, { key: 'k' }));
+      await queue.add(4, { key: 'other' }).finally(open.rollBack);
+      await Promise.all(waiting);
+      const { jobs: all } = await queue.list('waiting');
+      expect(all.filter(({ key }) => key === 'k')).toMatchObject([{ input: 2 }, { input: 3 }]);
+    });
+
     it.each(['commit', 'rollBack'] as const)('lets an add of the same id wait for the %s', async (end) => {
       const bench = await benchOn(here.database);
       const open = await begin(here.database);
