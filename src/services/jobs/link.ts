@@ -46,6 +46,8 @@ export class Link {
   readonly reporting: ReportOptions;
   readonly timeoutMs: number;
   readonly pollMs: number;
+  /** Whether a worker runs the last attempt of a job that may crash the process. */
+  runsSuspect = false;
   readonly #parts = new Set<Part>();
   readonly #closed = new AbortController();
   readonly #idPrefix: string;

@@ -20,7 +20,7 @@ import { MAX_MS, type QueueRules } from './rules.js';
 import { leaseLost, Run, type Ending, type Job } from './run.js';
 import { Sweeper } from './sweeper.js';
 import { traceAttempt } from './traced.js';
-import { encode, failureOf, parseInput } from './values.js';
+import { decode, encode, failureOf, parseInput, type Outcome } from './values.js';
 
 /** The job that a failure belongs to. */
 export interface FailedJob {
@@ -225,7 +225,7 @@ export class Worker implements AsyncDisposable {
   }
 
   /** Runs the handler, unless the job must not start. Never rejects. */
-  async #attempt(run: Run, wasLost: boolean): Promise<Attempted> {
+  #attempt(run: Run, wasLost: boolean): Attempted | Promise<Attempted> {
     const { queue, id, attempts } = run.stored;
     if (wasLost) {
       const thrown = leaseLost(id, 'its worker died, froze or lost the engine');
@@ -233,6 +233,30 @@ export class Worker implements AsyncDisposable {
         return { ending: { type: 'dead', outcome: failureOf(thrown), isUncounted: true }, error: { thrown } };
       this.#reportJob(thrown, { queue, id, attempt: attempts - 1, isDead: false });
     }
+    return this.#isSuspect(run, wasLost) ? this.#tryApart(run) : this.#try(run);
+  }
+
+  /** Whether it is the last attempt of a job that may have crashed its process. One crash alone says too little. */
+  #isSuspect({ stored: { attempts, outcome } }: Run, wasLost: boolean): boolean {
+    if (attempts < Math.max(3, this.#rules.maxAttempts)) return false;
+    return wasLost || (decode(outcome) as Outcome | undefined)?.error?.code === 'lease-lost';
+  }
+
+  /** Jobs that crashed together start again together. So suspects take turns, or one would use up the attempts of all. */
+  async #tryApart(run: Run): Promise<Attempted> {
+    const link = this.#link;
+    if (link.runsSuspect) {
+      const outcome = failureOf(leaseLost(run.stored.id, 'its last attempt waits for that of another such job'));
+      const delayMs = Math.ceil(link.random() * this.#ttlMs);
+      return { ending: { type: 'retry', delayMs, outcome, isUncounted: true } };
+    }
+    link.runsSuspect = true;
+    await this.#leases.write(run); // with it, the others of its claim are handed back before it can crash
+    return this.#try(run).finally(() => (link.runsSuspect = false));
+  }
+
+  async #try(run: Run): Promise<Attempted> {
+    const { id, attempts } = run.stored;
     if (this.#draining.signal.aborted) return HANDED_BACK;
     if (this.#link.clock.now() >= run.validUntil)
       return { ...HANDED_BACK, error: { thrown: leaseLost(id, 'its claim took too long; raise ttlMs') } };

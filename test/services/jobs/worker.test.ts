@@ -460,3 +460,31 @@ describe('close', () => {
     expect(world.reports).toContainEqual(expect.objectContaining({ id: 'a', code: 'closed' }));
   });
 });
+
+describe('a job that crashes its process', () => {
+  /** Starts one process after another on a queue with that job and two others. */
+  async function crashing(maxAttempts: number, ids: readonly string[]) {
+    const world = new World();
+    const queue = world.open().queue('q');
+    await queue.addMany(ids.map((id) => ({ id, input: 1 })));
+    for (let life = 0; life < 6; life++) {
+      const changes: Partial<JobEngine> = {};
+      const handler = ({ id, signal }: Job) => {
+        if (id === 'poison') Object.assign(changes, { claim: never, settle: never });
+        return world.sleep(2000, signal);
+      };
+      const worker = world.open(changes).queue('q', { maxAttempts }).work(handler, { concurrency: 3, ttlMs: 1000 });
+      await world.run(8000, 500);
+      await world.end(worker.close(), 5000);
+    }
+    return (await queue.list('dead')).jobs.map(({ id, attempts }) => `${id} ${attempts}`);
+  }
+
+  it.each(['poison a b', 'a poison b', 'a b poison'])('takes no other with it: %s', async (ids) => {
+    expect(await crashing(3, ids.split(' '))).toEqual(['poison 3']);
+  });
+
+  it('is not looked for after a single crash, which would make all jobs of the process take turns', async () => {
+    expect(await crashing(2, ['poison', 'a', 'b'])).toHaveLength(3);
+  });
+});
