@@ -1,3 +1,4 @@
+import { RESTORED_FROM } from '../../../replication/log/restored-index.js';
 import { MAX_BATCH, queueFull, type ChildOutcome, type NewJob, type Settlement } from '../engine.js';
 import {
   digits,
@@ -161,11 +162,13 @@ export class Write {
   /** Gives a job to a claim. Returns the next job of its key, if that has become ready. */
   start(row: Row, claim: string, until: number): Row | undefined {
     const { queue, key } = row;
+    const { index } = this.state.context;
     const leavesLine = isInLine(row);
     row.wasLost = row.state === 'running';
     row.claim = claim;
     row.attempts++;
-    row.token++;
+    // A restored cluster does not know the tokens that were given after its backup.
+    row.token = Math.max(row.token + 1, index < RESTORED_FROM ? 0 : index);
     this.move(row, 'running', until);
     if (!leavesLine) return undefined;
     this.state.lines.delete(placeInLine(row));

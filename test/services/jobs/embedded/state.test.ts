@@ -3,6 +3,7 @@ import { nextRandom, seedRandom } from '../../../../src/base/core/random.js';
 import type { JobEngine, JobLimits, Settlement } from '../../../../src/entries/jobs.js';
 import { memoryJobs } from '../../../../src/entries/jobs/embedded.js';
 import { VirtualClock } from '../../../../src/entries/testing.js';
+import { indexAfterRestore } from '../../../../src/replication/log/restored-index.js';
 import type { KeyOrderedMap } from '../../../../src/replication/state/collections/ordered-map.js';
 import { isEmpty } from '../../../../src/replication/state/store.js';
 import { EmbeddedEngine } from '../../../../src/services/jobs/embedded/engine.js';
@@ -27,6 +28,15 @@ it('runs a delayed job of memoryJobs on a virtual clock', async () => {
   await clock.run(1);
   expect(handler).toHaveBeenCalledExactlyOnceWith(expect.objectContaining({ id: (await added).id, input: 'hello' }));
   await Promise.all([jobs.close(), clock.run(0)]);
+});
+
+it('gives higher tokens after a restore than the old cluster gave since the backup', async () => {
+  const { engine, store, clock } = open();
+  await engine.add([newJob('a')]);
+  const index = indexAfterRestore(1, clock.wall());
+  store.run({ name: 'claim', args: ['q', claimOf('c')] }, index, clock.wall());
+  store.changes.keep();
+  expect(await engine.get('q', 'a')).toMatchObject({ token: index, attempts: 1 });
 });
 
 describe('maxBytes', () => {
