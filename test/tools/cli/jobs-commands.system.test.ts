@@ -12,7 +12,7 @@ import { startRedis } from '../../engines/redis.js';
 import { bundledForTests } from '../../process/bundle.js';
 import { freePorts } from '../../process/free-ports.js';
 import { dialectsHere, startDatabase } from '../../services/transaction/databases.js';
-import { Operator } from './operator.js';
+import { Operator, PATIENCE } from './operator.js';
 
 /** Queues, and the options by which the command reaches them. */
 interface Place {
@@ -187,5 +187,8 @@ describe('quorate cluster --group jobs', { timeout: 120_000 }, () => {
     );
     await operator.type('quorate cluster start --id a --group jobs --directory /var/lib/new/a --cluster new');
     await operator.type('quorate jobs show mail first --cluster new');
+    expect((await operator.run('quorate cluster status --cluster new')).text).toContain('add --group jobs');
+    await operator.type('quorate cluster start --id a --directory /var/lib/quorate/a --listen 10.0.0.2:4100');
+    await expect.poll(() => operator.members.get('a')!.text, PATIENCE).toMatch(/PROBLEM .* --group jobs/);
   });
 });

@@ -6,9 +6,10 @@ import { deferred, unlessAborted } from '../../../base/waiting/index.js';
 import { seePage } from '../../../replication/log/log-errors.js';
 import type { MemberProblem } from '../../../replication/log/problems.js';
 import { every } from '../../../replication/state/every.js';
+import { hasHistory } from '../../../replication/state/node/rejoin.js';
 import type { StoreMember } from '../../../services/coordination/embedded/replica.js';
 import { openStore } from '../../../services/coordination/node/member.js';
-import type { MemberJobs } from '../../../services/jobs/embedded/replica.js';
+import { GROUP as JOBS, type MemberJobs } from '../../../services/jobs/embedded/replica.js';
 import { openJobs } from '../../../services/jobs/node/member.js';
 import { openInspection, type OpenInspection, type OpenInspectionOptions } from '../../inspect/node/open.js';
 import { jobMetrics } from '../../metrics/collectors/jobs.js';
@@ -49,6 +50,8 @@ export async function runMember(call: StartCommand, { out, error }: Streams): Pr
   );
   const opened: { close(): unknown }[] = [kept];
   try {
+    if (!call.keepsJobs && (await hasHistory(member.journal, JOBS)))
+      error(`quorate: PROBLEM ${id} runs a store, but its directory has jobs; start it with --group ${JOBS}\n`);
     if (call.etcdPort !== null && !('member' in kept))
       opened.push(closing(await serveGateway(kept, call.etcdPort, guards)));
     const page = call.http && (await openPage(kept, { ...call.http, ...guards }, tell));
