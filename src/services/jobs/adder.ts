@@ -4,8 +4,8 @@ import { MAX_BATCH, type NewJob } from './engine.js';
 import { withUnknownOutcome, type Link } from './link.js';
 import { weightOf } from './values.js';
 
-/** How many batches may wait in a process. */
-const MAX_WAITING_BATCHES = 100;
+/** How many jobs may wait in a process, and how long their inputs may be together. */
+const [MAX_WAITING_JOBS, MAX_WAITING_MIB] = [100 * MAX_BATCH, 128];
 
 interface Request {
   /** They may still be being checked, but have their place in the order. */
@@ -25,6 +25,10 @@ export function weightOfJob({ input, meta, children }: NewJob): number {
   return (children?.jobs ?? []).reduce((sum, child) => sum + weightOfJob(child), weightOf(input, meta));
 }
 
+function lengthOf(jobs: readonly NewJob[]): number {
+  return jobs.reduce((sum, { input, children }) => sum + input.length + lengthOf(children?.jobs ?? []), 0);
+}
+
 /** The keys of a job and its children, each with its queue. */
 function linesOf({ queue, key, children }: NewJob): string[] {
   return [...(key === null ? [] : [`${queue}/${key}`]), ...(children?.jobs.flatMap(linesOf) ?? [])];
@@ -40,7 +44,7 @@ export class Adder {
   readonly #aside: Batch<Request>;
   /** The last request of each key that is aside. */
   readonly #linesAside = new Map<string, Request>();
-  #waiting = 0;
+  readonly #waiting = { weight: 0, length: 0 };
   #last: Promise<void> = Promise.resolve();
   #lastAside: Promise<void> = Promise.resolve();
 
@@ -51,23 +55,28 @@ export class Adder {
     this.#aside = new Batch(MAX_BATCH, (requests) => this.#send(requests, true, [], true), joining);
   }
 
+  /** Call it before `add`. It throws at once, so that a burst does not hold on to what is refused. @throws OverloadedError */
+  checkRoom(): void {
+    const { weight, length } = this.#waiting;
+    if (weight >= MAX_WAITING_JOBS || length >= MAX_WAITING_MIB * 1024 ** 2)
+      throw new OverloadedError('the jobs that wait to be sent', `${MAX_WAITING_JOBS} jobs or ${MAX_WAITING_MIB} MiB`);
+  }
+
   /**
    * Adds all of some jobs or none, and says of each whether it is new.
    *
    * @param checked - rejects if they must not be added
-   * @throws OverloadedError, TimeoutError, ClosedError; the reason of the signal; QuorateError with code `queue-full`
+   * @throws TimeoutError, ClosedError; the reason of the signal; QuorateError with code `queue-full`
    */
   async add(jobs: readonly NewJob[], checked: Promise<unknown>, signal?: AbortSignal): Promise<readonly boolean[]> {
     const { clock, timeoutMs, engine } = this.#link;
     checked.catch(() => {}); // the caller gets it in turn
     checkSignal(signal);
-    if (this.#waiting >= MAX_WAITING_BATCHES * MAX_BATCH)
-      throw new OverloadedError('the jobs that wait to be sent', MAX_WAITING_BATCHES * MAX_BATCH);
     const weight = jobs.reduce((sum, job) => sum + weightOfJob(job), 0);
     const [ready, result] = [deferred(), deferred<readonly boolean[]>()];
     const request: Request = { jobs, weight, ready, result, isSent: false, hasLeft: false };
     checked.then(() => ready.resolve(), result.reject);
-    this.#waiting += weight;
+    this.#count(request, 1);
     this.#last = this.#batch.add(request);
     try {
       // The batch has the same limit, and names the last error.
@@ -88,10 +97,15 @@ export class Adder {
     return this.#last.then(() => this.#lastAside);
   }
 
+  #count({ jobs, weight }: Request, sign: 1 | -1): void {
+    this.#waiting.weight += sign * weight;
+    this.#waiting.length += sign * lengthOf(jobs);
+  }
+
   async #sendChecked(requests: readonly Request[]): Promise<void> {
-    for (const { weight, ready } of requests) {
-      await ready.promise;
-      this.#waiting -= weight;
+    for (const request of requests) {
+      await request.ready.promise;
+      this.#count(request, -1);
     }
     await this.#send(requests, false, []);
   }
@@ -99,9 +113,9 @@ export class Adder {
   #putAside(request: Request): void {
     const lines = request.jobs.flatMap(linesOf);
     for (const line of lines) this.#linesAside.set(line, request);
-    this.#waiting += request.weight;
+    this.#count(request, 1);
     this.#lastAside = this.#aside.add(request).then(() => {
-      this.#waiting -= request.weight;
+      this.#count(request, -1);
       for (const line of lines) if (this.#linesAside.get(line) === request) this.#linesAside.delete(line);
     });
   }

@@ -7,7 +7,7 @@ import { weightOfJob, type Adder } from './adder.js';
 import { checkAll, draftOf, JOB_KEYS, type JobDraft, type JobOptions } from './draft.js';
 import { MAX_BATCH, type JobCounts, type JobEngine, type JobPage, type JobState, type NewJob } from './engine.js';
 import type { Link } from './link.js';
-import { Results } from './results.js';
+import { resultsOf } from './results.js';
 import type { QueueRules } from './rules.js';
 import type { Job } from './run.js';
 import type { ScheduleDefinition } from './schedules/definition.js';
@@ -54,7 +54,6 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
   readonly #link: Link;
   readonly #adder: Adder;
   readonly #rules: QueueRules;
-  readonly #results: Results;
 
   /** @internal */
   constructor(link: Link, adder: Adder, rules: QueueRules) {
@@ -62,19 +61,18 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
     this.#link = link;
     this.#adder = adder;
     this.#rules = rules;
-    this.#results = new Results(link, rules.name);
   }
 
   /**
    * Adds a job, and resolves when it is stored. Calls of one `Jobs` keep their order in each key, also if you do not await them. To repeat a
    * call whose outcome is `unknown`, give the job an `id`.
    *
-   * @throws QuorateError with code `invalid-input`, `not-encodable`, `too-large` or `queue-full`; InvalidOptionError
+   * @throws QuorateError with code `invalid-input`, `not-encodable`, `too-large` or `queue-full`; InvalidOptionError, OverloadedError
    */
   async add(input: Input, options: JobOptions & SendOptions = {}): Promise<AddedJob> {
     checkOptionKeys('add', checkOptions('options', options), `${JOB_KEYS} signal query`);
-    const [added] = await this.#send([draftOf(this.#link, this.#rules, input, options)], options);
-    return added!;
+    // Not awaited: that would keep the input in memory beside its text.
+    return this.#send([draftOf(this.#link, this.#rules, input, options)], options).then(([added]) => added!);
   }
 
   /**
@@ -136,7 +134,8 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
       max: Infinity,
       integer: false,
     });
-    return (await this.#results.of(checkLabel('id', id), timeoutMs, checkSignal(options.signal))) as Result;
+    const results = resultsOf(this.#link, this.name);
+    return (await results.of(checkLabel('id', id), timeoutMs, checkSignal(options.signal))) as Result;
   }
 
   /** A job; `null` if there is none. */
@@ -233,6 +232,7 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
   }
 
   #send(drafts: readonly JobDraft[], options: SendOptions): Promise<AddedJob[]> {
+    if (options.query === undefined) this.#adder.checkRoom();
     const jobs = drafts.map(({ job }) => job);
     return traceAdd(this.name, jobs, (traced) => this.#store(drafts, traced, options));
   }

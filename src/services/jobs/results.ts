@@ -28,13 +28,20 @@ interface Waiter extends Deferred<StoredJob | null> {
   readonly signal: AbortSignal;
 }
 
+/** Those whose loop runs, by queue. */
+const looking = /* @__PURE__ */ new WeakMap<Link, Map<string, Results>>();
+
+/** What all `Queue` objects of one name share. */
+export function resultsOf(link: Link, queue: string): Results {
+  return looking.get(link)?.get(queue) ?? new Results(link, queue);
+}
+
 /** Waits for the ends of jobs of one queue, by one loop for all callers. */
-export class Results {
+class Results {
   readonly #link: Link;
   readonly #queue: string;
   readonly #waiters = new Set<Waiter>();
   readonly #pause: WakeablePause;
-  #isLooking = false;
 
   constructor(link: Link, queue: string) {
     this.#link = link;
@@ -62,14 +69,15 @@ export class Results {
     const waiter = { ...deferred<StoredJob | null>(), id, signal };
     this.#waiters.add(waiter);
     onAbort(signal, () => this.#waiters.delete(waiter));
-    if (this.#isLooking) this.#pause.wake();
+    if (looking.get(this.#link)?.get(this.#queue) === this) this.#pause.wake();
     else void this.#look();
     return waiter.promise;
   }
 
   async #look(): Promise<void> {
     const { engine, clock, random, pollMs, closed } = this.#link;
-    this.#isLooking = true;
+    const all = looking.get(this.#link) ?? new Map<string, Results>();
+    looking.set(this.#link, all.set(this.#queue, this));
     const unwatch = engine.watch(this.#queue, 'finished', () => this.#pause.wake());
     for (let failures = 0; this.#waiters.size > 0;) {
       const waiters = [...this.#waiters];
@@ -86,7 +94,7 @@ export class Results {
       await this.#pause.wait(failures === 0 ? pollMs : backOffMs(BACK_OFF, failures, random), closed);
     }
     unwatch();
-    this.#isLooking = false;
+    all.delete(this.#queue);
   }
 
   async #answer(waiters: readonly Waiter[]): Promise<void> {

@@ -33,7 +33,11 @@ export interface Job<Input = unknown> {
    * @throws QuorateError with code `lease-lost`, `not-encodable` or `too-large`
    */
   checkpoint(value: unknown): Promise<void>;
-  /** The results of its children, in the order in which they were given. Those that are dead or were removed are `rejected`. */
+  /**
+   * The results of its children, in the order in which they were given. Those that are dead or were removed are `rejected`.
+   *
+   * @throws QuorateError with code `too-large` if they have over 128 MiB together
+   */
   children(): Promise<PromiseSettledResult<unknown>[]>;
 }
 
@@ -46,6 +50,7 @@ export type Ending = { readonly outcome?: string; readonly isUncounted?: boolean
 type Write = (run: Run) => Promise<boolean>;
 
 const MAX_PROGRESS_BYTES = 4096;
+const MAX_CHILDREN_MIB = 128;
 
 /** One attempt at a job, from the claim until the engine has its end. */
 export class Run {
@@ -128,20 +133,27 @@ export class Run {
 
   async #children(link: Link): Promise<PromiseSettledResult<unknown>[]> {
     const { queue, id, children } = this.stored;
-    const all: ChildOutcome[] = [];
-    while (all.length < children) {
+    const all: PromiseSettledResult<unknown>[] = [];
+    for (let length = 0; all.length < children;) {
       const page = await link.call(this.signal, (signal) =>
         link.engine.childOutcomes(queue, id, all.length, { signal }),
       );
       if (page.length === 0) throw leaseLost(id, 'it was removed');
-      all.push(...page);
+      length += page.reduce((sum, { outcome }) => sum + (outcome?.length ?? 0), 0);
+      if (length > MAX_CHILDREN_MIB * 1024 ** 2) {
+        const message = `the children of the job ${id} have over ${MAX_CHILDREN_MIB} MiB of results`;
+        throw new QuorateError('too-large', `${message}; store them elsewhere, and return their names`);
+      }
+      for (const child of page) all.push(settledOf(`${id}/${all.length}`, child));
     }
-    return all.map(({ state, outcome }, at) => {
-      const { result, error } = (decode(outcome) ?? {}) as Outcome;
-      if (state === 'done' && error === undefined) return { status: 'fulfilled', value: result };
-      return { status: 'rejected', reason: failedError(`${id}/${at}`, state === 'removed' ? undefined : error) };
-    });
+    return all;
   }
+}
+
+function settledOf(name: string, { state, outcome }: ChildOutcome): PromiseSettledResult<unknown> {
+  const { result, error } = (decode(outcome) ?? {}) as Outcome;
+  if (state === 'done' && error === undefined) return { status: 'fulfilled', value: result };
+  return { status: 'rejected', reason: failedError(name, state === 'removed' ? undefined : error) };
 }
 
 export function leaseLost(id: string, why: string): QuorateError {

@@ -240,6 +240,19 @@ describe('add', () => {
     expect(add.mock.calls.length).toBeLessThan(30);
   });
 
+  it('lets 128 MiB of inputs wait in a process, and no more', async () => {
+    const [world, controller] = [new World(), new AbortController()];
+    const queue = world.open({ add: never }).queue('q');
+    const children = [queue.child('x'.repeat(MIB - 2))];
+    const waiting = Promise.allSettled(
+      range(128).map(() => queue.add(undefined, { children, signal: controller.signal })),
+    );
+    const more = queue.add(1, { signal: controller.signal });
+    controller.abort();
+    await expect(more).rejects.toMatchObject({ code: 'overloaded', outcome: 'failed' });
+    expect((await waiting).at(-1)).toMatchObject({ reason: { name: 'AbortError' } });
+  });
+
   it('lets 100 full requests wait in a process, and no more', async () => {
     const [world, controller] = [new World(), new AbortController()];
     const queue = world.open({ add: never }).queue('q');

@@ -108,7 +108,7 @@ export const jobsMutants: readonly Mutant[] = [
     name: 'jobs are sent before their check ends',
     suite: adding,
     file: 'services/jobs/adder.ts',
-    find: 'await ready.promise;',
+    find: 'await request.ready.promise;',
     replace: '',
   },
   {

@@ -48,6 +48,16 @@ describe('children', () => {
     expect(await queue.result('p')).toBe(5);
   });
 
+  it('may have 128 MiB of results together, and no more', async () => {
+    const outcome = '{}'.padEnd(1024 ** 2);
+    const queue = new World().open({ childOutcomes: async () => [{ state: 'done', outcome }] }).queue('q');
+    const codeOf = (error: unknown) => (error as { code: string }).code;
+    queue.work((job) => job.children().then(({ length }) => length, codeOf), { concurrency: 200 });
+    const gather = async (count: number) =>
+      queue.result((await queue.add(0, { children: range(count).map((n) => queue.child(n)) })).id);
+    expect([await gather(128), await gather(129)]).toEqual([128, 'too-large']);
+  });
+
   it('are checked with their parent, and may be 999', async () => {
     const queue = new World().open().queue('q', { input: z.number() });
     const children = range(1000).map((n) => queue.child(n));
@@ -127,6 +137,13 @@ describe('result', () => {
     queue.work(({ input }) => input);
     expect(await world.end(Promise.all(results.slice(0, 20)), 1)).toEqual(range(20));
     expect(states.mock.calls.length).toBeLessThan(6);
+  });
+
+  it('has one watch for all callers, also if each asks for the queue anew', async () => {
+    const [world, watch] = [new World(), vi.fn(() => () => {})];
+    const jobs = world.open({ watch });
+    await Promise.allSettled(range(3).map(() => jobs.queue('q').result('a')));
+    expect(watch).toHaveBeenCalledOnce();
   });
 
   it('lets 10,000 callers wait, and ends them on close', async () => {

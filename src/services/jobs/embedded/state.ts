@@ -1,8 +1,9 @@
 import { QuorateError } from '../../../base/core/errors.js';
 import { checkNumber } from '../../../base/core/options.js';
 import { defineState } from '../../../replication/state/define.js';
-import { MAX_BATCH } from '../engine.js';
+import { MAX_BATCH, MAX_CALL_BYTES } from '../engine.js';
 import type { Claim, JobLimits, JobState, NewJob, ScheduleChange, Settlement, StoredSchedule } from '../engine.js';
+import type { Outcome } from '../values.js';
 import { claimJobs, nextInMs, type Terms } from './claim.js';
 import { countsOf, outcomesOf, outdated, pageOf, sentJob, type SentJob, type SweepRule } from './read.js';
 import { collections, named, rowAt, rowOf, within, type Readable, type Writable } from './rows.js';
@@ -31,6 +32,9 @@ const MAX_BYTES = 2 * 1024 ** 3;
 /** The result of a command may have 16 KiB. */
 const MOST_RESULT_BYTES = 16_000;
 
+/** A result of this length is kept however full the state is. */
+const SMALL_OUTCOME = 1024;
+
 /** What a claim returns: its jobs, or only their numbers if they are too large for a result. */
 type ClaimResult = { readonly nextInMs: number | null } & (
   { readonly jobs: readonly SentJob[] } | { readonly numbers: readonly number[] }
@@ -51,6 +55,9 @@ export function jobsState({ maxBytes = MAX_BYTES, ledForMs = () => Infinity }: S
     {
       ...commands,
       add: writing((write, jobs: readonly NewJob[]) => addJobs(write, jobs, maxBytes)),
+      settle: writing((write, queue: string, settlements: readonly Settlement[]) =>
+        settlements.map((settlement) => settleJob(write, queue, fitted(write, settlement, maxBytes))),
+      ),
       changeSchedule: writing((write, queue: string, { name, expected, text, jobs }: ScheduleChange) => {
         if ((write.state.schedules.get(named(queue, name)) ?? null) !== expected) return false;
         addJobs(write, jobs, maxBytes);
@@ -91,16 +98,26 @@ function addJobs(write: Write, jobs: readonly NewJob[], maxBytes: number): boole
   throw new QuorateError('queue-full', `${found}; ${remedy}`);
 }
 
+function settleJob(write: Write, queue: string, settlement: Settlement): boolean {
+  const row = rowOf(write.state, queue, settlement.id);
+  if (row?.claim !== settlement.claim) return false;
+  if (row.state !== 'running') return settlement.type !== 'renew';
+  write.settle(row, settlement);
+  return true;
+}
+
+/** Workers go on beyond `maxBytes`, but their results must not fill the heap: the member could then not even restart. */
+function fitted(write: Write, settlement: Settlement, maxBytes: number): Settlement {
+  const { type, outcome = '' } = settlement;
+  const held = write.state.bytes.value + write.growth;
+  if (type !== 'done' || outcome.length <= SMALL_OUTCOME || held + outcome.length <= 1.5 * maxBytes + MAX_CALL_BYTES)
+    return settlement;
+  const message = `the result was not kept, since all queues hold ${held} bytes; keep fewer finished jobs, or raise maxBytes (${maxBytes})`;
+  const error = { name: 'QuorateError', message, code: 'too-large' };
+  return { ...settlement, outcome: JSON.stringify({ error } satisfies Outcome) };
+}
+
 const commands = {
-  settle: writing((write, queue: string, settlements: readonly Settlement[]) =>
-    settlements.map((settlement) => {
-      const row = rowOf(write.state, queue, settlement.id);
-      if (row?.claim !== settlement.claim) return false;
-      if (row.state !== 'running') return settlement.type !== 'renew';
-      write.settle(row, settlement);
-      return true;
-    }),
-  ),
   setPaused: writing((write, queue: string, isPaused: boolean) => {
     write.tally(queue).isPaused = isPaused;
     write.wake(queue, 'ready');

@@ -60,6 +60,18 @@ describe('maxBytes', () => {
     expect(await engine.add([newJob('b')])).toEqual([true]);
   });
 
+  it('ends jobs without their large results far beyond it', async () => {
+    const { engine } = open(10_000);
+    const ids = ['a', 'b', 'c', 'd', 'e', 'f'];
+    await engine.add(ids.map((id) => newJob(id)));
+    await engine.claim('q', claimOf('c', { maxJobs: 6 }));
+    for (const id of ids)
+      await engine.settle('q', [{ id, claim: 'c', type: 'done', outcome: 'x'.repeat(id === 'f' ? 1024 : 2 ** 20) }]);
+    expect((await engine.get('q', 'd'))!.outcome).toHaveLength(2 ** 20);
+    expect(await engine.get('q', 'e')).toMatchObject({ state: 'done', outcome: expect.stringContaining('maxBytes') });
+    expect((await engine.get('q', 'f'))!.outcome).toHaveLength(1024);
+  });
+
   it('counts the buckets of rates until they are full', async () => {
     const { engine, clock } = open(400);
     await engine.add([newJob('a', { key: 'k' })]);
