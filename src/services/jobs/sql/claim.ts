@@ -66,7 +66,7 @@ export async function look(session: Session, queue: string, limits: JobLimits, l
     hasReady: row!['ready'] !== null,
     dueAt: numberOrNull(row!['due']) ?? Infinity,
     throttledUntil: numberOrNull(row!['throttled']) ?? Infinity,
-    hasOverThrottled: row!['over_throttled'] != null,
+    hasOverThrottled: numberOrNull(row!['over_throttled']) !== null,
     leaseEndsAt: numberOrNull(row!['lease']) ?? Infinity,
     running: Number(row!['running']),
   };
