@@ -190,10 +190,11 @@ describe('failures', () => {
   });
 
   it('keep the words of a plain object that stands for an error', async () => {
-    const [world, error] = [new World(), { message: 'no such row', code: 'P116' }];
+    const world = new World();
+    const error: unknown = { message: 'no such row', code: 'P116' };
     const queue = world.open().queue('q', { maxAttempts: 1 });
     await queue.add(1, { id: 'a' });
-    queue.work(() => Promise.reject(error as unknown as Error));
+    queue.work(() => Promise.reject(error));
     await world.run();
     expect(await queue.get('a')).toMatchObject({ error });
   });
