@@ -23,7 +23,8 @@ const MAX_READS = 16;
 /** A look asks for the jobs of all callers, so the next one waits 10 ms for each full hundred that are left. */
 const restMs = (waiters: number): number => 10 * Math.floor(waiters / 100);
 
-interface Waiter extends Deferred<StoredJob | null> {
+/** It does not hold its answer, or a look would keep all results in memory until it ends. */
+interface Waiter {
   readonly id: string;
   readonly signal: AbortSignal;
 }
@@ -40,7 +41,7 @@ export function resultsOf(link: Link, queue: string): Results {
 class Results {
   readonly #link: Link;
   readonly #queue: string;
-  readonly #waiters = new Set<Waiter>();
+  readonly #waiters = new Map<Waiter, Deferred<StoredJob | null>>();
   readonly #pause: WakeablePause;
 
   constructor(link: Link, queue: string) {
@@ -66,12 +67,12 @@ class Results {
   }
 
   #end(id: string, signal: AbortSignal): Promise<StoredJob | null> {
-    const waiter = { ...deferred<StoredJob | null>(), id, signal };
-    this.#waiters.add(waiter);
+    const [waiter, answer] = [{ id, signal }, deferred<StoredJob | null>()];
+    this.#waiters.set(waiter, answer);
     onAbort(signal, () => this.#waiters.delete(waiter));
     if (looking.get(this.#link)?.get(this.#queue) === this) this.#pause.wake();
     else void this.#look();
-    return waiter.promise;
+    return answer.promise;
   }
 
   async #look(): Promise<void> {
@@ -80,7 +81,7 @@ class Results {
     looking.set(this.#link, all.set(this.#queue, this));
     const unwatch = engine.watch(this.#queue, 'finished', () => this.#pause.wake());
     for (let failures = 0; this.#waiters.size > 0;) {
-      const waiters = [...this.#waiters];
+      const waiters = [...this.#waiters.keys()];
       try {
         for (let at = 0; at < waiters.length; at += MAX_BATCH) await this.#answer(waiters.slice(at, at + MAX_BATCH));
         failures = 0;
@@ -106,8 +107,7 @@ class Results {
     for (const { signal } of waiters) noteError(signal);
     const read = async (id: string): Promise<void> => {
       const job = await link.attempt(link.closed, (signal) => link.engine.get(queue, id, { signal }));
-      if (hasEnded(job?.state))
-        for (const waiter of byId.get(id)!) if (this.#waiters.delete(waiter)) waiter.resolve(job);
+      if (hasEnded(job?.state)) for (const waiter of byId.get(id)!) this.#take(waiter)?.resolve(job);
     };
     const ended = ids.filter((_, at) => hasEnded(states[at]));
     while (ended.length > 0) await Promise.all(ended.splice(0, MAX_READS).map(read));
@@ -116,7 +116,13 @@ class Results {
   /** After an error that may pass, each caller waits up to a limit of its own. */
   #fail(waiter: Waiter, error: unknown): void {
     if (isTemporary(error)) noteError(waiter.signal, error);
-    else if (this.#waiters.delete(waiter)) waiter.reject(error);
+    else this.#take(waiter)?.reject(error);
+  }
+
+  #take(waiter: Waiter): Deferred<StoredJob | null> | undefined {
+    const answer = this.#waiters.get(waiter);
+    this.#waiters.delete(waiter);
+    return answer;
   }
 }
 
