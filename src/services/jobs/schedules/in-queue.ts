@@ -36,6 +36,8 @@ interface Shared {
   readonly loops: Map<string, { readonly loop: ScheduleLoop; handles: number }>;
   /** New schedules are made one by one, so that they can be counted. */
   creating: Promise<unknown>;
+  /** How many more may be made, and until when, before all are read again to count them. */
+  room?: { left: number; readonly until: number };
 }
 
 const sharedByLink = /* @__PURE__ */ new WeakMap<Link, Map<string, Shared>>();
@@ -98,13 +100,21 @@ export class QueueSchedules {
 
   #create(name: string, text: string, signal: AbortSignal | undefined): Promise<boolean> {
     const created = this.#shared.creating.then(async () => {
-      const others = (await this.#list(null, signal)).schedules.filter((other) => other.name !== name);
-      if (others.length < MAX_SCHEDULES) return this.#set(name, null, text, signal);
+      if (await this.#takeRoom(name, signal)) return this.#set(name, null, text, signal);
       const remedy = 'remove some with unschedule, or use another queue';
       throw new QuorateError('too-large', `the queue ${this.#rules.name} has ${MAX_SCHEDULES} schedules; ${remedy}`);
     });
     this.#shared.creating = created.catch(() => {});
     return unlessAborted(created, signal);
+  }
+
+  async #takeRoom(name: string, signal: AbortSignal | undefined): Promise<boolean> {
+    const [{ room }, { clock }] = [this.#shared, this.#link];
+    if (room !== undefined && clock.now() < room.until && room.left-- > 0) return true;
+    const others = (await this.#list(null, signal)).schedules.filter((other) => other.name !== name);
+    // A tenth, since other processes may be making some too.
+    this.#shared.room = { left: Math.floor((MAX_SCHEDULES - others.length) / 10), until: clock.now() + 1000 };
+    return others.length < MAX_SCHEDULES;
   }
 
   /** A name has one loop in a process, however often it is defined. */

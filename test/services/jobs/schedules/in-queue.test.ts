@@ -423,6 +423,13 @@ describe('bad input', () => {
     expect((await text()).length).toBeLessThanOrEqual(2048);
   });
 
+  it('does not read all schedules again for each of many new ones', async () => {
+    const { replica, engine } = world();
+    const [queue, schedules] = [replica(), vi.spyOn(engine, 'schedules')];
+    for (let at = 0; at < 20; at++) await queue.schedule(`n${at}`, { everyMs: DAY });
+    expect(schedules.mock.calls.filter(([, name]) => name === null)).toHaveLength(1);
+  });
+
   it('refuses schedule 1,001, also among calls at once', async () => {
     const { replica, engine } = world();
     for (let at = 0; at < 999; at++)
