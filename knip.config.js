@@ -23,7 +23,7 @@ export default {
       ignoreDependencies: ['yjs', '@automerge/automerge'],
     },
     bench: {
-      entry: ['suites/*.ts', 'proxy/{program.js,fetching.ts}'],
+      entry: ['suites/*.ts', 'jobs/member.ts', 'proxy/{program.js,fetching.ts}'],
       project: ['**/*.{ts,js}'],
       ignoreDependencies: ['quorate'],
     },

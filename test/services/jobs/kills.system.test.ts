@@ -20,7 +20,8 @@ const FAULTS = process.env['TEST_LOAD'] === 'full' ? 1000 : 12;
 const IDS = ['a', 'b', 'c'];
 
 type Start = () => Promise<{ engine: KillSetup['engine']; server?: EngineServer }>;
-const onServer = (start: () => Promise<EngineServer & { port: number }>, urlOf: (port: number) => string): Start =>
+const onServer =
+  (start: () => Promise<EngineServer & { port: number }>, urlOf: (port: number) => string): Start =>
   async () => {
     const server = await start();
     return { server, engine: { url: urlOf(server.port) } };
@@ -32,7 +33,10 @@ const engines: Record<string, Start> = {
     return { engine: { members: Object.fromEntries(IDS.map((id, at) => [id, `127.0.0.1:${ports[at]}`])) } };
   },
   postgres: onServer(() => startPostgres(true), postgresUrl),
-  mariadb: onServer(() => startMariadb(true), (port) => `mysql://root@127.0.0.1:${port}/test`),
+  mariadb: onServer(
+    () => startMariadb(true),
+    (port) => `mysql://root@127.0.0.1:${port}/test`,
+  ),
   redis: onServer(
     () => startRedis('appendonly yes', 'appendfsync always'),
     (port) => `redis://127.0.0.1:${port}`,
@@ -80,7 +84,7 @@ class Replicas {
 
 async function doneJobs(queue: Queue): Promise<JobInfo[]> {
   const all: JobInfo[] = [];
-  for (let after: string | null = null; ; ) {
+  for (let after: string | null = null; ;) {
     const page = await queue.list('done', { after, limit: 1000 });
     all.push(...page.jobs);
     if ((after = page.next) === null) return all;
@@ -108,40 +112,44 @@ function anomaliesOf(lines: readonly string[], done: readonly JobInfo[]): string
 const here = Object.keys(engines).filter((name) => name === 'embedded' || isInstalled(name as 'redis'));
 
 describe.each(here)(`after ${FAULTS} kills and freezes on %s`, (name) => {
-  it('no job is lost or out of order, no former worker has won, and each slot ran', { timeout: FAULTS * 25_000 }, async () => {
-    const folder = mkdtempSync(join(tmpdir(), 'quorate-job-kills-'));
-    const { engine, server } = await engines[name]!();
-    const setup = { engine, folder, history: join(folder, 'history') };
-    const replicas = new Replicas(setup);
-    onTestFinished(async () => {
-      await replicas.close();
-      await server?.stop();
-      rmSync(folder, { recursive: true });
-    });
-    await Promise.all(IDS.map((id) => replicas.restart(id)));
-    await using jobs = await openReplica(setup, null);
-    const [orders, ticks] = [jobs.queue('orders'), jobs.queue('ticks')];
+  it(
+    'no job is lost or out of order, no former worker has won, and each slot ran',
+    { timeout: FAULTS * 25_000 },
+    async () => {
+      const folder = mkdtempSync(join(tmpdir(), 'quorate-job-kills-'));
+      const { engine, server } = await engines[name]!();
+      const setup = { engine, folder, history: join(folder, 'history') };
+      const replicas = new Replicas(setup);
+      onTestFinished(async () => {
+        await replicas.close();
+        await server?.stop();
+        rmSync(folder, { recursive: true });
+      });
+      await Promise.all(IDS.map((id) => replicas.restart(id)));
+      await using jobs = await openReplica(setup, null);
+      const [orders, ticks] = [jobs.queue('orders'), jobs.queue('ticks')];
 
-    const random = seededRandom(1);
-    for (let fault = 1; fault <= FAULTS; fault++) {
-      const id = IDS[Math.floor(random() * 3)]!;
-      if (server !== undefined && fault % 10 === 0) await server.restart();
-      else if (random() < 0.6) await replicas.restart(id);
-      else {
-        replicas.signal(id, 'SIGSTOP'); // until the others have run a job that was due after its leases
-        await orders.result((await orders.add(null, { delayMs: 600 })).id);
-        replicas.signal(id, 'SIGCONT');
+      const random = seededRandom(1);
+      for (let fault = 1; fault <= FAULTS; fault++) {
+        const id = IDS[Math.floor(random() * 3)]!;
+        if (server !== undefined && fault % 10 === 0) await server.restart();
+        else if (random() < 0.6) await replicas.restart(id);
+        else {
+          replicas.signal(id, 'SIGSTOP'); // until the others have run a job that was due after its leases
+          await orders.result((await orders.add(null, { delayMs: 600 })).id);
+          replicas.signal(id, 'SIGCONT');
+        }
       }
-    }
 
-    const lines = readFileSync(setup.history, 'utf8').split('\n').slice(0, -1);
-    const added = lines.filter((line) => line.startsWith('added ')).map((line) => line.split(' ')[1]!);
-    await expect.poll(() => orders.counts(), { timeout: 120_000 }).toMatchObject({ waiting: 0, running: 0, dead: 0 });
-    const slots = (await doneJobs(ticks)).map(({ id }) => Date.parse(id.split('@')[1]!) / SLOT_MS);
-    const [first, last] = [Math.min(...slots), Math.max(...slots)];
-    for (let slot = first; slot <= last; slot++) await ticks.result(`tick@${new Date(slot * SLOT_MS).toISOString()}`);
-    expect(anomaliesOf(lines, [...(await doneJobs(orders)), ...(await doneJobs(ticks))])).toEqual([]);
-    expect(replicas.exitCodes).toEqual([null, null, null]);
-    expect(Math.min(added.length, slots.length)).toBeGreaterThan(0);
-  });
+      const lines = readFileSync(setup.history, 'utf8').split('\n').slice(0, -1);
+      const added = lines.filter((line) => line.startsWith('added ')).map((line) => line.split(' ')[1]!);
+      await expect.poll(() => orders.counts(), { timeout: 120_000 }).toMatchObject({ waiting: 0, running: 0, dead: 0 });
+      const slots = (await doneJobs(ticks)).map(({ id }) => Date.parse(id.split('@')[1]!) / SLOT_MS);
+      const [first, last] = [Math.min(...slots), Math.max(...slots)];
+      for (let slot = first; slot <= last; slot++) await ticks.result(`tick@${new Date(slot * SLOT_MS).toISOString()}`);
+      expect(anomaliesOf(lines, [...(await doneJobs(orders)), ...(await doneJobs(ticks))])).toEqual([]);
+      expect(replicas.exitCodes).toEqual([null, null, null]);
+      expect(Math.min(added.length, slots.length)).toBeGreaterThan(0);
+    },
+  );
 });

@@ -15,7 +15,7 @@ describe('the address of Redis', () => {
   );
 
   it('leaves keys that have a hash tag where they are', () => {
-    expect(['{q}:', 'shop:'].map(withHashTag)).toEqual(['{q}:', 'shop:{shop:}']);
+    expect(['{q}:', 'shop:'].map((prefix) => withHashTag(prefix))).toEqual(['{q}:', 'shop:{shop:}']);
     expect(() => withHashTag('{}')).toThrow(/keyPrefix/);
   });
 });
