@@ -15,7 +15,7 @@ export async function makeJobs(jobs) {
   await mails.add(null, { id: 'later', delayMs: KEEP_MS, priority: 5 });
   await mails.add(null, { id: 'parent', children: [parts.child(2), parts.child(3)] });
   const handler = async (job) => {
-    if (job.id === 'dead') throw new FinalError('no such address');
+    if (job.id === 'dead') throw Object.assign(new FinalError('no such address'), { stack: 'at send (mails.js:1:1)' });
     return job.id === 'done'
       ? { sent: true }
       : job
