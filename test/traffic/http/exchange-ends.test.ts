@@ -24,7 +24,7 @@ async function proxied(): Promise<Served> {
   });
   const proxy = reverseProxy({ servers: [server] });
   onTestFinished(() => void proxy.close());
-  return { listener: proxy as Served['listener'], open };
+  return { listener: proxy, open };
 }
 
 function handled(): Served {
