@@ -295,7 +295,7 @@ export const ERRORS = /* @__PURE__ */ tableOf(() => ({
   // ## Jobs
   'job-failed': unknown(REFUSED), // The job is dead, or its result was not kept. `cause` has the error.
   'lease-lost': unknown(OUTDATED), // Another worker may have the job. Stop the work; the message says why.
-  'queue-full': { ...OTHER, grpc: 8, http: 503 }, // The queue has `maxJobs` unfinished jobs. Add workers, or try later.
+  'queue-full': { ...OTHER, grpc: 8 }, // The queue has `maxJobs` unfinished jobs. Add workers, or try later.
   'slot-missed': OTHER, // Slots of a schedule passed while no replica could start them. See its option `missed`.
   'slot-skipped': OTHER, // Earlier runs of a schedule had not finished. Check its workers, or change `overlap`.
 
