@@ -1,7 +1,7 @@
 import type { Mutant } from '../../mutants.js';
 
 const updates = 'test/replication/state/updates.test.ts';
-const simulation = 'test/replication/state/simulation.test.ts';
+const simulation = 'test/replication/state/simulation.system.test.ts';
 const changeover = 'test/replication/state/changeover.test.ts';
 const versions = 'test/replication/state/versions.test.ts';
 const agenda = 'test/replication/state/agenda.test.ts';
