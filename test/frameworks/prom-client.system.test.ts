@@ -105,7 +105,7 @@ describe('a registry', () => {
     const { registry, metrics } = setUp();
     let reads = 0;
     metrics.add(collector(() => ++reads, [gauge('a', 'A.', (n) => n), gauge('b', 'B.', (n) => n)]));
-    metrics.add(of(gauge('c', 'C.', () => 'many')));
+    metrics.add(of(gauge('c', 'C.', () => 'many' as never)));
     await registry.metrics();
     expect(seriesOf(await registry.metrics())).toEqual(
       expect.arrayContaining(['a{worker="1"} 2', 'b{worker="1"} 2', 'quorate_metrics_errors_total{worker="1"} 2']),
