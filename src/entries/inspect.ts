@@ -7,7 +7,7 @@
 export { inspect, type Inspection } from '../tools/inspect/inspect.js';
 export type { InspectOptions, MetricsSource } from '../tools/inspect/options.js';
 export type { Token } from '../traffic/http/tokens.js';
-export type { Parts } from '../tools/inspect/parts.js';
+export type { Parts, PartsOrJobs } from '../tools/inspect/parts.js';
 export type {
   CommandArguments,
   Part,

@@ -18,7 +18,10 @@ import type { Part } from './part.js';
  * What is shown, by the names that it has on the page and in URLs. A promise stands for a part that is being opened: until it is there, the
  * startup probe fails, and so do the others where it rejects.
  */
-export type Parts = Readonly<Record<string, Part | Jobs | Promise<Part | Jobs>>>;
+export type Parts = Readonly<Record<string, Part | Promise<Part>>>;
+
+/** As {@link Parts}, and also the `Jobs` of `quorate/jobs`. */
+export type PartsOrJobs = Readonly<Record<string, Part | Jobs | Promise<Part | Jobs>>>;
 
 /** A {@link Part} with all that the library has for its kind. */
 export interface CompletePart extends Part, Pick<Additions, 'details'> {
@@ -80,7 +83,7 @@ export class NamedPart {
   #unfollow = (): void => {};
   #isClosed = false;
 
-  constructor(name: string, given: Parts[string], { clock, events, opened, failed }: PartListeners) {
+  constructor(name: string, given: PartsOrJobs[string], { clock, events, opened, failed }: PartListeners) {
     this.name = name;
     const open = (part: Part | Jobs): void => {
       if (this.#isClosed) return;
@@ -116,12 +119,12 @@ export class NamedPart {
 const NAME = /^[\w.-]{1,64}$/;
 
 /** Adds all parts to `named`, in their order, and `NAME.member` for queues that this process keeps. @throws InvalidOptionError */
-export function openParts(parts: Parts, named: Map<string, NamedPart>, listeners: PartListeners): void {
+export function openParts(parts: PartsOrJobs, named: Map<string, NamedPart>, listeners: PartListeners): void {
   const entries = checkRecord('parts', parts, 'an object with what is to be shown by name, such as { member }');
   for (const [name] of entries) {
     if (!NAME.test(name)) throw new InvalidOptionError('parts', name, 'names of letters, digits, _, . and -');
   }
-  const add = (name: string, given: Parts[string]): void => {
+  const add = (name: string, given: PartsOrJobs[string]): void => {
     const opened = (part: object): void => {
       listeners.opened(part);
       const member = memberOfJobs(part);

@@ -8,7 +8,7 @@ import { reasonOf } from '../../../base/core/reason.js';
 import { fetchListener } from '../../../traffic/http/node/fetch-listener.js';
 import { inspect } from '../inspect.js';
 import { INSPECT_KEYS, type InspectOptions } from '../options.js';
-import type { Parts } from '../parts.js';
+import type { Parts, PartsOrJobs } from '../parts.js';
 import { disksPart, processPart } from './parts.js';
 
 /** Options of {@link openInspection}. */
@@ -47,7 +47,10 @@ const MAX_CONNECTIONS = 128;
  * @throws InvalidOptionError
  * @throws QuorateError with code `unknown-option` for a misspelt `token`, `address-in-use` or `address-unavailable`
  */
-export async function openInspection(parts: Parts, options: OpenInspectionOptions = {}): Promise<OpenInspection> {
+export async function openInspection(
+  parts: Parts | PartsOrJobs,
+  options: OpenInspectionOptions = {},
+): Promise<OpenInspection> {
   checkOptionKeys('openInspection', checkOptions<OpenInspectionOptions & InspectOptions>('options', options), KEYS);
   const { host = '127.0.0.1', token } = options;
   const port = checkNumber('port', options.port ?? 0, { min: 0, max: 65_535 });
