@@ -1,7 +1,7 @@
 import { statfs } from 'node:fs/promises';
 import { getHeapStatistics } from 'node:v8';
 import { memberOfJobs } from '../kinds/jobs.js';
-import type { Parts } from '../parts.js';
+import type { Parts, PartsOrJobs } from '../parts.js';
 import type { Part } from '../part.js';
 
 /** This process: its version of Node.js, how long it runs, and what it uses. */
@@ -27,7 +27,7 @@ export function processPart(): Part {
 }
 
 /** The disks on which parts have their journals: how large they are, and how much is free for this process. */
-export function disksPart(parts: Parts): Part {
+export function disksPart(parts: Parts | PartsOrJobs): Part {
   const opened: unknown[] = Object.values(parts);
   // The inspection reports a part that cannot be opened.
   for (const [i, given] of opened.entries()) {
