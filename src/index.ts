@@ -26,7 +26,6 @@ export * as sessions from './entries/host/sessions.js';
 export * as id from './entries/id.js';
 export * as jobs from './entries/jobs.js';
 export * as jobsEmbedded from './entries/jobs/embedded.js';
-export * as jobsSql from './entries/jobs/sql.js';
 export * as membership from './entries/membership.js';
 export * as merge from './entries/merge.js';
 export * as mergeReplica from './entries/merge/replica.js';
