@@ -13,6 +13,10 @@ export const families = {
     ['sessions', 'raft', 'paxos', 'membership'],
     ['state', 'merge', 'session-token', 'broadcast'],
   ],
-  services: [['coordination'], ['transaction'], ['jobs']],
+  services: [
+    ['coordination', 'link'],
+    ['transaction', 'shards'],
+    ['jobs', 'stream'],
+  ],
   tools: [['metrics'], ['inspect'], ['supervisor'], ['cli', 'testing']],
 };

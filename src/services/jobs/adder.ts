@@ -1,7 +1,8 @@
 import { isQuorateError, OverloadedError, TimeoutError } from '../../base/core/errors.js';
 import { Batch, checkSignal, deferred, waitAtMost, type Deferred } from '../../base/waiting/index.js';
 import { MAX_BATCH, type NewJob } from './engine.js';
-import { withUnknownOutcome, type Link } from './link.js';
+import { withUnknownOutcome } from '../link/link.js';
+import type { Link } from './link.js';
 import { weightOf } from './values.js';
 
 /** How many jobs may wait in a process, and how long their inputs may be together. */

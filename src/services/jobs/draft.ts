@@ -2,10 +2,11 @@ import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
 import { checkList, checkNumber } from '../../base/core/options.js';
 import type { StandardSchema } from '../../base/core/standard-schema.js';
 import { weightOfJob } from './adder.js';
-import { MAX_BATCH, type NewJob } from './engine.js';
+import { MAX_BATCH, MAX_TEXT_BYTES, type NewJob } from './engine.js';
 import type { Link } from './link.js';
 import { MAX_MS, type QueueRules } from './rules.js';
-import { checkLabel, encode, parseInput, type Meta } from './values.js';
+import { checkLabel, encode } from '../link/texts.js';
+import { parseInput, type Meta } from './values.js';
 
 /** Options of a job. */
 export interface JobOptions {
@@ -64,7 +65,7 @@ export function draftOf(link: Link, rules: QueueRules, input: unknown, options: 
     id: id === undefined ? link.newId() : checkLabel('id', id),
     key: key === undefined ? null : checkLabel('key', key),
     priority: checkNumber('priority', priority, { min: -1000, max: 1000 }),
-    input: input === undefined ? '' : encode('the input', input),
+    input: input === undefined ? '' : encode('the input', input, MAX_TEXT_BYTES),
     meta: meta === undefined ? '' : JSON.stringify(meta),
     delayMs: Math.ceil(checkNumber('delayMs', delayMs, { min: 0, max: MAX_MS, integer: false })),
     runAt: Math.ceil(checkNumber('runAt', runAt?.valueOf(), { min: 0, max: 2 * MAX_MS, integer: false })),

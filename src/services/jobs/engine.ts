@@ -238,7 +238,6 @@ export interface JobEngine {
 
 /** The limits of {@link JobEngine}. */
 export const MAX_BATCH = 1000;
-export const MAX_NAME_BYTES = 255;
 export const MAX_TEXT_BYTES = 1024 ** 2;
 export const MAX_CALL_BYTES = 4 * MAX_TEXT_BYTES;
 export const MAX_ANSWER_BYTES = 2 * MAX_TEXT_BYTES;

@@ -4,7 +4,8 @@ import type { SchemaInput, SchemaOutput, StandardSchema } from '../../base/core/
 import { checkCallOptions, type CallOptions } from '../../io/requests/call-options.js';
 import { Adder } from './adder.js';
 import type { JobEngine } from './engine.js';
-import { JOBS_KEYS, Link, type JobsOptions } from './link.js';
+import { LINK_KEYS } from '../link/link.js';
+import { Link, type JobsOptions } from './link.js';
 import { Queue } from './queue.js';
 import { rulesOf, type QueueOptions } from './rules.js';
 
@@ -21,9 +22,9 @@ export class Jobs implements AsyncDisposable {
   constructor(engine: JobEngine, options: JobsOptions = {}) {
     if (typeof (engine as Partial<JobEngine> | undefined)?.claim !== 'function')
       throw new InvalidOptionError('engine', engine, 'a JobEngine');
-    checkOptionKeys('Jobs', checkOptions('options', options), JOBS_KEYS);
+    checkOptionKeys('Jobs', checkOptions('options', options), LINK_KEYS);
     this.engine = engine;
-    this.#link = new Link(engine, options);
+    this.#link = new Link('Jobs', engine, options);
     this.#adder = new Adder(this.#link);
   }
 

@@ -2,7 +2,8 @@ import { reasonOf } from '../../base/core/reason.js';
 import type { Report } from '../../base/core/report.js';
 import { Batch, Deadlines, doubled, pauseInBackground, retryForever } from '../../base/waiting/index.js';
 import { MAX_BATCH, type Settlement } from './engine.js';
-import { ATTEMPT_MS, BACK_OFF, type Link } from './link.js';
+import { ATTEMPT_MS, BACK_OFF } from '../link/link.js';
+import type { Link } from './link.js';
 import { leaseLost, type Run } from './run.js';
 
 /** The least time that the engine gets for a write, however short the lease. */

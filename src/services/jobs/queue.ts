@@ -14,7 +14,8 @@ import type { ScheduleDefinition } from './schedules/definition.js';
 import { QueueSchedules, type Schedule } from './schedules/in-queue.js';
 import { scheduleInfoOf, type ScheduleInfo } from './schedules/record.js';
 import { traceAdd } from './traced.js';
-import { checkLabel, infoOf, type JobInfo } from './values.js';
+import { checkLabel } from '../link/texts.js';
+import { infoOf, type JobInfo } from './values.js';
 import { Worker, type WorkerOptions } from './worker.js';
 
 /** How jobs are sent. */

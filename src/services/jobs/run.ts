@@ -1,8 +1,9 @@
 import { QuorateError } from '../../base/core/errors.js';
 import { deferred } from '../../base/waiting/index.js';
-import type { ChildOutcome, Settlement, StoredJob } from './engine.js';
+import { MAX_TEXT_BYTES, type ChildOutcome, type Settlement, type StoredJob } from './engine.js';
 import type { Link } from './link.js';
-import { decode, encode, failedError, weightOf, type Meta, type Outcome } from './values.js';
+import { encode } from '../link/texts.js';
+import { decode, failedError, weightOf, type Meta, type Outcome } from './values.js';
 
 /** What a handler gets. */
 export interface Job<Input = unknown> {
@@ -122,7 +123,7 @@ export class Run {
         if (isDue) void write(this);
       },
       checkpoint: async (value: unknown) => {
-        const text = (this.#unsent.checkpoint = encode('the checkpoint', value));
+        const text = (this.#unsent.checkpoint = encode('the checkpoint', value, MAX_TEXT_BYTES));
         if (!(await write(this))) throw this.reason ?? leaseLost(id, 'its attempt is over');
         job.lastCheckpoint = decode(text);
       },

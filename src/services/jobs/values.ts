@@ -1,9 +1,8 @@
-import { isWellFormed } from '../../base/codec/utf8.js';
-import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
+import { QuorateError } from '../../base/core/errors.js';
 import { causesOf, isError, reasonOf } from '../../base/core/reason.js';
 import { describeIssues, type StandardSchema } from '../../base/core/standard-schema.js';
-import { toJsonText } from '../../traffic/rpc/json.js';
-import { MAX_BATCH, MAX_CALL_BYTES, MAX_NAME_BYTES, MAX_TEXT_BYTES, type JobState, type StoredJob } from './engine.js';
+import { byteLength } from '../link/texts.js';
+import { MAX_BATCH, MAX_CALL_BYTES, type JobState, type StoredJob } from './engine.js';
 
 /** Why an attempt failed. */
 export interface JobError {
@@ -51,31 +50,6 @@ export interface Meta {
 }
 
 const MAX_ERROR_LENGTH = 8192;
-
-function byteLength(text: string): number {
-  return new TextEncoder().encode(text).length;
-}
-
-/** @throws InvalidOptionError */
-export function checkName(option: string, name: unknown): string {
-  if (typeof name === 'string' && /^[\w.-]{1,64}$/.test(name)) return name;
-  throw new InvalidOptionError(option, name, '1 to 64 letters, digits and the signs _ . -');
-}
-
-/** Checks an id or a key. @throws InvalidOptionError */
-export function checkLabel(option: string, text: unknown): string {
-  const fits = typeof text === 'string' && (3 * text.length <= MAX_NAME_BYTES || byteLength(text) <= MAX_NAME_BYTES);
-  if (fits && text !== '' && isWellFormed(text) && !text.includes('\0')) return text;
-  throw new InvalidOptionError(option, text, `a text of 1 to ${MAX_NAME_BYTES} bytes, without NUL or lone surrogates`);
-}
-
-/** A value as JSON. @throws QuorateError with code `not-encodable` or `too-large` */
-export function encode(what: string, value: unknown, maxBytes = MAX_TEXT_BYTES): string {
-  const text = toJsonText(value);
-  if (3 * text.length <= maxBytes || byteLength(text) <= maxBytes) return text;
-  const remedy = 'store it elsewhere, and pass its name';
-  throw new QuorateError('too-large', `${what} has ${byteLength(text)} bytes, and may have ${maxBytes}; ${remedy}`);
-}
 
 /** `undefined` for a text that was never set. */
 export function decode(text: string | null): unknown {

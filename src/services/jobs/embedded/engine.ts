@@ -4,6 +4,7 @@ import { ClosedError, isQuorateError, QuorateError } from '../../../base/core/er
 import { pauseInBackground } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import type { Calls } from '../../../replication/state/define.js';
+import { withUnknownOutcome } from '../../link/link.js';
 import type * as Seam from '../engine.js';
 import { receivedJob, type SweepRule } from './read.js';
 import type { JobsState } from './state.js';
@@ -161,6 +162,5 @@ export class EmbeddedEngine implements Seam.JobEngine {
 
 /** The error of a query that follows a command which was applied. */
 function afterCommand(error: unknown): never {
-  if (!isQuorateError(error) || error.outcome === 'unknown') throw error;
-  throw new QuorateError(error.code, error.message, { cause: error, outcome: 'unknown' });
+  throw withUnknownOutcome(error);
 }

@@ -7,7 +7,8 @@ import { valueOf } from '../../../replication/state/call-result.js';
 import type { Calls } from '../../../replication/state/define.js';
 import { Store } from '../../../replication/state/store.js';
 import { Jobs } from '../jobs.js';
-import { JOBS_KEYS, type JobsOptions } from '../link.js';
+import { LINK_KEYS } from '../../link/link.js';
+import type { JobsOptions } from '../link.js';
 import { EmbeddedEngine, type JobsAccess } from './engine.js';
 import { jobsState, type JobsLimits, type JobsState } from './state.js';
 
@@ -18,10 +19,10 @@ import { jobsState, type JobsLimits, type JobsState } from './state.js';
  * @throws InvalidOptionError
  */
 export function memoryJobs(options: JobsOptions & JobsLimits = {}): Jobs {
-  checkOptionKeys('memoryJobs', checkOptions('options', options), `${JOBS_KEYS} maxBytes`);
+  checkOptionKeys('memoryJobs', checkOptions('options', options), `${LINK_KEYS} maxBytes`);
   const clock = checkClock(options.clock);
   const access = new MemoryAccess(jobsState(pickOptions(options, 'maxBytes')), clock);
-  return new Jobs(new EmbeddedEngine(access, clock), pickOptions(options, JOBS_KEYS));
+  return new Jobs(new EmbeddedEngine(access, clock), pickOptions(options, LINK_KEYS));
 }
 
 /** Runs the functions of the state at once, without a log. */

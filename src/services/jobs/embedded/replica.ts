@@ -5,7 +5,8 @@ import { clusterCallsOf, type ClusterCalls } from '../../../replication/state/cl
 import { openReplica, REPLICA_KEYS, type Replica, type ReplicaOptions } from '../../../replication/state/replica.js';
 import type { WithoutState } from '../../coordination/embedded/replica.js';
 import { Jobs } from '../jobs.js';
-import { JOBS_KEYS, type JobsOptions } from '../link.js';
+import { LINK_KEYS } from '../../link/link.js';
+import type { JobsOptions } from '../link.js';
 import { EmbeddedEngine } from './engine.js';
 import { jobsState, type JobsLimits, type JobsState } from './state.js';
 
@@ -36,7 +37,7 @@ export interface ClientJobs<Cluster = ClusterCalls> extends Jobs {
  * @throws whatever `openReplica` throws
  */
 export async function openJobsReplica(options: JobsReplicaOptions): Promise<MemberJobs> {
-  checkOptionKeys('openJobsReplica', checkOptions('options', options), `${REPLICA_KEYS} ${JOBS_KEYS} maxBytes`);
+  checkOptionKeys('openJobsReplica', checkOptions('options', options), `${REPLICA_KEYS} ${LINK_KEYS} maxBytes`);
   const known = pickOptions(options, REPLICA_KEYS);
   return openMemberJobs(options, (state) => openReplica({ group: GROUP, ...known, state }));
 }
@@ -48,7 +49,7 @@ export async function openJobsReplica(options: JobsReplicaOptions): Promise<Memb
  */
 export function openJobsClient(options: JobsClientOptions): ClientJobs {
   const keys = `${CLIENT_KEYS} transport members` as const;
-  checkOptionKeys('openJobsClient', checkOptions('options', options), `${keys} ${JOBS_KEYS}`);
+  checkOptionKeys('openJobsClient', checkOptions('options', options), `${keys} ${LINK_KEYS}`);
   const client = openClient({ group: GROUP, ...pickOptions(options, keys), state: jobsState() });
   return clientJobs(client, clusterCallsOf(client), options);
 }
@@ -75,7 +76,7 @@ export async function openMemberJobs(
     serve: replica.serve.bind(replica),
   };
   try {
-    return Object.assign(new Jobs(new EmbeddedEngine(access, clock), pickOptions(options, JOBS_KEYS)), { member });
+    return Object.assign(new Jobs(new EmbeddedEngine(access, clock), pickOptions(options, LINK_KEYS)), { member });
   } catch (error) {
     await replica.close();
     throw error;
@@ -90,7 +91,7 @@ export function clientJobs<Cluster>(
 ): ClientJobs<Cluster> {
   const engine = new EmbeddedEngine(client, checkClock(options.clock));
   try {
-    return Object.assign(new Jobs(engine, pickOptions(options, JOBS_KEYS)), { cluster });
+    return Object.assign(new Jobs(engine, pickOptions(options, LINK_KEYS)), { cluster });
   } catch (error) {
     void client.close();
     throw error;

@@ -9,7 +9,8 @@ import { defaultMaxBytes } from '../../coordination/node/heap.js';
 import { clientJobs, GROUP, openMemberJobs, type ClientJobs, type MemberJobs } from '../embedded/replica.js';
 import { jobsState, type JobsLimits } from '../embedded/state.js';
 import type { Jobs } from '../jobs.js';
-import { JOBS_KEYS, type JobsOptions } from '../link.js';
+import { LINK_KEYS } from '../../link/link.js';
+import type { JobsOptions } from '../link.js';
 
 /** Options of {@link openJobs}: those of `openMember` without a state, and those of `Jobs`. */
 export type OpenJobsOptions = WithoutState<MemberOptions> & JobsOptions & JobsLimits;
@@ -30,7 +31,7 @@ const STOP_WITHIN_MS = 30_000;
  * @throws whatever `openMember` of `quorate/state/node` throws
  */
 export async function openJobs(options: OpenJobsOptions): Promise<MemberJobs> {
-  checkOptionKeys('openJobs', checkOptions('options', options), `${MEMBER_KEYS} ${JOBS_KEYS} maxBytes`);
+  checkOptionKeys('openJobs', checkOptions('options', options), `${MEMBER_KEYS} ${LINK_KEYS} maxBytes`);
   const known = { group: GROUP, ...pickOptions(options, MEMBER_KEYS), stopOnSignals: false };
   const limited = { ...options, maxBytes: options.maxBytes ?? defaultMaxBytes() };
   return stopping(await openMemberJobs(limited, (state) => openMember({ ...known, state })), options);
@@ -42,7 +43,7 @@ export async function openJobs(options: OpenJobsOptions): Promise<MemberJobs> {
  * @throws whatever `connect` of `quorate/state/node` throws
  */
 export async function connectJobs(options: ConnectJobsOptions): Promise<ClientJobs<ClusterCalls & BackupCall>> {
-  checkOptionKeys('connectJobs', checkOptions('options', options), `${CONNECT_KEYS} ${JOBS_KEYS} stopOnSignals`);
+  checkOptionKeys('connectJobs', checkOptions('options', options), `${CONNECT_KEYS} ${LINK_KEYS} stopOnSignals`);
   const client = await connect({ group: GROUP, ...pickOptions(options, CONNECT_KEYS), state: jobsState() });
   const cluster = { ...clusterCallsOf(client), backUp: client.backUp.bind(client) };
   return stopping(clientJobs(client, cluster, options), options);

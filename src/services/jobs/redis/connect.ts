@@ -6,7 +6,8 @@ import { loadRedis } from '../../coordination/redis/connection.js';
 import { checkServerOptions } from '../../coordination/server.js';
 import type { EngineTlsOptions } from '../../coordination/tls.js';
 import { Jobs } from '../jobs.js';
-import { JOBS_KEYS, type JobsOptions } from '../link.js';
+import { LINK_KEYS } from '../../link/link.js';
+import type { JobsOptions } from '../link.js';
 import { RedisJobEngine } from './engine.js';
 
 /** Options of {@link connectRedisJobs}. */
@@ -33,14 +34,14 @@ export interface RedisJobsOptions extends RedisAccess, JobsOptions {
  */
 export async function connectRedisJobs(options: RedisJobsOptions): Promise<Jobs> {
   const { url, prefix = 'quorate:' } = checkOptions('options', options);
-  checkOptionKeys('connectRedisJobs', options, `${ACCESS_KEYS} prefix tls ${JOBS_KEYS}`);
+  checkOptionKeys('connectRedisJobs', options, `${ACCESS_KEYS} prefix tls ${LINK_KEYS}`);
   const settings = checkServerOptions(pickOptions(options, 'tls clock random onError log'));
   if (typeof prefix !== 'string') throw new InvalidOptionError('prefix', prefix, 'a text');
   const address = readAddress(url, options);
   const tagged = address.kind === 'cluster' ? withHashTag(prefix, 'prefix') : prefix;
   const engine = new RedisJobEngine(await loadRedis('jobs on Redis'), { ...settings, address, prefix: tagged });
   try {
-    const jobs = new Jobs(engine, pickOptions(options, JOBS_KEYS));
+    const jobs = new Jobs(engine, pickOptions(options, LINK_KEYS));
     for (const risk of await engine.risks()) warn(options, 'unsafe-setting', risk);
     return jobs;
   } catch (error) {

@@ -2,7 +2,9 @@ import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkNumber } from '../../../base/core/options.js';
 import { MAX_BATCH } from '../engine.js';
 import { MAX_MS } from '../rules.js';
-import { decode, encode } from '../values.js';
+import { encode } from '../../link/texts.js';
+import { MAX_TEXT_BYTES } from '../engine.js';
+import { decode } from '../values.js';
 import { timingOf, type When } from './timing.js';
 
 /** What a schedule does with its slots, the times at which it is due. */
@@ -68,7 +70,7 @@ export function checkRules(given: ScheduleRules): Rules {
     overlap,
     maxBacklog: checkNumber('maxBacklog', maxBacklog, { min: 1, max: MAX_BATCH }),
     version: checkNumber('version', version, { min: 0 }),
-    ...(input !== undefined && { input: decode(encode('the input', input)) }),
+    ...(input !== undefined && { input: decode(encode('the input', input, MAX_TEXT_BYTES)) }),
   };
 }
 

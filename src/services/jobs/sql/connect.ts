@@ -8,7 +8,7 @@ import { checkUrl } from '../../coordination/checks.js';
 import { openPool, TEXT } from '../../coordination/postgres/connections.js';
 import { checkServerOptions, type ServerSettings } from '../../coordination/server.js';
 import type { EngineTlsOptions } from '../../coordination/tls.js';
-import { JOBS_KEYS } from '../link.js';
+import { LINK_KEYS } from '../../link/link.js';
 import { listenerOf } from './listen.js';
 import type { Connections } from './sql-engine.js';
 import { SqlJobs, type SqlJobsOptions } from './sql-jobs.js';
@@ -33,7 +33,7 @@ export async function connectPostgresJobs(options: PostgresJobsOptions): Promise
   checkOptionKeys(
     'connectPostgresJobs',
     checkOptions('options', options, 'an object with url'),
-    `url tls maxConnections prefix ${JOBS_KEYS}`,
+    `url tls maxConnections prefix ${LINK_KEYS}`,
   );
   const url = checkUrl(options.url, ['postgres', 'postgresql']);
   const max = checkNumber('maxConnections', options.maxConnections ?? 4, { min: 1 });

@@ -3,7 +3,8 @@ import type { Database } from '../../../io/sql/database.js';
 import { poolOf } from '../../../io/sql/drivers.js';
 import { checkDatabase, checkTable } from '../../../io/sql/table.js';
 import { Jobs } from '../jobs.js';
-import { JOBS_KEYS, type JobsOptions } from '../link.js';
+import { LINK_KEYS } from '../../link/link.js';
+import type { JobsOptions } from '../link.js';
 import { listenerOf } from './listen.js';
 import { SqlEngine, type Connections } from './sql-engine.js';
 
@@ -24,7 +25,7 @@ export class SqlJobs extends Jobs {
   constructor(connections: Connections, options: Omit<SqlJobsOptions, 'database'>) {
     super(
       new SqlEngine(connections, checkTable('prefix', options.prefix ?? 'quorate_jobs')),
-      pickOptions(options, JOBS_KEYS),
+      pickOptions(options, LINK_KEYS),
     );
   }
 
@@ -49,7 +50,7 @@ export function sqlJobs(options: SqlJobsOptions): SqlJobs {
   checkOptionKeys(
     'sqlJobs',
     checkOptions('options', options, 'an object with database'),
-    `database prefix ${JOBS_KEYS}`,
+    `database prefix ${LINK_KEYS}`,
   );
   const database = checkDatabase(options.database);
   return new SqlJobs(

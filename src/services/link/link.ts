@@ -1,0 +1,146 @@
+import type { Clock } from '../../base/core/clock.js';
+import { isTemporary, meaningOf } from '../../base/core/error-meaning.js';
+import { ClosedError, isQuorateError, QuorateError } from '../../base/core/errors.js';
+import { checkFunction, checkNumber, pickOptions } from '../../base/core/options.js';
+import type { ReportOptions } from '../../base/core/report.js';
+import { checkClock, systemLabel, systemRandom } from '../../base/core/system.js';
+import { checkSignal, retryTemporary, waitAtMost, withAnySignal, withLimit } from '../../base/waiting/index.js';
+
+/** What a {@link Link} needs of an engine. */
+interface LinkedEngine {
+  readonly name: string;
+  readonly caps: { readonly wakes: boolean };
+  close(): Promise<void>;
+}
+
+/** How an engine of jobs or streams is called. */
+export interface LinkOptions extends ReportOptions {
+  /** How long a call is repeated while the engine does not answer, in milliseconds. @defaultValue 30000 */
+  readonly timeoutMs?: number;
+  /** How often those who wait ask an engine that cannot wake them, in milliseconds. @defaultValue 250, and 5000 for one that can */
+  readonly pollMs?: number;
+  /** @defaultValue `systemClock` */
+  readonly clock?: Clock;
+  /** Spreads retries, and makes ids. @defaultValue the platform's */
+  readonly random?: () => number;
+}
+
+export const LINK_KEYS = 'timeoutMs pollMs clock random onError log';
+
+/** The pauses between the attempts to reach an engine. */
+export const BACK_OFF = { backoffMs: 50, maxBackoffMs: 2000 };
+
+/** A request that hangs for this long is made again. */
+export const ATTEMPT_MS = 10_000;
+
+/** What must end before the engine closes. */
+export interface Part {
+  close(): Promise<void>;
+}
+
+/** The error of a call of which an earlier attempt may have had an effect. */
+export function withUnknownOutcome(error: unknown): unknown {
+  if (!isQuorateError(error) || error.outcome === 'unknown') return error;
+  return new QuorateError(error.code, error.message, { cause: error, outcome: 'unknown' });
+}
+
+/** An engine, with what all its users in a process share: retries, time limits, ids and closing. */
+export class Link<Engine extends LinkedEngine> {
+  readonly engine: Engine;
+  readonly clock: Clock;
+  readonly random: () => number;
+  readonly reporting: ReportOptions;
+  readonly timeoutMs: number;
+  readonly pollMs: number;
+  readonly #owner: string;
+  readonly #parts = new Set<Part>();
+  readonly #closed = new AbortController();
+  readonly #idPrefix: string;
+  #ids = 0;
+  #closing: Promise<void> | undefined;
+
+  /**
+   * @param owner - what a `ClosedError` names
+   * @throws InvalidOptionError
+   */
+  constructor(owner: string, engine: Engine, options: LinkOptions) {
+    const { timeoutMs = 30_000, pollMs = engine.caps.wakes ? 5000 : 250, random } = options;
+    this.#owner = owner;
+    this.engine = engine;
+    this.clock = checkClock(options.clock);
+    this.random = checkFunction('random', random ?? systemRandom);
+    this.reporting = pickOptions(options, 'onError log');
+    this.timeoutMs = checkNumber('timeoutMs', timeoutMs, { min: 1, max: Infinity, integer: false });
+    this.pollMs = checkNumber('pollMs', pollMs, { min: 1, integer: false });
+    const seeded = (): string => Math.floor(this.random() * 2 ** 52).toString(36);
+    this.#idPrefix = random === undefined ? systemLabel().slice(0, 20) : seeded() + seeded();
+  }
+
+  /** Aborts when the engine is about to close. */
+  get closed(): AbortSignal {
+    return this.#closed.signal;
+  }
+
+  /** An id that no process has had. */
+  newId(): string {
+    return `${this.#idPrefix}-${(this.#ids++).toString(36)}`;
+  }
+
+  /** Closes a part before the engine, unless the returned function was called. @throws ClosedError */
+  own(part: Part): () => void {
+    if (this.#closing !== undefined) throw new ClosedError(this.#owner);
+    this.#parts.add(part);
+    return () => void this.#parts.delete(part);
+  }
+
+  /** One request of background work. It does not keep the process alive. */
+  attempt<Result>(
+    signal: AbortSignal,
+    request: (signal: AbortSignal) => Promise<Result>,
+    timeoutMs = ATTEMPT_MS,
+  ): Promise<Result> {
+    const { clock, engine } = this;
+    return withLimit({ clock, signal, what: engine.name, timeoutMs, letsProcessEnd: true }, request);
+  }
+
+  /**
+   * An awaited call, repeated while the engine is away. Once an attempt may have had an effect, no error says `failed`.
+   *
+   * @throws TimeoutError, ClosedError; the reason of the signal; what the engine throws
+   */
+  async call<Result>(
+    given: AbortSignal | undefined,
+    request: (signal: AbortSignal) => Promise<Result>,
+    timeoutMs = this.timeoutMs,
+  ): Promise<Result> {
+    const { clock, random, engine } = this;
+    checkSignal(given);
+    if (this.closed.aborted) throw new ClosedError(this.#owner);
+    let mayHaveHappened = false;
+    const mayRetry = (error: unknown): boolean => {
+      mayHaveHappened ||= meaningOf(error).outcome === 'unknown';
+      return isTemporary(error);
+    };
+    try {
+      return await withAnySignal([given, this.closed], (either) =>
+        withLimit({ clock, signal: either, what: engine.name, timeoutMs }, (signal) =>
+          retryTemporary({ ...BACK_OFF, clock, random, signal }, () => this.attempt(signal, request), mayRetry),
+        ),
+      );
+    } catch (error) {
+      throw mayHaveHappened && error !== given?.reason ? withUnknownOutcome(error) : error;
+    }
+  }
+
+  /** Closes the parts, waits for `flush`, ends all calls, and closes the engine. */
+  close(flush: () => Promise<void>): Promise<void> {
+    return (this.#closing ??= this.#close(flush));
+  }
+
+  async #close(flush: () => Promise<void>): Promise<void> {
+    await Promise.all(Array.from(this.#parts, (part) => part.close()));
+    await waitAtMost({ clock: this.clock, timeoutMs: this.timeoutMs }, flush());
+    this.#closed.abort(new ClosedError(this.#owner, { outcome: 'unknown' }));
+    await this.engine.close();
+  }
+}

@@ -1,0 +1,32 @@
+import { isWellFormed } from '../../base/codec/utf8.js';
+import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
+import { toJsonText } from '../../traffic/rpc/json.js';
+
+/** The longest id or key that every engine holds. */
+const MAX_NAME_BYTES = 255;
+
+/** The length of a text in UTF-8. */
+export function byteLength(text: string): number {
+  return /^[\0-\x7f]*$/.test(text) ? text.length : new TextEncoder().encode(text).length;
+}
+
+/** @throws InvalidOptionError */
+export function checkName(option: string, name: unknown): string {
+  if (typeof name === 'string' && /^[\w.-]{1,64}$/.test(name)) return name;
+  throw new InvalidOptionError(option, name, '1 to 64 letters, digits and the signs _ . -');
+}
+
+/** Checks an id or a key. @throws InvalidOptionError */
+export function checkLabel(option: string, text: unknown): string {
+  const fits = typeof text === 'string' && (3 * text.length <= MAX_NAME_BYTES || byteLength(text) <= MAX_NAME_BYTES);
+  if (fits && text !== '' && isWellFormed(text) && !text.includes('\0')) return text;
+  throw new InvalidOptionError(option, text, `a text of 1 to ${MAX_NAME_BYTES} bytes, without NUL or lone surrogates`);
+}
+
+/** A value as JSON. @throws QuorateError with code `not-encodable` or `too-large` */
+export function encode(what: string, value: unknown, maxBytes: number): string {
+  const text = toJsonText(value);
+  if (3 * text.length <= maxBytes || byteLength(text) <= maxBytes) return text;
+  const remedy = 'store it elsewhere, and pass its name';
+  throw new QuorateError('too-large', `${what} has ${byteLength(text)} bytes, and may have ${maxBytes}; ${remedy}`);
+}
