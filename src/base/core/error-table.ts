@@ -299,6 +299,14 @@ export const ERRORS = /* @__PURE__ */ tableOf(() => ({
   'slot-missed': OTHER, // Slots of a schedule passed while no replica could start them. See its option `missed`.
   'slot-skipped': OTHER, // Earlier runs of a schedule had not finished. Check its workers, or change `overlap`.
 
+  // ## Streams and shards
+  erased: REFUSED, // The records of this key were erased, and it takes no more. Use another key.
+  'foreign-position': { ...WRONG_CALL, exit: 2 }, // The position is of another stream, or of a deleted one. Read from the start.
+  'layout-differs': WRONG_CALL, // Partitions, shards or `versioned` differ from what is stored. Use that, or another name.
+  'stream-deleted': OUTDATED, // The stream was deleted, and its positions with it. The next call creates a new one.
+  'stream-full': { ...OTHER, grpc: 8 }, // The stream or its engine is full. Raise the limit, or remove records.
+  trimmed: { ...REFUSED, grpc: 11 }, // Retention removed records that were not read. Read from the start, or seek.
+
   // ## Inspection and supervisor
   'agent-running': OTHER, // Another agent uses the directory. Stop it, or use another directory.
   'cannot-start': BROKEN, // The program cannot be started. Check its command and folder.

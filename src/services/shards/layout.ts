@@ -1,0 +1,107 @@
+import { isQuorateError, QuorateError } from '../../base/core/errors.js';
+import { hashKey32 } from '../../base/hashing/key.js';
+import type { CallOptions } from '../../io/requests/call-options.js';
+import { checkName } from '../coordination/checks.js';
+import type { Entry } from '../coordination/entry.js';
+import type { CoordinationStore, WatchEvent } from '../coordination/store.js';
+
+/** A process that takes shards. */
+export interface ShardMember {
+  readonly id: string;
+  /** Where calls reach it; `null` if it gave none. */
+  readonly address: string | null;
+}
+
+/** Who has a shard. */
+export interface ShardOwner extends ShardMember {
+  /** Higher than that of each earlier owner. */
+  readonly token: bigint;
+}
+
+/** What the key of a member and those of its shards hold. `term` is new for each session, so two processes may have one id. */
+export interface Tenure extends ShardMember {
+  readonly term: string;
+}
+
+/** The name of {@link shardOf} in what is stored, so that a later version can refuse or keep it. */
+export const HASH = 'murmur3';
+
+/** The shard of a key: the same in all processes and versions. */
+export function shardOf(key: string, count: number): number {
+  return count === 1 ? 0 : hashKey32(key) % count;
+}
+
+/** The keys of one set of shards: `layout`, and `members/TERM` and `owners/SHARD`, which live with the session of their member. */
+export function prefixOf(name: string): string {
+  return `shards/${checkName(name)}/`;
+}
+
+/** Stores the number of shards, or compares it with the stored one. @throws QuorateError with code `layout-differs` */
+export async function agreeOnLayout(
+  store: CoordinationStore,
+  { name, count }: { readonly name: string; readonly count: number },
+  options: CallOptions,
+): Promise<void> {
+  const [key, text] = [`${prefixOf(name)}layout`, JSON.stringify({ count, hash: HASH })];
+  const stored = (await store.get(key, options))?.text;
+  if (stored === text) return;
+  if (stored !== undefined) {
+    const remedy = 'a key would have two owners, so use the stored count or another name';
+    throw new QuorateError('layout-differs', `the shards ${name} are stored as ${stored}, not ${text}; ${remedy}`);
+  }
+  try {
+    await store.put(key, text, { ...options, ifRevision: 0n });
+  } catch (error) {
+    if (!isQuorateError(error, 'conflict')) throw error;
+    await agreeOnLayout(store, { name, count }, options);
+  }
+}
+
+/** What a store says of one set of shards. */
+export class ShardView {
+  /** By term. */
+  readonly members = new Map<string, Tenure>();
+  /** By shard. */
+  readonly owners = new Map<number, Tenure & ShardOwner>();
+  readonly #prefix: string;
+
+  constructor(name: string) {
+    this.#prefix = prefixOf(name);
+  }
+
+  /** As it is now. */
+  static async read(store: CoordinationStore, name: string, options: CallOptions): Promise<ShardView> {
+    const view = new ShardView(name);
+    view.apply({ type: 'resync', ...(await store.list(prefixOf(name), options)) });
+    return view;
+  }
+
+  apply(event: WatchEvent): void {
+    if (event.type === 'delete') return this.#set(event.key, undefined);
+    if (event.type === 'put') return this.#set(event.entry.key, event.entry);
+    this.members.clear();
+    this.owners.clear();
+    for (const entry of event.entries) this.#set(entry.key, entry);
+  }
+
+  #set(key: string, entry: Entry | undefined): void {
+    const [kind, name = ''] = key.slice(this.#prefix.length).split('/');
+    if (kind === 'members') {
+      if (entry === undefined) this.members.delete(name);
+      else this.members.set(name, tenureOf(entry));
+    } else if (kind === 'owners') {
+      if (entry === undefined) this.owners.delete(Number(name));
+      else this.owners.set(Number(name), { ...tenureOf(entry), token: entry.revision });
+    }
+  }
+}
+
+/** A value that we did not write counts as that of a member without a name. */
+function tenureOf({ text }: Entry): Tenure {
+  try {
+    const { id, address, term } = JSON.parse(text) as Partial<Record<keyof Tenure, unknown>>;
+    return { id: String(id), address: typeof address === 'string' ? address : null, term: String(term) };
+  } catch {
+    return { id: '', address: null, term: '' };
+  }
+}
