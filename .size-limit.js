@@ -66,6 +66,8 @@ const budgets = {
   './jobs': 41_000,
   './jobs/sql': 58_000,
   './jobs/redis': 51_000,
+  './shards': 40_000,
+  './stream': 60_000,
   './sql': 13_000,
   './transaction': 72_300,
   './transaction/commit': 34_200,

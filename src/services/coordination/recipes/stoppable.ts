@@ -11,10 +11,13 @@ export function stoppable<Value>(
   const values = start(over.signal);
   return {
     next: () =>
-      values.next().catch((error: unknown) => {
-        unlink();
-        throw error;
-      }),
+      values.next().then(
+        (next) => (next.done === true && unlink(), next),
+        (error: unknown) => {
+          unlink();
+          throw error;
+        },
+      ),
     return: () => {
       unlink();
       over.abort(new ClosedError('what was followed'));

@@ -1,0 +1,57 @@
+/**
+ * Durable logs with partitions, consumer groups and event sourcing, on any engine. `quorate/stream/node` opens one that needs no server;
+ * `/sql`, `/nats`, `/redis` and `/kafka` use the server that you run.
+ *
+ * @module stream
+ */
+export { Streams, type StreamOptions, type StreamsOptions } from '../services/stream/streams.js';
+export { memoryStreams } from '../services/stream/memory.js';
+export type { AppendOptions, ReadKeyOptions, Stream, StreamStatus } from '../services/stream/stream.js';
+export type { AppendResult } from '../services/stream/appender.js';
+export type { From } from '../services/stream/log.js';
+export type { Position } from '../services/stream/position.js';
+export type { ReadOptions } from '../services/stream/read.js';
+export type { RecordDraft, StreamRecord } from '../services/stream/record.js';
+export type { TracedAppend, TracedHandling } from '../services/stream/traced.js';
+export type { Consumer, ConsumerStatus } from '../services/stream/groups/consumer.js';
+export type { DeadLetter } from '../services/stream/groups/dead-letters.js';
+export type { DeadLettersOptions, Group, GroupStatus, GroupWaitOptions } from '../services/stream/groups/group.js';
+export type {
+  ConsumeInOptions,
+  ConsumeOptions,
+  Delivery,
+  DeliveryIn,
+  FailedRecord,
+} from '../services/stream/groups/rules.js';
+export { FinalError } from '../services/transaction/coordinator/errors.js';
+
+// For engines of your own.
+export { storeGroups } from '../services/stream/groups/store-groups.js';
+export {
+  groupInUse,
+  keyErased,
+  recordBytes,
+  streamDeleted,
+  streamFull,
+  trimmed,
+  versionConflict,
+} from '../services/stream/engine.js';
+export type {
+  Append,
+  Appended,
+  Assignment,
+  Bounds,
+  GroupEngine,
+  GroupMember,
+  InTransaction,
+  NewRecord,
+  RecordPage,
+  StoredGroup,
+  StoredRecord,
+  StreamCapabilities,
+  StreamDefinition,
+  StreamEngine,
+  StreamInfo,
+  StreamLayout,
+  StreamRetention,
+} from '../services/stream/engine.js';

@@ -1,0 +1,196 @@
+import { ClosedError, InvalidOptionError, OverloadedError, QuorateError } from '../../base/core/errors.js';
+import { Batch, deferred, unlessAborted, type Deferred } from '../../base/waiting/index.js';
+import type { DriverQuery } from '../../io/sql/query.js';
+import { withUnknownOutcome } from '../link/link.js';
+import {
+  MAX_APPEND_BYTES,
+  MAX_CALL_BYTES,
+  MAX_RECORDS,
+  recordBytes,
+  type Append,
+  type Appended,
+  type NewRecord,
+  type StreamInfo,
+} from './engine.js';
+import { requireVersioned, type Log } from './log.js';
+import { toPosition, type Position } from './position.js';
+
+/** What `append` resolves with. */
+export interface AppendResult<Known = Position> {
+  /** After its records, in the partitions that got them. `null` with `query`: a record gets its place at the commit. */
+  readonly position: Known;
+  /** The version of its last record; `null` unless the stream is versioned. */
+  readonly version: number | null;
+  /** How many records were new. The others had an id that the stream knows. */
+  readonly added: number;
+}
+
+/** The records of one caller. */
+export interface Request {
+  readonly records: readonly NewRecord[];
+  readonly expected: number | null;
+  /** Rejects if they must not be appended. Until then they keep their place in the order. */
+  readonly checked?: Promise<unknown> | undefined;
+  readonly signal?: AbortSignal | undefined;
+}
+
+interface Waiting extends Request {
+  readonly bytes: number;
+  readonly since: number;
+  readonly result: Deferred<AppendResult>;
+}
+
+/** How many records of one stream may wait in a process, and how large they may be together. */
+const [MAX_WAITING_RECORDS, MAX_WAITING_MIB] = [100 * MAX_RECORDS, 128];
+
+/** Sends the records of all callers in the order of their calls, many in one request. */
+export class Appender {
+  readonly log: Log;
+  readonly #batch: Batch<Waiting>;
+  readonly #unsent: Set<Promise<void>>;
+  readonly #waiting = { records: 0, bytes: 0 };
+
+  /** @param unsent - has each append until its answer, so that `close` can wait */
+  constructor(log: Log, unsent: Set<Promise<void>>) {
+    this.log = log;
+    this.#unsent = unsent;
+    const weightOf = ({ records, bytes }: Waiting): number =>
+      Math.max(records.length, (bytes * MAX_RECORDS) / MAX_CALL_BYTES);
+    this.#batch = new Batch(MAX_RECORDS, (requests) => this.#send(requests), { clock: log.link.clock, weightOf });
+  }
+
+  /** @throws OverloadedError, TimeoutError, ClosedError; the reason of the signal; what refuses it */
+  append(request: Request): Promise<AppendResult> {
+    const bytes = checkSize(request);
+    const waiting = this.#waiting;
+    if (this.log.link.closed.aborted) throw new ClosedError('Streams');
+    if (waiting.records >= MAX_WAITING_RECORDS || waiting.bytes >= MAX_WAITING_MIB * 1024 ** 2)
+      throw new OverloadedError('the records that wait to be sent', `${MAX_WAITING_RECORDS} or ${MAX_WAITING_MIB} MiB`);
+    const result = deferred<AppendResult>();
+    request.checked?.catch(result.reject);
+    waiting.records += request.records.length;
+    waiting.bytes += bytes;
+    const sent = this.#batch.add({ ...request, bytes, since: this.log.link.clock.now(), result }).then(() => {
+      waiting.records -= request.records.length;
+      waiting.bytes -= bytes;
+      this.#unsent.delete(sent);
+    });
+    this.#unsent.add(sent);
+    return unlessAborted(result.promise, request.signal);
+  }
+
+  /** Appends as a part of the user's transaction: at once, and only once. */
+  async appendIn(query: DriverQuery, request: Request): Promise<AppendResult<null>> {
+    const { log } = this;
+    const { engine, closed } = log.link;
+    if (!engine.caps.transactions)
+      throw new QuorateError('not-supported', `${engine.name} cannot append in your transaction; use an Outbox`);
+    checkSize(request);
+    await request.checked;
+    if (closed.aborted) throw new ClosedError('Streams');
+    return log.useIn(query, async (info) => {
+      const appends = this.#divide(info, request);
+      return { ...resultOf(info, appends, await engine.append(info, appends, { query })), position: null };
+    });
+  }
+
+  async #send(all: readonly Waiting[]): Promise<void> {
+    const { log } = this;
+    const { link } = log;
+    const requests = await passed(all);
+    if (requests.length === 0) return;
+    const sent = new Set<Waiting>();
+    try {
+      // The time limit counts from the newest call, so that those behind an outage do not wait for it in turn.
+      const leftMs = Math.max(1, link.timeoutMs - (link.clock.now() - requests.at(-1)!.since));
+      await link.call(undefined, (signal) => this.#attempt(requests, sent, signal), leftMs);
+    } catch (error) {
+      for (const { result } of requests) result.reject(error);
+    }
+  }
+
+  /** @param sent - those that an earlier attempt may have written */
+  #attempt(requests: readonly Waiting[], sent: Set<Waiting>, signal: AbortSignal): Promise<void> {
+    return this.log.use(signal, async ({ info, tail, sweeper }) => {
+      const divided = requests.flatMap((request) => {
+        try {
+          request.signal?.throwIfAborted();
+          return [{ request, appends: this.#divide(info, request), isRepeat: sent.has(request) }];
+        } catch (error) {
+          request.result.reject(error);
+          return [];
+        }
+      });
+      if (divided.length === 0) return;
+      for (const { request } of divided) sent.add(request);
+      const all = divided.flatMap(({ appends }) => appends);
+      const answers = await this.log.link.engine.append(info, all, { signal });
+      let at = 0;
+      for (const { request, appends, isRepeat } of divided) {
+        try {
+          request.result.resolve(resultOf(info, appends, answers.slice(at, (at += appends.length))));
+          sweeper.appended(request.bytes);
+        } catch (error) {
+          request.result.reject(isRepeat && appends.length > 1 ? withUnknownOutcome(error) : error);
+        }
+      }
+      for (const partition of new Set(all.map((append) => append.partition))) tail.appended(partition);
+    });
+  }
+
+  /** One append for each partition, or more where one would be too large. That of the last record comes last. */
+  #divide(info: StreamInfo, { records, expected }: Request): Append[] {
+    if (expected !== null) requireVersioned(info, 'expected');
+    if (info.versioned && records.some(({ key }) => key === null))
+      throw new InvalidOptionError('key', undefined, `given, since the stream ${info.name} is versioned`);
+    const partitionOf = ({ key, id }: NewRecord): number => this.log.partitionOf(info, key ?? id);
+    if (records.length === 1 || expected !== null) return [{ partition: partitionOf(records[0]!), records, expected }];
+    const appends = new Set<Append & { readonly records: NewRecord[]; bytes: number }>();
+    const open = new Map<number, Append & { readonly records: NewRecord[]; bytes: number }>();
+    for (const record of records) {
+      const [partition, bytes] = [partitionOf(record), recordBytes(record)];
+      if ((open.get(partition)?.bytes ?? Infinity) + bytes > MAX_APPEND_BYTES)
+        open.set(partition, { partition, records: [], expected, bytes: 0 });
+      const append = open.get(partition)!;
+      append.records.push(record);
+      append.bytes += bytes;
+      appends.delete(append);
+      appends.add(append);
+    }
+    return Array.from(appends, ({ partition, records }) => ({ partition, records, expected }));
+  }
+}
+
+/** Those whose check passes. The callers of the others have its error. */
+async function passed(requests: readonly Waiting[]): Promise<readonly Waiting[]> {
+  if (requests.every(({ checked }) => checked === undefined)) return requests;
+  const checks = await Promise.allSettled(requests.map(async ({ checked }) => checked));
+  return requests.filter((_, at) => checks[at]!.status === 'fulfilled');
+}
+
+/** @returns its bytes @throws QuorateError with code `too-large` */
+function checkSize({ records, expected }: Request): number {
+  const bytes = records.reduce((sum, record) => sum + recordBytes(record), 0);
+  const maxBytes = expected === null ? MAX_CALL_BYTES : MAX_APPEND_BYTES;
+  if (records.length <= MAX_RECORDS && bytes <= maxBytes) return bytes;
+  const limit = `may have ${MAX_RECORDS} of ${maxBytes} bytes`;
+  throw new QuorateError(
+    'too-large',
+    `an append has ${records.length} records of ${bytes} bytes, and ${limit}; split it`,
+  );
+}
+
+/** @throws what refused a part of it */
+function resultOf(info: StreamInfo, appends: readonly Append[], answers: readonly Appended[]): AppendResult {
+  const offsets = new Map<number, number>();
+  let [added, version] = [0, null as number | null];
+  for (const [at, answer] of answers.entries()) {
+    if ('refused' in answer)
+      throw answers.every((other) => 'refused' in other) ? answer.refused : withUnknownOutcome(answer.refused);
+    const { partition } = appends[at]!;
+    offsets.set(partition, Math.max(offsets.get(partition) ?? 0, answer.next ?? 0));
+    added += answer.added;
+    version = answer.version;
+  }
+  return { position: toPosition(info, offsets), version, added };
+}

@@ -1,0 +1,84 @@
+import type { Cancel } from '../../base/core/clock.js';
+import { isTemporary } from '../../base/core/error-meaning.js';
+import type { Report } from '../../base/core/report.js';
+import { retryTemporary, WakeablePause, whileHeld, withAnySignal } from '../../base/waiting/index.js';
+import { whenLasting } from '../coordination/background.js';
+import { BACK_OFF } from '../link/link.js';
+import type { RecordPage } from './engine.js';
+import { beyondEnd, type Log, type Opened } from './log.js';
+import type { Offsets } from './position.js';
+
+/** A page, and whose it is. */
+export interface PartitionPage extends RecordPage {
+  readonly partition: number;
+}
+
+/** Follows some partitions, which take turns. Catching up and following are the same reads, so there is no seam between them. */
+export class Cursor {
+  readonly offsets: Map<number, number>;
+  readonly close: Cancel;
+  readonly #log: Log;
+  readonly #opened: Opened;
+  readonly #report: Report;
+  readonly #pause: WakeablePause;
+  /** The partitions that may have records, in their turn. */
+  readonly #due: Set<number>;
+
+  /** @param report - gets an outage that lasts */
+  constructor(log: Log, opened: Opened, offsets: Offsets, report: Report) {
+    this.#log = log;
+    this.#opened = opened;
+    this.#report = whenLasting(log.link.clock, report);
+    this.#pause = new WakeablePause(log.link.clock);
+    this.offsets = new Map(offsets);
+    this.#due = new Set(offsets.keys());
+    this.close = opened.tail.follow(this);
+  }
+
+  wake(partition: number): void {
+    this.#due.add(partition);
+    this.#pause.wake();
+  }
+
+  /**
+   * Waits for a page that moves an offset, also through an outage. Keeps the process alive.
+   *
+   * @throws QuorateError with code `trimmed`, `stream-deleted` or `foreign-position`; ClosedError; the reason of the signal
+   */
+  next(given: AbortSignal): Promise<PartitionPage> {
+    const { clock, closed } = this.#log.link;
+    return withAnySignal([given, closed], async (signal) => {
+      for (;;) {
+        signal.throwIfAborted();
+        const [partition] = this.#due;
+        if (partition === undefined) await whileHeld(clock, this.#pause.wait(Infinity, signal));
+        else {
+          const from = this.offsets.get(partition)!;
+          const page = await this.#read(partition, from, signal);
+          if (page.next > from) return { ...page, partition };
+        }
+      }
+    });
+  }
+
+  async #read(partition: number, from: number, signal: AbortSignal): Promise<RecordPage> {
+    const { link } = this.#log;
+    const { clock, random, engine } = link;
+    const { info } = this.#opened;
+    this.#due.delete(partition); // before the request, so that an append during it is not missed
+    const read = retryTemporary(
+      { ...BACK_OFF, clock, random, signal },
+      () =>
+        whileHeld(
+          clock,
+          link.attempt(signal, (signal) => engine.read(info, partition, from, { signal })),
+        ),
+      (error) => isTemporary(error) && (this.#report(error), true),
+    );
+    const page = await this.#log.noticing(this.#opened, read);
+    if (page.end < from) throw beyondEnd(info, partition, from);
+    this.offsets.set(partition, page.next);
+    if (page.next < page.end) this.#due.add(partition);
+    return page;
+  }
+}

@@ -1,0 +1,129 @@
+import { pauseInBackground, WakeablePause } from '../../../base/waiting/index.js';
+import { MAX_PAGE_BYTES, MAX_RECORDS, type StoredRecord } from '../engine.js';
+import type { Verdict } from './handling.js';
+import type { PartitionRun } from './partition-run.js';
+
+/** A partition reads on while no more than this is unfinished. So other keys pass one that fails, by this much. */
+const [WINDOW_RECORDS, WINDOW_LENGTH] = [10 * MAX_RECORDS, 2 * MAX_PAGE_BYTES];
+
+interface Open {
+  readonly record: StoredRecord;
+  isDone: boolean;
+  /** The next record of its key, and of the partition. */
+  nextOfKey?: Open;
+  next?: Open;
+}
+
+/** Handles each record at least once: those of a key in order, several keys at once. Only the finished prefix is committed. */
+export async function handleByKey(run: PartitionRun): Promise<void> {
+  const { assignment, source } = run;
+  await new Lanes(run, assignment.offset ?? (await source.first(assignment.partition, run.releasing))).work();
+}
+
+class Lanes {
+  readonly #run: PartitionRun;
+  /** The last record of each key that has unfinished ones. */
+  readonly #lastOfKey = new Map<string | null, Open>();
+  readonly #lanes = new Set<Promise<void>>();
+  readonly #room: WakeablePause;
+  readonly #window = { records: 0, length: 0 };
+  /** The records from the oldest unfinished one on. */
+  #oldest: Open | undefined;
+  #newest: Open | undefined;
+  #readUntil: number;
+  #highestBegun = -1;
+
+  constructor(run: PartitionRun, from: number) {
+    this.#run = run;
+    this.#room = new WakeablePause(run.source.log.link.clock);
+    this.#readUntil = from;
+    run.advance(from);
+  }
+
+  async work(): Promise<void> {
+    const run = this.#run;
+    const window = this.#window;
+    try {
+      while (!run.releasing.aborted) {
+        if (window.records >= WINDOW_RECORDS || window.length >= WINDOW_LENGTH) {
+          await this.#room.wait(Infinity, run.releasing);
+          continue;
+        }
+        const page = await run.read(this.#readUntil);
+        for (const record of page.records) this.#add(record);
+        this.#readUntil = page.next;
+        this.#advance();
+      }
+    } finally {
+      await Promise.all(this.#lanes);
+    }
+  }
+
+  #add(record: StoredRecord): void {
+    const open: Open = { record, isDone: false };
+    if (this.#oldest === undefined) this.#oldest = open;
+    else this.#newest!.next = open;
+    this.#newest = open;
+    this.#window.records++;
+    this.#window.length += lengthOf(record);
+    const before = this.#lastOfKey.get(record.key);
+    this.#lastOfKey.set(record.key, open);
+    if (before !== undefined) return void (before.nextOfKey = open);
+    const lane: Promise<void> = this.#handleKey(open)
+      .catch((error: unknown) => this.#run.fail(error))
+      .then(() => void this.#lanes.delete(lane));
+    this.#lanes.add(lane);
+  }
+
+  async #handleKey(first: Open): Promise<void> {
+    for (let open: Open | undefined = first; open !== undefined; open = open.nextOfKey) {
+      if (!(await this.#handle(open.record))) return;
+      open.isDone = true;
+      this.#advance();
+    }
+    this.#lastOfKey.delete(first.record.key);
+  }
+
+  /** Says whether the record is finished. Its key holds no place while it pauses. */
+  async #handle(record: StoredRecord): Promise<boolean> {
+    const run = this.#run;
+    for (let attempt = 1; ; attempt++) {
+      const result = await run.handling.inPlace(() => this.#attempt(record, attempt));
+      if (typeof result === 'boolean') return result;
+      if ('death' in result) return run.bury(record, result.death).then(() => true);
+      await pauseInBackground(run.source.log.link.clock, result.pauseMs, run.releasing);
+      if (run.releasing.aborted) return false;
+    }
+  }
+
+  async #attempt(record: StoredRecord, attempt: number): Promise<boolean | Verdict> {
+    const run = this.#run;
+    const { assignment, handling, signal } = run;
+    // A run that winds down still closes its gaps, so that the next owner repeats nothing.
+    if (signal.aborted || (run.releasing.aborted && record.offset > this.#highestBegun)) return false;
+    assignment.requireValid();
+    this.#highestBegun = Math.max(this.#highestBegun, record.offset);
+    const original = run.originalOf(record);
+    try {
+      await handling.attempt(run.source.origin, original, { attempt, signal, token: assignment.token });
+    } catch (error) {
+      return !run.signal.aborted && handling.judge(original, attempt, error);
+    }
+    // A handler may return early because of its signal.
+    if (!run.signal.aborted) handling.counts.handled++;
+    return !run.signal.aborted;
+  }
+
+  #advance(): void {
+    for (; this.#oldest?.isDone === true; this.#oldest = this.#oldest.next) {
+      this.#window.records--;
+      this.#window.length -= lengthOf(this.#oldest.record);
+    }
+    this.#run.advance(this.#oldest?.record.offset ?? this.#readUntil);
+    this.#room.wake();
+  }
+}
+
+function lengthOf({ data, headers }: StoredRecord): number {
+  return Object.values(headers).reduce((sum, value) => sum + value.length, data.length);
+}

@@ -1,0 +1,204 @@
+import { ClosedError, isQuorateError } from '../../../base/core/errors.js';
+import { reasonOf } from '../../../base/core/reason.js';
+import { reporter, type Report } from '../../../base/core/report.js';
+import { holdProcess, linkAbort, pauseInBackground, retryForever, withAnySignal } from '../../../base/waiting/index.js';
+import type { CallOptions } from '../../../io/requests/call-options.js';
+import { signalOf } from '../../coordination/waits.js';
+import { BACK_OFF } from '../../link/link.js';
+import type { Assignment } from '../engine.js';
+import type { From, Log, Opened } from '../log.js';
+import type { StreamParts } from '../stream.js';
+import { handleByKey } from './by-key.js';
+import { openLetter } from './dead-letters.js';
+import { deadLogOf, Group, untilAt } from './group.js';
+import { Handling } from './handling.js';
+import { handleInTransactions } from './in-transactions.js';
+import { PartitionRun, type Source } from './partition-run.js';
+import { rulesOf, type ConsumeOptions, type FailedRecord } from './rules.js';
+
+/** What a consumer is doing, and counts since it began. */
+export interface ConsumerStatus {
+  readonly stream: string;
+  readonly group: string;
+  readonly state: 'consuming' | 'draining' | 'closed';
+  /** Handlers that have not returned. */
+  readonly running: number;
+  readonly handled: number;
+  /** Attempts that failed and are repeated. */
+  readonly retried: number;
+  readonly dead: number;
+  /** Those that this process works on. */
+  readonly partitions: readonly {
+    readonly partition: number;
+    /** All before it is handled; `null` while that is being read. */
+    readonly offset: number | null;
+    /** How far it is behind the end that it saw last, in offsets. */
+    readonly lag: number;
+    /** For how long it has had records and finished none, in milliseconds. */
+    readonly stalledMs: number;
+  }[];
+  /** Why it cannot join its group, or work on a partition. */
+  readonly problems: readonly string[];
+}
+
+/** One process of a consumer group. It goes on after each failure until it is closed, and keeps the process alive. Made by `consume`. */
+export class Consumer implements AsyncDisposable {
+  /** Its group, for the lag, dead letters, `untilCaughtUp`, `pause` and `seek`. */
+  readonly group: Group;
+  readonly #parts: StreamParts;
+  readonly #handling: Handling;
+  readonly #report: Report;
+  readonly #runs = new Set<PartitionRun>();
+  /** By partition; -1 for the group. */
+  readonly #problems = new Map<number, string>();
+  readonly #closing = new AbortController();
+  /** Its membership, and those of replays. */
+  readonly #serving = new Set<Promise<unknown>>();
+  readonly #release: readonly (() => void)[];
+  #isClosed = false;
+
+  /** @internal */
+  constructor(parts: StreamParts, group: string, handler: (...values: never[]) => unknown, options: ConsumeOptions) {
+    const { link, name: stream } = parts.appender.log;
+    const { clock } = link;
+    const rules = rulesOf(options, link.newId());
+    const reporting = { clock, ...((options.onError ?? options.log) === undefined ? link.reporting : options) };
+    const report = reporter<[FailedRecord]>(reporting, 'a record failed', (record) => ({ ...record }));
+    this.group = new Group(parts, group);
+    this.#parts = parts;
+    this.#report = reporter(reporting, `a consumer of the stream ${stream} in the group ${group} has trouble`);
+    const [{ schema }, dead] = [parts, parts.deadOf(group)];
+    this.#handling = new Handling({ link, stream, group, rules, schema, handler: handler as never, dead, report });
+    this.#release = [link.own(this), holdProcess(clock)];
+    this.#serving.add(this.#consume());
+  }
+
+  /** What it is doing now. This makes no request. */
+  status(): ConsumerStatus {
+    const { link, stream, group } = this.#handling.parts;
+    const partitions = Array.from(this.#runs, ({ assignment: { partition }, offset, end, progressAt }) => {
+      const lag = Math.max(0, end - (offset ?? end));
+      return { partition, offset, lag, stalledMs: lag === 0 ? 0 : link.clock.now() - progressAt };
+    });
+    return {
+      ...{ stream, group, ...this.#handling.counts },
+      state: this.#isClosed ? 'closed' : this.#closing.signal.aborted ? 'draining' : 'consuming',
+      partitions: partitions.sort((a, b) => a.partition - b.partition),
+      problems: [...this.#problems.values()],
+    };
+  }
+
+  /**
+   * Hands the dead letters of the group to this handler again, and resolves when each has ended. Those that fail again are dead letters again.
+   * Later records of their keys were handled before them.
+   *
+   * @returns how many there were
+   */
+  async replayDead(options?: CallOptions): Promise<number> {
+    const signals = [signalOf('replayDead', options), this.#closing.signal];
+    const replay = withAnySignal(signals, (signal) => this.#replay(signal));
+    const ended: Promise<unknown> = replay.catch(() => null).then(() => this.#serving.delete(ended)); // the caller gets the error
+    this.#serving.add(ended);
+    return replay;
+  }
+
+  /** Reads no more, waits up to `drainMs` for handlers, stores the positions and hands the partitions over. Twice is harmless. */
+  async close(): Promise<void> {
+    this.#closing.abort(new ClosedError('the consumer'));
+    await Promise.all(this.#serving);
+    this.#isClosed = true;
+    for (const release of this.#release) release();
+  }
+
+  /** The same as {@link Consumer.close}. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  /** Joins, and joins again after the stream was deleted. */
+  async #consume(): Promise<void> {
+    const { log } = this.#parts.appender;
+    const { link, rules } = this.#handling.parts;
+    const { signal } = this.#closing;
+    const serve = async (): Promise<void> => {
+      const opened = await link.attempt(signal, (signal) => log.open(signal));
+      const source = {
+        ...sourceOf(log, opened, rules.from),
+        ...{ origin: opened.info, skipsTrimmed: rules.whenTrimmed === 'skip', until: Infinity },
+      };
+      await this.#serve(source, signal, async (signal) => {
+        this.#problems.clear();
+        await pauseInBackground(link.clock, Infinity, signal);
+        signal.throwIfAborted();
+      });
+    };
+    const failed = (error: unknown): void => {
+      this.#problems.set(-1, reasonOf(error));
+      this.#report(error);
+    };
+    await retryForever({ ...BACK_OFF, clock: link.clock, random: link.random, signal }, serve, failed).catch(
+      (error: unknown) => signal.aborted || (failed(error), void this.close()), // the engine was closed
+    );
+  }
+
+  async #replay(signal: AbortSignal): Promise<number> {
+    const { link, group, dead } = this.#handling.parts;
+    const { count, until } = (await deadLogOf(dead.log, group, signal)) ?? { count: 0, until: 0 };
+    if (count === 0) return 0;
+    const [origin, opened] = await link.call(signal, (signal) =>
+      Promise.all([this.#parts.appender.log.open(signal), dead.log.open(signal)]),
+    );
+    const source = { ...sourceOf(dead.log, opened, 'start'), origin: origin.info, originalOf: openLetter };
+    await this.#serve({ ...source, skipsTrimmed: true, until }, signal, (signal) =>
+      untilAt(dead.log, group, new Map([[0, until]]), signal),
+    );
+    if (link.engine.caps.administers)
+      await dead.log.call(signal, (info, signal) => link.engine.trim(info, 0, until, { signal }));
+    return count;
+  }
+
+  /** Is a member of the group on a source until `wait` ends, whose signal also aborts when that stream was deleted. */
+  async #serve(source: Source, given: AbortSignal, wait: (signal: AbortSignal) => Promise<void>): Promise<void> {
+    const { link, group, rules } = this.#handling.parts;
+    const over = new AbortController();
+    const run = (assignment: Assignment): Promise<void> =>
+      this.#work(assignment, source).catch((error: unknown) => {
+        if (!isQuorateError(error, 'stream-deleted')) throw error;
+        over.abort(error);
+        return pauseInBackground(link.clock, Infinity, assignment.releasing);
+      });
+    const member = { id: rules.id, ttlMs: rules.ttlMs, drainMs: rules.drainMs, report: this.#report, run };
+    const membership = await link.engine.groups.join(source.opened.info, group, member, { signal: given });
+    const unlink = linkAbort(over, [given]);
+    try {
+      await wait(over.signal);
+    } finally {
+      unlink();
+      await membership.close();
+    }
+  }
+
+  async #work(assignment: Assignment, source: Source): Promise<void> {
+    const { table } = this.#handling.parts.rules;
+    const { partition, releasing } = assignment;
+    const run = new PartitionRun(assignment, source, this.#handling, this.#report);
+    if (source.until === Infinity) this.#runs.add(run);
+    this.#problems.delete(partition);
+    try {
+      await run.run(table === undefined ? handleByKey : () => handleInTransactions(run, table));
+    } catch (error) {
+      if (!releasing.aborted) this.#problems.set(partition, `partition ${partition}: ${reasonOf(error)}`);
+      throw error;
+    } finally {
+      this.#runs.delete(run);
+    }
+  }
+}
+
+function sourceOf(log: Log, opened: Opened, from: From): Pick<Source, 'log' | 'opened' | 'originalOf' | 'first'> {
+  const first = async (partition: number, signal: AbortSignal): Promise<number> => {
+    const offsets = log.link.call(signal, (signal) => log.offsetsOf(opened.info, from, signal, [partition]));
+    return (await log.noticing(opened, offsets)).get(partition)!;
+  };
+  return { log, opened, first, originalOf: (record, partition) => ({ record, partition }) };
+}

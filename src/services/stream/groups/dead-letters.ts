@@ -1,0 +1,72 @@
+import { causesOf, isError, reasonOf } from '../../../base/core/reason.js';
+import { storableReason } from '../../../io/sql/table.js';
+import type { NewRecord, StoredRecord } from '../engine.js';
+
+/** A record that a group has given up. */
+export interface DeadLetter<Data = unknown> {
+  /** Of the record. */
+  readonly id: string;
+  readonly key: string | null;
+  /** As it was appended; its text if that is not JSON. */
+  readonly data: Data;
+  readonly headers: Readonly<Record<string, string>>;
+  /** Where the record was. */
+  readonly partition: number;
+  readonly offset: number;
+  readonly attempts: number;
+  /** Why the last attempt failed. */
+  readonly error: string;
+  /** When it was given up, in milliseconds since the Unix epoch. */
+  readonly deadAt: number;
+}
+
+/** Why a record is given up. */
+export interface Death {
+  readonly attempts: number;
+  readonly error: string;
+}
+
+/** A record, and where it was appended. */
+export interface Original {
+  readonly record: StoredRecord;
+  readonly partition: number;
+}
+
+/** A dead letter is the record with another id, and this header for all else. */
+const HEADER = 'quorate-dead';
+
+type Note = Death & Pick<StoredRecord, 'id' | 'offset' | 'time' | 'version'> & { readonly partition: number };
+
+export function deathOf(attempts: number, thrown: unknown): Death {
+  const reasons = isError(thrown) ? causesOf(thrown).map(reasonOf) : [reasonOf(thrown)];
+  const error = reasons.reduce((all, reason) => (all.includes(reason) ? all : `${all}: ${reason}`));
+  return { attempts, error: storableReason(error) };
+}
+
+/** @param letterId - the same if the same failure is written again */
+export function toLetter(letterId: string, { record, partition }: Original, death: Death): NewRecord {
+  const { id, key, data, headers, offset, time, version } = record;
+  const note: Note = { ...death, id, partition, offset, time, version };
+  return { id: letterId, key, data, headers: { ...headers, [HEADER]: JSON.stringify(note) } };
+}
+
+/** A record that somebody else appended to the dead letters counts as its own original. */
+export function openLetter(letter: StoredRecord): Original & Death {
+  const { [HEADER]: text = '{}', ...headers } = letter.headers;
+  const { partition = 0, attempts = 0, error = '', ...origin } = JSON.parse(text) as Partial<Note>;
+  return { record: { ...letter, ...origin, headers }, partition, attempts, error };
+}
+
+export function toDeadLetter(letter: StoredRecord): DeadLetter {
+  const { record, partition, attempts, error } = openLetter(letter);
+  const { id, key, headers, offset } = record;
+  return { id, key, data: jsonOrText(record.data), headers, partition, offset, attempts, error, deadAt: letter.time };
+}
+
+function jsonOrText(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return text;
+  }
+}

@@ -1,0 +1,219 @@
+import { InvalidOptionError } from '../../../base/core/errors.js';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { backOffMs, checkSignal, pause, withAnySignal, withLimit } from '../../../base/waiting/index.js';
+import type { CallOptions } from '../../../io/requests/call-options.js';
+import { signalOf } from '../../coordination/waits.js';
+import { groupInUse, MAX_RECORDS, type GroupEngine, type StreamInfo } from '../engine.js';
+import { checkFrom, type From, type Log } from '../log.js';
+import { checkPosition, type Offsets, type Position } from '../position.js';
+import type { StreamParts } from '../stream.js';
+import { toDeadLetter, type DeadLetter } from './dead-letters.js';
+
+/** How far a group is. */
+export interface GroupStatus {
+  readonly stream: string;
+  readonly group: string;
+  readonly isPaused: boolean;
+  /** The ids of its consumers. */
+  readonly members: readonly string[];
+  /** The sum of all partitions. */
+  readonly lag: number;
+  /** How many dead letters it has. */
+  readonly dead: number;
+  readonly partitions: readonly {
+    readonly partition: number;
+    /** Where it goes on; `null` before its first consumer. */
+    readonly offset: number | null;
+    readonly end: number;
+    /** How many offsets it is behind. That is the number of records, unless offsets have gaps. */
+    readonly lag: number;
+    readonly owner: string | null;
+    /** Whether retention has removed records that it has not handled. */
+    readonly isTrimmed: boolean;
+  }[];
+}
+
+/** Options of calls that wait for a group. */
+export interface GroupWaitOptions extends CallOptions {
+  /** In milliseconds. @defaultValue `Infinity` for `untilCaughtUp`, and `timeoutMs` of `Streams` for `waitFor` */
+  readonly timeoutMs?: number;
+}
+
+/** Options of {@link Group.deadLetters}. */
+export interface DeadLettersOptions extends CallOptions {
+  /** How many of the oldest, up to 1,000 and about 1 MiB. @defaultValue 100 */
+  readonly limit?: number;
+}
+
+/** The pauses between two looks at the position of a group. */
+const LOOKS = { backoffMs: 10, maxBackoffMs: 250 };
+
+/** @throws InvalidOptionError */
+export function checkGroupName(name: string): string {
+  if (typeof name === 'string' && /^[\w-]{1,48}$/.test(name)) return name;
+  throw new InvalidOptionError('group', name, '1 to 48 letters, digits and the signs _ -');
+}
+
+/** A consumer group as any process sees it, also one that is not in it. Made by `Stream.group`. */
+export class Group<Data = unknown> {
+  readonly name: string;
+  readonly #log: Log;
+  readonly #dead: Log;
+  readonly #groups: GroupEngine;
+
+  /** @internal */
+  constructor(parts: StreamParts, name: string) {
+    this.name = name;
+    this.#log = parts.appender.log;
+    this.#dead = parts.deadOf(name).log;
+    this.#groups = this.#log.link.engine.groups;
+  }
+
+  /** Its members, its lag and its number of dead letters. */
+  async status(options?: CallOptions): Promise<GroupStatus> {
+    const given = signalOf('status', options);
+    const [{ isPaused, members, partitions: stored }, bounds] = await this.#log.call(given, async (info, signal) => [
+      await this.#groups.get(info, this.name, { signal }),
+      await this.#log.link.engine.bounds(info, { signal }),
+    ]);
+    const partitions = stored.map(({ offset, owner }, partition) => {
+      const { start, end } = bounds[partition]!;
+      const lag = Math.max(0, end - (offset ?? start));
+      return { partition, offset, end, lag, owner, isTrimmed: (offset ?? start) < start };
+    });
+    const lag = partitions.reduce((sum, partition) => sum + partition.lag, 0);
+    const dead = (await deadLogOf(this.#dead, this.name, given))?.count ?? 0;
+    return { stream: this.#log.name, group: this.name, isPaused, members, lag, dead, partitions };
+  }
+
+  /** Waits until the group has finished all records that the stream has now. A dead letter counts as finished. @throws TimeoutError */
+  async untilCaughtUp(options: GroupWaitOptions = {}): Promise<void> {
+    return this.#until('untilCaughtUp', 'end', options, Infinity);
+  }
+
+  /** Waits until the group has finished the records up to a position: for a reader that must see its own write. @throws TimeoutError */
+  async waitFor(position: Position, options: GroupWaitOptions = {}): Promise<void> {
+    return this.#until('waitFor', checkPosition('position', position), options, this.#log.link.timeoutMs);
+  }
+
+  /** Has its consumers in all processes finish what they have begun, and take no more. It does not wait for them. */
+  async pause(options?: CallOptions): Promise<void> {
+    await this.#call('pause', options, (info, signal) => this.#groups.setPaused(info, this.name, true, { signal }));
+  }
+
+  /** Ends a pause. */
+  async resume(options?: CallOptions): Promise<void> {
+    await this.#call('resume', options, (info, signal) => this.#groups.setPaused(info, this.name, false, { signal }));
+  }
+
+  /** Moves the group back or ahead, also while it runs. A position moves the partitions that it covers. */
+  async seek(to: From, options?: CallOptions): Promise<void> {
+    checkFrom('to', to);
+    const offsets = await this.#call('seek', options, (info, signal) => this.#log.offsetsOf(info, to, signal));
+    await this.#call('seek', options, (info, signal) => this.#groups.seek(info, this.name, offsets, { signal }));
+  }
+
+  /** The oldest records that the group has given up. `replayDead` of a consumer handles them again. */
+  async deadLetters(options: DeadLettersOptions = {}): Promise<readonly DeadLetter<Data>[]> {
+    const { limit = 100 } = checkOptionKeys('deadLetters', checkOptions('options', options), 'limit signal');
+    checkNumber('limit', limit, { min: 1, max: MAX_RECORDS });
+    const dead = await deadLogOf(this.#dead, this.name, options.signal);
+    if (dead === undefined || dead.count === 0) return [];
+    const { engine } = this.#dead.link;
+    const page = await this.#dead.call(options.signal, (info, signal) => engine.read(info, 0, dead.from, { signal }));
+    return page.records.slice(0, limit).map(toDeadLetter) as DeadLetter<Data>[];
+  }
+
+  /** Forgets its dead letters, and says how many there were. */
+  async dropDead(options?: CallOptions): Promise<number> {
+    const given = signalOf('dropDead', options);
+    const dead = await deadLogOf(this.#dead, this.name, given);
+    if (dead === undefined || dead.count === 0) return 0;
+    const { engine } = this.#dead.link;
+    await this.#dead.call(given, async (info, signal) => {
+      await this.#groups.seek(info, this.name, new Map([[0, dead.until]]), { signal });
+      if (engine.caps.administers) await engine.trim(info, 0, dead.until, { signal });
+    });
+    return dead.count;
+  }
+
+  /**
+   * Forgets the group and its dead letters. Positions in a `database` of yours stay: delete them with what the handler wrote.
+   *
+   * @throws QuorateError with code `conflict` while it has consumers
+   */
+  async delete(options?: CallOptions): Promise<void> {
+    const given = signalOf('delete', options);
+    await this.requireUnused(given);
+    if ((await deadLogOf(this.#dead, this.name, given)) !== undefined) {
+      await this.#dead.call(given, async (info, signal) => {
+        await this.#groups.remove(info, this.name, { signal });
+        await this.#dead.link.engine.delete(info, { signal });
+      });
+      this.#dead.forget();
+    }
+    await this.#log.call(given, (info, signal) => this.#groups.remove(info, this.name, { signal }));
+  }
+
+  /** @internal */
+  requireUnused(given: AbortSignal | undefined): Promise<void> {
+    return this.#log.call(given, async (info, signal) => {
+      if ((await this.#groups.get(info, this.name, { signal })).members.length > 0) throw groupInUse(info, this.name);
+    });
+  }
+
+  #call<Result>(
+    call: string,
+    options: CallOptions | undefined,
+    request: (info: StreamInfo, signal: AbortSignal) => Promise<Result>,
+  ): Promise<Result> {
+    return this.#log.call(signalOf(call, options), request);
+  }
+
+  #until(call: string, place: From, options: GroupWaitOptions, usualMs: number): Promise<void> {
+    const log = this.#log;
+    const { timeoutMs = usualMs } = checkOptionKeys(call, checkOptions('options', options), 'timeoutMs signal');
+    checkNumber('timeoutMs', timeoutMs, { min: 0, max: Infinity, integer: false });
+    const what = `the wait for the group ${this.name} of the stream ${log.name}`;
+    const limit = {
+      clock: log.link.clock,
+      timeoutMs,
+      signal: checkSignal(options.signal),
+      what,
+      outcome: 'failed' as const,
+    };
+    return withLimit(limit, async (given) => {
+      const offsets = await log.call(given, (info, signal) => log.offsetsOf(info, place, signal));
+      await untilAt(log, this.name, offsets, given);
+    });
+  }
+}
+
+/** Waits until a group has committed some offsets. */
+export function untilAt(log: Log, group: string, offsets: Offsets, given: AbortSignal): Promise<void> {
+  const { clock, random, engine, closed } = log.link;
+  return withAnySignal([given, closed], async (either) => {
+    for (let looks = 1; ; looks++) {
+      const { partitions } = await log.call(either, (info, signal) => engine.groups.get(info, group, { signal }));
+      if ([...offsets].every(([partition, offset]) => (partitions[partition]!.offset ?? -1) >= offset)) return;
+      await pause(clock, backOffMs(LOOKS, looks, random), either);
+    }
+  });
+}
+
+/** The dead letters that were neither replayed nor dropped; `undefined` if the group has no stream of them. Looking creates none. */
+export async function deadLogOf(
+  dead: Log,
+  group: string,
+  given: AbortSignal | undefined,
+): Promise<{ readonly from: number; readonly until: number; readonly count: number } | undefined> {
+  const { engine } = dead.link;
+  const streams = await dead.link.call(given, (signal) => engine.list({ signal }));
+  if (!streams.some(({ name }) => name === dead.name)) return undefined;
+  return dead.call(given, async (info, signal) => {
+    const { offset } = (await engine.groups.get(info, group, { signal })).partitions[0]!;
+    const { start, end } = (await engine.bounds(info, { signal }))[0]!;
+    const from = Math.max(start, offset ?? 0);
+    return { from, until: end, count: Math.max(0, end - from) };
+  });
+}

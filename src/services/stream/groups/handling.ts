@@ -1,0 +1,85 @@
+import { isQuorateError } from '../../../base/core/errors.js';
+import { causesOf, retryAfterOf } from '../../../base/core/reason.js';
+import type { Report } from '../../../base/core/report.js';
+import type { StandardSchema } from '../../../base/core/standard-schema.js';
+import { backOffMs, withLimit } from '../../../base/waiting/index.js';
+import { trace } from '../../../io/requests/traced.js';
+import type { Query } from '../../../io/sql/query.js';
+import type { Appender } from '../appender.js';
+import type { StreamInfo } from '../engine.js';
+import type { StreamLink } from '../log.js';
+import { positionHead } from '../position.js';
+import { parseRecord, toRecord, type StreamRecord } from '../record.js';
+import { handlings } from '../traced.js';
+import { deathOf, toLetter, type Death, type Original } from './dead-letters.js';
+import type { ConsumerRules, Delivery, FailedRecord } from './rules.js';
+
+/** What a {@link Handling} is made with. */
+interface HandlingParts {
+  readonly link: StreamLink;
+  readonly stream: string;
+  readonly group: string;
+  readonly rules: ConsumerRules;
+  readonly schema: StandardSchema | undefined;
+  readonly handler: (record: StreamRecord, delivery: Delivery) => unknown;
+  readonly dead: Appender;
+  readonly report: Report<[FailedRecord]>;
+}
+
+/** What comes after a failed attempt. */
+export type Verdict = { readonly death: Death } | { readonly pauseMs: number };
+
+/** What all partitions of a consumer share: the handler, its places, the rules for failures, and the counts. */
+export class Handling {
+  readonly counts = { running: 0, handled: 0, retried: 0, dead: 0 };
+  readonly parts: HandlingParts;
+  /** Those who wait for a place, the first one first. */
+  readonly #line = new Set<() => void>();
+
+  constructor(parts: HandlingParts) {
+    this.parts = parts;
+  }
+
+  /** Runs some work in one of `concurrency` places. */
+  async inPlace<Result>(work: () => Promise<Result>): Promise<Result> {
+    if (this.counts.running < this.parts.rules.concurrency) this.counts.running++;
+    else await new Promise<void>((resolve) => this.#line.add(resolve));
+    try {
+      return await work();
+    } finally {
+      const [next] = this.#line;
+      if (next === undefined) this.counts.running--;
+      else if (this.#line.delete(next)) next();
+    }
+  }
+
+  /** One attempt. @throws what the handler throws */
+  async attempt(info: StreamInfo, original: Original, delivery: Delivery & { readonly query?: Query }): Promise<void> {
+    const { link, stream, group, rules, schema, handler } = this.parts;
+    const plain = toRecord(original.record, original.partition, positionHead(info, original.partition));
+    const record = schema === undefined ? plain : await parseRecord(schema, plain);
+    const { timeoutMs } = rules;
+    const limit = { clock: link.clock, timeoutMs, signal: delivery.signal, what: `the handler of the group ${group}` };
+    await trace(handlings, { stream, group, record, attempt: delivery.attempt }, async () =>
+      timeoutMs === Infinity
+        ? handler(record, delivery)
+        : withLimit(limit, (signal) => handler(record, { ...delivery, signal })),
+    );
+  }
+
+  /** Reports a failed attempt, and decides what comes next. */
+  judge({ record, partition }: Original, attempt: number, error: unknown): Verdict {
+    const { link, stream, group, rules, report } = this.parts;
+    const isDead = attempt >= rules.maxAttempts || causesOf(error).some((cause) => isQuorateError(cause, 'final'));
+    report(error, { stream, group, id: record.id, partition, offset: record.offset, attempt, isDead });
+    if (isDead) return { death: deathOf(attempt, error) };
+    this.counts.retried++;
+    return { pauseMs: Math.max(backOffMs(rules, attempt, link.random), retryAfterOf(error) ?? 0) };
+  }
+
+  /** Appends a dead letter. @throws if that fails, and then the position must not pass the record */
+  async bury(letterId: string, original: Original, death: Death, signal: AbortSignal): Promise<void> {
+    await this.parts.dead.append({ records: [toLetter(letterId, original, death)], expected: null, signal });
+    this.counts.dead++;
+  }
+}

@@ -1,0 +1,148 @@
+import { ClosedError, isQuorateError } from '../../../base/core/errors.js';
+import type { Report } from '../../../base/core/report.js';
+import { linkAbort, pauseInBackground, WakeablePause } from '../../../base/waiting/index.js';
+import { Cursor } from '../cursor.js';
+import type { Assignment, RecordPage, StoredRecord, StreamInfo } from '../engine.js';
+import type { Log, Opened } from '../log.js';
+import type { Death, Original } from './dead-letters.js';
+import type { Handling } from './handling.js';
+
+/** What a consumer reads: its stream, or its dead letters. */
+export interface Source {
+  readonly log: Log;
+  readonly opened: Opened;
+  /** The stream that the records were appended to. */
+  readonly origin: StreamInfo;
+  readonly originalOf: (record: StoredRecord, partition: number) => Original;
+  /** Where a partition without a position begins. */
+  readonly first: (partition: number, signal: AbortSignal) => Promise<number>;
+  readonly skipsTrimmed: boolean;
+  /** No record from this offset on is handled. */
+  readonly until: number;
+}
+
+/** The least time between two commits of a partition, in milliseconds. */
+const COMMIT_MS = 100;
+
+/** One assignment of a partition: reads its pages, and commits how far the work has come. */
+export class PartitionRun {
+  readonly assignment: Assignment;
+  readonly source: Source;
+  readonly handling: Handling;
+  /** All before it is done; `null` until that is known. */
+  offset: number | null = null;
+  /** Of the partition, when it was read last. */
+  end = 0;
+  /** When `offset` last moved, or records came for a run that had none. */
+  progressAt: number;
+  readonly #report: Report;
+  readonly #releasing = new AbortController();
+  readonly #over = new AbortController();
+  readonly #moved: WakeablePause;
+  #cursor: Cursor | undefined;
+
+  constructor(assignment: Assignment, source: Source, handling: Handling, report: Report) {
+    const { clock } = source.log.link;
+    this.assignment = assignment;
+    this.source = source;
+    this.handling = handling;
+    this.#report = report;
+    this.#moved = new WakeablePause(clock);
+    this.progressAt = clock.now();
+  }
+
+  /** Aborts when no more records are to be read. */
+  get releasing(): AbortSignal {
+    return this.#releasing.signal;
+  }
+
+  /** Aborts when handlers must stop. */
+  get signal(): AbortSignal {
+    return this.#over.signal;
+  }
+
+  /** Does the work, and commits all that it has finished. @throws what ended it, unless that was the assignment */
+  async run(work: (run: PartitionRun) => Promise<void>): Promise<void> {
+    const { assignment } = this;
+    const unlink = [
+      linkAbort(this.#over, [assignment.signal]),
+      linkAbort(this.#releasing, [assignment.releasing, this.signal]),
+    ];
+    const finished = new AbortController();
+    const committing = this.#commit(finished.signal).catch((error: unknown) => this.fail(error));
+    try {
+      await work(this);
+    } catch (error) {
+      if (error !== this.releasing.reason) throw error;
+    } finally {
+      this.#cursor?.close();
+      finished.abort();
+      await committing;
+      for (const end of unlink) end();
+    }
+    if (!assignment.signal.aborted) this.signal.throwIfAborted();
+  }
+
+  /** Ends the run with an error. Handlers are aborted. */
+  fail(error: unknown): void {
+    this.#over.abort(error ?? new ClosedError('the partition'));
+  }
+
+  /** All before this offset is done. */
+  advance(offset: number): void {
+    if (offset === this.offset) return;
+    this.offset = offset;
+    this.progressAt = this.source.log.link.clock.now();
+    this.#moved.wake();
+  }
+
+  /** Waits for the next page. @throws the reason of `releasing`; what the engine throws */
+  async read(from: number): Promise<RecordPage> {
+    const { log, opened, until, skipsTrimmed } = this.source;
+    const { partition } = this.assignment;
+    try {
+      if (from >= until) await pauseInBackground(log.link.clock, Infinity, this.releasing);
+      this.releasing.throwIfAborted();
+      const page = await (this.assignment.read?.(from, this.releasing) ?? this.#follow(from));
+      if (this.offset === from) this.progressAt = log.link.clock.now();
+      this.end = page.end;
+      if (page.next <= until) return page;
+      return { records: page.records.filter(({ offset }) => offset < until), next: until, end: until };
+    } catch (error) {
+      if (!skipsTrimmed || !isQuorateError(error, 'trimmed')) throw error;
+      this.#report(error);
+      const bounds = await log.link.call(this.releasing, (signal) => log.link.engine.bounds(opened.info, { signal }));
+      this.#cursor?.close();
+      this.#cursor = undefined;
+      return { records: [], next: bounds[partition]!.start, end: bounds[partition]!.end };
+    }
+  }
+
+  originalOf(record: StoredRecord): Original {
+    return this.source.originalOf(record, this.assignment.partition);
+  }
+
+  /** Makes a record a dead letter. Another owner that gives it up too makes the same letter, which is dropped. */
+  bury(record: StoredRecord, death: Death): Promise<void> {
+    const { partition, seek } = this.assignment;
+    const letterId = `${this.source.opened.info.id}:${partition}.${record.offset}:${seek?.id ?? ''}`;
+    return this.handling.bury(letterId, this.originalOf(record), death, this.signal);
+  }
+
+  #follow(from: number): Promise<RecordPage> {
+    const { log, opened } = this.source;
+    this.#cursor ??= new Cursor(log, opened, new Map([[this.assignment.partition, from]]), this.#report);
+    return this.#cursor.next(this.releasing);
+  }
+
+  async #commit(finished: AbortSignal): Promise<void> {
+    const { assignment } = this;
+    for (let committed = assignment.offset; !assignment.signal.aborted;) {
+      if (this.offset !== null && this.offset !== committed) {
+        await assignment.commit((committed = this.offset));
+        await pauseInBackground(this.source.log.link.clock, COMMIT_MS, finished);
+      } else if (finished.aborted) return;
+      else await this.#moved.wait(Infinity, finished);
+    }
+  }
+}

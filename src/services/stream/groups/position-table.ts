@@ -1,0 +1,91 @@
+import { QuorateError } from '../../../base/core/errors.js';
+import { writeAlone } from '../../../io/sql/autocommit.js';
+import type { Database } from '../../../io/sql/database.js';
+import type { Query, Row } from '../../../io/sql/query.js';
+import { statement } from '../../../io/sql/statement.js';
+import { SqlTable } from '../../../io/sql/table.js';
+import type { Assignment } from '../engine.js';
+
+/** Who writes which row. `owner` is new for each claim. */
+export interface Claim {
+  readonly name: string;
+  readonly owner: string;
+}
+
+/** Where a partition goes on. */
+export interface StoredOffset {
+  readonly offset: number;
+  /** Set while the first record from there becomes a dead letter: it must not be handled as well. */
+  readonly death: string | null;
+}
+
+/** The positions of groups in the database that their handlers write to. */
+export class PositionTable {
+  readonly database: Database;
+  readonly #table: SqlTable;
+  #isThere = false;
+
+  /** @throws InvalidOptionError */
+  constructor(database: Database, name: string) {
+    this.database = database;
+    this.#table = new SqlTable(
+      database,
+      name,
+      (types) => [
+        `name ${types.name} NOT NULL PRIMARY KEY`,
+        `owner ${types.name} NOT NULL`,
+        'place bigint NOT NULL',
+        `seek ${types.name} NOT NULL`,
+        `death ${types.text}`,
+      ],
+      null,
+    );
+  }
+
+  /**
+   * Takes a row over, so that its earlier owner can commit nothing more. Applies a seek that the row has not seen.
+   *
+   * @param first - where a new row begins
+   */
+  async claim(claim: Claim, seek: Assignment['seek'], first: () => Promise<number>): Promise<StoredOffset> {
+    const { database } = this;
+    const { name: table } = this.#table;
+    if (!this.#isThere) await this.#table.create();
+    this.#isThere = false; // until the statements show it
+    const take = async (query: Query): Promise<Row | undefined> => {
+      await this.#run(query, `UPDATE ${table} SET owner = $2 WHERE name = $1`, claim);
+      const move = `UPDATE ${table} SET place = $4, seek = $3, death = NULL WHERE name = $1 AND owner = $2 AND seek <> $3`;
+      if (seek !== null) await this.#run(query, move, claim, seek.id, seek.offset);
+      return (await this.#run(query, `SELECT place, death FROM ${table} WHERE name = $1 AND owner = $2`, claim))[0];
+    };
+    let row = await writeAlone(database, take);
+    if (row === undefined) {
+      const [ignore, unlessThere] = database.dialect === 'mysql' ? [' IGNORE', ''] : ['', ' ON CONFLICT DO NOTHING'];
+      const insert = `INSERT${ignore} INTO ${table} (name, owner, place, seek) VALUES ($1, $2, $3, '')${unlessThere}`;
+      const offset = seek?.offset ?? (await first());
+      row = await writeAlone(database, async (query) => (await this.#run(query, insert, claim, offset), take(query)));
+    }
+    if (row === undefined) throw taken(claim);
+    this.#isThere = true;
+    return { offset: Number(row['place']), death: row['death'] === null ? null : String(row['death']) };
+  }
+
+  /** Changes a row, as the last step of a transaction. @throws QuorateError with code `not-held` */
+  async write(query: Query, claim: Claim, { offset, death }: StoredOffset): Promise<void> {
+    const { name: table } = this.#table;
+    const where = 'WHERE name = $1 AND owner = $2';
+    const update = `UPDATE ${table} SET place = $3, death = $4 ${where}`;
+    const isMysql = this.database.dialect === 'mysql';
+    let rows = await this.#run(query, isMysql ? update : `${update} RETURNING 1 AS held`, claim, offset, death);
+    if (isMysql) rows = await this.#run(query, `SELECT 1 AS held FROM ${table} ${where} FOR UPDATE`, claim);
+    if (rows.length === 0) throw taken(claim);
+  }
+
+  #run(query: Query, text: string, { name, owner }: Claim, ...values: readonly unknown[]): Promise<readonly Row[]> {
+    return statement(this.database.dialect, text)(query, name, owner, ...values);
+  }
+}
+
+function taken({ name }: Claim): QuorateError {
+  return new QuorateError('not-held', `another consumer has taken the position ${name}; nothing was written`);
+}

@@ -1,0 +1,111 @@
+import { InvalidOptionError } from '../../../base/core/errors.js';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import type { LogOptions } from '../../../base/core/report.js';
+import type { BackOff } from '../../../base/waiting/index.js';
+import type { Database } from '../../../io/sql/database.js';
+import type { Query } from '../../../io/sql/query.js';
+import { checkTtl } from '../../coordination/session.js';
+import { checkLabel } from '../../link/texts.js';
+import { checkFrom, type From } from '../log.js';
+import { PositionTable } from './position-table.js';
+
+/** What a handler gets beside its record. */
+export interface Delivery {
+  /** From 1. It counts in one process: the next owner of the partition begins again. */
+  readonly attempt: number;
+  /** Aborts when another process may have the partition, and after `timeoutMs`. */
+  readonly signal: AbortSignal;
+  /** Of the partition's owner, and higher than that of each earlier one: for what must refuse an old owner. */
+  readonly token: bigint;
+}
+
+/** What a handler gets beside its record, with `database`. */
+export interface DeliveryIn extends Delivery {
+  /** Runs statements in the transaction that also stores the position. */
+  readonly query: Query;
+}
+
+/** The record that a failure belongs to. */
+export interface FailedRecord {
+  readonly stream: string;
+  readonly group: string;
+  readonly id: string;
+  readonly partition: number;
+  readonly offset: number;
+  readonly attempt: number;
+  /** Whether it becomes a dead letter. */
+  readonly isDead: boolean;
+}
+
+/** Options of `consume`. */
+export interface ConsumeOptions extends LogOptions {
+  /** Where a new group begins. One that has a position goes on there. @defaultValue `'start'` */
+  readonly from?: From;
+  /** How many keys this process handles at once. Records without a key count as one key in each partition. @defaultValue 16 */
+  readonly concurrency?: number;
+  /** After so many failures a record becomes a dead letter, and its key goes on. `Infinity` leaves no gap. @defaultValue 10 */
+  readonly maxAttempts?: number;
+  /** The first pause between attempts, in milliseconds. It doubles. @defaultValue 1000 */
+  readonly backoffMs?: number;
+  /** @defaultValue 60000 */
+  readonly maxBackoffMs?: number;
+  /** How long an attempt may take, in milliseconds. Then its signal aborts, and it counts as failed. @defaultValue `Infinity` */
+  readonly timeoutMs?: number;
+  /** What happens when retention has removed records unread. Both report it. `stop`: the partition waits for `seek`. @defaultValue `'stop'` */
+  readonly whenTrimmed?: 'stop' | 'skip';
+  /** How long partitions stay with a process that died, in milliseconds. @defaultValue 15000 */
+  readonly ttlMs?: number;
+  /** How long `close` and a move of a partition wait for handlers, in milliseconds. @defaultValue 8000 */
+  readonly drainMs?: number;
+  /** What the status of the group shows as the owner. @defaultValue a random text */
+  readonly id?: string;
+  /** Gets each failed attempt with its record, and other failures without one. @defaultValue that of `Streams` */
+  readonly onError?: ((error: unknown, record?: FailedRecord) => void) | undefined;
+}
+
+/** Options of `consume` for exactly once. `concurrency` counts partitions then, each with a connection, and is 4 by default. */
+export interface ConsumeInOptions extends ConsumeOptions {
+  /** Where the handler writes. It may be another database than that of the stream. */
+  readonly database: Database;
+  /** The table of positions, which is created if it is missing. @defaultValue `'quorate_stream_positions'` */
+  readonly table?: string;
+}
+
+/** The options of a consumer, checked. */
+export interface ConsumerRules extends BackOff, Required<Omit<ConsumeOptions, 'onError' | 'log'>> {
+  /** `undefined` without `database`. */
+  readonly table: PositionTable | undefined;
+}
+
+/** @throws InvalidOptionError */
+export function rulesOf(options: Partial<ConsumeInOptions>, newId: string): ConsumerRules {
+  const keys =
+    'from concurrency maxAttempts backoffMs maxBackoffMs timeoutMs whenTrimmed ttlMs drainMs id database table onError log';
+  checkOptionKeys('consume', checkOptions('options', options), keys);
+  const {
+    from = 'start',
+    maxAttempts = 10,
+    backoffMs = 1000,
+    timeoutMs = Infinity,
+    drainMs = 8000,
+    id = newId,
+  } = options;
+  const { whenTrimmed = 'stop', table = 'quorate_stream_positions' } = options;
+  const hasDatabase = 'database' in options || 'table' in options; // an undefined one must not lose exactly once
+  const { concurrency = hasDatabase ? 4 : 16, maxBackoffMs = Math.max(60_000, backoffMs) } = options;
+  if (!['stop', 'skip'].includes(whenTrimmed))
+    throw new InvalidOptionError('whenTrimmed', whenTrimmed, "'stop' or 'skip'");
+  return {
+    from: checkFrom('from', from),
+    concurrency: checkNumber('concurrency', concurrency, { min: 1, max: 10_000 }),
+    maxAttempts: maxAttempts === Infinity ? Infinity : checkNumber('maxAttempts', maxAttempts, { min: 1 }),
+    backoffMs: checkNumber('backoffMs', backoffMs, { min: 1, integer: false }),
+    maxBackoffMs: checkNumber('maxBackoffMs', maxBackoffMs, { min: 1, integer: false }),
+    timeoutMs: checkNumber('timeoutMs', timeoutMs, { min: 1, max: Infinity, integer: false }),
+    whenTrimmed,
+    ttlMs: checkTtl(options),
+    drainMs: checkNumber('drainMs', drainMs, { min: 0, max: Infinity, integer: false }),
+    id: checkLabel('id', id),
+    table: hasDatabase ? new PositionTable(options.database!, table) : undefined,
+  };
+}

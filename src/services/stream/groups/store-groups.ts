@@ -1,0 +1,271 @@
+import { ClosedError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
+import { deferred, linkAbort, onAbort, retryForever } from '../../../base/waiting/index.js';
+import type { CallOptions } from '../../../io/requests/call-options.js';
+import { notHeldError } from '../../coordination/errors.js';
+import type { Entry } from '../../coordination/entry.js';
+import type { CoordinationStore } from '../../coordination/store.js';
+import { inBackground, retryCall } from '../../coordination/waits.js';
+import type { OwnedShard } from '../../shards/holding.js';
+import { prefixOf, ShardView } from '../../shards/layout.js';
+import { labelOf, openShards } from '../../shards/shards.js';
+import {
+  groupInUse,
+  MAX_STREAMS,
+  type Assignment,
+  type GroupEngine,
+  type GroupMember,
+  type StreamInfo,
+} from '../engine.js';
+
+/** What operators have said to a group. Members watch it, and never write it. */
+interface Control {
+  readonly isPaused: boolean;
+  /** The last one of each partition. */
+  readonly seeks: Readonly<Record<number, Assignment['seek']>>;
+}
+
+/** What the owner of a partition writes. */
+interface Progress {
+  readonly token: string;
+  readonly offset: number | null;
+  /** The id of the seek that `offset` has seen. */
+  readonly seek: string | null;
+}
+
+const UNTOUCHED: Control = { isPaused: false, seeks: {} };
+
+/** Where a store has a group. */
+function keysOf(stream: StreamInfo, group: string): Readonly<Record<'control' | 'positions' | 'shards', string>> {
+  const shards = `stream.${stream.id}.${group}`;
+  return {
+    control: `stream/${stream.id}/groups/${group}`,
+    positions: `stream/${stream.id}/positions/${group}/`,
+    shards,
+  };
+}
+
+function parse<Value>(entry: Entry | null | undefined): Value | undefined {
+  if (entry === null || entry === undefined) return undefined;
+  try {
+    return JSON.parse(entry.text) as Value;
+  } catch (cause) {
+    throw new QuorateError('state-damaged', `the key ${entry.key} of the store is not JSON; delete it`, { cause });
+  }
+}
+
+/** A seek holds until an owner has seen it, so that a commit which was under way cannot undo it. */
+function offsetOf(progress: Progress | undefined, seek: Assignment['seek'] = null): number | null {
+  return seek !== null && seek.id !== progress?.seek ? seek.offset : (progress?.offset ?? null);
+}
+
+/**
+ * Consumer groups on a store, for engines that have none of their own. The partitions are shards, and a position is written under the token
+ * of its owner. Keep the store with the records, so that a failover or a restore takes both back together. It is not closed.
+ */
+export function storeGroups(store: CoordinationStore): GroupEngine {
+  const change = async (key: string, update: (control: Control) => Control, options?: CallOptions): Promise<void> => {
+    for (let isDone = false; !isDone;) {
+      const entry = await store.get(key, options);
+      const text = JSON.stringify(update(parse<Control>(entry) ?? UNTOUCHED));
+      const conditions = { ...options, ifRevision: entry?.revision ?? 0n };
+      isDone = text === entry?.text || (await unlessConflict(store.put(key, text, conditions))) !== null;
+    }
+  };
+  return {
+    async join(stream, group, member, options) {
+      const keys = keysOf(stream, group);
+      await change(keys.control, (control) => control, options);
+      return Membership.open(store, { ...keys, count: stream.partitions }, member, options);
+    },
+    async list(stream, options) {
+      const prefix = keysOf(stream, '').control;
+      const { entries } = await store.list(prefix, { ...options, limit: MAX_STREAMS });
+      return entries.map(({ key }) => key.slice(prefix.length));
+    },
+    async get(stream, group, options = {}) {
+      const keys = keysOf(stream, group);
+      const { entries } = await store.list(keys.positions, options);
+      // After the positions, so that it has each seek that they have seen.
+      const [entry, view] = await Promise.all([
+        store.get(keys.control, options),
+        ShardView.read(store, keys.shards, options),
+      ]);
+      const { isPaused, seeks } = parse<Control>(entry) ?? UNTOUCHED;
+      const byKey = new Map(entries.map((position) => [position.key, position]));
+      const partitions = Array.from({ length: stream.partitions }, (_, partition) => ({
+        offset: offsetOf(parse<Progress>(byKey.get(keys.positions + partition)), seeks[partition]),
+        owner: view.owners.get(partition)?.id ?? null,
+      }));
+      return { isPaused, members: Array.from(view.members.values(), ({ id }) => id), partitions };
+    },
+    setPaused: (stream, group, isPaused, options) =>
+      change(keysOf(stream, group).control, (control) => ({ ...control, isPaused }), options),
+    seek(stream, group, offsets, options) {
+      const id = labelOf(store);
+      const seeks = Object.fromEntries(Array.from(offsets, ([partition, offset]) => [partition, { id, offset }]));
+      const update = (control: Control): Control => ({ ...control, seeks: { ...control.seeks, ...seeks } });
+      return change(keysOf(stream, group).control, update, options);
+    },
+    async remove(stream, group, options = {}) {
+      const keys = keysOf(stream, group);
+      const { members, owners } = await ShardView.read(store, keys.shards, options);
+      if (members.size + owners.size > 0) throw groupInUse(stream, group);
+      for (const { key } of (await store.list(keys.positions, options)).entries) await store.delete(key, options);
+      await store.delete(`${prefixOf(keys.shards)}layout`, options);
+      await store.delete(keys.control, options);
+    },
+  };
+}
+
+/** `null` if the key has another revision. */
+function unlessConflict(write: Promise<bigint>): Promise<bigint | null> {
+  return write.catch((error: unknown) => {
+    if (isQuorateError(error, 'conflict')) return null;
+    throw error;
+  });
+}
+
+type Place = ReturnType<typeof keysOf> & { readonly count: number };
+
+/** One process in one group. */
+class Membership {
+  readonly #store: CoordinationStore;
+  readonly #place: Place;
+  readonly #member: GroupMember;
+  /** Each gets what operators say. */
+  readonly #listeners = new Set<(control: Control) => void>();
+
+  constructor(store: CoordinationStore, place: Place, member: GroupMember) {
+    this.#store = store;
+    this.#place = place;
+    this.#member = member;
+  }
+
+  static async open(
+    store: CoordinationStore,
+    place: Place,
+    member: GroupMember,
+    options: CallOptions | undefined,
+  ): Promise<{ close(): Promise<void> }> {
+    const membership = new Membership(store, place, member);
+    const { id, ttlMs, drainMs, report } = member;
+    const run = (shard: OwnedShard): Promise<void> => membership.#own(shard);
+    // Tokens that go back in a failover do no harm: the positions that hold them go back too.
+    const rules = { id, ttlMs, drainMs, run, onError: report, unsafe: true, ...options };
+    const shards = await openShards(store, { name: place.shards, count: place.count, ...rules });
+    const closing = new AbortController();
+    const { signal } = closing;
+    // It rejects only when this or the store is closed.
+    const watching = retryForever(inBackground(store, signal), () => membership.#watch(signal), report).catch(
+      () => null,
+    );
+    return {
+      async close() {
+        await shards.close();
+        closing.abort();
+        await watching;
+      },
+    };
+  }
+
+  async #watch(signal: AbortSignal): Promise<void> {
+    const key = this.#place.control;
+    for await (const event of this.#store.watch(key, { signal, onError: this.#member.report })) {
+      const entries = event.type === 'resync' ? event.entries : event.type === 'put' ? [event.entry] : [];
+      const control = parse<Control>(entries.find((entry) => entry.key === key));
+      if (control !== undefined) for (const listener of this.#listeners) listener(control);
+    }
+  }
+
+  /** Works on a partition, and begins again after each pause, seek and failure. */
+  async #own(shard: OwnedShard): Promise<void> {
+    const options = inBackground(this.#store, shard.releasing);
+    for (;;) await retryForever(options, () => this.#work(shard), this.#member.report);
+  }
+
+  async #work(shard: OwnedShard): Promise<void> {
+    shard.releasing.throwIfAborted();
+    const store = this.#store;
+    const partition = shard.shard;
+    const releasing = new AbortController();
+    const release = (): void => releasing.abort(new ClosedError(`partition ${partition} of this consumer`));
+    const gistOf = ({ isPaused, seeks }: Control): string => `${isPaused} ${seeks[partition]?.id}`;
+    let [heard, obeyed]: (string | undefined)[] = [];
+    const listener = (control: Control): void => {
+      heard = gistOf(control);
+      if (obeyed !== undefined && heard !== obeyed) release();
+    };
+    const unlink = linkAbort(releasing, [shard.releasing]);
+    this.#listeners.add(listener);
+    try {
+      // The watch may be behind what an earlier owner has seen.
+      const read = (): Promise<Entry | null> => store.get(this.#place.control, { signal: shard.releasing });
+      const control = parse<Control>(await retryCall(store, shard.releasing, read)) ?? UNTOUCHED;
+      obeyed = gistOf(control);
+      if (heard !== undefined && heard !== obeyed) return;
+      if (control.isPaused) return await untilAborted(releasing.signal);
+      const position = new StoredPosition(store, this.#place.positions + partition, shard, control.seeks[partition]);
+      const { token, signal, requireValid } = shard;
+      await this.#member.run({
+        ...{ partition, token, signal, requireValid, releasing: releasing.signal, seek: position.seek },
+        offset: await position.claim(),
+        commit: async (offset) => void (await position.write(() => offset)),
+      });
+    } finally {
+      this.#listeners.delete(listener);
+      unlink();
+    }
+  }
+}
+
+function untilAborted(signal: AbortSignal): Promise<void> {
+  const { promise, resolve } = deferred();
+  if (signal.aborted) resolve();
+  else onAbort(signal, resolve);
+  return promise;
+}
+
+/** The position of a partition, as its owner writes it. Each write compares the revision, so that engines without guards are fenced too. */
+class StoredPosition {
+  readonly seek: Assignment['seek'];
+  readonly #store: CoordinationStore;
+  readonly #key: string;
+  readonly #shard: OwnedShard;
+  #known: { readonly progress: Progress | undefined; readonly revision: bigint } | undefined;
+
+  constructor(store: CoordinationStore, key: string, shard: OwnedShard, seek: Assignment['seek'] = null) {
+    this.#store = store;
+    this.#key = key;
+    this.#shard = shard;
+    this.seek = seek;
+  }
+
+  /** Writes the token, so that earlier owners are refused from now on, and says where they stopped. */
+  claim(): Promise<number | null> {
+    return this.write((progress) => offsetOf(progress, this.seek));
+  }
+
+  /** @throws QuorateError with code `not-held` */
+  async write(offsetAfter: (progress: Progress | undefined) => number | null): Promise<number | null> {
+    const [store, shard] = [this.#store, this.#shard];
+    const { signal } = shard;
+    for (;;) {
+      const { progress, revision } = this.#known ?? (await this.#read());
+      if (BigInt(progress?.token ?? 0) > shard.token) throw notHeldError(shard);
+      const next = { token: String(shard.token), offset: offsetAfter(progress), seek: this.seek?.id ?? null };
+      const conditions = { signal, ifRevision: revision, ...(store.caps.guards && { guard: shard }) };
+      const put = (): Promise<bigint> => (shard.requireValid(), store.put(this.#key, JSON.stringify(next), conditions));
+      this.#known = undefined;
+      const written = await unlessConflict(retryCall(store, signal, put));
+      if (written === null) continue; // by the earlier owner, or by an attempt whose answer was lost
+      this.#known = { progress: next, revision: written };
+      return next.offset;
+    }
+  }
+
+  async #read(): Promise<{ readonly progress: Progress | undefined; readonly revision: bigint }> {
+    const { signal } = this.#shard;
+    const entry = await retryCall(this.#store, signal, () => this.#store.get(this.#key, { signal }));
+    return { progress: parse<Progress>(entry), revision: entry?.revision ?? 0n };
+  }
+}

@@ -1,0 +1,154 @@
+import { InvalidOptionError, isQuorateError, QuorateError } from '../../base/core/errors.js';
+import type { DriverQuery } from '../../io/sql/query.js';
+import type { Link } from '../link/link.js';
+import { HASH, shardOf } from '../shards/layout.js';
+import type { StreamEngine, StreamInfo, StreamLayout, StreamRetention } from './engine.js';
+import { checkPosition, foreignPosition, parsePosition, toPosition, type Offsets, type Position } from './position.js';
+import { Sweeper } from './sweeper.js';
+import { Tail } from './tail.js';
+
+export type StreamLink = Link<StreamEngine>;
+
+/** What a program says of a stream. What it leaves out is as it is stored. */
+export type Wanted = Partial<Omit<StreamLayout, 'hash'> & StreamRetention>;
+
+/** Where reading begins: at the oldest record, after the newest, at a time, or after a record or an append. */
+export type From = 'start' | 'end' | Date | (Position & {});
+
+/** A stream that exists, with what its readers and writers in this process share. */
+export interface Opened {
+  readonly info: StreamInfo;
+  readonly tail: Tail;
+  readonly sweeper: Sweeper;
+}
+
+/** @throws InvalidOptionError */
+export function checkFrom(option: string, from: From): From {
+  if (from === 'start' || from === 'end') return from;
+  const time = (Object(from) as Partial<Date>).getTime?.();
+  return Number.isFinite(time) ? from : checkPosition(option, from, "'start', 'end', a Date, or ");
+}
+
+/** A stream by its name. It is opened by the first call, and again after it was deleted. */
+export class Log {
+  readonly link: StreamLink;
+  readonly name: string;
+  readonly #wanted: Wanted;
+  #opened: Opened | undefined;
+
+  constructor(link: StreamLink, name: string, wanted: Wanted) {
+    this.link = link;
+    this.name = name;
+    this.#wanted = wanted;
+  }
+
+  /** One attempt to open it. @throws QuorateError with code `layout-differs` */
+  async open(signal: AbortSignal): Promise<Opened> {
+    if (this.#opened !== undefined) return this.#opened;
+    const info = await this.#define({ signal });
+    return (this.#opened ??= { info, tail: new Tail(this.link, info), sweeper: new Sweeper(this.link, info) });
+  }
+
+  /** One attempt of a request. */
+  async use<Result>(signal: AbortSignal, request: (opened: Opened) => Promise<Result>): Promise<Result> {
+    const opened = await this.open(signal);
+    return this.noticing(opened, request(opened));
+  }
+
+  /** An awaited request, repeated while the engine is away. */
+  call<Result>(
+    given: AbortSignal | undefined,
+    request: (info: StreamInfo, signal: AbortSignal) => Promise<Result>,
+  ): Promise<Result> {
+    return this.link.call(given, (signal) => this.use(signal, ({ info }) => request(info, signal)));
+  }
+
+  /** One attempt of a request in the user's transaction, whose pool may have no second connection. */
+  async useIn<Result>(query: DriverQuery, request: (info: StreamInfo) => Promise<Result>): Promise<Result> {
+    if (this.#opened !== undefined) return this.noticing(this.#opened, request(this.#opened.info));
+    const result = await request(await this.#define({ query }));
+    // A rollback would take a new stream back, so only an answer from outside is kept. The next append says it if this fails.
+    this.link.attempt(this.link.closed, (signal) => this.open(signal)).catch(() => null);
+    return result;
+  }
+
+  /** Forgets the stream if a request finds that it was deleted. */
+  async noticing<Result>(opened: Opened, request: Promise<Result>): Promise<Result> {
+    try {
+      return await request;
+    } catch (error) {
+      if (isQuorateError(error, 'stream-deleted') && this.#opened === opened) this.forget();
+      throw error;
+    }
+  }
+
+  /** The next call opens it again. */
+  forget(): void {
+    this.#opened?.sweeper.stop();
+    this.#opened = undefined;
+  }
+
+  partitionOf({ partitions }: StreamInfo, key: string): number {
+    return this.link.engine.partitionOf?.(key, partitions) ?? shardOf(key, partitions);
+  }
+
+  /**
+   * The offsets of a place. One attempt.
+   *
+   * @param partitions - those that are needed; by default all, or those that a position covers
+   * @throws QuorateError with code `foreign-position`; InvalidOptionError
+   */
+  async offsetsOf(info: StreamInfo, from: From, signal: AbortSignal, partitions?: readonly number[]): Promise<Offsets> {
+    const { engine } = this.link;
+    const all = partitions ?? Array.from({ length: info.partitions }, (_, partition) => partition);
+    if (typeof from !== 'string') {
+      const offsets = await Promise.all(all.map((one) => engine.offsetAt(info, one, from.getTime(), { signal })));
+      return new Map(all.map((partition, at) => [partition, offsets[at]!]));
+    }
+    const bounds = await engine.bounds(info, { signal });
+    if (from === 'start' || from === 'end')
+      return new Map(all.map((partition) => [partition, bounds[partition]![from as 'start' | 'end']]));
+    const offsets = parsePosition(info, from);
+    for (const [partition, offset] of offsets)
+      if (offset > bounds[partition]!.end) throw beyondEnd(info, partition, offset);
+    if (partitions === undefined) return offsets;
+    if (partitions.every((partition) => offsets.has(partition)))
+      return new Map(partitions.map((partition) => [partition, offsets.get(partition)!]));
+    const covered = `it covers only partition ${[...offsets.keys()].join(', ')}`;
+    throw new InvalidOptionError(
+      'from',
+      from,
+      `a position of each partition that is read, and ${covered}; pass partition`,
+    );
+  }
+
+  async #define(options: { readonly signal?: AbortSignal; readonly query?: DriverQuery }): Promise<StreamInfo> {
+    const { name, link } = this;
+    const definition = { name, id: link.newId(), hash: HASH, partitions: 1, versioned: false, ...this.#wanted };
+    const info = await link.engine.open(definition, options);
+    for (const option of ['partitions', 'versioned'] as const) {
+      const wanted = this.#wanted[option];
+      if (wanted === undefined || wanted === info[option]) continue;
+      const what = `the stream ${name} was created with ${option}: ${info[option]}, not ${wanted}`;
+      throw new QuorateError('layout-differs', `${what}; that cannot change, so keep it or copy to a new stream`);
+    }
+    if (info.hash === HASH || link.engine.partitionOf !== undefined) return info;
+    throw new QuorateError('unknown-format', `the stream ${name} divides its keys by ${info.hash}; upgrade quorate`);
+  }
+}
+
+/** A reader would skip the records that get the offsets up to its own. */
+export function beyondEnd(info: StreamInfo, partition: number, offset: number): QuorateError {
+  const position = toPosition(info, new Map([[partition, offset]]));
+  return foreignPosition(
+    info,
+    position,
+    'is beyond the end, so the server has lost records in a failover or a restore',
+  );
+}
+
+/** @throws QuorateError with code `not-supported` */
+export function requireVersioned(info: StreamInfo, what: string): StreamInfo {
+  if (info.versioned) return info;
+  throw new QuorateError('not-supported', `${what} needs a stream with versioned: true, and ${info.name} is not one`);
+}

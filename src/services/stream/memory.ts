@@ -1,0 +1,220 @@
+import type { Cancel, Clock } from '../../base/core/clock.js';
+import { ClosedError } from '../../base/core/errors.js';
+import { checkOptionKeys, checkOptions, pickOptions } from '../../base/core/options.js';
+import { checkClock } from '../../base/core/system.js';
+import { memoryStore } from '../coordination/memory-engine.js';
+import type { CoordinationStore } from '../coordination/store.js';
+import { LINK_KEYS } from '../link/link.js';
+import * as Seam from './engine.js';
+import { storeGroups } from './groups/store-groups.js';
+import { Streams, type StreamsOptions } from './streams.js';
+
+/**
+ * Streams in the memory of this process, for tests. With a `VirtualClock` as `clock`, retries and retention take no time.
+ *
+ * @throws InvalidOptionError
+ */
+export function memoryStreams(options: StreamsOptions = {}): Streams {
+  checkOptionKeys('memoryStreams', checkOptions('options', options), LINK_KEYS);
+  const store = memoryStore(pickOptions(options, 'clock random onError log'));
+  return new Streams(new MemoryStreamEngine(checkClock(options.clock), store), pickOptions(options, LINK_KEYS));
+}
+
+/** One partition, kept in the plainest way. */
+class Partition {
+  start = 0;
+  end = 0;
+  bytes = 0;
+  records: Seam.StoredRecord[] = [];
+  /** The oldest first. */
+  readonly known = new Map<string, Pick<Seam.StoredRecord, 'time' | 'version'>>();
+  /** The records of each key of a versioned stream; `null` once it is erased. */
+  readonly keys = new Map<string, Seam.StoredRecord[] | null>();
+
+  append(info: Seam.StreamInfo, { records, expected }: Seam.Append, time: number): Seam.Appended {
+    for (const [id, known] of this.known) {
+      if (time - known.time <= Seam.KNOWN_MS) break;
+      this.known.delete(id);
+    }
+    const ids = new Set<string>();
+    const fresh = records.filter(({ id }) => !this.known.has(id) && !ids.has(id) && ids.add(id));
+    const refused = info.versioned && fresh.length > 0 ? this.#refusal(info, fresh, expected) : undefined;
+    if (refused !== undefined) return { refused };
+    for (const record of fresh) {
+      const ofKey = info.versioned ? (this.keys.get(record.key!) ?? []) : undefined;
+      const stored = { ...record, offset: this.end++, time, version: ofKey === undefined ? null : ofKey.length + 1 };
+      if (ofKey !== undefined) this.keys.set(record.key!, (ofKey.push(stored), ofKey));
+      this.records.push(stored);
+      this.known.set(record.id, { time, version: stored.version });
+      this.bytes += Seam.recordBytes(record);
+    }
+    return { added: fresh.length, next: this.end, version: this.known.get(records.at(-1)!.id)!.version };
+  }
+
+  #refusal(
+    info: Seam.StreamInfo,
+    fresh: readonly Seam.NewRecord[],
+    expected: number | null,
+  ): ReturnType<typeof Seam.keyErased> | undefined {
+    const erased = fresh.find(({ key }) => this.keys.get(key!) === null);
+    if (erased !== undefined) return Seam.keyErased(info, erased.key!);
+    const version = this.keys.get(fresh[0]!.key!)?.length ?? 0;
+    if (expected !== null && expected !== version) return Seam.versionConflict(info, fresh[0]!.key!, expected, version);
+    const bytes = fresh.reduce((sum, record) => sum + Seam.recordBytes(record), this.bytes);
+    if (bytes <= (info.maxBytes ?? Infinity) / info.partitions) return undefined;
+    return Seam.streamFull(info, `it may have ${info.maxBytes} bytes; raise maxBytes`);
+  }
+
+  /** The index of the first record from an offset on. */
+  indexOf(offset: number): number {
+    let [low, high] = [0, this.records.length];
+    while (low < high) {
+      const middle = (low + high) >> 1;
+      if (this.records[middle]!.offset < offset) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  }
+
+  keep(isKept: (record: Seam.StoredRecord) => boolean): void {
+    this.records = this.records.filter(isKept);
+    this.bytes = this.records.reduce((sum, record) => sum + Seam.recordBytes(record), 0);
+  }
+
+  trim(before: number): void {
+    this.start = Math.max(this.start, Math.min(before, this.end));
+    this.keep(({ offset }) => offset >= this.start);
+  }
+}
+
+function pageOf(records: readonly Seam.StoredRecord[], first: number): Seam.StoredRecord[] {
+  let bytes = 0;
+  const isBelowLimit = (record: Seam.StoredRecord): boolean => {
+    const before = bytes;
+    bytes += Seam.recordBytes(record);
+    return before <= Seam.MAX_PAGE_BYTES;
+  };
+  return records.slice(first, first + Seam.MAX_RECORDS).filter(isBelowLimit);
+}
+
+type Answer<Name extends 'open' | 'list' | 'append' | 'read' | 'bounds' | 'readKey'> = ReturnType<
+  Seam.StreamEngine[Name]
+>;
+
+/** What each call of a `StreamEngine` means, without files or servers. */
+export class MemoryStreamEngine implements Seam.StreamEngine {
+  readonly name = 'memory';
+  readonly caps = { wakes: true, versions: true, transactions: false, deduplicates: true, administers: true };
+  readonly groups: Seam.GroupEngine;
+  readonly #clock: Clock;
+  readonly #store: CoordinationStore;
+  readonly #streams = new Map<string, { info: Seam.StreamInfo; readonly partitions: readonly Partition[] }>();
+  readonly #watchers = new Set<(id: string, partition: number | null) => void>();
+  #isClosed = false;
+
+  /** @param store - keeps the groups, and is closed with the engine */
+  constructor(clock: Clock, store: CoordinationStore) {
+    this.#clock = clock;
+    this.#store = store;
+    this.groups = storeGroups(store);
+  }
+
+  async open(definition: Seam.StreamDefinition): Answer<'open'> {
+    const streams = this.#all();
+    if (!streams.has(definition.name)) {
+      if (streams.size >= Seam.MAX_STREAMS)
+        throw Seam.streamFull(definition, `there may be ${Seam.MAX_STREAMS} streams; delete some`);
+      const partitions = Array.from({ length: definition.partitions }, () => new Partition());
+      streams.set(definition.name, { info: { ...definition, maxBytes: null, maxAgeMs: null }, partitions });
+    }
+    const stream = streams.get(definition.name)!;
+    const { maxBytes = stream.info.maxBytes, maxAgeMs = stream.info.maxAgeMs } = definition;
+    return (stream.info = { ...stream.info, maxBytes, maxAgeMs: stream.info.versioned ? null : maxAgeMs });
+  }
+
+  async list(): Answer<'list'> {
+    return Array.from(this.#all().values(), ({ info }) => info).sort((a, b) => (a.name < b.name ? -1 : 1));
+  }
+
+  async append(stream: Seam.StreamInfo, appends: readonly Seam.Append[]): Answer<'append'> {
+    const { info, partitions } = this.#find(stream);
+    const time = Math.floor(this.#clock.wall());
+    const answers = appends.map((append) => partitions[append.partition]!.append(info, append, time));
+    for (const { partition } of appends) for (const wake of this.#watchers) wake(info.id, partition);
+    return answers;
+  }
+
+  async read(stream: Seam.StreamInfo, number: number, from: number): Answer<'read'> {
+    const partition = this.#find(stream).partitions[number]!;
+    const { start, end } = partition;
+    if (from < start) throw Seam.trimmed(stream, number, from, start);
+    const records = pageOf(partition.records, partition.indexOf(from));
+    return { records, next: records.length > 0 ? records.at(-1)!.offset + 1 : Math.max(from, end), end };
+  }
+
+  async bounds(stream: Seam.StreamInfo): Answer<'bounds'> {
+    return this.#find(stream).partitions.map(({ start, end, bytes }) => ({ start, end, bytes }));
+  }
+
+  async offsetAt(stream: Seam.StreamInfo, partition: number, time: number): Promise<number> {
+    const { records, end } = this.#find(stream).partitions[partition]!;
+    return records.find((record) => record.time >= time)?.offset ?? end;
+  }
+
+  async readKey(stream: Seam.StreamInfo, place: Parameters<Seam.StreamEngine['readKey']>[1]): Answer<'readKey'> {
+    const ofKey = this.#find(stream).partitions[place.partition]!.keys.get(place.key);
+    if (ofKey === null) throw Seam.keyErased(stream, place.key);
+    return { records: pageOf(ofKey ?? [], place.afterVersion), version: ofKey?.length ?? 0 };
+  }
+
+  async erase(stream: Seam.StreamInfo, number: number, key: string): Promise<void> {
+    const partition = this.#find(stream).partitions[number]!;
+    partition.keys.set(key, null);
+    partition.keep((record) => record.key !== key);
+  }
+
+  async trim(stream: Seam.StreamInfo, partition: number, before: number): Promise<void> {
+    this.#find(stream).partitions[partition]!.trim(before);
+  }
+
+  async sweep(stream: Seam.StreamInfo): Promise<boolean> {
+    const { info, partitions } = this.#find(stream);
+    const oldest = this.#clock.wall() - (info.maxAgeMs ?? Infinity);
+    for (const partition of info.versioned ? [] : partitions) {
+      let excess = partition.bytes - (info.maxBytes ?? Infinity) / info.partitions;
+      const first = partition.records.find(
+        (record) => (excess -= Seam.recordBytes(record)) < 0 && record.time >= oldest,
+      );
+      if (first !== partition.records[0]) partition.trim(first?.offset ?? partition.end);
+    }
+    return false;
+  }
+
+  async delete({ name, id }: Seam.StreamInfo): Promise<void> {
+    if (this.#all().get(name)?.info.id === id) this.#streams.delete(name);
+    for (const wake of this.#watchers) wake(id, null);
+  }
+
+  watch(stream: Seam.StreamInfo, wake: (partition: number | null) => void): Cancel {
+    const watcher = (id: string, partition: number | null): void => void (id === stream.id && wake(partition));
+    this.#watchers.add(watcher);
+    wake(null);
+    return () => void this.#watchers.delete(watcher);
+  }
+
+  close(): Promise<void> {
+    this.#isClosed = true;
+    return this.#store.close();
+  }
+
+  #all(): Map<string, { info: Seam.StreamInfo; readonly partitions: readonly Partition[] }> {
+    if (this.#isClosed) throw new ClosedError('the engine');
+    return this.#streams;
+  }
+
+  #find(stream: Seam.StreamInfo): { readonly info: Seam.StreamInfo; readonly partitions: readonly Partition[] } {
+    const found = this.#all().get(stream.name);
+    if (found?.info.id !== stream.id) throw Seam.streamDeleted(stream);
+    return found;
+  }
+}

@@ -1,0 +1,44 @@
+import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
+import type { StreamInfo } from './engine.js';
+
+/**
+ * A place in a stream, as a text that can be stored or sent: the identity of the stream, and where reading goes on in some or all of
+ * its partitions.
+ */
+export type Position = string;
+
+/** By partition, where reading goes on. */
+export type Offsets = ReadonlyMap<number, number>;
+
+const FORM = /^([\w-]{1,64}):(\d{1,3}\.\d{1,16}(?:,\d{1,3}\.\d{1,16}){0,255})$/;
+
+export function toPosition({ id }: StreamInfo, offsets: Offsets): Position {
+  return `${id}:${Array.from(offsets, ([partition, offset]) => `${partition}.${offset}`).join(',')}`;
+}
+
+/** A position without its last number, which is the offset of one partition. So a page needs one join for all its records. */
+export function positionHead({ id }: StreamInfo, partition: number, offsets: Offsets = new Map()): string {
+  const others = [...offsets].filter(([other]) => other !== partition);
+  return `${id}:${others.map(([other, offset]) => `${other}.${offset},`).join('')}${partition}.`;
+}
+
+/** Checks the form of a position, before the stream is known. @throws InvalidOptionError */
+export function checkPosition(option: string, position: unknown, others = ''): Position {
+  if (typeof position === 'string' && FORM.test(position)) return position;
+  throw new InvalidOptionError(option, position, `${others}the position of a record or of an append`);
+}
+
+/** @throws QuorateError with code `foreign-position` */
+export function parsePosition(stream: StreamInfo, position: Position): Offsets {
+  const [, id, list] = FORM.exec(position)!;
+  const pairs = list!.split(',').map((pair) => pair.split('.').map(Number) as [number, number]);
+  const fits = ([partition, offset]: [number, number]): boolean =>
+    partition < stream.partitions && Number.isSafeInteger(offset);
+  if (id === stream.id && pairs.every(fits)) return new Map(pairs);
+  throw foreignPosition(stream, position, 'is of another stream, or of a deleted one with this name');
+}
+
+export function foreignPosition({ name }: StreamInfo, position: Position, why: string): QuorateError {
+  const message = `the position ${position.slice(0, 200)} ${why}; read the stream ${name} from 'start' or from a time`;
+  return new QuorateError('foreign-position', message);
+}

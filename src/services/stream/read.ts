@@ -1,0 +1,128 @@
+import { checkBoolean, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import { reporter } from '../../base/core/report.js';
+import type { StandardSchema } from '../../base/core/standard-schema.js';
+import type { CallOptions } from '../../io/requests/call-options.js';
+import { Cursor, type PartitionPage } from './cursor.js';
+import type { StoredRecord } from './engine.js';
+import { checkFrom, requireVersioned, type From, type Log, type Opened } from './log.js';
+import { positionHead, type Offsets } from './position.js';
+import { parseRecord, toRecord, type StreamRecord } from './record.js';
+
+/** Options of `read` and `readBatches`. */
+export interface ReadOptions extends CallOptions {
+  /** @defaultValue `'start'` */
+  readonly from?: From | undefined;
+  /** Reads only this one. @defaultValue all, in turns: records are in order within each */
+  readonly partition?: number;
+  /** Whether it waits for new records, also through outages. Otherwise it ends with those that were there at its start. @defaultValue `false` */
+  readonly follow?: boolean;
+}
+
+/** @throws InvalidOptionError */
+export function checkReadOptions(call: string, options: ReadOptions): ReadOptions {
+  const { from, follow } = checkOptionKeys(call, checkOptions('options', options), 'from partition follow signal');
+  if (from !== undefined) checkFrom('from', from);
+  if (follow !== undefined) checkBoolean('follow', follow);
+  return options;
+}
+
+/** The records of a stream, in batches that are not empty. */
+export async function* readBatches(
+  log: Log,
+  schema: StandardSchema | undefined,
+  { from = 'start', partition, follow = false }: ReadOptions,
+  signal: AbortSignal,
+): AsyncGenerator<readonly StreamRecord[], void> {
+  const begin = (signal: AbortSignal): Promise<readonly [Opened, Offsets]> =>
+    log.use(signal, async (opened) => {
+      const { info } = opened;
+      const partitions =
+        partition === undefined
+          ? Array.from({ length: info.partitions }, (_, each) => each)
+          : [checkNumber('partition', partition, { min: 0, max: info.partitions - 1 })];
+      return [opened, await log.offsetsOf(info, from, signal, partitions)];
+    });
+  const [opened, first] = await log.link.call(signal, begin);
+  const offsets = new Map(first);
+  for await (const page of (follow ? following : untilEnd)(log, opened, first, signal)) {
+    yield* decoded(page.records, page.partition, positionHead(opened.info, page.partition, offsets), schema);
+    offsets.set(page.partition, page.next);
+  }
+}
+
+async function* following(log: Log, opened: Opened, from: Offsets, signal: AbortSignal): AsyncGenerator<PartitionPage> {
+  const { clock, reporting } = log.link;
+  const report = reporter(
+    { ...reporting, clock },
+    `a reader of the stream ${log.name} has trouble, and goes on trying`,
+  );
+  const cursor = new Cursor(log, opened, from, report);
+  try {
+    for (;;) yield await cursor.next(signal);
+  } finally {
+    cursor.close();
+  }
+}
+
+async function* untilEnd(log: Log, opened: Opened, from: Offsets, signal: AbortSignal): AsyncGenerator<PartitionPage> {
+  const { link } = log;
+  const { info } = opened;
+  const call = <Result>(request: (signal: AbortSignal) => Promise<Result>): Promise<Result> =>
+    log.noticing(opened, link.call(signal, request));
+  const bounds = await call((signal) => link.engine.bounds(info, { signal }));
+  const open = new Map(from);
+  // A partition that has more goes to the end of the map, where the loop meets it again.
+  for (const [partition, offset] of open) {
+    const { end } = bounds[partition]!;
+    open.delete(partition);
+    if (offset >= end) continue;
+    const page = await call((signal) => link.engine.read(info, partition, offset, { signal }));
+    const records = page.next > end ? page.records.filter((record) => record.offset < end) : page.records;
+    yield { partition, records, next: Math.min(page.next, end), end };
+    if (page.next > offset) open.set(partition, page.next);
+  }
+}
+
+/** The records of a key in a versioned stream, in batches that are not empty. */
+export async function* readKey(
+  log: Log,
+  schema: StandardSchema | undefined,
+  { key, afterVersion }: { readonly key: string; readonly afterVersion: number },
+  given: AbortSignal,
+): AsyncGenerator<readonly StreamRecord[], void> {
+  for (let hasMore = true; hasMore;) {
+    const { records, version, partition, head } = await log.call(given, async (info, signal) => {
+      const partition = log.partitionOf(requireVersioned(info, 'readKey'), key);
+      const page = await log.link.engine.readKey(info, { partition, key, afterVersion }, { signal });
+      return { ...page, partition, head: positionHead(info, partition) };
+    });
+    yield* decoded(records, partition, head, schema);
+    afterVersion = records.at(-1)?.version ?? version;
+    hasMore = afterVersion < version;
+  }
+}
+
+/** One batch, or none for no records. The records before a wrong one come before its error. */
+async function* decoded(
+  stored: readonly StoredRecord[],
+  partition: number,
+  head: string,
+  schema: StandardSchema | undefined,
+): AsyncGenerator<readonly StreamRecord[], void> {
+  const records: StreamRecord[] = [];
+  try {
+    for (const one of stored) {
+      const record = toRecord(one, partition, head);
+      records.push(schema === undefined ? record : await parseRecord(schema, record));
+    }
+  } catch (error) {
+    if (records.length > 0) yield records;
+    throw error;
+  }
+  if (records.length > 0) yield records;
+}
+
+/** The items of batches, one by one. */
+export async function* eachOf<Item>(batches: AsyncIterable<readonly Item[]>): AsyncGenerator<Item, void> {
+  for await (const batch of batches) for (const item of batch) yield item;
+}

@@ -1,0 +1,214 @@
+import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
+import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import type { StandardSchema } from '../../base/core/standard-schema.js';
+import { checkSignal } from '../../base/waiting/index.js';
+import type { CallOptions } from '../../io/requests/call-options.js';
+import type { DriverQuery } from '../../io/sql/query.js';
+import { stoppable } from '../coordination/recipes/stoppable.js';
+import { signalOf } from '../coordination/waits.js';
+import { checkLabel } from '../link/texts.js';
+import type { Appender, AppendResult } from './appender.js';
+import type { Bounds, StreamInfo } from './engine.js';
+import { Consumer } from './groups/consumer.js';
+import { checkGroupName, Group } from './groups/group.js';
+import type { ConsumeInOptions, ConsumeOptions, Delivery, DeliveryIn } from './groups/rules.js';
+import { checkFrom, requireVersioned, type From, type Log } from './log.js';
+import { toPosition, type Position } from './position.js';
+import { checkReadOptions, eachOf, readBatches, readKey, type ReadOptions } from './read.js';
+import { parseData, toNewRecord, type RecordDraft, type StreamRecord } from './record.js';
+import { traceAppend } from './traced.js';
+
+/** Options of {@link Stream.append}. */
+export interface AppendOptions extends CallOptions {
+  /**
+   * Appends only if the key has this version; 0: only if it has no records. All records must have that key, and all are written or none.
+   *
+   * @defaultValue any version
+   */
+  readonly expected?: number | undefined;
+}
+
+/** Options of {@link Stream.readKey}. */
+export interface ReadKeyOptions extends CallOptions {
+  /** Leaves out the records up to this version. @defaultValue 0 */
+  readonly afterVersion?: number;
+}
+
+/** What a stream has. */
+export interface StreamStatus extends StreamInfo {
+  /** By partition. `bytes` is `null` where the engine does not know it. */
+  readonly bounds: readonly (Bounds & { readonly bytes: number | null })[];
+  /** After all records. */
+  readonly end: Position;
+}
+
+/** What the handles of a stream and of its groups stand on. */
+export interface StreamParts {
+  readonly appender: Appender;
+  readonly schema: StandardSchema | undefined;
+  /** The stream with the dead letters of a group. */
+  readonly deadOf: (group: string) => Appender;
+}
+
+/**
+ * A durable log, divided into partitions by key. Made by `Streams.stream`. Each call waits through an outage for up to `timeoutMs`.
+ *
+ * @typeParam Input - the data that is appended
+ * @typeParam Data - what its schema makes of it
+ */
+export class Stream<Input = unknown, Data = Input> {
+  readonly name: string;
+  readonly #parts: StreamParts;
+  readonly #log: Log;
+
+  /** @internal */
+  constructor(parts: StreamParts) {
+    this.#parts = parts;
+    this.#log = parts.appender.log;
+    this.name = this.#log.name;
+  }
+
+  /**
+   * Appends as a part of your transaction, on an engine in that database. The records can be read once it has committed. Roll back if it
+   * throws.
+   */
+  append(
+    records: RecordDraft<Input> | readonly RecordDraft<Input>[],
+    options: AppendOptions & { readonly query: DriverQuery },
+  ): Promise<AppendResult<null>>;
+  /**
+   * Appends a record, or 1 to 1,000 of up to 4 MiB. Calls of one process keep their order, and share requests. After an error with the
+   * outcome `unknown` some records may be there: append them again with the same ids.
+   *
+   * @throws QuorateError with code `too-large`, `invalid-input`, `layout-differs`, `conflict`, `erased` or `stream-full`
+   */
+  append(records: RecordDraft<Input> | readonly RecordDraft<Input>[], options?: AppendOptions): Promise<AppendResult>;
+  async append(
+    given: RecordDraft<Input> | readonly RecordDraft<Input>[],
+    options?: AppendOptions & { readonly query?: DriverQuery },
+  ): Promise<AppendResult<Position | null>> {
+    const { appender, schema } = this.#parts;
+    if (options !== undefined) checkOptionKeys('append', checkOptions('options', options), 'expected query signal');
+    const signal = checkSignal(options?.signal);
+    const drafts = (Array.isArray(given) ? given : [given]) as readonly RecordDraft[];
+    const records = drafts.map((draft) => toNewRecord(draft, () => this.#log.link.newId()));
+    if (records.length === 0) throw new InvalidOptionError('records', given, 'at least one record');
+    const expected = options?.expected === undefined ? null : checkNumber('expected', options.expected, { min: 0 });
+    const other = expected === null ? undefined : records.find(({ key }) => key !== records[0]!.key);
+    if (other !== undefined) throw new InvalidOptionError('key', other.key, 'the same for all records with expected');
+    const query = options !== undefined && 'query' in options ? checkFunction('query', options.query!) : undefined;
+    const checked = schema && Promise.all(records.map(({ data }) => parseData(schema, JSON.parse(data), 'a record')));
+    checked?.catch(() => null); // the append rejects with it, unless it fails earlier
+    return traceAppend<AppendResult<Position | null>>(this.name, records, (records) => {
+      const request = { records, expected, checked, signal };
+      return query === undefined ? appender.append(request) : appender.appendIn(query, request);
+    });
+  }
+
+  /**
+   * The records, for one reader that keeps its own position. For work that processes share, use {@link Stream.consume}.
+   *
+   * @throws QuorateError with code `trimmed` if retention removed records before they were read, `foreign-position` or `stream-deleted`
+   */
+  read(options: ReadOptions = {}): AsyncIterableIterator<StreamRecord<Data>> {
+    checkReadOptions('read', options);
+    return stoppable(options.signal, (signal) => eachOf(this.#batches(options, signal)));
+  }
+
+  /** As {@link Stream.read}, with up to 1,000 records of one partition at a time, which is faster. */
+  readBatches(options: ReadOptions = {}): AsyncIterableIterator<readonly StreamRecord<Data>[]> {
+    checkReadOptions('readBatches', options);
+    return stoppable(options.signal, (signal) => this.#batches(options, signal));
+  }
+
+  /** The records of one key of a versioned stream. @throws QuorateError with code `erased` */
+  readKey(key: string, options: ReadKeyOptions = {}): AsyncIterableIterator<StreamRecord<Data>> {
+    const { afterVersion = 0 } = checkOptionKeys('readKey', checkOptions('options', options), 'afterVersion signal');
+    const place = { key: checkLabel('key', key), afterVersion: checkNumber('afterVersion', afterVersion, { min: 0 }) };
+    return stoppable(options.signal, (signal) =>
+      eachOf(readKey(this.#log, this.#parts.schema, place, signal) as AsyncIterable<readonly StreamRecord<Data>[]>),
+    );
+  }
+
+  /**
+   * Joins a group that handles each record exactly once: the position is stored in the transaction in which the handler runs. The
+   * handler may run again after a rollback, so it should do nothing but queries.
+   */
+  consume(
+    group: string,
+    handler: (record: StreamRecord<Data>, delivery: DeliveryIn) => unknown,
+    options: ConsumeInOptions,
+  ): Consumer;
+  /**
+   * Joins a group that handles each record at least once, in order for each key. Processes with the same group share the partitions.
+   *
+   * @param group - up to 48 letters, digits and `_-`
+   * @throws InvalidOptionError
+   */
+  consume(
+    group: string,
+    handler: (record: StreamRecord<Data>, delivery: Delivery) => unknown,
+    options?: ConsumeOptions,
+  ): Consumer;
+  consume(group: string, handler: (record: never, delivery: never) => unknown, options: ConsumeOptions = {}): Consumer {
+    return new Consumer(this.#parts, checkGroupName(group), checkFunction('handler', handler), options);
+  }
+
+  /** A group, for its lag, its dead letters, `pause` and `seek`. This makes no request, and does not join it. @throws InvalidOptionError */
+  group(name: string): Group<Input> {
+    return new Group(this.#parts, checkGroupName(name));
+  }
+
+  /** The names of its groups, up to 1,000. */
+  async groups(options?: CallOptions): Promise<readonly string[]> {
+    const { groups } = this.#log.link.engine;
+    return this.#log.call(signalOf('groups', options), (info, signal) => groups.list(info, { signal }));
+  }
+
+  /** Its layout, limits and offsets. */
+  async status(options?: CallOptions): Promise<StreamStatus> {
+    return this.#log.call(signalOf('status', options), async (info, signal) => {
+      const bounds = await this.#log.link.engine.bounds(info, { signal });
+      return { ...info, bounds, end: toPosition(info, new Map(bounds.map(({ end }, partition) => [partition, end]))) };
+    });
+  }
+
+  /** Removes the records before a place, read or not. Not for a versioned stream. */
+  async trim(before: From, options?: CallOptions): Promise<void> {
+    const log = this.#log;
+    checkFrom('before', before);
+    const signal = signalOf('trim', options);
+    const offsets = await log.call(signal, (info, signal) => {
+      if (!info.versioned) return log.offsetsOf(info, before, signal);
+      throw new QuorateError(
+        'not-supported',
+        `the stream ${info.name} is versioned, and keeps all records; erase keys`,
+      );
+    });
+    for (const [partition, offset] of offsets)
+      await log.call(signal, (info, signal) => log.link.engine.trim(info, partition, offset, { signal }));
+  }
+
+  /** Removes the records of a key from a versioned stream, and refuses the key from now on. Copies stay in backups and projections. */
+  async erase(key: string, options?: CallOptions): Promise<void> {
+    const log = this.#log;
+    checkLabel('key', key);
+    await log.call(signalOf('erase', options), (info, signal) =>
+      log.link.engine.erase(info, log.partitionOf(requireVersioned(info, 'erase'), key), key, { signal }),
+    );
+  }
+
+  /** Deletes the stream with its records, groups and dead letters. @throws QuorateError with code `conflict` while it has consumers */
+  async delete(options?: CallOptions): Promise<void> {
+    const signal = signalOf('delete', options);
+    const groups = (await this.groups(options)).map((name) => this.group(name));
+    for (const group of groups) await group.requireUnused(signal);
+    for (const group of groups) await group.delete(options);
+    await this.#log.call(signal, (info, signal) => this.#log.link.engine.delete(info, { signal }));
+    this.#log.forget();
+  }
+
+  #batches(options: ReadOptions, signal: AbortSignal): AsyncGenerator<readonly StreamRecord<Data>[], void> {
+    return readBatches(this.#log, this.#parts.schema, options, signal) as AsyncGenerator<StreamRecord<Data>[], void>;
+  }
+}

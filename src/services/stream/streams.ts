@@ -1,0 +1,126 @@
+import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
+import { checkBoolean, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import {
+  checkSchema,
+  type SchemaInput,
+  type SchemaOutput,
+  type StandardSchema,
+} from '../../base/core/standard-schema.js';
+import type { CallOptions } from '../../io/requests/call-options.js';
+import { signalOf } from '../coordination/waits.js';
+import { Link, LINK_KEYS, type LinkOptions } from '../link/link.js';
+import { checkName } from '../link/texts.js';
+import { Appender } from './appender.js';
+import { MAX_PARTITIONS, MAX_STREAMS, type StreamEngine, type StreamInfo } from './engine.js';
+import { Log, type StreamLink, type Wanted } from './log.js';
+import { Stream } from './stream.js';
+
+/** Options of {@link Streams}. Consumers report to `onError` and `log` unless they have their own. */
+export type StreamsOptions = LinkOptions;
+
+/** Options of {@link Streams.stream}. What is left out is as it is stored. */
+export interface StreamOptions<Schema extends StandardSchema = StandardSchema> {
+  /** How many processes of a group can share the work, up to 256. It cannot change. @defaultValue 1 for a new stream */
+  readonly partitions?: number;
+  /** Counts the records of each key, for `expected`, `readKey`, `erase` and aggregates. It cannot change. @defaultValue `false` for a new stream */
+  readonly versioned?: boolean;
+  /** Beyond it the oldest records go, read or not. A versioned stream refuses appends instead. @defaultValue `Infinity` for a new stream */
+  readonly maxBytes?: number;
+  /** Older records go, read or not. Not for a versioned stream. @defaultValue `Infinity` for a new stream */
+  readonly maxAgeMs?: number;
+  /** Checks the data when it is appended and when it is read. @defaultValue none */
+  readonly schema?: Schema;
+}
+
+/**
+ * The streams on one engine. Each of `quorate/stream/node`, `/sql`, `/nats`, `/redis` and `/kafka` makes one. Use the constructor for an
+ * engine of your own.
+ */
+export class Streams implements AsyncDisposable {
+  readonly engine: StreamEngine;
+  readonly #link: StreamLink;
+  /** By name and definition, so that two handles of a stream keep one order. */
+  readonly #appenders = new Map<string, Appender>();
+  readonly #unsent = new Set<Promise<void>>();
+
+  /** @throws InvalidOptionError */
+  constructor(engine: StreamEngine, options: StreamsOptions = {}) {
+    if (typeof (engine as Partial<StreamEngine> | undefined)?.append !== 'function')
+      throw new InvalidOptionError('engine', engine, 'a StreamEngine');
+    checkOptionKeys('Streams', checkOptions('options', options), LINK_KEYS);
+    this.engine = engine;
+    this.#link = new Link('Streams', engine, options);
+  }
+
+  /**
+   * A stream whose data a schema checks. This makes no request: the first call creates the stream.
+   *
+   * @param name - up to 64 letters, digits and `_.-`
+   * @throws InvalidOptionError; QuorateError with code `not-supported`
+   */
+  stream<Schema extends StandardSchema>(
+    name: string,
+    options: StreamOptions<Schema> & { readonly schema: Schema },
+  ): Stream<SchemaInput<Schema>, SchemaOutput<Schema>>;
+  /** A stream whose data only TypeScript checks. */
+  stream<Data = unknown>(name: string, options?: StreamOptions): Stream<Data>;
+  stream(name: string, options: StreamOptions = {}): Stream {
+    checkOptionKeys('stream', checkOptions('options', options), 'partitions versioned maxBytes maxAgeMs schema');
+    const appender = this.#appenderOf(checkStreamName(name), wantedOf(this.engine, options));
+    const schema = options.schema === undefined ? undefined : checkSchema('schema', options.schema);
+    return new Stream({ appender, schema, deadOf: (group) => this.#appenderOf(deadName(name, group), {}) });
+  }
+
+  /** The streams that the engine has, up to 1,000. */
+  async streams(options?: CallOptions): Promise<readonly StreamInfo[]> {
+    return this.#link.call(signalOf('streams', options), (signal) => this.engine.list({ signal }));
+  }
+
+  /** Drains consumers, sends the records that were appended, ends readers, and closes the engine. Twice is harmless. */
+  close(): Promise<void> {
+    return this.#link.close(async () => void (await Promise.all(this.#unsent)));
+  }
+
+  /** The same as {@link Streams.close}. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  #appenderOf(name: string, wanted: Wanted): Appender {
+    const key = `${name} ${JSON.stringify(wanted)}`;
+    const appender = this.#appenders.get(key) ?? new Appender(new Log(this.#link, name, wanted), this.#unsent);
+    this.#appenders.set(key, appender);
+    if (this.#appenders.size > 2 * MAX_STREAMS) this.#appenders.delete(this.#appenders.keys().next().value!);
+    return appender;
+  }
+}
+
+/** The stream with the dead letters of a group. Groups have no dot in their names. */
+function deadName(stream: string, group: string): string {
+  return `${stream}.${group}.dead`;
+}
+
+/** The longer names of dead letters pass too, so that operators can read them. */
+function checkStreamName(name: string): string {
+  const isOfDead = typeof name === 'string' && /^[\w.-]{1,64}\.[\w-]{1,48}\.dead$/.test(name);
+  return isOfDead ? name : checkName('name', name);
+}
+
+function wantedOf({ name, caps }: StreamEngine, { partitions, versioned, maxBytes, maxAgeMs }: StreamOptions): Wanted {
+  const limit = (option: string, value: number): number | null =>
+    value === Infinity ? null : checkNumber(option, value, { min: 1 });
+  if (versioned === true && !caps.versions)
+    throw new QuorateError('not-supported', `${name} cannot keep versions; leave out versioned, or use another engine`);
+  if ((maxBytes ?? maxAgeMs) !== undefined && !caps.administers)
+    throw new QuorateError('not-supported', `set the retention with the tools of ${name}, not by maxBytes or maxAgeMs`);
+  if (versioned === true && (maxAgeMs ?? Infinity) !== Infinity)
+    throw new InvalidOptionError('maxAgeMs', maxAgeMs, 'left out for a versioned stream, which keeps all records');
+  return {
+    ...(partitions !== undefined && {
+      partitions: checkNumber('partitions', partitions, { min: 1, max: MAX_PARTITIONS }),
+    }),
+    ...(versioned !== undefined && { versioned: checkBoolean('versioned', versioned) }),
+    ...(maxBytes !== undefined && { maxBytes: limit('maxBytes', maxBytes) }),
+    ...(maxAgeMs !== undefined && { maxAgeMs: limit('maxAgeMs', maxAgeMs) }),
+  };
+}

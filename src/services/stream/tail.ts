@@ -1,0 +1,60 @@
+import type { Cancel } from '../../base/core/clock.js';
+import { linkAbort, WakeablePause } from '../../base/waiting/index.js';
+import type { StreamInfo } from './engine.js';
+import type { StreamLink } from './log.js';
+import type { Offsets } from './position.js';
+
+/** A reader that waits for records. */
+export interface Follower {
+  readonly offsets: Offsets;
+  /** One of its partitions may have more. */
+  wake(partition: number): void;
+}
+
+/** Wakes the readers of a stream in this process. They share one watch, and one poll of all partitions. */
+export class Tail {
+  readonly #link: StreamLink;
+  readonly #info: StreamInfo;
+  readonly #followers = new Set<Follower>();
+  #watching: AbortController | undefined;
+
+  constructor(link: StreamLink, info: StreamInfo) {
+    this.#link = link;
+    this.#info = info;
+  }
+
+  follow(follower: Follower): Cancel {
+    this.#followers.add(follower);
+    if (this.#watching === undefined) void this.#watch((this.#watching = new AbortController()));
+    return () => {
+      if (!this.#followers.delete(follower) || this.#followers.size > 0) return;
+      this.#watching?.abort();
+      this.#watching = undefined;
+    };
+  }
+
+  /** A partition has new records. */
+  appended(partition: number): void {
+    for (const follower of this.#followers) if (follower.offsets.has(partition)) follower.wake(partition);
+  }
+
+  async #watch(watching: AbortController): Promise<void> {
+    const link = this.#link;
+    const { clock, engine, pollMs } = link;
+    const { signal } = watching;
+    const pause = new WakeablePause(clock);
+    const unlink = linkAbort(watching, [link.closed]);
+    const unwatch = engine.watch(this.#info, (partition) =>
+      partition === null ? pause.wake() : this.appended(partition),
+    );
+    for (await pause.wait(pollMs, signal); !signal.aborted; await pause.wait(pollMs, signal)) {
+      // After an error all read, and meet it themselves.
+      const bounds = await link.attempt(signal, (signal) => engine.bounds(this.#info, { signal })).catch(() => null);
+      for (const follower of this.#followers)
+        for (const [partition, offset] of follower.offsets)
+          if (bounds?.[partition]?.end !== offset) follower.wake(partition);
+    }
+    unwatch();
+    unlink();
+  }
+}

@@ -1,0 +1,42 @@
+import { trace, tracingChannel, type TracedWork } from '../../io/requests/traced.js';
+import type { NewRecord } from './engine.js';
+import type { StreamRecord } from './record.js';
+
+/** What subscribers of the tracing channel `quorate:stream-append` get: the records of one call, until they are stored. */
+export interface TracedAppend extends TracedWork {
+  readonly stream: string;
+  readonly ids: readonly string[];
+  /**
+   * The place of the call in a trace (W3C Trace Context). It becomes the header `traceparent` of the records that have none. For the
+   * subscriber of `start` to set.
+   *
+   * @defaultValue none
+   */
+  traceparent?: string;
+}
+
+/** What subscribers of the tracing channel `quorate:stream-handle` get: one attempt of a consumer at a record. */
+export interface TracedHandling extends TracedWork {
+  readonly stream: string;
+  readonly group: string;
+  readonly record: StreamRecord;
+  readonly attempt: number;
+}
+
+const appends = /* @__PURE__ */ tracingChannel<TracedAppend>('stream-append');
+export const handlings = /* @__PURE__ */ tracingChannel<TracedHandling>('stream-handle');
+
+/** Stores records, with the trace that a subscriber gives them. */
+export function traceAppend<Result>(
+  stream: string,
+  records: readonly NewRecord[],
+  store: (records: readonly NewRecord[]) => Promise<Result>,
+): Promise<Result> {
+  if (appends?.hasSubscribers !== true) return store(records);
+  const context: TracedAppend = { stream, ids: records.map(({ id }) => id) };
+  return trace(appends, context, () => {
+    const { traceparent } = context;
+    if (typeof traceparent !== 'string') return store(records);
+    return store(records.map((record) => ({ ...record, headers: { traceparent, ...record.headers } })));
+  });
+}
