@@ -99,7 +99,7 @@ export interface StreamCapabilities {
   readonly wakes: boolean;
   /** Whether streams can be versioned. */
   readonly versions: boolean;
-  /** Whether `append` takes `query`. */
+  /** Whether `open`, `append` and `readKey` take `query`. */
   readonly transactions: boolean;
   /** Whether a record is dropped if its partition got its id within the last two minutes. Otherwise a repeated append may double it. */
   readonly deduplicates: boolean;
@@ -160,13 +160,14 @@ export interface StreamEngine {
   offsetAt(stream: StreamInfo, partition: number, time: number, options?: CallOptions): Promise<number>;
   /**
    * The records of a key in a versioned stream after a version, and the version that the key has. The cost must not grow with other keys.
+   * With `query` it also has what that transaction has appended, and offsets mean nothing.
    *
    * @throws `keyErased`
    */
   readKey(
     stream: StreamInfo,
     place: { readonly partition: number; readonly key: string; readonly afterVersion: number },
-    options?: CallOptions,
+    options?: InTransaction,
   ): Promise<{ readonly records: readonly StoredRecord[]; readonly version: number }>;
   /** Removes the records of a key from a versioned stream and from its storage, and refuses the key from now on. Offsets stay as they are. */
   erase(stream: StreamInfo, partition: number, key: string, options?: CallOptions): Promise<void>;

@@ -2,8 +2,9 @@ import { checkBoolean, checkNumber, checkOptionKeys, checkOptions } from '../../
 import { reporter } from '../../base/core/report.js';
 import type { StandardSchema } from '../../base/core/standard-schema.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
+import type { DriverQuery } from '../../io/sql/query.js';
 import { Cursor, type PartitionPage } from './cursor.js';
-import type { StoredRecord } from './engine.js';
+import type { InTransaction, StoredRecord, StreamInfo } from './engine.js';
 import { checkFrom, requireVersioned, type From, type Log, type Opened } from './log.js';
 import { positionHead, type Offsets } from './position.js';
 import { parseRecord, toRecord, type StreamRecord } from './record.js';
@@ -88,14 +89,18 @@ export async function* readKey(
   log: Log,
   schema: StandardSchema | undefined,
   { key, afterVersion }: { readonly key: string; readonly afterVersion: number },
-  given: AbortSignal,
+  given: AbortSignal | undefined,
+  query?: DriverQuery,
 ): AsyncGenerator<readonly StreamRecord[], void> {
+  const read = async (info: StreamInfo, options: InTransaction) => {
+    const partition = log.partitionOf(requireVersioned(info, 'readKey'), key);
+    const page = await log.link.engine.readKey(info, { partition, key, afterVersion }, options);
+    return { ...page, partition, head: positionHead(info, partition) };
+  };
   for (let hasMore = true; hasMore;) {
-    const { records, version, partition, head } = await log.call(given, async (info, signal) => {
-      const partition = log.partitionOf(requireVersioned(info, 'readKey'), key);
-      const page = await log.link.engine.readKey(info, { partition, key, afterVersion }, { signal });
-      return { ...page, partition, head: positionHead(info, partition) };
-    });
+    const { records, version, partition, head } = await (query === undefined
+      ? log.call(given, (info, signal) => read(info, { signal }))
+      : log.useIn(query, (info) => read(info, { query })));
     yield* decoded(records, partition, head, schema);
     afterVersion = records.at(-1)?.version ?? version;
     hasMore = afterVersion < version;
