@@ -19,6 +19,8 @@ export type { CountedPlace } from '../tools/testing/conformance/production-load.
 export { storeCases } from '../tools/testing/conformance/store.js';
 export type { JobEnginePlace } from '../tools/testing/conformance/job-bench.js';
 export { jobEngineCases, type JobEngineSetup } from '../tools/testing/conformance/job-engine.js';
+export { streamEngineCases } from '../tools/testing/conformance/stream/engine.js';
+export type { StreamEnginePlace, StreamEngineSetup } from '../tools/testing/conformance/stream/engine.js';
 export { clockCases, type ClockSetup, type ClockSupports } from '../tools/testing/conformance/clock.js';
 export type { MachineInputs, MachineSetup } from '../tools/testing/conformance/machine-run.js';
 export { machineCases, type MachineSupports } from '../tools/testing/conformance/machine.js';

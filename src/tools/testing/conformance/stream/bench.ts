@@ -1,0 +1,132 @@
+import type { Clock } from '../../../../base/core/clock.js';
+import { pause } from '../../../../base/waiting/index.js';
+import type * as Seam from '../../../../services/stream/engine.js';
+import { holds, same, type ConformanceCase } from '../case.js';
+
+/** Makes a case of a function that gets its bench. With `needs`, an engine that lacks this passes. */
+export type StreamTest = (
+  name: string,
+  run: (bench: StreamBench) => Promise<void>,
+  needs?: keyof Seam.StreamCapabilities,
+) => ConformanceCase;
+
+/** Records by their id, or by what differs from a plain one. */
+type Drafts = readonly (string | (Partial<Seam.NewRecord> & { readonly id: string }))[];
+
+type Accepted = Exclude<Seam.Appended, { readonly refused: unknown }>;
+
+export function recordsOf(drafts: Drafts): Seam.NewRecord[] {
+  return drafts.map((draft) => ({
+    key: 'k',
+    data: '1',
+    headers: {},
+    ...(typeof draft === 'string' ? { id: draft } : draft),
+  }));
+}
+
+export function idsOf(records: readonly { readonly id: string }[]): string[] {
+  return records.map(({ id }) => id);
+}
+
+export function numbered(count: number, prefix = 'r'): string[] {
+  return Array.from({ length: count }, (_, at) => `${prefix}${at}`);
+}
+
+/** JSON of so many bytes. */
+export function dataOf(bytes: number): string {
+  return `"${'x'.repeat(bytes - 2)}"`;
+}
+
+/** Two engines on the same data, and a name that no stream has. `engine` writes, and `other` reads. */
+export class StreamBench {
+  #ids = 0;
+
+  constructor(
+    readonly engine: Seam.StreamEngine,
+    readonly other: Seam.StreamEngine,
+    readonly name: string,
+    private readonly waiting: { readonly clock: Clock; readonly patienceMs: number; readonly partitions: number },
+  ) {}
+
+  get clock(): Clock {
+    return this.waiting.clock;
+  }
+
+  get partitions(): number {
+    return this.waiting.partitions;
+  }
+
+  open(given: Partial<Seam.StreamDefinition> = {}, engine = this.engine): Promise<Seam.StreamInfo> {
+    const { name, partitions } = this;
+    return engine.open({ name, id: `${name}-${this.#ids++}`, partitions, hash: 'murmur3', versioned: false, ...given });
+  }
+
+  /** One append, which may be refused. */
+  async offer(
+    stream: Seam.StreamInfo,
+    drafts: Drafts,
+    given: Partial<Seam.Append> = {},
+    engine = this.engine,
+  ): Promise<Seam.Appended> {
+    const answers = await engine.append(stream, [
+      { partition: 0, expected: null, records: recordsOf(drafts), ...given },
+    ]);
+    same('the number of answers to one append', answers.length, 1);
+    return answers[0]!;
+  }
+
+  async append(...values: Parameters<StreamBench['offer']>): Promise<Accepted> {
+    const answer = await this.offer(...values);
+    if ('refused' in answer) holds(false, 'the append to be taken', answer.refused);
+    return answer;
+  }
+
+  async refuse(code: string, ...values: Parameters<StreamBench['offer']>): Promise<void> {
+    const answer = await this.offer(...values);
+    holds('refused' in answer && answer.refused.code === code, `the append to be refused with ${code}`, answer);
+  }
+
+  async bounds(stream: Seam.StreamInfo, partition = 0): Promise<Seam.Bounds & { readonly bytes: number | null }> {
+    const all = await this.other.bounds(stream);
+    same('the number of bounds', all.length, stream.partitions);
+    return all[partition]!;
+  }
+
+  /** The pages up to the end, each checked. */
+  async pages(stream: Seam.StreamInfo, partition = 0, first?: number): Promise<(readonly Seam.StoredRecord[])[]> {
+    const pages = [];
+    for (let from = first ?? (await this.bounds(stream, partition)).start; ;) {
+      const { records, next, end } = await this.other.read(stream, partition, from);
+      const offsets = [from - 1, ...records.map(({ offset }) => offset), next];
+      const grow = offsets.every(
+        (offset, at) => Number.isSafeInteger(offset) && (at === 0 || offset > offsets[at - 1]!),
+      );
+      holds(grow, `offsets that grow from ${from}, below next`, offsets.slice(1, 20));
+      holds(next <= end && (next > from || from === end), `next above ${from}, up to the end`, { next, end });
+      pages.push(records);
+      if (next === end) return pages;
+      from = next;
+    }
+  }
+
+  async all(...values: Parameters<StreamBench['pages']>): Promise<Seam.StoredRecord[]> {
+    return (await this.pages(...values)).flat();
+  }
+
+  async has(stream: Seam.StreamInfo, ids: readonly string[], partition = 0): Promise<void> {
+    same(`the records of partition ${partition}`, idsOf(await this.all(stream, partition)), ids);
+  }
+
+  pause(ms: number): Promise<void> {
+    return pause(this.waiting.clock, ms);
+  }
+
+  async until(expected: string, isSo: () => boolean | Promise<boolean>): Promise<void> {
+    const { clock, patienceMs } = this.waiting;
+    const deadline = clock.now() + patienceMs;
+    while (!(await isSo())) {
+      holds(clock.now() < deadline, `${expected} within ${patienceMs} ms`);
+      await this.pause(20);
+    }
+  }
+}

@@ -1,0 +1,127 @@
+import { pauseInBackground } from '../../../../base/waiting/index.js';
+import type { Assignment, StreamEngine, StreamInfo } from '../../../../services/stream/engine.js';
+import { holds, rejects, same, type ConformanceCase } from '../case.js';
+import type { StreamBench, StreamTest } from './bench.js';
+
+/** The members of a group, each of which holds its partitions and does nothing else. */
+class Members {
+  /** By partition. */
+  readonly held = new Map<number, Assignment & { readonly id: string }>();
+  /** What must never happen. */
+  readonly faults: string[] = [];
+  readonly #joined = new Map<string, { close(): Promise<void> }>();
+  readonly #tokens = new Map<number, { readonly id: string; readonly token: bigint }>();
+
+  constructor(
+    readonly bench: StreamBench,
+    readonly stream: StreamInfo,
+  ) {}
+
+  async join(id: string, engine: StreamEngine): Promise<void> {
+    const run = async (assignment: Assignment): Promise<void> => {
+      const { partition, token, releasing } = assignment;
+      const last = this.#tokens.get(partition);
+      if (this.held.has(partition)) this.faults.push(`partition ${partition} has two owners`);
+      if (last !== undefined && last.id !== id && token <= last.token)
+        this.faults.push(`the token ${token} is not higher`);
+      this.#tokens.set(partition, { id, token });
+      this.held.set(partition, Object.assign(Object.create(assignment) as Assignment, { id }));
+      await pauseInBackground(this.bench.clock, Infinity, releasing);
+      await this.bench.pause(30); // the next owner must wait for it
+      this.held.delete(partition);
+    };
+    const member = { id, run, ttlMs: 10_000, drainMs: 5000, report: () => {} };
+    this.#joined.set(id, await engine.groups.join(this.stream, 'g', member));
+  }
+
+  leave(id: string): Promise<void> {
+    return this.#joined.get(id)!.close();
+  }
+
+  /** Waits until all partitions are held, and by these members. */
+  async until(...ids: string[]): Promise<void> {
+    await this.bench.until(`all partitions to be held by ${ids.join(' and ')}`, () => {
+      const held = [...this.held.values()].filter(({ releasing }) => !releasing.aborted);
+      return (
+        held.length === this.stream.partitions && [...new Set(held.map(({ id }) => id))].sort().join() === ids.join()
+      );
+    });
+  }
+
+  async close(): Promise<void> {
+    await Promise.all(Array.from(this.#joined.values(), (member) => member.close()));
+  }
+}
+
+export function groupCases(given: StreamTest): ConformanceCase[] {
+  const test = (name: string, run: (members: Members, offsets: readonly number[]) => Promise<void>): ConformanceCase =>
+    given(name, async (bench) => {
+      const members = new Members(bench, await bench.open());
+      await bench.append(members.stream, ['a', 'b', 'c']);
+      const offsets = (await bench.all(members.stream)).map(({ offset }) => offset);
+      await run(members, offsets).finally(() => members.close());
+      same('the faults of the group', members.faults, []);
+    });
+  return [
+    test('members share the partitions, and the next owner goes on at the last commit', async (members, offsets) => {
+      const { bench, stream, held } = members;
+      await members.join('one', bench.engine);
+      await members.until('one');
+      const first = held.get(0)!;
+      same('the offset of a new group', first.offset, null);
+      await first.commit(offsets[1]!);
+      await members.join('two', bench.other);
+      await members.until('one', 'two');
+      await members.leave('one');
+      await members.until('two');
+      same('the offset for the next owner', held.get(0)!.offset, offsets[1]);
+      holds(first.signal.aborted, 'the signal of the first owner to have aborted');
+      holds(
+        await first.commit(offsets[2]!).then(
+          () => false,
+          () => true,
+        ),
+        'the commit of a former owner to be refused',
+      );
+      const { partitions, members: ids } = await bench.other.groups.get(stream, 'g');
+      same(
+        'the group',
+        [ids, partitions[0], partitions[1]!.offset],
+        [['two'], { offset: offsets[1], owner: 'two' }, null],
+      );
+      same('the groups', await bench.other.groups.list(stream), ['g']);
+      same('another group', (await bench.other.groups.get(stream, 'g2')).partitions[0], { offset: null, owner: null });
+    }),
+    test('a paused group holds no partition, and goes on where a seek says', async (members, offsets) => {
+      const { bench, stream, held } = members;
+      const { groups } = bench.engine;
+      await members.join('one', bench.engine);
+      await members.until('one');
+      await held.get(0)!.commit(offsets[2]!);
+      await groups.setPaused(stream, 'g', true);
+      await bench.until('all partitions to be released', () => held.size === 0);
+      await groups.seek(stream, 'g', new Map([[0, offsets[1]!]]));
+      const { isPaused, partitions } = await groups.get(stream, 'g');
+      same('the paused group', [isPaused, partitions[0]!.offset, held.size], [true, offsets[1], 0]);
+      await groups.setPaused(stream, 'g', false);
+      await members.until('one');
+      same('offset and seek', [held.get(0)!.offset, held.get(0)!.seek?.offset], [offsets[1], offsets[1]]);
+    }),
+    test('a seek begins a running partition again, and a late commit does not undo it', async (members, offsets) => {
+      const { bench, stream, held } = members;
+      await members.join('one', bench.engine);
+      await members.until('one');
+      const before = held.get(0)!;
+      await bench.engine.groups.seek(stream, 'g', new Map([[0, offsets[1]!]]));
+      await before.commit(offsets[2]!).catch(() => null); // it may be refused
+      await bench.until('a new assignment', () => (held.get(0) ?? before) !== before);
+      same('the offset after the seek', held.get(0)!.offset, offsets[1]);
+      if (!bench.engine.caps.administers) return;
+      await rejects('the removal of a group with members', 'conflict', () => bench.other.groups.remove(stream, 'g'));
+      await members.leave('one');
+      await bench.other.groups.remove(stream, 'g');
+      same('a removed group', (await bench.other.groups.get(stream, 'g')).partitions[0], { offset: null, owner: null });
+      same('the groups', await bench.other.groups.list(stream), []);
+    }),
+  ];
+}

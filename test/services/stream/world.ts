@@ -1,0 +1,62 @@
+import { onTestFinished } from 'vitest';
+import { pauseInBackground } from '../../../src/base/waiting/index.js';
+import { memoryStore } from '../../../src/entries/coordination.js';
+import type { QuorateError } from '../../../src/entries/core.js';
+import { Streams, type FailedRecord, type StreamEngine, type StreamsOptions } from '../../../src/entries/stream.js';
+import { VirtualClock } from '../../../src/entries/testing.js';
+import { MemoryStreamEngine } from '../../../src/services/stream/memory.js';
+import { drive } from '../jobs/drive.js';
+
+/** An object with some members replaced. They may be changed later. */
+export function overlay<Base extends object>(base: Base, changes: Partial<Base>): Base {
+  return new Proxy(base, {
+    get(_, name) {
+      const member = changes[name as keyof Base] ?? base[name as keyof Base];
+      return typeof member === 'function' ? member.bind(base) : member;
+    },
+  });
+}
+
+export async function collect<Item>(items: AsyncIterable<Item>): Promise<Item[]> {
+  const all = [];
+  for await (const item of items) all.push(item);
+  return all;
+}
+
+export const dataIn = async <Data>(records: AsyncIterable<{ data: Data }>): Promise<Data[]> =>
+  (await collect(records)).map(({ data }) => data);
+
+/** An engine in memory, and processes that use it. */
+export class World {
+  readonly clock = new VirtualClock(0, 1.8e12);
+  readonly store = memoryStore({ clock: this.clock });
+  readonly engine = new MemoryStreamEngine(this.clock, this.store);
+  /** What all processes have reported. */
+  readonly reports: (Partial<FailedRecord> & { code?: string; message: string })[] = [];
+
+  /** A process, with some members of its engine replaced. */
+  open(changes: Partial<StreamEngine> = {}, options: StreamsOptions = {}): Streams {
+    const onError = (error: unknown, record?: FailedRecord) => {
+      const { code, message } = Object(error) as QuorateError;
+      this.reports.push({ code, message, ...record });
+    };
+    const engine = overlay(overlay<StreamEngine>(this.engine, { close: async () => {} }), changes);
+    const streams = new Streams(engine, { clock: this.clock, onError, ...options });
+    onTestFinished(() => this.end(streams.close(), 5000));
+    return streams;
+  }
+
+  sleep(ms: number, signal?: AbortSignal): Promise<void> {
+    return pauseInBackground(this.clock, ms, signal);
+  }
+
+  /** Lets time pass. */
+  run(ms = 0): Promise<void> {
+    return this.end(this.sleep(ms), Math.max(1, ms / 100));
+  }
+
+  /** Lets time pass until the work ends. */
+  end<Value>(work: Promise<Value>, stepMs = 20): Promise<Value> {
+    return drive(this.clock, work, stepMs);
+  }
+}
