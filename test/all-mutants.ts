@@ -19,6 +19,7 @@ import { httpMutants } from './traffic/http/mutants.js';
 import { servingMutants } from './traffic/http/serving-mutants.js';
 import { inspectMutants } from './tools/inspect/mutants.js';
 import { jobsMutants } from './services/jobs/mutants.js';
+import { streamMutants } from './services/stream/mutants.js';
 import { hostMutants } from './replication/log/mutants.js';
 import { clientSessionMutants } from './replication/sessions/mutants.js';
 import { rangesMutants } from './replication/merge/ranges/mutants.js';
@@ -73,6 +74,7 @@ export const allMutants: Readonly<Record<string, readonly Mutant[]>> = {
   'jobs-embedded': embeddedJobsMutants,
   schedules: scheduleMutants,
   jobs: jobsMutants,
+  stream: streamMutants,
   'jobs-redis': redisJobsMutants,
   config: configMutants,
   quorum: quorumMutants,

@@ -1,0 +1,75 @@
+import { memoryStore } from '../../../src/entries/coordination.js';
+import { memoryStreams, Streams, type Stream, type StreamEngine } from '../../../src/entries/stream.js';
+import { MemoryStreamEngine } from '../../../src/services/stream/memory.js';
+import { never } from '../../services/jobs/world.js';
+import { overlay } from '../../services/stream/world.js';
+import type { Scene, Tables, Wait } from '../table.js';
+
+type Options = { readonly signal?: AbortSignal; readonly timeoutMs?: number };
+
+const engineOf = ({ clock }: Scene): StreamEngine => new MemoryStreamEngine(clock, memoryStore({ clock }));
+
+/** A call to an engine that never answers. */
+function unanswered(call: (stream: Stream, options: Options, streams: Streams) => Promise<unknown>): Wait {
+  return {
+    prepare(scene) {
+      const engine = overlay(engineOf(scene), { open: never, list: never });
+      const streams = scene.keep(new Streams(engine, { clock: scene.clock, onError: () => {} }));
+      return { call: (options) => call(streams.stream('s'), options, streams) };
+    },
+  };
+}
+
+const waits = {
+  streams: unanswered((_, options, streams) => streams.streams(options)),
+  'stream.append': unanswered((stream, options) => stream.append({ data: 1 }, options)),
+  'stream.read': unanswered(async (stream, options) => stream.read(options).next()),
+  'stream.readBatches': unanswered(async (stream, options) => stream.readBatches(options).next()),
+  'stream.readKey': unanswered(async (stream, options) => stream.readKey('k', options).next()),
+  'stream.groups': unanswered((stream, options) => stream.groups(options)),
+  'stream.status': unanswered((stream, options) => stream.status(options)),
+  'stream.trim': unanswered((stream, options) => stream.trim('end', options)),
+  'stream.erase': unanswered((stream, options) => stream.erase('k', options)),
+  'stream.delete': unanswered((stream, options) => stream.delete(options)),
+  'consumer.replayDead': unanswered((stream, options) => stream.consume('g', () => {}).replayDead(options)),
+  'group.status': unanswered((stream, options) => stream.group('g').status(options)),
+  'group.untilCaughtUp': { ...unanswered((stream, options) => stream.group('g').untilCaughtUp(options)), timesOut: 'timeout' },
+  'group.waitFor': { ...unanswered((stream, options) => stream.group('g').waitFor('a:0.1', options)), timesOut: 'timeout' },
+  'group.pause': unanswered((stream, options) => stream.group('g').pause(options)),
+  'group.resume': unanswered((stream, options) => stream.group('g').resume(options)),
+  'group.seek': unanswered((stream, options) => stream.group('g').seek('end', options)),
+  'group.deadLetters': unanswered((stream, options) => stream.group('g').deadLetters(options)),
+  'group.dropDead': unanswered((stream, options) => stream.group('g').dropDead(options)),
+  'group.delete': unanswered((stream, options) => stream.group('g').delete(options)),
+};
+
+function consuming(streams: Streams): Streams {
+  streams.stream('s').consume('g', () => {});
+  return streams;
+}
+
+async function fail(streams: Streams): Promise<void> {
+  await streams.stream('s').append({ data: 1 });
+  streams.stream('s').consume('g', () => Promise.reject(new Error('a bug')));
+}
+
+export default {
+  'quorate/stream': {
+    plain: `groupInUse keyErased recordBytes streamDeleted streamFull trimmed versionConflict`,
+    rows: {
+      Streams: {
+        make: (more, scene) => consuming(new Streams(engineOf(scene), more)),
+        waits,
+        fails: (options, scene) => fail(scene.keep(new Streams(engineOf(scene), options))),
+      },
+      memoryStreams: {
+        make: (more) => consuming(memoryStreams(more)),
+        waits: { streams: 'it is that of `Streams`' },
+        fails: (options, { keep }) => fail(keep(memoryStreams(options))),
+      },
+      storeGroups: {
+        waits: Object.fromEntries('join list get setPaused seek remove'.split(' ').map((name) => [name, 'it makes calls of the store'])),
+      },
+    },
+  },
+} satisfies Tables;

@@ -1,0 +1,284 @@
+import { describe, expect, it, vi } from 'vitest';
+import { FinalError, storeGroups, type ConsumeOptions, type StreamEngine } from '../../../src/entries/stream.js';
+import { Owners } from '../coordination/owners.js';
+import { away, never, range } from '../jobs/world.js';
+import { World } from './world.js';
+
+/** A stream of numbers, which have keys by their remainder. */
+async function filled(count: number, keys: number, partitions = 1) {
+  const world = new World();
+  const stream = world.open().stream<number>('s', { partitions });
+  const append = (from: number, until: number) =>
+    world.end(stream.append(range(until - from).map((n) => ({ key: `k${(from + n) % keys}`, data: from + n }))));
+  for (let from = 0; from < count; from += 1000) await append(from, Math.min(count, from + 1000));
+  const seen: number[] = [];
+  /** A consumer in a process of its own. */
+  const consume = (work: (n: number, signal: AbortSignal) => unknown = () => {}, options: ConsumeOptions = {}, changes: Partial<StreamEngine> = {}) =>
+    world
+      .open(changes)
+      .stream<number>('s')
+      .consume('g', async ({ data }, { signal }) => (await work(data, signal), seen.push(data)), options);
+  const group = stream.group('g');
+  const offset = async () => (await world.end(group.status())).partitions[0]!.offset;
+  return { world, stream, group, seen, append, consume, offset, caughtUp: () => world.end(group.untilCaughtUp(), 100) };
+}
+
+const failing = (bad: (n: number) => boolean) => (n: number) => (bad(n) ? Promise.reject(new Error('a bug')) : null);
+
+describe('order', () => {
+  it('handles a key in order, and several keys at once', async () => {
+    const { world, seen, consume, caughtUp } = await filled(60, 6, 2);
+    let [running, most] = [0, 0];
+    consume(async (n) => ((most = Math.max(most, ++running)), await world.sleep(100 - n), running--), { concurrency: 4 });
+    await caughtUp();
+    expect(most).toBe(4);
+    for (const key of range(6)) expect(seen.filter((n) => n % 6 === key)).toEqual(range(10).map((n) => 6 * n + key));
+  });
+
+  it('gives each group all records', async () => {
+    const { world, stream, seen, consume, caughtUp } = await filled(5, 1);
+    const other = vi.fn();
+    consume();
+    await world.end(stream.consume('other', other).group.untilCaughtUp());
+    await caughtUp();
+    expect([seen, other.mock.calls.length, await world.end(stream.groups())]).toEqual([range(5), 5, ['g', 'other']]);
+  });
+
+  it('lets a busy key starve no other', async () => {
+    const { world, stream, seen, consume } = await filled(500, 1);
+    await world.end(stream.append({ key: 'rare', data: -1 }));
+    consume(() => world.sleep(10), { concurrency: 1 });
+    await world.run(100);
+    expect(seen.slice(0, 3)).toContain(-1);
+  });
+
+  it('commits only the finished prefix', async () => {
+    const { world, seen, consume, offset } = await filled(10, 10);
+    consume((n, signal) => n === 3 && world.sleep(Infinity, signal));
+    await world.run(1000);
+    expect([seen.length, await offset()]).toEqual([9, 3]);
+  });
+
+  it('reads no further than its window past a record that hangs', async () => {
+    const { world, seen, consume } = await filled(12_000, 1000);
+    consume((n, signal) => n === 0 && world.sleep(Infinity, signal));
+    await world.run(100);
+    expect(seen).toHaveLength(10_000 - 10);
+  });
+
+  it('moves its position over records that are gone', async () => {
+    const world = new World();
+    const stream = world.open().stream('s', { versioned: true });
+    await world.end(stream.append({ key: 'gone', data: 1 }).then(() => stream.erase('gone')));
+    await world.end(stream.consume('g', never).group.untilCaughtUp({ timeoutMs: 1000 }));
+    expect(await world.end(stream.group('g').status())).toMatchObject({ lag: 0 });
+  });
+});
+
+describe('failures', () => {
+  it('holds the key of a record that is retried, and no place', async () => {
+    const { world, seen, consume, caughtUp } = await filled(6, 2);
+    consume(failing((n) => n === 0 && world.clock.now() < 5000), { concurrency: 1 });
+    await caughtUp();
+    expect(seen).toEqual([1, 3, 5, 0, 2, 4]);
+    expect(world.reports[1]).toMatchObject({ message: 'a bug', group: 'g', offset: 0, attempt: 2, isDead: false });
+  });
+
+  it('keeps a record that fails too often as a dead letter, and goes on with its key', async () => {
+    const { world, stream, group, seen, consume, caughtUp } = await filled(0, 1);
+    await world.end(stream.append([{ id: 'a', key: 'k', data: 0, headers: { h: 'v' } }, { key: 'k', data: 1 }]));
+    consume(failing((n) => n === 0), { maxAttempts: 3 });
+    await caughtUp();
+    expect([seen, (await world.end(group.status())).dead]).toEqual([[1], 1]);
+    expect(await world.end(group.deadLetters())).toEqual([
+      { id: 'a', key: 'k', data: 0, headers: { h: 'v' }, partition: 0, offset: 0, attempts: 3, error: 'a bug', deadAt: expect.any(Number) as number },
+    ]);
+  });
+
+  it('gives up at once for a FinalError, and fails an attempt that takes too long', async () => {
+    const { world, group, consume, caughtUp } = await filled(2, 2);
+    consume((n) => (n === 0 ? Promise.reject(new FinalError('no')) : never()), { timeoutMs: 50, maxAttempts: 2 });
+    await caughtUp();
+    const letters = await world.end(group.deadLetters());
+    expect(letters).toMatchObject([{ attempts: 1 }, { attempts: 2, error: expect.stringContaining('50 ms') as string }]);
+  });
+
+  it('does not pass a record whose dead letter cannot be written', async () => {
+    const { world, consume, offset } = await filled(2, 2);
+    consume(failing((n) => n === 0), { maxAttempts: 1 }, { append: () => Promise.reject(away()) });
+    await world.run(100_000);
+    expect(await offset()).toBe(0);
+  });
+
+  it('replays dead letters once, and keeps those that fail again', async () => {
+    const { world, group, seen, consume, caughtUp } = await filled(4, 1);
+    let bad = [0, 2];
+    const consumer = consume(failing((n) => bad.includes(n)), { maxAttempts: 1 });
+    await caughtUp();
+    bad = [2];
+    expect(await world.end(consumer.replayDead())).toBe(2);
+    expect([seen, await world.end(group.deadLetters())]).toMatchObject([[1, 3, 0], [{ data: 2, offset: 2 }]]);
+    expect([await world.end(group.dropDead()), await world.end(consumer.replayDead())]).toEqual([1, 0]);
+  });
+
+  it('stops a partition that retention has overtaken, until a seek', async () => {
+    const { world, stream, group, seen, append, consume, caughtUp } = await filled(2, 1);
+    await world.end(group.seek('start').then(() => stream.trim('end')));
+    await append(2, 3);
+    const consumer = consume();
+    await world.run(10_000);
+    expect([seen, world.reports[0]?.code, consumer.status().problems.length]).toEqual([[], 'trimmed', 1]);
+    expect(await world.end(group.status())).toMatchObject({ partitions: [{ isTrimmed: true }] });
+    await world.end(group.seek('start'));
+    await caughtUp();
+    expect([seen, consumer.status().problems]).toEqual([[2], []]);
+  });
+
+  it('skips trimmed records if told to, and reports it', async () => {
+    const { world, stream, group, seen, append, consume, caughtUp } = await filled(2, 1);
+    await world.end(group.seek('start').then(() => stream.trim('end')));
+    await append(2, 3);
+    consume(() => {}, { whenTrimmed: 'skip' });
+    await caughtUp();
+    expect([seen, world.reports]).toMatchObject([[2], [{ code: 'trimmed' }]]);
+  });
+
+  it('begins anew on a stream that its server has lost', async () => {
+    const { world, stream, seen, consume, caughtUp } = await filled(2, 1);
+    consume();
+    await caughtUp();
+    await world.engine.delete(await world.end(stream.status()));
+    await world.end(world.open().stream('s').append({ data: 7 }));
+    await world.run(5000);
+    expect([seen, world.reports]).toMatchObject([[0, 1, 7], [{ code: 'stream-deleted' }]]);
+  });
+
+  it('shows for how long a partition has made no progress', async () => {
+    const { world, consume } = await filled(3, 1);
+    const consumer = consume((n, signal) => n === 1 && world.sleep(Infinity, signal));
+    await world.run(60_000);
+    const { partitions, ...counts } = consumer.status();
+    expect([partitions, counts]).toMatchObject([[{ offset: 1, lag: 2 }], { running: 1, handled: 1, state: 'consuming' }]);
+    expect(partitions[0]!.stalledMs).toBeGreaterThan(59_000);
+  });
+});
+
+describe('owners', () => {
+  it('repeats nothing when partitions move between live consumers', async () => {
+    const { world, seen, consume, caughtUp } = await filled(400, 20, 4);
+    const work = (n: number) => world.sleep(20 + ((n * 37) % 50));
+    const first = consume(work, { concurrency: 4 });
+    await world.run(500);
+    const second = consume(work, { concurrency: 4 });
+    await world.run(1000);
+    expect([first, second].map((one) => one.status().partitions.length)).toEqual([2, 2]);
+    await world.end(first.close());
+    await caughtUp();
+    expect([...seen].sort((a, b) => a - b)).toEqual(range(400));
+  });
+
+  it('keeps its partition while a handler runs for minutes', async () => {
+    const { world, seen, consume } = await filled(1, 1);
+    for (const _ of range(2)) await world.run(100).then(() => consume(() => world.sleep(120_000)));
+    await world.run(300_000);
+    expect(seen).toEqual([0]);
+  });
+
+  it('aborts handlers after drainMs, and leaves their records to the next owner', async () => {
+    const { world, consume, offset } = await filled(2, 1);
+    const consumer = consume((n, signal) => n === 1 && world.sleep(Infinity, signal), { drainMs: 500 });
+    await world.run(200);
+    await world.end(consumer.close());
+    expect([await offset(), consumer.status()]).toMatchObject([1, { state: 'closed', handled: 1 }]);
+  });
+
+  it.each([true, false])('refuses a commit that arrives after the next owner has begun (guards: %s)', async (guards) => {
+    const owners = new Owners();
+    const stream = { name: 's', id: 'a', partitions: 1, hash: '', versioned: false, maxBytes: null, maxAgeMs: null };
+    const caps = { ...owners.client().caps, guards };
+    const commits: ((offset: number) => Promise<void>)[] = [];
+    const join = (groups: ReturnType<typeof storeGroups>) =>
+      groups.join(stream, 'g', { id: 'm', ttlMs: 60_000, drainMs: 0, report: () => {}, run: (one) => (commits.push(one.commit), never()) });
+    const deaf = owners.openOver(
+      (call) => call(),
+      (prefix, push) => owners.client().subscribe!(prefix, (change) => void (commits.length === 0 && push(change)), () => {}),
+      { caps },
+    );
+    const store = owners.open({ caps });
+    await join(storeGroups(deaf));
+    await owners.run(200);
+    for (const { key } of (await store.list('shards/')).entries) if (!key.endsWith('layout')) await store.delete(key);
+    const second = owners.open({ caps });
+    await join(storeGroups(second));
+    await owners.run(200);
+    await commits[1]!(2);
+    await expect(commits[0]!(5)).rejects.toMatchObject({ code: 'not-held' });
+    expect(await storeGroups(store).get(stream, 'g')).toMatchObject({ partitions: [{ offset: 2 }] });
+  });
+});
+
+describe('operating', () => {
+  it('begins a new group at the end, and keeps that place', async () => {
+    const { world, seen, append, consume, caughtUp } = await filled(3, 1);
+    const first = consume(() => {}, { from: 'end' });
+    await caughtUp();
+    await world.end(first.close());
+    await append(3, 4);
+    consume(() => {}, { from: 'end' });
+    await caughtUp();
+    expect(seen).toEqual([3]);
+  });
+
+  it('pauses all consumers, also later ones, and shows the lag', async () => {
+    const { world, group, seen, append, consume, caughtUp } = await filled(0, 4, 2);
+    consume();
+    await world.end(group.pause());
+    consume();
+    await world.run(100);
+    await append(0, 8);
+    await world.run(10_000);
+    expect([seen, await world.end(group.status())]).toMatchObject([[], { isPaused: true, lag: 8, dead: 0 }]);
+    await world.end(group.resume());
+    await caughtUp();
+    expect(seen).toHaveLength(8);
+  });
+
+  it('replays from a position while it runs', async () => {
+    const { world, group, seen, append, consume, caughtUp } = await filled(0, 1);
+    const { position } = await append(0, 2);
+    await append(2, 4);
+    consume();
+    await caughtUp();
+    await world.end(group.seek(position));
+    await caughtUp();
+    expect(seen).toEqual([0, 1, 2, 3, 2, 3]);
+  });
+
+  it('lets a writer wait for its own record, for a limited time', async () => {
+    const { world, group, seen, append, consume } = await filled(0, 1);
+    const { position } = await append(0, 1);
+    await expect(world.end(group.waitFor(position), 1000)).rejects.toMatchObject({ code: 'timeout', outcome: 'failed' });
+    consume(() => world.sleep(500));
+    await world.end(group.waitFor(position));
+    expect(seen).toEqual([0]);
+  });
+
+  it('deletes a stream with its groups and dead letters, once it has no consumers', async () => {
+    const { world, stream, consume, caughtUp } = await filled(1, 1);
+    const consumer = consume(failing(() => true), { maxAttempts: 1 });
+    await caughtUp();
+    await world.end(consumer.replayDead());
+    await expect(world.end(stream.delete())).rejects.toThrow('has consumers');
+    await world.end(consumer.close());
+    await world.end(stream.delete());
+    expect([await world.engine.list(), (await world.store.list('s')).entries]).toEqual([[], []]);
+  });
+
+  it.each([{ concurrency: 0 }, { maxAttempts: 0 }, { whenTrimmed: 'jump' }, { from: 5 }, { ttlMs: 1 }, { database: undefined }])(
+    'refuses the option %o',
+    (options) => {
+      const stream = new World().open().stream('s');
+      expect(() => stream.consume('g', () => {}, options as never)).toThrow(Object.keys(options)[0]);
+    },
+  );
+});

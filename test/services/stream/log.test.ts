@@ -1,0 +1,349 @@
+import { describe, expect, it, vi } from 'vitest';
+import { z } from 'zod';
+import { Streams, type StreamEngine } from '../../../src/entries/stream.js';
+import { away, never, range } from '../jobs/world.js';
+import { collect, dataIn, World } from './world.js';
+
+const numbers = (count: number, keys = 4) => range(count).map((data) => ({ key: `k${data % keys}`, data }));
+const sorted = (list: readonly number[]) => [...list].sort((a, b) => a - b);
+
+describe('appending', () => {
+  it('joins the calls of one turn into one request, in their order', async () => {
+    const world = new World();
+    const append = vi.fn<StreamEngine['append']>((...values) => world.engine.append(values[0], values[1]));
+    const streams = world.open({ append });
+    await world.end(Promise.all(range(50).map((data) => streams.stream('s').append({ data }))));
+    expect(append).toHaveBeenCalledTimes(1);
+    expect(await world.end(dataIn(streams.stream('s').read()))).toEqual(range(50));
+  });
+
+  it('keeps the order when a schema takes longer for an earlier call', async () => {
+    const world = new World();
+    const schema = z.number().refine(async (data) => (await world.sleep(10 - data), data !== 2));
+    const streams = world.open();
+    const calls = range(4).map((data) => streams.stream('s', { schema }).append({ data }));
+    const results = await world.end(Promise.allSettled(calls));
+    expect(results[2]).toMatchObject({ reason: { code: 'invalid-input' } });
+    expect(await world.end(dataIn(streams.stream('s').read()))).toEqual([0, 1, 3]);
+  });
+
+  it('repeats a request whose answer was lost, and writes each record once', async () => {
+    const world = new World();
+    let lost = 2;
+    const append: StreamEngine['append'] = async (stream, appends) => {
+      const answers = await world.engine.append(stream, appends);
+      if (lost-- > 0) throw away();
+      return answers;
+    };
+    const stream = world.open({ append }).stream('s', { versioned: true });
+    const { version } = await world.end(stream.append(numbers(3, 1), { expected: 0 }));
+    expect([version, await world.end(dataIn(stream.read()))]).toEqual([3, [0, 1, 2]]);
+  });
+
+  it('drops an id that it knows, also without a key on many partitions', async () => {
+    const world = new World();
+    const stream = world.open().stream('s', { partitions: 8 });
+    const records = range(20).map((data) => ({ id: `r${data}`, data }));
+    await world.end(stream.append(records.slice(0, 15)));
+    expect(await world.end(stream.append(records))).toMatchObject({ added: 5 });
+  });
+
+  it('says unknown after its time limit, also for calls behind the first', async () => {
+    const world = new World();
+    const stream = world.open({ append: never }, { timeoutMs: 1000 }).stream('s');
+    const first = stream.append({ data: 1 }).catch((error: unknown) => error);
+    await world.run(100);
+    const second = stream.append({ data: 2 }).catch((error: unknown) => error);
+    expect(await world.end(Promise.all([first, second]))).toMatchObject(Array(2).fill({ code: 'timeout', outcome: 'unknown' }));
+    expect(world.clock.now()).toBeLessThan(1300);
+  });
+
+  it('does not send the record of a caller that has left', async () => {
+    const world = new World();
+    const [stream, leaving] = [world.open().stream('s'), new AbortController()];
+    const left = stream.append({ data: 1 }, { signal: leaving.signal });
+    leaving.abort(new Error('gone'));
+    await expect(left).rejects.toThrow('gone');
+    await world.end(stream.append({ data: 2 }));
+    expect(await world.end(dataIn(stream.read()))).toEqual([2]);
+  });
+
+  it('sends what was appended before it closes', async () => {
+    const world = new World();
+    const streams = world.open();
+    void streams.stream('s').append({ data: 1 });
+    await world.end(streams.close());
+    await expect(streams.stream('s').append({ data: 2 })).rejects.toMatchObject({ code: 'closed', outcome: 'failed' });
+    expect(await world.end(dataIn(world.open().stream('s').read()))).toEqual([1]);
+  });
+
+  it('refuses more than 100,000 waiting records', async () => {
+    const world = new World();
+    const stream = world.open({ append: never }, { timeoutMs: 10 }).stream('s');
+    const batch = range(1000).map(() => ({ id: 'a', data: 0 }));
+    for (let calls = 0; calls < 100; calls++) stream.append(batch).catch(() => {});
+    await expect(stream.append({ data: 1 })).rejects.toMatchObject({ code: 'overloaded' });
+  });
+
+  it('divides a large batch into appends that every engine holds', async () => {
+    const world = new World();
+    const append = vi.fn<StreamEngine['append']>((...values) => world.engine.append(values[0], values[1]));
+    const records = range(7).map((n) => ({ key: 'k', data: String(n).repeat(300_000) }));
+    await world.end(world.open({ append }).stream('s').append(records));
+    expect(append.mock.calls[0]![1].map(({ records }) => records.length)).toEqual([2, 2, 2, 1]);
+  });
+
+  it('says unknown when only a part of a batch was refused', async () => {
+    const world = new World();
+    const stream = world.open().stream('s', { versioned: true, partitions: 8 });
+    await world.end(stream.erase('k0'));
+    await expect(world.end(stream.append(numbers(1)))).rejects.toMatchObject({ code: 'erased', outcome: 'failed' });
+    await expect(world.end(stream.append(numbers(8, 8)))).rejects.toMatchObject({ code: 'erased', outcome: 'unknown' });
+  });
+});
+
+describe('bad input', () => {
+  const good = { key: 'k', data: 1 };
+  it.each([
+    ['a record too large', [good, { key: 'k', data: 'é'.repeat(262_144) }], {}, 'too-large', /524290 bytes.*524288/],
+    ['one too large with its key', [{ key: 'k', data: 'x'.repeat(524_280) }], {}, 'too-large', /with its id/],
+    ['1,001 records', numbers(1001), {}, 'too-large', /1001 records/],
+    ['a large append with a version', Array(2).fill({ key: 'k', data: 'x'.repeat(400_000) }), { expected: 0 }, 'too-large', /split/],
+    ['no records', [], {}, 'invalid-option', /at least one/],
+    ['no data', [good, { key: 'k' }], {}, 'invalid-option', /data is undefined/],
+    ['data that JSON loses', [good, { key: 'k', data: new Map() }], {}, 'not-encodable', /Map/],
+    ['no key', [good, { data: 1 }], {}, 'invalid-option', /versioned/],
+    ['a long key', [{ key: 'k'.repeat(256), data: 1 }], {}, 'invalid-option', /255 bytes/],
+    ['a header that is not a text', [{ ...good, headers: { n: 1 } }], {}, 'invalid-option', /headers.n/],
+    ['a header of ours', [{ ...good, headers: { 'quorate-dead': '' } }], {}, 'invalid-option', /quorate-/],
+    ['33 headers', [{ ...good, headers: Object.fromEntries(range(33).map((n) => [n, ''])) }], {}, 'too-large', /33 headers/],
+    ['two keys with a version', [good, { key: 'x', data: 1 }], { expected: 0 }, 'invalid-option', /the same/],
+    ['a wrong version', [good], { expected: 3 }, 'conflict', /has version 0, and 3 was expected/],
+    ['a transaction', [good], { query: () => [] }, 'not-supported', /Outbox/],
+    ['a transaction that is undefined', [good], { query: undefined }, 'invalid-option', /query/],
+  ])('is named, and nothing is written: %s', async (_, records, options, code, message) => {
+    const world = new World();
+    const stream = world.open().stream('s', { versioned: true, partitions: 2 });
+    await expect(world.end(stream.append(records as never, options))).rejects.toMatchObject({
+      ...{ code, outcome: 'failed' },
+      message: expect.stringMatching(message) as string,
+    });
+    expect(await world.end(dataIn(stream.read()))).toEqual([]);
+  });
+
+  it.each([{ partitions: 3 }, { versioned: true }])('is a changed layout, such as %o', async (options) => {
+    const world = new World();
+    await world.end(world.open().stream('s', { partitions: 2 }).status());
+    await expect(world.end(world.open().stream('s', options).append(good))).rejects.toMatchObject({ code: 'layout-differs' });
+    expect(await world.end(world.open().stream('s').status())).toMatchObject({ partitions: 2, versioned: false });
+  });
+
+  it('is a stream whose keys a later version divides otherwise', async () => {
+    const world = new World();
+    await world.engine.open({ name: 's', id: 'a', partitions: 2, hash: 'other', versioned: false });
+    await expect(world.end(world.open().stream('s').append(good))).rejects.toMatchObject({ code: 'unknown-format' });
+  });
+
+  it('is a call for versions on a plain stream, or a trim of a versioned one', async () => {
+    const world = new World();
+    const [plain, events] = [world.open().stream('p'), world.open().stream('e', { versioned: true })];
+    const calls = [plain.append(good, { expected: 0 }), plain.erase('k'), collect(plain.readKey('k')), events.trim('end')];
+    expect(await world.end(Promise.allSettled(calls))).toMatchObject(Array(4).fill({ reason: { code: 'not-supported' } }));
+  });
+
+  it('is an option that the engine or the stream cannot keep', () => {
+    const { engine } = new World();
+    const streams = new World().open({ caps: { ...engine.caps, versions: false, administers: false } });
+    expect(() => streams.stream('s', { versioned: true })).toThrow('cannot keep versions');
+    expect(() => streams.stream('s', { maxBytes: 1 })).toThrow('with the tools of');
+    expect(() => new World().open().stream('s', { versioned: true, maxAgeMs: 1 })).toThrow('maxAgeMs');
+    expect(() => streams.stream('a b')).toThrow('name');
+    expect(() => streams.stream('s', { partitions: 257 })).toThrow('from 1 to 256');
+    expect(() => new Streams({} as never)).toThrow('a StreamEngine');
+  });
+});
+
+describe('reading', () => {
+  it('keeps the partition of a key in all versions', async () => {
+    const world = new World();
+    const stream = world.open().stream('s', { partitions: 256 });
+    await world.end(stream.append([{ key: 'hello', data: 0 }]));
+    expect(await world.end(collect(stream.read()))).toMatchObject([{ partition: 0x248bfa47 % 256 }]);
+  });
+
+  it('goes on after any record, in all partitions', async () => {
+    const world = new World();
+    const stream = world.open().stream<number>('s', { partitions: 3 });
+    await world.end(stream.append(numbers(12, 12)));
+    const records = await world.end(collect(stream.read()));
+    for (const [at, { position }] of records.entries()) {
+      const rest = await world.end(dataIn(stream.read({ from: position })));
+      expect(sorted(rest)).toEqual(sorted(records.slice(at + 1).map(({ data }) => data)));
+    }
+  });
+
+  it('begins at a time, or at the end', async () => {
+    const world = new World();
+    const stream = world.open().stream('s');
+    await world.end(stream.append({ data: 'early' }));
+    await world.run(1000);
+    const from = new Date(world.clock.wall());
+    await world.end(stream.append({ data: 'late' }));
+    expect(await world.end(dataIn(stream.read({ from })))).toEqual(['late']);
+    expect(await world.end(dataIn(stream.read({ from: 'end' })))).toEqual([]);
+  });
+
+  it('ends with the records that were there at its start', async () => {
+    const world = new World();
+    const stream = world.open().stream<number>('s');
+    await world.end(Promise.all([stream.append(numbers(1000)), stream.append(numbers(500))]));
+    let count = 0;
+    const read = async () => {
+      for await (const batch of stream.readBatches()) [count] = [count + batch.length, await stream.append(numbers(1000))];
+    };
+    await world.end(read());
+    expect(count).toBe(1500);
+  });
+
+  it('refuses the position of another stream, of a deleted one, and one beyond the end', async () => {
+    const world = new World();
+    const [one, two] = [world.open().stream('one'), world.open().stream('two')];
+    const { position } = await world.end(one.append(numbers(2)));
+    const refusal = { code: 'foreign-position' };
+    await expect(world.end(collect(two.read({ from: position })))).rejects.toMatchObject(refusal);
+    await expect(world.end(collect(one.read({ from: `${position}0` })))).rejects.toThrow('lost records');
+    await world.end(one.delete());
+    await world.end(one.append(numbers(5)));
+    await expect(world.end(collect(one.read({ from: position })))).rejects.toMatchObject(refusal);
+    expect(() => one.read({ from: '17' })).toThrow("'start', 'end', a Date");
+  });
+
+  it('refuses a position that leaves out a partition', async () => {
+    const world = new World();
+    const stream = world.open().stream('s', { partitions: 2 });
+    const { position } = await world.end(stream.append({ key: 'hello', data: 0 }));
+    await expect(world.end(collect(stream.read({ from: position })))).rejects.toThrow('covers only partition 1');
+    expect(await world.end(collect(stream.read({ from: position, partition: 1 })))).toEqual([]);
+  });
+
+  it('gives the records before a wrong one, and names that', async () => {
+    const world = new World();
+    await world.end(world.open().stream('s').append([{ data: 1 }, { data: 'two' }]));
+    const reader = world.open().stream('s', { schema: z.number().transform(String) }).read();
+    expect(await world.end(reader.next())).toMatchObject({ value: { data: '1' } });
+    await expect(world.end(reader.next())).rejects.toThrow(/the record before \S+:0\.2/);
+  });
+
+  it('reads a long history of one key', async () => {
+    const world = new World();
+    const stream = world.open().stream('s', { versioned: true, partitions: 2 });
+    await world.end(Promise.all([stream.append(numbers(1000, 1)), stream.append(numbers(20, 2))]));
+    const records = await world.end(collect(stream.readKey('k0', { afterVersion: 5 })));
+    expect(records.map(({ version }) => version)).toEqual(range(1005).map((n) => n + 6));
+  });
+});
+
+describe('following', () => {
+  async function follow(world: World, changes: Partial<StreamEngine> = {}) {
+    const seen: unknown[] = [];
+    const streams = world.open(changes);
+    const read = async () => {
+      for await (const { data } of streams.stream('s').read({ follow: true })) seen.push(data);
+    };
+    const ended = read().catch((error: unknown) => error);
+    await world.run(10);
+    return { seen, ended, streams };
+  }
+
+  it('misses no record that comes while it finds the end', async () => {
+    const world = new World();
+    const writer = world.open().stream('s');
+    let appends = 0;
+    const read: StreamEngine['read'] = async (stream, partition, from) => {
+      const page = await world.engine.read(stream, partition, from);
+      if (appends < 5) await writer.append({ data: appends++ });
+      return page;
+    };
+    const { seen } = await follow(world, { read });
+    await world.run(200);
+    expect(seen).toEqual(range(5));
+  });
+
+  it('asks an engine that cannot wake it once for all partitions', async () => {
+    const world = new World();
+    await world.end(world.open().stream('s', { partitions: 8 }).status());
+    const read = vi.fn<StreamEngine['read']>((stream, partition, from) => world.engine.read(stream, partition, from));
+    const { seen } = await follow(world, { read, caps: { ...world.engine.caps, wakes: false }, watch: () => () => {} });
+    await world.end(world.open().stream('s').append({ data: 1 }));
+    await world.run(2000);
+    expect([seen, read.mock.calls.length]).toEqual([[1], 9]);
+  });
+
+  it('goes on after a long outage, and reports it', async () => {
+    const world = new World();
+    const read: StreamEngine['read'] = (stream, partition, from) =>
+      world.clock.now() < 60_000 ? Promise.reject(away()) : world.engine.read(stream, partition, from);
+    const { seen } = await follow(world, { read });
+    await world.end(world.open().stream('s').append({ data: 1 }));
+    await world.run(70_000);
+    expect([seen, world.reports]).toMatchObject([[1], [{ code: 'unavailable' }]]);
+  });
+
+  it('ends with an error when the stream is deleted, or its process closes', async () => {
+    const world = new World();
+    const [closing, deleted] = [await follow(world), await follow(world)];
+    await world.end(closing.streams.close());
+    await world.end(world.open().stream('s').delete());
+    expect(await world.end(Promise.all([closing.ended, deleted.ended]))).toMatchObject([{ code: 'closed' }, { code: 'stream-deleted' }]);
+  });
+
+  it('stops watching when its reader leaves', async () => {
+    const [world, unwatch] = [new World(), vi.fn()];
+    const reader = world.open({ watch: () => unwatch }).stream('s').read({ follow: true });
+    const next = reader.next().catch(() => {});
+    await world.run(10);
+    await world.end(Promise.all([reader.return!(), next]));
+    expect(unwatch).toHaveBeenCalledOnce();
+  });
+});
+
+describe('retention', () => {
+  it('drops the oldest records by bytes, and a reader behind gets an error', async () => {
+    const world = new World();
+    const stream = world.open().stream('s', { maxBytes: 1000 });
+    const { position } = await world.end(stream.append({ data: 0 }));
+    await world.end(stream.append(numbers(100)));
+    await world.run(10);
+    await expect(world.end(collect(stream.read({ from: position })))).rejects.toMatchObject({ code: 'trimmed' });
+    expect((await world.end(stream.status())).bounds[0]!.bytes).toBeLessThan(1100);
+  });
+
+  it('drops old records of a stream that gets no more', async () => {
+    const world = new World();
+    const stream = world.open().stream('s', { maxAgeMs: 60_000 });
+    await world.end(stream.append({ data: 0 }));
+    await world.run(59_000);
+    expect(await world.end(dataIn(stream.read()))).toEqual([0]);
+    await world.run(6000);
+    expect(await world.end(dataIn(stream.read()))).toEqual([]);
+  });
+
+  it('trims by hand', async () => {
+    const world = new World();
+    const stream = world.open().stream('s');
+    const { position } = await world.end(stream.append(numbers(2)));
+    await world.end(stream.append({ data: 2 }));
+    await world.end(stream.trim(position));
+    expect(await world.end(dataIn(stream.read()))).toEqual([2]);
+  });
+
+  it('tells a writer once that its stream was deleted', async () => {
+    const world = new World();
+    const stream = world.open().stream('s');
+    await world.end(stream.append({ data: 0 }));
+    await world.end(world.open().stream('s').delete());
+    await expect(world.end(stream.append({ data: 1 }))).rejects.toMatchObject({ code: 'stream-deleted' });
+    await world.end(stream.append({ data: 2 }));
+    expect(await world.end(dataIn(stream.read()))).toEqual([2]);
+  });
+});
