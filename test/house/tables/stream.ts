@@ -33,8 +33,14 @@ const waits = {
   'stream.delete': unanswered((stream, options) => stream.delete(options)),
   'consumer.replayDead': unanswered((stream, options) => stream.consume('g', () => {}).replayDead(options)),
   'group.status': unanswered((stream, options) => stream.group('g').status(options)),
-  'group.untilCaughtUp': { ...unanswered((stream, options) => stream.group('g').untilCaughtUp(options)), timesOut: 'timeout' },
-  'group.waitFor': { ...unanswered((stream, options) => stream.group('g').waitFor('a:0.1', options)), timesOut: 'timeout' },
+  'group.untilCaughtUp': {
+    ...unanswered((stream, options) => stream.group('g').untilCaughtUp(options)),
+    timesOut: 'timeout',
+  },
+  'group.waitFor': {
+    ...unanswered((stream, options) => stream.group('g').waitFor('a:0.1', options)),
+    timesOut: 'timeout',
+  },
   'group.pause': unanswered((stream, options) => stream.group('g').pause(options)),
   'group.resume': unanswered((stream, options) => stream.group('g').resume(options)),
   'group.seek': unanswered((stream, options) => stream.group('g').seek('end', options)),
@@ -68,7 +74,9 @@ export default {
         fails: (options, { keep }) => fail(keep(memoryStreams(options))),
       },
       storeGroups: {
-        waits: Object.fromEntries('join list get setPaused seek remove'.split(' ').map((name) => [name, 'it makes calls of the store'])),
+        waits: Object.fromEntries(
+          'join list get setPaused seek remove'.split(' ').map((name) => [name, 'it makes calls of the store']),
+        ),
       },
     },
   },

@@ -8,12 +8,17 @@ import { World } from './world.js';
 async function filled(count: number, keys: number, partitions = 1) {
   const world = new World();
   const stream = world.open().stream<number>('s', { partitions });
+  await world.end(stream.status());
   const append = (from: number, until: number) =>
     world.end(stream.append(range(until - from).map((n) => ({ key: `k${(from + n) % keys}`, data: from + n }))));
   for (let from = 0; from < count; from += 1000) await append(from, Math.min(count, from + 1000));
   const seen: number[] = [];
   /** A consumer in a process of its own. */
-  const consume = (work: (n: number, signal: AbortSignal) => unknown = () => {}, options: ConsumeOptions = {}, changes: Partial<StreamEngine> = {}) =>
+  const consume = (
+    work: (n: number, signal: AbortSignal) => unknown = () => {},
+    options: ConsumeOptions = {},
+    changes: Partial<StreamEngine> = {},
+  ) =>
     world
       .open(changes)
       .stream<number>('s')
@@ -29,7 +34,9 @@ describe('order', () => {
   it('handles a key in order, and several keys at once', async () => {
     const { world, seen, consume, caughtUp } = await filled(60, 6, 2);
     let [running, most] = [0, 0];
-    consume(async (n) => ((most = Math.max(most, ++running)), await world.sleep(100 - n), running--), { concurrency: 4 });
+    consume(async (n) => ((most = Math.max(most, ++running)), await world.sleep(100 - n), running--), {
+      concurrency: 4,
+    });
     await caughtUp();
     expect(most).toBe(4);
     for (const key of range(6)) expect(seen.filter((n) => n % 6 === key)).toEqual(range(10).map((n) => 6 * n + key));
@@ -78,7 +85,10 @@ describe('order', () => {
 describe('failures', () => {
   it('holds the key of a record that is retried, and no place', async () => {
     const { world, seen, consume, caughtUp } = await filled(6, 2);
-    consume(failing((n) => n === 0 && world.clock.now() < 5000), { concurrency: 1 });
+    consume(
+      failing((n) => n === 0 && world.clock.now() < 5000),
+      { concurrency: 1 },
+    );
     await caughtUp();
     expect(seen).toEqual([1, 3, 5, 0, 2, 4]);
     expect(world.reports[1]).toMatchObject({ message: 'a bug', group: 'g', offset: 0, attempt: 2, isDead: false });
@@ -86,12 +96,30 @@ describe('failures', () => {
 
   it('keeps a record that fails too often as a dead letter, and goes on with its key', async () => {
     const { world, stream, group, seen, consume, caughtUp } = await filled(0, 1);
-    await world.end(stream.append([{ id: 'a', key: 'k', data: 0, headers: { h: 'v' } }, { key: 'k', data: 1 }]));
-    consume(failing((n) => n === 0), { maxAttempts: 3 });
+    await world.end(
+      stream.append([
+        { id: 'a', key: 'k', data: 0, headers: { h: 'v' } },
+        { key: 'k', data: 1 },
+      ]),
+    );
+    consume(
+      failing((n) => n === 0),
+      { maxAttempts: 3 },
+    );
     await caughtUp();
     expect([seen, (await world.end(group.status())).dead]).toEqual([[1], 1]);
     expect(await world.end(group.deadLetters())).toEqual([
-      { id: 'a', key: 'k', data: 0, headers: { h: 'v' }, partition: 0, offset: 0, attempts: 3, error: 'a bug', deadAt: expect.any(Number) as number },
+      {
+        id: 'a',
+        key: 'k',
+        data: 0,
+        headers: { h: 'v' },
+        partition: 0,
+        offset: 0,
+        attempts: 3,
+        error: 'a bug',
+        deadAt: expect.any(Number) as number,
+      },
     ]);
   });
 
@@ -100,12 +128,19 @@ describe('failures', () => {
     consume((n) => (n === 0 ? Promise.reject(new FinalError('no')) : never()), { timeoutMs: 50, maxAttempts: 2 });
     await caughtUp();
     const letters = await world.end(group.deadLetters());
-    expect(letters).toMatchObject([{ attempts: 1 }, { attempts: 2, error: expect.stringContaining('50 ms') as string }]);
+    expect(letters).toMatchObject([
+      { attempts: 1 },
+      { attempts: 2, error: expect.stringContaining('50 ms') as string },
+    ]);
   });
 
   it('does not pass a record whose dead letter cannot be written', async () => {
     const { world, consume, offset } = await filled(2, 2);
-    consume(failing((n) => n === 0), { maxAttempts: 1 }, { append: () => Promise.reject(away()) });
+    consume(
+      failing((n) => n === 0),
+      { maxAttempts: 1 },
+      { append: () => Promise.reject(away()) },
+    );
     await world.run(100_000);
     expect(await offset()).toBe(0);
   });
@@ -113,7 +148,10 @@ describe('failures', () => {
   it('replays dead letters once, and keeps those that fail again', async () => {
     const { world, group, seen, consume, caughtUp } = await filled(4, 1);
     let bad = [0, 2];
-    const consumer = consume(failing((n) => bad.includes(n)), { maxAttempts: 1 });
+    const consumer = consume(
+      failing((n) => bad.includes(n)),
+      { maxAttempts: 1 },
+    );
     await caughtUp();
     bad = [2];
     expect(await world.end(consumer.replayDead())).toBe(2);
@@ -158,7 +196,10 @@ describe('failures', () => {
     const consumer = consume((n, signal) => n === 1 && world.sleep(Infinity, signal));
     await world.run(60_000);
     const { partitions, ...counts } = consumer.status();
-    expect([partitions, counts]).toMatchObject([[{ offset: 1, lag: 2 }], { running: 1, handled: 1, state: 'consuming' }]);
+    expect([partitions, counts]).toMatchObject([
+      [{ offset: 1, lag: 2 }],
+      { running: 1, handled: 1, state: 'consuming' },
+    ]);
     expect(partitions[0]!.stalledMs).toBeGreaterThan(59_000);
   });
 });
@@ -192,29 +233,43 @@ describe('owners', () => {
     expect([await offset(), consumer.status()]).toMatchObject([1, { state: 'closed', handled: 1 }]);
   });
 
-  it.each([true, false])('refuses a commit that arrives after the next owner has begun (guards: %s)', async (guards) => {
-    const owners = new Owners();
-    const stream = { name: 's', id: 'a', partitions: 1, hash: '', versioned: false, maxBytes: null, maxAgeMs: null };
-    const caps = { ...owners.client().caps, guards };
-    const commits: ((offset: number) => Promise<void>)[] = [];
-    const join = (groups: ReturnType<typeof storeGroups>) =>
-      groups.join(stream, 'g', { id: 'm', ttlMs: 60_000, drainMs: 0, report: () => {}, run: (one) => (commits.push(one.commit), never()) });
-    const deaf = owners.openOver(
-      (call) => call(),
-      (prefix, push) => owners.client().subscribe!(prefix, (change) => void (commits.length === 0 && push(change)), () => {}),
-      { caps },
-    );
-    const store = owners.open({ caps });
-    await join(storeGroups(deaf));
-    await owners.run(200);
-    for (const { key } of (await store.list('shards/')).entries) if (!key.endsWith('layout')) await store.delete(key);
-    const second = owners.open({ caps });
-    await join(storeGroups(second));
-    await owners.run(200);
-    await commits[1]!(2);
-    await expect(commits[0]!(5)).rejects.toMatchObject({ code: 'not-held' });
-    expect(await storeGroups(store).get(stream, 'g')).toMatchObject({ partitions: [{ offset: 2 }] });
-  });
+  it.each([true, false])(
+    'refuses a commit that arrives after the next owner has begun (guards: %s)',
+    async (guards) => {
+      const owners = new Owners();
+      const stream = { name: 's', id: 'a', partitions: 1, hash: '', versioned: false, maxBytes: null, maxAgeMs: null };
+      const caps = { ...owners.client().caps, guards };
+      const commits: ((offset: number) => Promise<void>)[] = [];
+      const join = (groups: ReturnType<typeof storeGroups>) =>
+        groups.join(stream, 'g', {
+          id: 'm',
+          ttlMs: 60_000,
+          drainMs: 0,
+          report: () => {},
+          run: (one) => (commits.push(one.commit), never()),
+        });
+      const deaf = owners.openOver(
+        (call) => call(),
+        (prefix, push) =>
+          owners.client().subscribe!(
+            prefix,
+            (change) => void (commits.length === 0 && push(change)),
+            () => {},
+          ),
+        { caps },
+      );
+      const store = owners.open({ caps });
+      await join(storeGroups(deaf));
+      await owners.run(200);
+      for (const { key } of (await store.list('shards/')).entries) if (!key.endsWith('layout')) await store.delete(key);
+      const second = owners.open({ caps });
+      await join(storeGroups(second));
+      await owners.run(200);
+      await commits[1]!(2);
+      await expect(commits[0]!(5)).rejects.toMatchObject({ code: 'not-held' });
+      expect(await storeGroups(store).get(stream, 'g')).toMatchObject({ partitions: [{ offset: 2 }] });
+    },
+  );
 });
 
 describe('operating', () => {
@@ -257,7 +312,10 @@ describe('operating', () => {
   it('lets a writer wait for its own record, for a limited time', async () => {
     const { world, group, seen, append, consume } = await filled(0, 1);
     const { position } = await append(0, 1);
-    await expect(world.end(group.waitFor(position), 1000)).rejects.toMatchObject({ code: 'timeout', outcome: 'failed' });
+    await expect(world.end(group.waitFor(position), 1000)).rejects.toMatchObject({
+      code: 'timeout',
+      outcome: 'failed',
+    });
     consume(() => world.sleep(500));
     await world.end(group.waitFor(position));
     expect(seen).toEqual([0]);
@@ -265,7 +323,10 @@ describe('operating', () => {
 
   it('deletes a stream with its groups and dead letters, once it has no consumers', async () => {
     const { world, stream, consume, caughtUp } = await filled(1, 1);
-    const consumer = consume(failing(() => true), { maxAttempts: 1 });
+    const consumer = consume(
+      failing(() => true),
+      { maxAttempts: 1 },
+    );
     await caughtUp();
     await world.end(consumer.replayDead());
     await expect(world.end(stream.delete())).rejects.toThrow('has consumers');
@@ -274,11 +335,15 @@ describe('operating', () => {
     expect([await world.engine.list(), (await world.store.list('s')).entries]).toEqual([[], []]);
   });
 
-  it.each([{ concurrency: 0 }, { maxAttempts: 0 }, { whenTrimmed: 'jump' }, { from: 5 }, { ttlMs: 1 }, { database: undefined }])(
-    'refuses the option %o',
-    (options) => {
-      const stream = new World().open().stream('s');
-      expect(() => stream.consume('g', () => {}, options as never)).toThrow(Object.keys(options)[0]);
-    },
-  );
+  it.each([
+    { concurrency: 0 },
+    { maxAttempts: 0 },
+    { whenTrimmed: 'jump' },
+    { from: 5 },
+    { ttlMs: 1 },
+    { database: undefined },
+  ])('refuses the option %o', (options) => {
+    const stream = new World().open().stream('s');
+    expect(() => stream.consume('g', () => {}, options as never)).toThrow(Object.keys(options)[0]);
+  });
 });

@@ -54,7 +54,9 @@ describe('appending', () => {
     const first = stream.append({ data: 1 }).catch((error: unknown) => error);
     await world.run(100);
     const second = stream.append({ data: 2 }).catch((error: unknown) => error);
-    expect(await world.end(Promise.all([first, second]))).toMatchObject(Array(2).fill({ code: 'timeout', outcome: 'unknown' }));
+    expect(await world.end(Promise.all([first, second]))).toMatchObject(
+      Array(2).fill({ code: 'timeout', outcome: 'unknown' }),
+    );
     expect(world.clock.now()).toBeLessThan(1300);
   });
 
@@ -108,7 +110,13 @@ describe('bad input', () => {
     ['a record too large', [good, { key: 'k', data: 'é'.repeat(262_144) }], {}, 'too-large', /524290 bytes.*524288/],
     ['one too large with its key', [{ key: 'k', data: 'x'.repeat(524_280) }], {}, 'too-large', /with its id/],
     ['1,001 records', numbers(1001), {}, 'too-large', /1001 records/],
-    ['a large append with a version', Array(2).fill({ key: 'k', data: 'x'.repeat(400_000) }), { expected: 0 }, 'too-large', /split/],
+    [
+      'a large append with a version',
+      Array(2).fill({ key: 'k', data: 'x'.repeat(400_000) }),
+      { expected: 0 },
+      'too-large',
+      /split/,
+    ],
     ['no records', [], {}, 'invalid-option', /at least one/],
     ['no data', [good, { key: 'k' }], {}, 'invalid-option', /data is undefined/],
     ['data that JSON loses', [good, { key: 'k', data: new Map() }], {}, 'not-encodable', /Map/],
@@ -116,7 +124,13 @@ describe('bad input', () => {
     ['a long key', [{ key: 'k'.repeat(256), data: 1 }], {}, 'invalid-option', /255 bytes/],
     ['a header that is not a text', [{ ...good, headers: { n: 1 } }], {}, 'invalid-option', /headers.n/],
     ['a header of ours', [{ ...good, headers: { 'quorate-dead': '' } }], {}, 'invalid-option', /quorate-/],
-    ['33 headers', [{ ...good, headers: Object.fromEntries(range(33).map((n) => [n, ''])) }], {}, 'too-large', /33 headers/],
+    [
+      '33 headers',
+      [{ ...good, headers: Object.fromEntries(range(33).map((n) => [n, ''])) }],
+      {},
+      'too-large',
+      /33 headers/,
+    ],
     ['two keys with a version', [good, { key: 'x', data: 1 }], { expected: 0 }, 'invalid-option', /the same/],
     ['a wrong version', [good], { expected: 3 }, 'conflict', /has version 0, and 3 was expected/],
     ['a transaction', [good], { query: () => [] }, 'not-supported', /Outbox/],
@@ -134,7 +148,9 @@ describe('bad input', () => {
   it.each([{ partitions: 3 }, { versioned: true }])('is a changed layout, such as %o', async (options) => {
     const world = new World();
     await world.end(world.open().stream('s', { partitions: 2 }).status());
-    await expect(world.end(world.open().stream('s', options).append(good))).rejects.toMatchObject({ code: 'layout-differs' });
+    await expect(world.end(world.open().stream('s', options).append(good))).rejects.toMatchObject({
+      code: 'layout-differs',
+    });
     expect(await world.end(world.open().stream('s').status())).toMatchObject({ partitions: 2, versioned: false });
   });
 
@@ -147,8 +163,15 @@ describe('bad input', () => {
   it('is a call for versions on a plain stream, or a trim of a versioned one', async () => {
     const world = new World();
     const [plain, events] = [world.open().stream('p'), world.open().stream('e', { versioned: true })];
-    const calls = [plain.append(good, { expected: 0 }), plain.erase('k'), collect(plain.readKey('k')), events.trim('end')];
-    expect(await world.end(Promise.allSettled(calls))).toMatchObject(Array(4).fill({ reason: { code: 'not-supported' } }));
+    const calls = [
+      plain.append(good, { expected: 0 }),
+      plain.erase('k'),
+      collect(plain.readKey('k')),
+      events.trim('end'),
+    ];
+    expect(await world.end(Promise.allSettled(calls))).toMatchObject(
+      Array(4).fill({ reason: { code: 'not-supported' } }),
+    );
   });
 
   it('is an option that the engine or the stream cannot keep', () => {
@@ -199,7 +222,8 @@ describe('reading', () => {
     await world.end(Promise.all([stream.append(numbers(1000)), stream.append(numbers(500))]));
     let count = 0;
     const read = async () => {
-      for await (const batch of stream.readBatches()) [count] = [count + batch.length, await stream.append(numbers(1000))];
+      for await (const batch of stream.readBatches())
+        [count] = [count + batch.length, await stream.append(numbers(1000))];
     };
     await world.end(read());
     expect(count).toBe(1500);
@@ -228,8 +252,16 @@ describe('reading', () => {
 
   it('gives the records before a wrong one, and names that', async () => {
     const world = new World();
-    await world.end(world.open().stream('s').append([{ data: 1 }, { data: 'two' }]));
-    const reader = world.open().stream('s', { schema: z.number().transform(String) }).read();
+    await world.end(
+      world
+        .open()
+        .stream('s')
+        .append([{ data: 1 }, { data: 'two' }]),
+    );
+    const reader = world
+      .open()
+      .stream('s', { schema: z.number().transform(String) })
+      .read();
     expect(await world.end(reader.next())).toMatchObject({ value: { data: '1' } });
     await expect(world.end(reader.next())).rejects.toThrow(/the record before \S+:0\.2/);
   });
@@ -294,12 +326,18 @@ describe('following', () => {
     const [closing, deleted] = [await follow(world), await follow(world)];
     await world.end(closing.streams.close());
     await world.end(world.open().stream('s').delete());
-    expect(await world.end(Promise.all([closing.ended, deleted.ended]))).toMatchObject([{ code: 'closed' }, { code: 'stream-deleted' }]);
+    expect(await world.end(Promise.all([closing.ended, deleted.ended]))).toMatchObject([
+      { code: 'closed' },
+      { code: 'stream-deleted' },
+    ]);
   });
 
   it('stops watching when its reader leaves', async () => {
     const [world, unwatch] = [new World(), vi.fn()];
-    const reader = world.open({ watch: () => unwatch }).stream('s').read({ follow: true });
+    const reader = world
+      .open({ watch: () => unwatch })
+      .stream('s')
+      .read({ follow: true });
     const next = reader.next().catch(() => {});
     await world.run(10);
     await world.end(Promise.all([reader.return!(), next]));

@@ -1,6 +1,8 @@
 import type { Mutant } from '../../mutants.js';
 
-const [log, groups, simulation] = ['log', 'groups', 'simulation'].map((name) => `test/services/stream/${name}.test.ts`) as [string, string, string];
+const [log, groups, simulation] = ['log', 'groups', 'simulation'].map(
+  (name) => `test/services/stream/${name}.test.ts`,
+) as [string, string, string];
 
 const bug = (name: string, suite: string, file: string, find: string, replace: string): Mutant => ({
   ...{ name, suite, find, replace },
@@ -11,15 +13,63 @@ const bug = (name: string, suite: string, file: string, find: string, replace: s
 export const streamMutants: readonly Mutant[] = [
   bug('the position of another stream is taken', log, 'position', 'id === stream.id && ', ''),
   bug('a changed layout is taken', log, 'log', 'wanted === undefined || wanted === info[option]', 'true'),
-  bug('a wake during a read is lost', log, 'cursor', 'this.offsets.set(partition, page.next);', 'this.offsets.set(partition, page.next); this.#due.delete(partition);'),
+  bug(
+    'a wake during a read is lost',
+    log,
+    'cursor',
+    'this.offsets.set(partition, page.next);',
+    'this.offsets.set(partition, page.next); this.#due.delete(partition);',
+  ),
   bug('a position forgets the other partitions', log, 'read', 'offsets.set(page.partition, page.next);', ''),
-  bug('a batch that was written in part has failed', log, 'appender', "answers.every((other) => 'refused' in other)", 'true'),
-  bug('all that was read is committed', simulation, 'groups/by-key', 'this.#oldest?.record.offset ?? this.#readUntil', 'this.#readUntil'),
-  bug('the records of a key run at once', simulation, 'groups/by-key', 'if (before !== undefined) return', 'if (false) return'),
-  bug('a move leaves gaps for the next owner to repeat', groups, 'groups/by-key', ' && record.offset > this.#highestBegun', ''),
+  bug(
+    'a batch that was written in part has failed',
+    log,
+    'appender',
+    "answers.every((other) => 'refused' in other)",
+    'true',
+  ),
+  bug(
+    'all that was read is committed',
+    simulation,
+    'groups/by-key',
+    'this.#oldest?.record.offset ?? this.#readUntil',
+    'this.#readUntil',
+  ),
+  bug(
+    'the records of a key run at once',
+    simulation,
+    'groups/by-key',
+    'if (before !== undefined) return',
+    'if (false) return',
+  ),
+  bug(
+    'a move leaves gaps for the next owner to repeat',
+    groups,
+    'groups/by-key',
+    ' && record.offset > this.#highestBegun',
+    '',
+  ),
   bug('a former owner commits', groups, 'groups/store-groups', 'BigInt(progress?.token ?? 0) > shard.token', 'false'),
-  bug('a seek is ignored by a group with a position', groups, 'groups/store-groups', 'seek.id !== progress?.seek', 'progress === undefined'),
+  bug(
+    'a seek is ignored by a group with a position',
+    groups,
+    'groups/store-groups',
+    'seek.id !== progress?.seek',
+    'progress === undefined',
+  ),
   bug('a trim is skipped by default', groups, 'groups/partition-run', '!skipsTrimmed || ', ''),
-  bug('a replay handles the letters that it makes', groups, 'groups/consumer', 'skipsTrimmed: true, until }', 'skipsTrimmed: true, until: until + 9 }'),
-  bug('a transaction does not move the position', simulation, 'groups/in-transactions', '{ offset: offsetAfter(done), death: null }', '{ offset: offsetAfter(0), death: null }'),
+  bug(
+    'a replay handles the letters that it makes',
+    groups,
+    'groups/consumer',
+    'skipsTrimmed: true, until }',
+    'skipsTrimmed: true, until: until + 9 }',
+  ),
+  bug(
+    'a transaction does not move the position',
+    simulation,
+    'groups/in-transactions',
+    '{ offset: offsetAfter(done), death: null }',
+    '{ offset: offsetAfter(0), death: null }',
+  ),
 ];

@@ -64,18 +64,26 @@ class Simulation {
     const engine = overlay<StreamEngine>(this.world.engine, {
       ...this.#remote(clock, this.world.engine, 'open list append read bounds'),
       groups: storeGroups(createStore(this.#storeOf(clock), { random: this.#random, onError: () => {} })),
-      watch: (stream, wake) => this.world.engine.watch(stream, (which) => clock.isCutOff || clock.receive(() => wake(which))),
+      watch: (stream, wake) =>
+        this.world.engine.watch(stream, (which) => clock.isCutOff || clock.receive(() => wake(which))),
     });
     const stream = new Streams(engine, options).stream<string | null>('s', { partitions: PARTITIONS });
     const rules = { ttlMs: TTL_MS, drainMs: 300, backoffMs: 20, maxBackoffMs: 100, maxAttempts: Infinity };
     const mayFail = () => (this.#random() < 0.1 ? Promise.reject(new Error('by chance')) : null);
-    stream.consume('plain', async ({ id, data: before }) => {
-      if (before !== null && !this.finished.has(before)) this.faults.push(`${id} began before ${before} had ended`);
-      await pauseInBackground(clock, 150 * this.#random());
-      await mayFail();
-      this.finished.add(id);
-    }, rules);
-    stream.consume('exact', ({ id }, { query }) => query('INSERT INTO handled (id) VALUES (?)', [id]).then(mayFail), { ...rules, database: this.#database });
+    stream.consume(
+      'plain',
+      async ({ id, data: before }) => {
+        if (before !== null && !this.finished.has(before)) this.faults.push(`${id} began before ${before} had ended`);
+        await pauseInBackground(clock, 150 * this.#random());
+        await mayFail();
+        this.finished.add(id);
+      },
+      rules,
+    );
+    stream.consume('exact', ({ id }, { query }) => query('INSERT INTO handled (id) VALUES (?)', [id]).then(mayFail), {
+      ...rules,
+      database: this.#database,
+    });
     const followed: StreamRecord[] = [];
     this.followed[at] = followed;
     void (async () => {
@@ -107,7 +115,9 @@ class Simulation {
         return { ...session, ...this.#remote(clock, session, 'renew end') };
       },
       subscribe: (prefix, push, gap) =>
-        this.#reach(clock, () => store.subscribe(prefix, (change) => clock.receive(() => (clock.isCutOff ? gap() : push(change))))),
+        this.#reach(clock, () =>
+          store.subscribe(prefix, (change) => clock.receive(() => (clock.isCutOff ? gap() : push(change)))),
+        ),
     };
   }
 
@@ -123,7 +133,10 @@ class Simulation {
 
   #remote<Target extends object>(process: SimulatedProcess, target: Target, names: string): Partial<Target> {
     const methods = target as Record<string, (...values: unknown[]) => Promise<unknown>>;
-    const remote = (name: string) => (...values: unknown[]) => this.#reach(process, () => methods[name]!(...values));
+    const remote =
+      (name: string) =>
+      (...values: unknown[]) =>
+        this.#reach(process, () => methods[name]!(...values));
     return Object.fromEntries(names.split(' ').map((name) => [name, remote(name)])) as Partial<Target>;
   }
 
@@ -132,7 +145,11 @@ class Simulation {
     const dice = this.#isStormy ? this.#random() : 1;
     const back = () => new Promise<void>((resolve) => process.receive(resolve));
     await this.world.sleep(10 * this.#random());
-    if (dice < 0.02) void this.world.sleep(2 * TTL_MS * this.#random()).then(call).catch(() => {});
+    if (dice < 0.02)
+      void this.world
+        .sleep(2 * TTL_MS * this.#random())
+        .then(call)
+        .catch(() => {});
     if (process.isCutOff || dice < 0.04) return back().then(() => Promise.reject(away()));
     const result = await call().finally(back);
     if (dice < 0.06) throw away();
@@ -140,18 +157,26 @@ class Simulation {
   }
 }
 
-it.each(range(budget(3, 40)))('each group has each acknowledged record in order, and no former owner commits: seed %i', async (seed) => {
-  const simulation = new Simulation(seed);
-  const { world, acknowledged, finished, followed, faults, sqlite } = simulation;
-  await drive(world.clock, simulation.run(), 20);
-  const records = await world.end(collect(world.open().stream('s').read()));
-  const byPartition = (all: readonly StreamRecord[]) =>
-    range(PARTITIONS).map((n) => all.filter(({ partition }) => partition === n).map(({ id, offset }) => `${id}@${offset}`));
-  const byId = new Map(records.map((record) => [record.id, record]));
-  const exact = (sqlite.prepare('SELECT id FROM handled ORDER BY n').all() as { id: string }[]).map(({ id }) => byId.get(id)!);
-  expect(faults).toEqual([]);
-  expect([byId.size, finished.size]).toEqual([records.length, records.length]);
-  expect(acknowledged.size).toBeGreaterThan(20);
-  for (const [id, position] of acknowledged) expect(byId.get(id)!.offset).toBeLessThan(Number(position.split('.').at(-1)));
-  for (const seen of [exact, ...followed]) expect(byPartition(seen)).toEqual(byPartition(records));
-});
+it.each(range(budget(3, 40)))(
+  'each group has each acknowledged record in order, and no former owner commits: seed %i',
+  async (seed) => {
+    const simulation = new Simulation(seed);
+    const { world, acknowledged, finished, followed, faults, sqlite } = simulation;
+    await drive(world.clock, simulation.run(), 20);
+    const records = await world.end(collect(world.open().stream('s').read()));
+    const byPartition = (all: readonly StreamRecord[]) =>
+      range(PARTITIONS).map((n) =>
+        all.filter(({ partition }) => partition === n).map(({ id, offset }) => `${id}@${offset}`),
+      );
+    const byId = new Map(records.map((record) => [record.id, record]));
+    const exact = (sqlite.prepare('SELECT id FROM handled ORDER BY n').all() as { id: string }[]).map(({ id }) =>
+      byId.get(id)!,
+    );
+    expect(faults).toEqual([]);
+    expect([byId.size, finished.size]).toEqual([records.length, records.length]);
+    expect(acknowledged.size).toBeGreaterThan(20);
+    for (const [id, position] of acknowledged)
+      expect(byId.get(id)!.offset).toBeLessThan(Number(position.split('.').at(-1)));
+    for (const seen of [exact, ...followed]) expect(byPartition(seen)).toEqual(byPartition(records));
+  },
+);
