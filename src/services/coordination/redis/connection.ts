@@ -25,7 +25,7 @@ export async function loadRedis(purpose: string): Promise<RedisClient> {
 export interface DialOptions extends ServerSettings {
   /** The one script of the engine. */
   readonly lua: string;
-  /** Its keys. The first is also the name of its channel. */
+  /** The keys that each call has. The first is also the name of its channel. */
   readonly keys: readonly string[];
   /** Whether the process may end while connections are open. */
   readonly letsProcessEnd?: boolean;
@@ -38,7 +38,7 @@ export type Dial = (url: string, signal: AbortSignal) => Promise<Redis>;
 const KEEP_ALIVE_MS = 10_000;
 
 /** Makes the {@link Dial} of an engine. */
-export function createDial(Client: RedisClient, { tls, report, lua, keys, letsProcessEnd }: DialOptions): Dial {
+export function createDial(Client: RedisClient, { tls, report, lua, letsProcessEnd }: DialOptions): Dial {
   const newClient = (url: string): Redis => {
     try {
       return new Client(url, {
@@ -52,7 +52,7 @@ export function createDial(Client: RedisClient, { tls, report, lua, keys, letsPr
         disconnectTimeout: 0,
         enableReadyCheck: false, // it needs a right that many users lack
         keepAlive: KEEP_ALIVE_MS,
-        scripts: { quorate: { lua, numberOfKeys: keys.length } },
+        scripts: { quorate: { lua } },
       });
     } catch {
       throw urlError(url, 'redis'); // the cause has the password in it

@@ -66,11 +66,18 @@ export class RedisConnections {
    * Runs an operation of the script. It is sent again only after a refusal.
    *
    * @param form - of the strings in the reply
+   * @param moreKeys - of this call, in the slot of the others
    * @throws QuorateError as of `CoordinationStore`
    */
-  run(args: readonly (string | number | Uint8Array)[], form: 'text' | 'bytes', signal: AbortSignal): Promise<unknown> {
+  run(
+    args: readonly (string | number | Uint8Array)[],
+    form: 'text' | 'bytes',
+    signal: AbortSignal,
+    moreKeys: readonly string[] = [],
+  ): Promise<unknown> {
     const { address, keys, clock, callTimeoutMs, random } = this.#options;
-    const all = [...keys, ...args.map((arg) => (typeof arg === 'object' ? Buffer.from(arg) : arg))];
+    const values = args.map((arg) => (typeof arg === 'object' ? Buffer.from(arg) : arg));
+    const all = [keys.length + moreKeys.length, ...keys, ...moreKeys, ...values];
     const send: Send = (client) =>
       (client as unknown as WithScript)[form === 'text' ? 'quorate' : 'quorateBuffer'](all);
     const giveUpAt = clock.now() + callTimeoutMs / 2; // the refusal says more than a timeout would

@@ -21,6 +21,8 @@ export interface RedisEngineOptions extends ServerSettings {
   readonly address: RedisAddress;
   readonly keyPrefix: string;
   readonly pollMs: number;
+  /** Whether the process may end while connections are open. */
+  readonly letsProcessEnd?: boolean;
 }
 
 /** More entries than there are. */

@@ -1,9 +1,8 @@
-import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
 import { warn } from '../../../base/core/report.js';
-import { ACCESS_KEYS, readAddress, withHashTag, type RedisAccess } from '../../coordination/redis/address.js';
+import type { RedisAccess } from '../../coordination/redis/address.js';
 import { loadRedis } from '../../coordination/redis/connection.js';
-import { checkServerOptions } from '../../coordination/server.js';
+import { checkScriptOptions, SCRIPT_KEYS } from '../../coordination/redis/script-client.js';
 import type { EngineTlsOptions } from '../../coordination/tls.js';
 import { Jobs } from '../jobs.js';
 import { LINK_KEYS } from '../../link/link.js';
@@ -33,13 +32,9 @@ export interface RedisJobsOptions extends RedisAccess, JobsOptions {
  * @throws QuorateError with code `unavailable`, `timeout`, `unauthorized`, `wrong-server` or `missing-package`
  */
 export async function connectRedisJobs(options: RedisJobsOptions): Promise<Jobs> {
-  const { url, prefix = 'quorate:' } = checkOptions('options', options);
-  checkOptionKeys('connectRedisJobs', options, `${ACCESS_KEYS} prefix tls ${LINK_KEYS}`);
-  const settings = checkServerOptions(pickOptions(options, 'tls clock random onError log'));
-  if (typeof prefix !== 'string') throw new InvalidOptionError('prefix', prefix, 'a text');
-  const address = readAddress(url, options);
-  const tagged = address.kind === 'cluster' ? withHashTag(prefix, 'prefix') : prefix;
-  const engine = new RedisJobEngine(await loadRedis('jobs on Redis'), { ...settings, address, prefix: tagged });
+  checkOptionKeys('connectRedisJobs', checkOptions('options', options), `${SCRIPT_KEYS} ${LINK_KEYS}`);
+  const settings = checkScriptOptions(options);
+  const engine = new RedisJobEngine(await loadRedis('jobs on Redis'), settings);
   try {
     const jobs = new Jobs(engine, pickOptions(options, LINK_KEYS));
     for (const risk of await engine.risks()) warn(options, 'unsafe-setting', risk);

@@ -1,24 +1,14 @@
-import type { Cancel, Clock } from '../../../base/core/clock.js';
+import type { Cancel } from '../../../base/core/clock.js';
 import { QuorateError } from '../../../base/core/errors.js';
-import { pauseInBackground } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
-import { EngineCalls } from '../../coordination/engine-calls.js';
-import type { RedisAddress } from '../../coordination/redis/address.js';
 import type { RedisClient } from '../../coordination/redis/connection.js';
-import { RedisConnections } from '../../coordination/redis/connections.js';
 import { wordsOf } from '../../coordination/redis/errors.js';
-import type { ServerSettings } from '../../coordination/server.js';
+import { ScriptClient, type ScriptArgument, type ScriptSettings } from '../../coordination/redis/script-client.js';
 import type * as Seam from '../engine.js';
 import { queueFull } from '../engine.js';
 import { KEYS } from './layout.js';
-import { NONE, SCRIPT } from './script.js';
+import { SCRIPT } from './script.js';
 
-interface Settings extends ServerSettings {
-  readonly address: RedisAddress;
-  readonly prefix: string;
-}
-
-type Argument = string | number | null | undefined;
 type Text = string | null;
 /** How Lua's `true` and `false` arrive. */
 type Flag = 1 | null;
@@ -43,50 +33,22 @@ type Row = readonly [
   outcome: Text,
 ];
 
-/** The pause between two looks whether the subscription is still there, in milliseconds. */
-const LISTEN_MS = 250;
-
 /** Queues in Redis: see `layout.ts`. */
 export class RedisJobEngine implements Seam.JobEngine {
   readonly name = 'Redis';
   readonly caps = { wakes: true, transactions: false, exactMaxJobs: true };
-  readonly #clock: Clock;
   readonly #keys: readonly string[];
-  readonly #connections: RedisConnections;
-  readonly #calls: EngineCalls;
-  /** Each with the message that it waits for. */
-  readonly #watchers = new Set<{ readonly message: string; readonly wake: () => void }>();
-  readonly #closed = new AbortController();
-  #isListening = false;
+  readonly #client: ScriptClient;
 
-  constructor(Redis: RedisClient, settings: Settings) {
-    const { clock, callTimeoutMs, prefix } = settings;
-    this.#clock = clock;
-    this.#keys = KEYS.map((key) => prefix + key);
-    this.#calls = new EngineCalls({ engine: this.name, clock, timeoutMs: callTimeoutMs });
-    this.#connections = new RedisConnections(Redis, {
-      ...settings,
-      lua: SCRIPT,
-      keys: this.#keys,
-      letsProcessEnd: true,
-      hint: (message) => this.#watchers.forEach((watcher) => watcher.message === message && watcher.wake()),
-      onGap: () => this.#watchers.forEach(({ wake }) => wake()),
-    });
+  constructor(Redis: RedisClient, settings: ScriptSettings) {
+    this.#keys = KEYS.map((key) => settings.prefix + key);
+    this.#client = new ScriptClient(Redis, settings, SCRIPT, this.#keys);
   }
 
   /** Makes the first request, and says by which of its settings the server may lose jobs. */
   async risks(): Promise<readonly string[]> {
     await this.states('', []);
-    return this.#calls.run(undefined, async (signal) => {
-      const policy = await this.#connections.evictionPolicy(signal);
-      const hasNoLog = /^aof_enabled:0/m.test(await this.#connections.info('persistence', signal));
-      return [
-        policy &&
-          `Redis has maxmemory-policy ${policy}, so it may throw away all jobs when it is full; set it to noeviction`,
-        hasNoLog &&
-          'Redis has appendonly no, so a restart loses all jobs since its last snapshot, if any; set it to yes',
-      ].filter((risk) => typeof risk === 'string');
-    });
+    return this.#client.risks('jobs');
   }
 
   add(jobs: readonly Seam.NewJob[], options?: CallOptions): Promise<readonly boolean[]> {
@@ -169,38 +131,21 @@ export class RedisJobEngine implements Seam.JobEngine {
   }
 
   watch(queue: string, topic: 'ready' | 'finished', wake: () => void): Cancel {
-    const watcher = { message: `${topic} ${queue}`, wake };
-    this.#watchers.add(watcher);
-    queueMicrotask(() => this.#watchers.has(watcher) && wake());
-    if (!this.#isListening) void this.#listen();
-    return () => void this.#watchers.delete(watcher);
+    const awaited = `${topic} ${queue}`;
+    return this.#client.listen((message) => void ((message === null || message === awaited) && wake()));
   }
 
   async close(): Promise<void> {
-    this.#closed.abort();
-    this.#watchers.clear();
-    this.#calls.close();
-    this.#connections.close();
+    this.#client.close();
   }
 
-  async #listen(): Promise<void> {
-    const { signal } = this.#closed;
-    this.#isListening = true;
-    while (this.#watchers.size > 0 && !signal.aborted) {
-      this.#connections.listen();
-      await pauseInBackground(this.#clock, LISTEN_MS, signal);
-    }
-    this.#isListening = false;
-  }
-
-  async #flags(options: CallOptions | undefined, args: readonly Argument[]): Promise<readonly boolean[]> {
+  async #flags(options: CallOptions | undefined, args: readonly ScriptArgument[]): Promise<readonly boolean[]> {
     return (await this.#run<Flag[]>(options, args)).map((flag) => flag === 1);
   }
 
-  async #run<Reply>(options: CallOptions | undefined, args: readonly Argument[]): Promise<Reply> {
-    const sent = args.map((arg) => arg ?? NONE);
+  async #run<Reply>(options: CallOptions | undefined, args: readonly ScriptArgument[]): Promise<Reply> {
     try {
-      return (await this.#calls.run(options?.signal, (until) => this.#connections.run(sent, 'text', until))) as Reply;
+      return (await this.#client.run(args, options?.signal)) as Reply;
     } catch (error) {
       throw refusalOf(wordsOf(error), this.#keys) ?? error;
     }
@@ -211,9 +156,6 @@ export class RedisJobEngine implements Seam.JobEngine {
 function refusalOf(words: string, keys: readonly string[]): QuorateError | undefined {
   const [, maxJobs, queue] = /^QUEUEFULL (\d+) (\S+)/.exec(words) ?? [];
   if (queue !== undefined) return queueFull(queue, Number(maxJobs));
-  const [, right] = /^NORIGHT (.*?);/.exec(words) ?? [];
-  if (right !== undefined)
-    return new QuorateError('unauthorized', `Redis: the user may not run ${right}; give the user this right`);
   if (words.startsWith('OOM '))
     return new QuorateError(
       'queue-full',
@@ -230,7 +172,7 @@ function refusalOf(words: string, keys: readonly string[]): QuorateError | undef
   );
 }
 
-function argumentsOfJob(job: Seam.NewJob): Argument[] {
+function argumentsOfJob(job: Seam.NewJob): ScriptArgument[] {
   const { queue, id, key, priority, input, meta, delayMs, runAt, maxJobs, children } = job;
   const own = [
     queue,
@@ -248,7 +190,7 @@ function argumentsOfJob(job: Seam.NewJob): Argument[] {
   return children === null ? own : own.concat(children.jobs.flatMap(argumentsOfJob));
 }
 
-function argumentsOfSettlement(settlement: Seam.Settlement): Argument[] {
+function argumentsOfSettlement(settlement: Seam.Settlement): ScriptArgument[] {
   const { id, claim, type, isUncounted = false, progress, checkpoint, outcome } = settlement;
   const ms = type === 'renew' ? settlement.ttlMs : type === 'retry' ? settlement.delayMs : 0;
   return [id, claim, type, ms, Number(isUncounted), progress, checkpoint, outcome];

@@ -2,9 +2,6 @@ import { BUFFER } from './buffer.js';
 import { FLOW } from './flow.js';
 import { LAYOUT } from './layout.js';
 
-/** Stands for `null` among the arguments. No text has a NUL. */
-export const NONE = '\0';
-
 /** Lua: the calls of `JobEngine`. Each takes its arguments in the order in which `RedisJobEngine` sends them. */
 const OPERATIONS = String.raw`
 local taken = 1

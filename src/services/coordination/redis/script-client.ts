@@ -1,0 +1,116 @@
+import type { Cancel, Clock } from '../../../base/core/clock.js';
+import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
+import { pickOptions } from '../../../base/core/options.js';
+import { pauseInBackground } from '../../../base/waiting/index.js';
+import { EngineCalls } from '../engine-calls.js';
+import { checkServerOptions, type ServerSettings, type ServerStoreOptions } from '../server.js';
+import { ACCESS_KEYS, readAddress, withHashTag, type RedisAccess, type RedisAddress } from './address.js';
+import type { RedisClient } from './connection.js';
+import { RedisConnections } from './connections.js';
+import { wordsOf } from './errors.js';
+
+/** Where the data of a {@link ScriptClient} is. */
+export interface ScriptSettings extends ServerSettings {
+  readonly address: RedisAddress;
+  /** In a cluster it has a hash tag. */
+  readonly prefix: string;
+}
+
+/** The options that say where Redis is. */
+export const SCRIPT_KEYS = `${ACCESS_KEYS} prefix tls`;
+
+/** @throws InvalidOptionError */
+export function checkScriptOptions(
+  options: RedisAccess & Omit<ServerStoreOptions, 'callTimeoutMs'> & { readonly prefix?: string },
+): ScriptSettings {
+  const { url, prefix = 'quorate:' } = options;
+  const settings = checkServerOptions(pickOptions(options, 'tls clock random onError log'));
+  if (typeof prefix !== 'string') throw new InvalidOptionError('prefix', prefix, 'a text');
+  const address = readAddress(url, options);
+  return { ...settings, address, prefix: address.kind === 'cluster' ? withHashTag(prefix, 'prefix') : prefix };
+}
+
+/** What a script gets for an argument without a value. No text has this sign. */
+const NONE = '\0';
+
+export type ScriptArgument = string | number | null | undefined;
+
+/** The pause between two looks whether the subscription is still there, in milliseconds. */
+const LISTEN_MS = 250;
+
+/** Runs the script of jobs or of streams, and listens to what it publishes. Only a call keeps the process alive. */
+export class ScriptClient {
+  readonly #clock: Clock;
+  readonly #connections: RedisConnections;
+  readonly #calls: EngineCalls;
+  readonly #listeners = new Set<(message: string | null) => void>();
+  readonly #closed = new AbortController();
+  #isListening = false;
+
+  /** @param keys - those that each call has. The first is also the name of the channel. */
+  constructor(Redis: RedisClient, settings: ScriptSettings, lua: string, keys: readonly string[]) {
+    const { clock, callTimeoutMs } = settings;
+    const tell = (message: string | null): void => this.#listeners.forEach((listener) => listener(message));
+    this.#clock = clock;
+    this.#calls = new EngineCalls({ engine: 'Redis', clock, timeoutMs: callTimeoutMs });
+    this.#connections = new RedisConnections(Redis, {
+      ...settings,
+      lua,
+      keys,
+      letsProcessEnd: true,
+      hint: tell,
+      onGap: () => tell(null),
+    });
+  }
+
+  /** @throws QuorateError as of `CoordinationStore`; with code `unauthorized` also if the script answers `NORIGHT what;` */
+  async run(args: readonly ScriptArgument[], signal?: AbortSignal, moreKeys?: readonly string[]): Promise<unknown> {
+    const sent = args.map((arg) => arg ?? NONE);
+    try {
+      return await this.#calls.run(signal, (until) => this.#connections.run(sent, 'text', until, moreKeys));
+    } catch (error) {
+      const [, right] = /^NORIGHT (.*?);/.exec(wordsOf(error)) ?? [];
+      if (right === undefined) throw error;
+      throw new QuorateError('unauthorized', `Redis: the user may not run ${right}; give the user this right`);
+    }
+  }
+
+  /** By which of its settings the server may lose data. @param what - such as `jobs` */
+  risks(what: string): Promise<readonly string[]> {
+    return this.#calls.run(undefined, async (signal) => {
+      const policy = await this.#connections.evictionPolicy(signal);
+      const hasNoLog = /^aof_enabled:0/m.test(await this.#connections.info('persistence', signal));
+      return [
+        policy &&
+          `Redis has maxmemory-policy ${policy}, so it may throw away all ${what} when it is full; set it to noeviction`,
+        hasNoLog &&
+          `Redis has appendonly no, so a restart loses all ${what} since its last snapshot, if any; set it to yes`,
+      ].filter((risk) => typeof risk === 'string');
+    });
+  }
+
+  /** @param listener - gets each message, and `null` whenever it may have missed one, as when it begins */
+  listen(listener: (message: string | null) => void): Cancel {
+    this.#listeners.add(listener);
+    queueMicrotask(() => this.#listeners.has(listener) && listener(null));
+    if (!this.#isListening) void this.#keepListening();
+    return () => void this.#listeners.delete(listener);
+  }
+
+  close(): void {
+    this.#closed.abort();
+    this.#listeners.clear();
+    this.#calls.close();
+    this.#connections.close();
+  }
+
+  async #keepListening(): Promise<void> {
+    const { signal } = this.#closed;
+    this.#isListening = true;
+    while (this.#listeners.size > 0 && !signal.aborted) {
+      this.#connections.listen();
+      await pauseInBackground(this.#clock, LISTEN_MS, signal);
+    }
+    this.#isListening = false;
+  }
+}
