@@ -1,0 +1,53 @@
+import { checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
+import { warn } from '../../../base/core/report.js';
+import { createStore, STORE_KEYS } from '../../coordination/create-store.js';
+import type { RedisAccess } from '../../coordination/redis/address.js';
+import { loadRedis } from '../../coordination/redis/connection.js';
+import { RedisEngine } from '../../coordination/redis/engine.js';
+import { checkScriptOptions, SCRIPT_KEYS } from '../../coordination/redis/script-client.js';
+import type { EngineTlsOptions } from '../../coordination/tls.js';
+import { LINK_KEYS } from '../../link/link.js';
+import { Streams, type StreamsOptions } from '../streams.js';
+import { RedisStreamEngine } from './engine.js';
+
+/** Options of {@link connectRedisStreams}. */
+export interface RedisStreamsOptions extends RedisAccess, StreamsOptions {
+  /**
+   * What the names of the keys in Redis begin with. Streams with different ones have nothing in common. In a cluster a hash tag is appended,
+   * unless it has one.
+   *
+   * @defaultValue `'quorate:'`
+   */
+  readonly prefix?: string;
+  /** Encrypts the connections: `true` trusts the authorities of the platform. @defaultValue as the url says */
+  readonly tls?: boolean | EngineTlsOptions;
+}
+
+/** How often members of groups look for changes that they were not told of, such as an ended lease, in milliseconds. */
+const GROUPS_POLL_MS = 1000;
+
+/**
+ * Opens the streams in Redis 7.0 or newer: one server, Sentinel or Cluster.
+ *
+ * A failover loses what the replica did not have yet, so appended records can vanish and others get their offsets. Set `appendonly yes`,
+ * `appendfsync always` and `maxmemory-policy noeviction`. It warns of a server that keeps no log or evicts keys.
+ *
+ * @throws InvalidOptionError
+ * @throws QuorateError with code `unavailable`, `timeout`, `unauthorized`, `wrong-server` or `missing-package`
+ */
+export async function connectRedisStreams(options: RedisStreamsOptions): Promise<Streams> {
+  checkOptionKeys('connectRedisStreams', checkOptions('options', options), `${SCRIPT_KEYS} ${LINK_KEYS}`);
+  const settings = checkScriptOptions(options);
+  const Redis = await loadRedis('streams on Redis');
+  const ofGroups = { ...settings, keyPrefix: settings.prefix, pollMs: GROUPS_POLL_MS, letsProcessEnd: true };
+  const store = createStore(new RedisEngine(Redis, ofGroups), pickOptions(options, STORE_KEYS));
+  const engine = new RedisStreamEngine(Redis, settings, store);
+  try {
+    const streams = new Streams(engine, pickOptions(options, LINK_KEYS));
+    for (const risk of await engine.risks()) warn(options, 'unsafe-setting', risk);
+    return streams;
+  } catch (error) {
+    await engine.close();
+    throw error;
+  }
+}

@@ -1,0 +1,259 @@
+import type { Cancel } from '../../../base/core/clock.js';
+import { QuorateError } from '../../../base/core/errors.js';
+import type { CallOptions } from '../../../io/requests/call-options.js';
+import type { RedisClient } from '../../coordination/redis/connection.js';
+import { wordsOf } from '../../coordination/redis/errors.js';
+import { ScriptClient, type ScriptArgument, type ScriptSettings } from '../../coordination/redis/script-client.js';
+import type { CoordinationStore } from '../../coordination/store.js';
+import * as Seam from '../engine.js';
+import { storeGroups } from '../groups/store-groups.js';
+import { keysOf, NAMES, partitionKey } from './layout.js';
+import { SCRIPT } from './script.js';
+
+type InfoRow = readonly [
+  id: string,
+  partitions: string,
+  hash: string,
+  versioned: string,
+  maxBytes: string,
+  maxAgeMs: string,
+];
+
+/** What `decide` of the script gives. */
+type Decision =
+  | readonly [added: number, next: number, version?: number]
+  | readonly ['erased', key: string]
+  | readonly ['conflict', key: string, version: number]
+  | readonly ['maxBytes', limit: string]
+  | readonly ['maxmemory'];
+
+type Answer<Name extends 'list' | 'append' | 'bounds' | 'readKey'> = ReturnType<Seam.StreamEngine[Name]>;
+
+/** How many partitions one script looks into. It fetches some records of each, and those may be large. */
+const [BOUNDS_AT_ONCE, SWEPT_AT_ONCE] = [32, 8];
+
+const MAXMEMORY = 'Redis has reached maxmemory; lower maxBytes or maxAgeMs, trim streams, or raise maxmemory';
+
+/** Streams in Redis: see `layout.ts`. */
+export class RedisStreamEngine implements Seam.StreamEngine {
+  readonly name = 'Redis';
+  readonly caps = { wakes: true, versions: true, transactions: false, deduplicates: true, administers: true };
+  readonly groups: Seam.GroupEngine;
+  readonly #prefix: string;
+  readonly #client: ScriptClient;
+  readonly #store: CoordinationStore;
+
+  /** @param store - keeps the groups, and is closed with the engine */
+  constructor(Redis: RedisClient, settings: ScriptSettings, store: CoordinationStore) {
+    this.#prefix = settings.prefix;
+    this.#client = new ScriptClient(Redis, settings, SCRIPT, [settings.prefix + NAMES]);
+    this.#store = store;
+    this.groups = storeGroups(store);
+  }
+
+  /** Makes the first request, and says by which of its settings the server may lose records. */
+  async risks(): Promise<readonly string[]> {
+    await this.#client.run(['names', 0]);
+    return this.#client.risks('records');
+  }
+
+  async open(definition: Seam.StreamDefinition, options?: CallOptions): Promise<Seam.StreamInfo> {
+    const { name, id, partitions, hash, versioned, maxBytes, maxAgeMs } = definition;
+    const limits = [maxBytes, maxAgeMs].map((limit) => (limit === null ? '' : limit));
+    const args = ['open', name, id, partitions, hash, Number(versioned), ...limits];
+    const stream = { maxBytes: null, maxAgeMs: null, ...definition };
+    return infoOf(name, await this.#run<InfoRow>(stream, numbersOf(stream), args, options));
+  }
+
+  async list(options?: CallOptions): Answer<'list'> {
+    const names = (await this.#client.run(['names', Seam.MAX_STREAMS], options?.signal)) as readonly string[];
+    const found = await Promise.all(
+      names.map(async (name) => {
+        const running = this.#client.run(['info'], options?.signal, keysOf(this.#prefix, name));
+        const row = (await running.catch((error: unknown) => {
+          throw layoutErrorOf(error) ?? error;
+        })) as InfoRow | null;
+        return row === null ? [] : [infoOf(name, row)];
+      }),
+    );
+    return found.flat();
+  }
+
+  async append(stream: Seam.StreamInfo, appends: readonly Seam.Append[], options?: CallOptions): Answer<'append'> {
+    const partitions = [...new Set(appends.map(({ partition }) => partition))];
+    const args: ScriptArgument[] = ['append', stream.id];
+    for (const { partition, expected, records } of appends) {
+      args.push(partitions.indexOf(partition) + 1, expected, records.length);
+      for (const record of records) {
+        const headers = JSON.stringify(record.headers);
+        args.push(record.id, record.key, headers === '{}' ? null : headers, record.data, Seam.recordBytes(record));
+      }
+    }
+    const decisions = await this.#run<Decision[]>(stream, partitions, args, options);
+    return decisions.map((decision, at) => appendedOf(stream, appends[at]!, decision));
+  }
+
+  async read(
+    stream: Seam.StreamInfo,
+    partition: number,
+    from: number,
+    options?: CallOptions,
+  ): Promise<Seam.RecordPage> {
+    const args = ['read', stream.id, from];
+    // `next` is a text since it may be `from`, and the client rounds the largest safe integers.
+    const [entries, next, end] = await this.#run<[string[], string, number]>(stream, [partition], args, options);
+    return { records: entries.map(recordOf), next: Number(next), end };
+  }
+
+  async bounds(stream: Seam.StreamInfo, options?: CallOptions): Answer<'bounds'> {
+    const rows: [number, number, number][] = [];
+    for (const partitions of slicesOf(stream, BOUNDS_AT_ONCE))
+      rows.push(...(await this.#run<typeof rows>(stream, partitions, ['bounds', stream.id], options)));
+    return rows.map(([start, end, bytes]) => ({ start, end, bytes }));
+  }
+
+  offsetAt(stream: Seam.StreamInfo, partition: number, time: number, options?: CallOptions): Promise<number> {
+    return this.#run(stream, [partition], ['offset_at', stream.id, time], options);
+  }
+
+  async readKey(
+    stream: Seam.StreamInfo,
+    { partition, key, afterVersion }: Parameters<Seam.StreamEngine['readKey']>[1],
+    options?: CallOptions,
+  ): Answer<'readKey'> {
+    const args = ['read_key', stream.id, key, afterVersion];
+    const [entries, version] = await this.#run<[string[], number]>(stream, [partition], args, options);
+    if (version < 0) throw Seam.keyErased(stream, key);
+    return { records: entries.map(recordOf), version };
+  }
+
+  erase(stream: Seam.StreamInfo, partition: number, key: string, options?: CallOptions): Promise<void> {
+    return this.#inSteps(stream, partition, ['erase', stream.id, key], options);
+  }
+
+  trim(stream: Seam.StreamInfo, partition: number, before: number, options?: CallOptions): Promise<void> {
+    return this.#inSteps(stream, partition, ['trim', stream.id, before], options);
+  }
+
+  async sweep(stream: Seam.StreamInfo, options?: CallOptions): Promise<boolean> {
+    let hasMore = false;
+    for (const partitions of slicesOf(stream, SWEPT_AT_ONCE))
+      if ((await this.#run(stream, partitions, ['sweep', stream.id], options)) === 1) hasMore = true;
+    return hasMore;
+  }
+
+  async delete(stream: Seam.StreamInfo, options?: CallOptions): Promise<void> {
+    await this.#run(stream, numbersOf(stream), ['delete', stream.name, stream.id], options);
+  }
+
+  watch(stream: Seam.StreamInfo, wake: (partition: number | null) => void): Cancel {
+    const head = `${stream.id} `;
+    return this.#client.listen((message) => {
+      if (message === null || message === stream.id) wake(null);
+      else if (message.startsWith(head)) for (const one of message.slice(head.length).split(' ')) wake(Number(one));
+    });
+  }
+
+  close(): Promise<void> {
+    this.#client.close();
+    return this.#store.close();
+  }
+
+  /** Other clients have their turn between the steps. */
+  async #inSteps(
+    stream: Seam.StreamInfo,
+    partition: number,
+    args: readonly ScriptArgument[],
+    options: CallOptions | undefined,
+  ): Promise<void> {
+    for (let hasMore = true; hasMore;) hasMore = (await this.#run(stream, [partition], args, options)) === 1;
+  }
+
+  async #run<Reply>(
+    stream: Seam.StreamInfo,
+    partitions: readonly number[],
+    args: readonly ScriptArgument[],
+    options: CallOptions | undefined,
+  ): Promise<Reply> {
+    const [prefix, { name }] = [this.#prefix, stream];
+    const keys = [...keysOf(prefix, name), ...partitions.map((partition) => partitionKey(prefix, name, partition))];
+    try {
+      return (await this.#client.run(args, options?.signal, keys)) as Reply;
+    } catch (error) {
+      throw refusalOf(stream, error) ?? layoutErrorOf(error) ?? error;
+    }
+  }
+}
+
+function numbersOf({ partitions }: Seam.StreamInfo): number[] {
+  return Array.from({ length: partitions }, (_, partition) => partition);
+}
+
+function slicesOf(stream: Seam.StreamInfo, size: number): number[][] {
+  const all = numbersOf(stream);
+  return Array.from({ length: Math.ceil(all.length / size) }, (_, at) => all.slice(at * size, (at + 1) * size));
+}
+
+/** The error of the seam for a refusal of the script. */
+function refusalOf(stream: Seam.StreamInfo, error: unknown): QuorateError | undefined {
+  const [word, ...rest] = wordsOf(error).split(/[ ;]/);
+  if (word === 'DELETED') return Seam.streamDeleted(stream);
+  if (word === 'TRIMMED') return Seam.trimmed(stream, Number(rest[0]), Number(rest[1]), Number(rest[2]));
+  if (word === 'TOOMANY') return Seam.streamFull(stream, `a prefix may have ${Seam.MAX_STREAMS} streams; delete some`);
+  return word === 'OOM' ? Seam.streamFull(stream, MAXMEMORY) : undefined;
+}
+
+/** The error for keys that are not as the script left them. */
+function layoutErrorOf(error: unknown): QuorateError | undefined {
+  const words = wordsOf(error);
+  const [, word, key] = /^(KEYSLOST|OTHERFORMAT) (.*?);/.exec(words) ?? [];
+  if (word === 'OTHERFORMAT')
+    return new QuorateError('unknown-format', `the key ${key} in Redis has an unknown format; upgrade quorate`);
+  if (word === 'KEYSLOST') {
+    const remedy = 'set maxmemory-policy noeviction, then restore a backup or delete those';
+    return new QuorateError('wrong-server', `Redis has lost the key ${key}, and still has keys ${key}:*; ${remedy}`);
+  }
+  if (!words.includes('ID specified in XADD')) return undefined;
+  const message = 'another program has added an entry to a partition in Redis; stop it, and delete that key';
+  return new QuorateError('wrong-server', message, { cause: error, outcome: 'unknown' });
+}
+
+function infoOf(name: string, [id, partitions, hash, versioned, maxBytes, maxAgeMs]: InfoRow): Seam.StreamInfo {
+  const limitOf = (text: string): number | null => (text === '' ? null : Number(text));
+  const layout = { partitions: Number(partitions), hash, versioned: versioned === '1' };
+  return { name, id, ...layout, maxBytes: limitOf(maxBytes), maxAgeMs: limitOf(maxAgeMs) };
+}
+
+function appendedOf(stream: Seam.StreamInfo, { expected }: Seam.Append, decision: Decision): Seam.Appended {
+  switch (decision[0]) {
+    case 'erased':
+      return { refused: Seam.keyErased(stream, decision[1]) };
+    case 'conflict':
+      return { refused: Seam.versionConflict(stream, decision[1], expected!, decision[2]) };
+    case 'maxBytes':
+      return { refused: Seam.streamFull(stream, `it may have ${decision[1]} bytes; raise maxBytes`) };
+    case 'maxmemory':
+      return { refused: Seam.streamFull(stream, MAXMEMORY) };
+    default:
+      return { added: decision[0], next: decision[1], version: decision[2] ?? null };
+  }
+}
+
+/** @param entry - its id, and the names and values of its fields, parted by NUL */
+function recordOf(entry: string): Seam.StoredRecord {
+  const parts = entry.split('\0');
+  const field = (name: string): string | null => {
+    for (let at = 1; at < parts.length; at += 2) if (parts[at] === name) return parts[at + 1]!;
+    return null;
+  };
+  const [version, headers] = [field('version'), field('headers')];
+  return {
+    id: field('id')!,
+    key: field('key'),
+    data: field('data')!,
+    headers: headers === null ? {} : (JSON.parse(headers) as Record<string, string>),
+    offset: parseInt(parts[0]!, 10),
+    time: Number(field('time')),
+    version: version === null ? null : Number(version),
+  };
+}

@@ -1,0 +1,154 @@
+/** The key with the names of all streams, after a prefix. It is also the channel. */
+export const NAMES = 'streams';
+
+/** The keys that each call about a stream has: its hash, and two for ids. */
+export function keysOf(prefix: string, name: string): readonly [meta: string, ...ids: string[]] {
+  const meta = `${prefix}stream:${name}`;
+  return [meta, `${meta}:ids:0`, `${meta}:ids:1`];
+}
+
+/** The Redis stream with the records of a partition. */
+export function partitionKey(prefix: string, name: string, partition: number): string {
+  return `${prefix}stream:${name}:${partition}`;
+}
+
+/**
+ * Lua: how streams are stored. A call has the key {@link NAMES}, those of {@link keysOf}, and those of the partitions that it concerns.
+ *
+ * An entry has the id `OFFSET-TOTAL`, where `TOTAL` is the bytes of all records of the partition up to it. So retention by bytes is a search.
+ * All else that a stream must not lose is in one hash, which Redis can only evict as a whole:
+ *
+ * | Field                     | Value                                                                      |
+ * | ------------------------- | -------------------------------------------------------------------------- |
+ * | `format`, and each option | as the stream was defined                                                  |
+ * | `PARTITION`               | the numbers of `load`                                                      |
+ * | `PARTITION key KEY`       | the version of the key; once it is erased, -1 less the records that remain |
+ * | `PARTITION VERSION KEY`   | the id of that entry, and its bytes                                        |
+ */
+export const LAYOUT = String.raw`
+local FORMAT = '1'
+local NAMES, META = KEYS[1], KEYS[2]
+local IDS, FIRST_PARTITION = { [0] = KEYS[3], KEYS[4] }, 5
+local call = redis.call
+local clock = call('TIME')
+local now = clock[1] * 1000 + math.floor(clock[2] / 1000)
+
+local function refuse(words) error(redis.error_reply(words .. ';')) end
+
+-- Lua itself would keep only 14 digits.
+local function digits(number) return string.format('%d', number) end
+
+local taken = 0
+
+local function text()
+  taken = taken + 1
+  if ARGV[taken] ~= '\0' then return ARGV[taken] end
+end
+
+local function number() return tonumber((text())) end
+
+-- Redis undoes nothing, so a script must not be stopped after its first write.
+local function require_rights()
+  for _, command in ipairs({
+    { 'HSET', META, '', '' }, { 'HDEL', META, '' }, { 'UNLINK', META }, { 'XADD', META, '*', '', '' }, { 'XDEL', META, '' },
+    { 'XTRIM', META, 'MINID', '' }, { 'XRANGE', META, '-', '+' }, { 'ZADD', NAMES, '0', '' }, { 'ZREM', NAMES, '' },
+    { 'PUBLISH', NAMES, '' },
+  }) do
+    if not redis.acl_check_cmd(unpack(command)) then refuse('NORIGHT ' .. command[1] .. ' on ' .. command[2]) end
+  end
+end
+
+-- A full server refuses only the first write of a script, and never one that deletes. These two come before all other writes.
+local function begin_adding()
+  require_rights()
+  local answer = redis.pcall('HSET', META, 'format', FORMAT)
+  if type(answer) == 'table' and not string.find(answer.err, '^OOM') then error(answer) end
+  return type(answer) ~= 'table'
+end
+
+local function begin_removing()
+  require_rights()
+  call('HDEL', META, '')
+end
+
+-- The values are in the order of the engine's InfoRow, and '' is no limit.
+local function read_info()
+  local row = call('HMGET', META, 'id', 'partitions', 'hash', 'versioned', 'maxBytes', 'maxAgeMs', 'format')
+  if not row[7] then return end
+  if row[7] ~= FORMAT then refuse('OTHERFORMAT ' .. META) end
+  local share = (tonumber(row[5]) or math.huge) / row[2]
+  return { row = row, id = row[1], versioned = row[4] == '1', share = share, max_age = tonumber(row[6]) or math.huge }
+end
+
+local function key_field(partition, key) return partition.name .. ' key ' .. key end
+local function version_field(partition, version, key) return partition.name .. ' ' .. digits(version) .. ' ' .. key end
+
+-- The partition that is this one among those of the call. first is the offset of its oldest entry, next its end, and time that of its newest.
+local function load(at)
+  local key = KEYS[FIRST_PARTITION + at - 1]
+  local name = string.match(key, '%d+$')
+  local values = {}
+  for value in string.gmatch(call('HGET', META, name) or '0 0 0 0 0 0', '%d+') do values[#values + 1] = tonumber(value) end
+  local start, first, next, bytes, total, time = unpack(values)
+  return { key = key, name = name, start = start, first = first, next = next, bytes = bytes, total = total, time = time }
+end
+
+local function save(p)
+  call('HSET', META, p.name, string.format('%d %d %d %d %d %d', p.start, p.first, p.next, p.bytes, p.total, p.time))
+end
+
+local function range(partition, from, count)
+  if from >= partition.next then return {} end
+  return call('XRANGE', partition.key, digits(from), digits(partition.next - 1), 'COUNT', count)
+end
+
+local function offset_of(entry) return tonumber(string.match(entry[1], '^%d+')) end
+local function bytes_of(entry) return tonumber(entry[2][4]) end
+
+-- The first record from an offset on, with the bytes of the partition before and after it; or the end of the partition.
+local function place_at(partition, from)
+  local entry = range(partition, from, 1)[1]
+  if not entry then return { offset = partition.next, time = math.huge, before = partition.total, after = partition.total } end
+  local after = tonumber(string.match(entry[1], '%d+$'))
+  return { offset = offset_of(entry), time = tonumber(entry[2][2]), before = after - bytes_of(entry), after = after }
+end
+
+local function start_at(partition, place)
+  partition.start, partition.first = place.offset, place.offset
+  partition.bytes = math.min(partition.bytes, partition.total - place.before)
+end
+
+-- Notices what XTRIM, DEL or eviction took. Appends need not: they leave the trace of that as it is.
+local function load_checked(at)
+  local partition = load(at)
+  partition.head = place_at(partition, partition.first)
+  if partition.head.offset > partition.first then start_at(partition, partition.head) end
+  return partition
+end
+
+-- The first place that passes, or the one at the offset high. After one that passes, all do.
+local function search(partition, high, passes)
+  if passes(partition.head) then return partition.head end
+  local low = partition.first
+  while low < high do
+    local middle = math.floor((low + high) / 2)
+    local place = place_at(partition, middle)
+    if place.offset >= high or passes(place) then high = middle else low = place.offset + 1 end
+  end
+  return place_at(partition, low)
+end
+
+-- Ids are in one hash for the current period and one for the last. The empty field of each says its period.
+local period = math.floor(now / KNOWN_MS)
+
+local function is_stale(ids) return math.abs((call('HGET', ids, '') or period) - period) > 1 end
+
+local function forget_old_ids()
+  for at = 0, 1 do
+    if is_stale(IDS[at]) then
+      call('UNLINK', IDS[at])
+      call('EXISTS', IDS[at]) -- while the slot moves this fails, as each later use would: better now than between two writes
+    end
+  end
+end
+`;

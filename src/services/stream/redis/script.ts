@@ -1,0 +1,286 @@
+import { KNOWN_MS, MAX_PAGE_BYTES, MAX_RECORDS, MAX_STREAMS } from '../engine.js';
+import { LAYOUT } from './layout.js';
+
+/** Lua: the limits of one call. */
+const LIMITS = `
+local KNOWN_MS, MAX_PAGE_BYTES, MAX_RECORDS, MAX_STREAMS = ${KNOWN_MS}, ${MAX_PAGE_BYTES}, ${MAX_RECORDS}, ${MAX_STREAMS}
+-- What one step removes from a partition.
+local STEP_RECORDS, STEP_BYTES = 10000, 16 * 2 ^ 20
+-- How many entries are fetched at once, when it is not known how large they are.
+local CHUNK = 25
+local operations = {}
+`;
+
+/** Lua: streams as a whole. */
+const STREAMS = String.raw`
+function operations.names()
+  return call('ZRANGEBYLEX', NAMES, '-', '+', 'LIMIT', 0, number())
+end
+
+function operations.info()
+  local stream = read_info()
+  return stream and stream.row or false
+end
+
+local function create(id, partitions, hash, versioned)
+  for at = FIRST_PARTITION, #KEYS do
+    if call('EXISTS', KEYS[at]) == 1 then refuse('KEYSLOST ' .. META) end
+  end
+  if not begin_adding() then refuse('OOM of streams') end
+  call('HSET', META, 'id', id, 'partitions', partitions, 'hash', hash, 'versioned', versioned, 'maxBytes', '', 'maxAgeMs', '')
+  call('UNLINK', IDS[0], IDS[1])
+  return read_info()
+end
+
+function operations.open()
+  local name, stream = text(), read_info()
+  local id, partitions, hash, versioned, max_bytes, max_age = text(), text(), text(), text(), text(), text()
+  local is_listed = call('ZSCORE', NAMES, name)
+  if not stream and not is_listed and call('ZLEXCOUNT', NAMES, '-', '+') >= MAX_STREAMS then refuse('TOOMANY streams') end
+  stream = stream or create(id, partitions, hash, versioned)
+  local row = stream.row
+  max_bytes, max_age = max_bytes or row[5], not stream.versioned and max_age or row[6]
+  if is_listed and max_bytes == row[5] and max_age == row[6] then return row end
+  begin_removing() -- a lower limit is a way out for a full server
+  call('HSET', META, 'maxBytes', max_bytes, 'maxAgeMs', max_age)
+  call('ZADD', NAMES, 0, name)
+  return operations.info()
+end
+
+function operations.delete()
+  local name, id, stream = text(), text(), read_info()
+  if stream and stream.id ~= id then return end
+  require_rights()
+  call('ZREM', NAMES, name)
+  call('UNLINK', unpack(KEYS, 2)) -- another thread frees the memory
+  call('PUBLISH', NAMES, id)
+end
+
+-- The stream that the next argument names.
+local function require_stream()
+  local id, stream = text(), read_info()
+  if not stream or stream.id ~= id then refuse('DELETED stream') end
+  return stream
+end
+`;
+
+/** Lua: appends. All of a call are decided first, and then each partition is written. */
+const APPEND = String.raw`
+local function set_all(hash, pairs_of_fields)
+  if #pairs_of_fields > 0 then call('HSET', hash, unpack(pairs_of_fields)) end
+end
+
+local function push(list, name, value)
+  local size = #list
+  list[size + 1], list[size + 2] = name, value
+end
+
+-- The appends of the call, and by partition and id the version of each of their records that is known.
+local function take_appends(partitions)
+  local appends, fields, known = {}, {}, {}
+  while taken < #ARGV do
+    local append = { partition = partitions[number()], expected = number(), records = {} }
+    for at = 1, number() do
+      local record = { id = text(), key = text(), headers = text(), data = text(), bytes = text() }
+      record.field = append.partition.name .. ' ' .. record.id
+      append.records[at], fields[#fields + 1] = record, record.field
+    end
+    appends[#appends + 1] = append
+  end
+  for at = 0, #fields > 0 and 1 or -1 do
+    for place, version in ipairs(call('HMGET', IDS[at], unpack(fields))) do
+      if version then known[fields[place]] = version end
+    end
+  end
+  return appends, known
+end
+
+local function version_of(partition, key)
+  local versions = partition.versions
+  versions[key] = versions[key] or tonumber(call('HGET', META, key_field(partition, key)) or 0)
+  return versions[key]
+end
+
+local function refusal_of(stream, append, fresh)
+  local partition, bytes = append.partition, 0
+  for _, record in ipairs(fresh) do
+    if version_of(partition, record.key) < 0 then return { 'erased', record.key } end
+    bytes = bytes + record.bytes
+  end
+  local version = version_of(partition, fresh[1].key)
+  if append.expected and append.expected ~= version then return { 'conflict', fresh[1].key, version } end
+  if partition.bytes + bytes > stream.share then return { 'maxBytes', stream.row[5] } end
+end
+
+local function add(stream, partition, record)
+  partition.bytes, partition.total = partition.bytes + record.bytes, partition.total + record.bytes
+  local id, version = string.format('%d-%d', partition.next, partition.total), ''
+  local entry = { id, 'time', partition.stamp, 'bytes', record.bytes, 'id', record.id }
+  if record.key then push(entry, 'key', record.key) end
+  if stream.versioned then
+    partition.versions[record.key] = partition.versions[record.key] + 1
+    version = digits(partition.versions[record.key])
+    push(entry, 'version', version)
+    push(partition.index, key_field(partition, record.key), version)
+    push(partition.index, version_field(partition, version, record.key), id .. ' ' .. record.bytes)
+  end
+  if record.headers then push(entry, 'headers', record.headers) end
+  push(entry, 'data', record.data)
+  push(partition.ids, record.field, version)
+  partition.entries[#partition.entries + 1], partition.next = entry, partition.next + 1
+  return version
+end
+
+local function decide(stream, append, known, has_room)
+  local fresh, is_seen = {}, {}
+  for _, record in ipairs(append.records) do
+    if not known[record.field] and not is_seen[record.id] then fresh[#fresh + 1], is_seen[record.id] = record, true end
+  end
+  local refusal = #fresh > 0 and (stream.versioned and refusal_of(stream, append, fresh) or not has_room and { 'maxmemory' })
+  if refusal then return refusal end
+  for _, record in ipairs(fresh) do known[record.field] = add(stream, append.partition, record) end
+  return { #fresh, append.partition.next, tonumber(known[append.records[#append.records].field]) }
+end
+
+function operations.append()
+  local stream, partitions, answers, news = require_stream(), {}, {}, {}
+  for at = 1, #KEYS - FIRST_PARTITION + 1 do
+    local partition = load(at)
+    partition.time = math.max(partition.time, now) -- so that a time can be searched for, also after the clock was set back
+    partition.stamp, partition.entries, partition.versions, partition.index = digits(partition.time), {}, {}, {}
+    partition.ids, partitions[at] = { '', period }, partition
+  end
+  local has_room = begin_adding()
+  forget_old_ids()
+  local appends, known = take_appends(partitions)
+  for at, append in ipairs(appends) do answers[at] = decide(stream, append, known, has_room) end
+  for _, partition in ipairs(partitions) do
+    if #partition.entries > 0 then
+      -- If another program has written to the key, the first XADD fails. The partitions before it are complete then.
+      for _, entry in ipairs(partition.entries) do call('XADD', partition.key, unpack(entry)) end
+      save(partition)
+      set_all(META, partition.index)
+      set_all(IDS[period % 2], partition.ids)
+      news[#news + 1] = partition.name
+    end
+  end
+  if #news > 0 then call('PUBLISH', NAMES, stream.id .. ' ' .. table.concat(news, ' ')) end
+  return answers
+end
+`;
+
+/** Lua: reads, which write nothing. */
+const READ = String.raw`
+local page, page_bytes = {}, 0
+
+local function is_page_full() return #page >= MAX_RECORDS or page_bytes > MAX_PAGE_BYTES end
+
+-- One text costs both sides less than its parts.
+local function show(entry)
+  page[#page + 1], page_bytes = entry[1] .. '\0' .. table.concat(entry[2], '\0'), page_bytes + bytes_of(entry)
+end
+
+local function refuse_trimmed(partition, from)
+  refuse(string.format('TRIMMED %s %d %d', partition.name, from, partition.start))
+end
+
+function operations.read()
+  require_stream()
+  local partition, from = load_checked(1), number()
+  if from < partition.start then refuse_trimmed(partition, from) end
+  repeat
+    local entries = range(partition, from, CHUNK)
+    for _, entry in ipairs(entries) do
+      show(entry)
+      if is_page_full() then return { page, digits(offset_of(entry) + 1), partition.next } end
+    end
+    from = #entries == CHUNK and offset_of(entries[CHUNK]) + 1 or math.max(from, partition.next)
+  until from >= partition.next
+  return { page, digits(from), partition.next }
+end
+
+function operations.read_key()
+  require_stream()
+  local partition, key, after = load(1), text(), number()
+  local last = tonumber(call('HGET', META, key_field(partition, key)) or 0)
+  for version = after + 1, last do
+    if is_page_full() then break end
+    local offset, total = string.match(call('HGET', META, version_field(partition, version, key)), '^(%d+)(%S+)')
+    local entry = call('XRANGE', partition.key, offset .. total, offset .. total)[1]
+    if not entry then refuse_trimmed(load_checked(1), offset) end
+    show(entry)
+  end
+  return { page, last }
+end
+
+function operations.bounds()
+  require_stream()
+  local all = {}
+  for at = 1, #KEYS - FIRST_PARTITION + 1 do
+    local partition = load_checked(at)
+    all[at] = { partition.start, partition.next, partition.bytes }
+  end
+  return all
+end
+
+function operations.offset_at()
+  require_stream()
+  local partition, time = load_checked(1), number()
+  return search(partition, partition.next, function(place) return place.time >= time end).offset
+end
+`;
+
+/** Lua: removals. Each does one step, and answers 1 if there is more. */
+const REMOVE = String.raw`
+local function trim(partition, before, is_kept)
+  local head = partition.head
+  if head.offset >= before or is_kept(head) then return 0 end
+  local high = math.min(before, head.offset + STEP_RECORDS)
+  local place = search(partition, high, function(place) return place.before - head.before >= STEP_BYTES or is_kept(place) end)
+  begin_removing()
+  start_at(partition, place)
+  save(partition)
+  call('XTRIM', partition.key, 'MINID', digits(place.offset))
+  return place.offset < before and not is_kept(place) and 1 or 0
+end
+
+function operations.trim()
+  if require_stream().versioned then return 0 end
+  local partition = load_checked(1)
+  return trim(partition, math.min(number(), partition.next), function() return false end)
+end
+
+function operations.sweep()
+  local stream, more = require_stream(), 0
+  forget_old_ids()
+  for at = 1, stream.versioned and 0 or #KEYS - FIRST_PARTITION + 1 do
+    local partition = load_checked(at)
+    local function is_kept(place) return partition.total - place.after < stream.share and place.time >= now - stream.max_age end
+    more = trim(partition, partition.next, is_kept)
+    if more == 1 then break end
+  end
+  return more
+end
+
+function operations.erase()
+  require_stream()
+  local partition, key = load_checked(1), text()
+  local left = tonumber(call('HGET', META, key_field(partition, key)) or 0)
+  if left < 0 then left = -1 - left end
+  begin_removing()
+  local last, freed = math.max(0, left - MAX_RECORDS), 0
+  while left > last and freed < STEP_BYTES do
+    local field = version_field(partition, left, key)
+    local id, bytes = string.match(call('HGET', META, field), '(%S+) (%d+)')
+    freed, left = freed + bytes * call('XDEL', partition.key, id), left - 1
+    call('HDEL', META, field)
+  end
+  partition.first, partition.bytes = place_at(partition, partition.first).offset, math.max(0, partition.bytes - freed)
+  save(partition)
+  call('HSET', META, key_field(partition, key), digits(-1 - left))
+  return math.min(left, 1)
+end
+`;
+
+/** All that streams do in Redis: one operation for each call, as an atomic step by the clock of the server. */
+export const SCRIPT = `${LIMITS}${LAYOUT}${STREAMS}${APPEND}${READ}${REMOVE}return operations[text()]()`;

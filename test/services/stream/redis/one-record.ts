@@ -1,0 +1,10 @@
+// Appends a record, waits until a group has handled it, and ends without closing the connections.
+import { deferred } from '../../../../src/base/waiting/index.js';
+import { connectRedisStreams } from '../../../../src/entries/stream/redis.js';
+
+const stream = (await connectRedisStreams({ url: process.argv[2]! })).stream<number>('s');
+const handled = deferred<number>();
+await stream.append({ data: 1 });
+const consumer = stream.consume('g', ({ data }) => handled.resolve(data + 1));
+process.stdout.write(`${await handled.promise}\n`);
+await consumer.close();

@@ -1,0 +1,315 @@
+import { spawnSync } from 'node:child_process';
+import { Redis } from 'ioredis';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import type { Stream, StreamOptions, Streams } from '../../../../src/entries/stream.js';
+import { connectRedisStreams, type RedisStreamsOptions } from '../../../../src/entries/stream/redis.js';
+import { isInstalled } from '../../../engines/installed.js';
+import { startRedis, startRedisCluster, startSentinels, untilCopied } from '../../../engines/redis.js';
+import { writeTlsFiles } from '../../../engines/tls-files.js';
+import { until } from '../../../engines/until.js';
+import { bundledForTests } from '../../../process/bundle.js';
+import { freePorts } from '../../../process/free-ports.js';
+
+const [META, RECORDS] = ['quorate:stream:s', 'quorate:stream:s:0'];
+const program = bundledForTests(['test/services/stream/redis/one-record.ts']);
+
+/** Its readers do not poll. */
+async function open(url: string, more: Partial<RedisStreamsOptions> = {}): Promise<Streams> {
+  const streams = await connectRedisStreams({ url, pollMs: 3_600_000, log: () => {}, ...more });
+  onTestFinished(() => streams.close());
+  return streams;
+}
+
+async function start(options: StreamOptions = {}, ...config: readonly string[]) {
+  const server = await startRedis(...config);
+  onTestFinished(() => server.stop());
+  const url = `redis://127.0.0.1:${server.port}`;
+  const streams = await open(url);
+  const stream = streams.stream('s', options);
+  /** How often an action makes the server run a command. */
+  const count = async (command: string, action: () => Promise<unknown>): Promise<number> => {
+    await server.call('CONFIG', 'RESETSTAT');
+    await action();
+    const stats = String(await server.call('INFO', 'commandstats'));
+    return Number(new RegExp(`cmdstat_${command}:calls=(\\d+)`).exec(stats)?.[1] ?? 0);
+  };
+  return { server, url, streams, engine: streams.engine, stream, count };
+}
+
+async function dataOf(records: AsyncIterable<{ readonly data: unknown }>): Promise<unknown[]> {
+  const all = [];
+  for await (const { data } of records) all.push(data);
+  return all;
+}
+
+/** Records of one key, whose data counts from 0. */
+const drafts = (length: number, key = 'k') => Array.from({ length }, (_, data) => ({ key, data }));
+
+async function fill(stream: Stream, thousands: number, key = 'k'): Promise<void> {
+  await Promise.all(Array.from({ length: thousands }, () => stream.append(drafts(1000, key))));
+}
+
+/** Starts a group in a client of its own. The result appends a record, and waits until the group has stored a position after it. */
+async function consuming(url: string): Promise<() => Promise<void>> {
+  (await open(url)).stream('s').consume('g', () => {});
+  const streams = await open(url);
+  const stream = streams.stream('s');
+  return async () => {
+    await stream.append({ data: 1 });
+    const info = await stream.status();
+    await until(async () => (await streams.engine.groups.get(info, 'g')).partitions[0]!.offset === info.bounds[0]!.end);
+  };
+}
+
+describe.runIf(isInstalled('redis'))('streams on Redis', () => {
+  it.each([
+    [['appendonly yes', 'maxmemory 100mb', 'maxmemory-policy allkeys-lru'], [/allkeys-lru/]],
+    [['appendonly yes', 'maxmemory 100mb', 'maxmemory-policy volatile-lru'], []],
+    [['rename-command CONFIG ""'], [/appendonly no/]],
+  ])('with %j warn of %s', async (config, patterns) => {
+    const { url } = await start({}, ...config);
+    const warnings: string[] = [];
+    await open(url, { log: (_level, message) => void warnings.push(message) });
+    expect(warnings).toEqual(patterns.map((pattern): unknown => expect.stringMatching(pattern)));
+  });
+
+  it('are stored as the guide says', async () => {
+    const { server, stream } = await start({ versioned: true });
+    await stream.append({ id: 'a', key: 'ada', data: { total: 12 }, headers: { by: 'web' } });
+    const time: unknown = expect.stringMatching(/^\d{13}$/);
+    const fields = { time, bytes: '61', id: 'a', key: 'ada', version: '1', headers: '{"by":"web"}' };
+    expect(await server.call('XRANGE', RECORDS, '-', '+')).toEqual([
+      ['0-61', [...Object.entries(fields).flat(), 'data', '{"total":12}']],
+    ]);
+    expect(await server.call('HMGET', META, 'format', '0 key ada', '0 1 ada')).toEqual(['1', '1', '0-61 61']);
+    await server.call('HSET', META, 'format', '2');
+    await expect(stream.status()).rejects.toMatchObject({ code: 'unknown-format' });
+  });
+
+  it('take the appends of one turn in one script', async () => {
+    const { stream, count } = await start({ partitions: 8 });
+    await stream.status();
+    expect(await count('evalsha', () => Promise.all(drafts(64).map(({ data }) => stream.append({ data }))))).toBe(1);
+  });
+
+  it.each([
+    [['XTRIM', RECORDS, 'MAXLEN', 2], [3, 4], false],
+    [['XTRIM', RECORDS, 'MAXLEN', 2], [3, 4], true],
+    [['XTRIM', RECORDS, 'MAXLEN', 0], [], false],
+    [['DEL', RECORDS], [], false],
+    [['DEL', RECORDS], [], true],
+  ] as const)('tell a reader of %j', async ([command, ...args], left, versioned) => {
+    const { server, engine, stream } = await start({ versioned });
+    const { position } = await stream.append(drafts(1));
+    await stream.append(drafts(5).slice(1));
+    const info = await stream.status();
+    const bytes = (info.bounds[0]!.bytes! / 5) * left.length;
+    await server.call(command, ...args);
+    expect(await engine.bounds(info)).toEqual([{ start: 5 - left.length, end: 5, bytes }]);
+    await expect(dataOf(stream.read({ from: position }))).rejects.toMatchObject({ code: 'trimmed' });
+    await stream.append({ key: 'k', data: 5 });
+    if (versioned) await stream.erase('other');
+    await expect(dataOf(stream.read({ from: position }))).rejects.toMatchObject({ code: 'trimmed' });
+    expect(await dataOf(stream.read())).toEqual([...left, 5]);
+    if (versioned) await expect(dataOf(stream.readKey('k'))).rejects.toMatchObject({ code: 'trimmed' });
+  });
+
+  it('keep the records of a stream whose hash is lost, and outlive the loss of the names', async () => {
+    const { server, url, streams, stream } = await start();
+    await stream.append(drafts(2));
+    await server.call('DEL', 'quorate:streams');
+    expect(await dataOf((await open(url)).stream('s').read())).toEqual([0, 1]);
+    expect(await streams.streams()).toMatchObject([{ name: 's' }]);
+    await server.call('DEL', META);
+    await expect(stream.append(drafts(1))).rejects.toMatchObject({ code: 'stream-deleted' });
+    await expect(stream.append(drafts(1))).rejects.toMatchObject({ code: 'wrong-server' });
+    expect([await streams.streams(), await server.call('XLEN', RECORDS)]).toEqual([[], 2]);
+  });
+
+  it('refuse to append after the entry of another program, and do not show it', async () => {
+    const { server, stream } = await start();
+    await stream.append(drafts(2));
+    await server.call('XADD', RECORDS, '*', 'foreign', 'entry');
+    await expect(stream.append(drafts(1))).rejects.toThrow(/another program/);
+    expect(await dataOf(stream.read())).toEqual([0, 1]);
+  });
+
+  it('know ids of the last period, and forget older ones', async () => {
+    const { server, engine, stream } = await start();
+    const info = await stream.status();
+    const age = async (periods: number): Promise<void> => {
+      for (const key of (await server.call('KEYS', `${META}:ids:*`)) as string[])
+        await server.call('HINCRBY', key, '', -periods);
+    };
+    const append = async (): Promise<number> => (await stream.append({ id: 'a', data: 1 })).added;
+    await append();
+    const [key] = (await server.call('KEYS', `${META}:ids:*`)) as [string];
+    await server.call('RENAME', key, `${META}:ids:${key.endsWith('0') ? 1 : 0}`);
+    expect(await append()).toBe(0);
+    await age(2);
+    expect(await append()).toBe(1);
+    await age(2);
+    await engine.sweep(info);
+    expect(await server.call('KEYS', `${META}:ids:*`)).toEqual([]);
+  });
+
+  it('are refused as a whole by a full server, which can still be read and emptied', async () => {
+    const { server, streams, stream } = await start({ partitions: 4 });
+    const versioned = streams.stream('v', { versioned: true });
+    await versioned.append(drafts(2));
+    await stream.append({ id: 'known', data: 0 });
+    const before = await stream.status();
+    await server.call('CONFIG', 'SET', 'maxmemory', '1');
+    const refused = { code: 'stream-full', outcome: 'failed', message: expect.stringMatching(/maxmemory/) as unknown };
+    await expect(stream.append(drafts(20).map(({ data }) => ({ data })))).rejects.toMatchObject(refused);
+    await expect(versioned.append(drafts(1))).rejects.toMatchObject(refused);
+    await expect(streams.stream('new').status()).rejects.toMatchObject(refused);
+    expect(await stream.append({ id: 'known', data: 0 })).toMatchObject({ added: 0 });
+    expect([await stream.status(), await dataOf(stream.read())]).toEqual([before, [0]]);
+    await versioned.erase('k');
+    await stream.trim('end');
+    expect(await streams.stream('s', { maxBytes: 1000 }).status()).toMatchObject({ maxBytes: 1000 });
+    await Promise.all([stream.delete(), versioned.delete()]);
+    expect(await server.call('KEYS', '*')).toEqual([]);
+  });
+
+  it.each(['xadd', 'hset', 'hmget', 'publish'])('write nothing for a user without %s', async (command) => {
+    const { server, url, stream } = await start({}, 'user app on >secret ~* &* +@all -info');
+    const limited = (await open(url, { username: 'app', password: 'secret' })).stream('s');
+    await limited.status();
+    await server.call('ACL', 'SETUSER', 'app', `-${command}`);
+    await expect(limited.append(drafts(2))).rejects.toMatchObject({ code: 'unauthorized' });
+    expect([await server.call('XLEN', RECORDS), (await stream.status()).bounds[0]!.end]).toEqual([0, 0]);
+  });
+
+  it('are 1,000 at most', async () => {
+    const { server, streams, stream } = await start();
+    await server.call('ZADD', 'quorate:streams', ...drafts(999).flatMap(({ data }) => [0, `other${data}`]));
+    await stream.status();
+    await expect(streams.stream('more').status()).rejects.toMatchObject({ code: 'stream-full' });
+  });
+
+  it('are trimmed and swept in steps of records or bytes', async () => {
+    const { server, engine, stream, count } = await start();
+    await fill(stream, 21);
+    const info = await stream.status();
+    expect(await count('xtrim', () => engine.trim(info, 0, 10_001))).toBe(2);
+    await engine.open({ ...info, maxBytes: 1 });
+    expect([await engine.sweep(info), await server.call('XLEN', RECORDS)]).toEqual([true, 999]);
+    expect([await engine.sweep(info), await server.call('XLEN', RECORDS)]).toEqual([false, 1]);
+    await Promise.all(drafts(40).map(() => stream.append({ data: 'x'.repeat(500_000) })));
+    expect(await count('xtrim', () => stream.trim('end'))).toBe(2);
+  });
+
+  it('erase a long key in steps, and read a key without the others', async () => {
+    const { server, stream, count } = await start({ versioned: true });
+    await stream.append(drafts(1));
+    await stream.append(drafts(2, 'other'));
+    await fill(stream, 2);
+    expect(await count('xrange', () => dataOf(stream.readKey('other')))).toBe(2);
+    expect(await count('evalsha', () => stream.erase('k'))).toBe(3);
+    expect(await dataOf(stream.read())).toEqual([0, 1]);
+    expect((await stream.status()).bounds).toMatchObject([{ start: 0, end: 2003 }]);
+    expect(await server.call('HLEN', META)).toBeLessThan(20);
+  });
+
+  it('leave no bytes of an erased key with the setting of the guide', async () => {
+    const { server, stream } = await start({ versioned: true }, 'stream-node-max-entries 1', 'rdbcompression no');
+    await stream.append(['kept', 'secret'].map((data, at) => ({ key: `${at}`, data })));
+    await stream.erase('1');
+    const redis = new Redis(server.port, '127.0.0.1');
+    onTestFinished(() => redis.disconnect());
+    expect(String(await redis.dumpBuffer(RECORDS)).match(/kept|secret/g)).toEqual(['kept']);
+  });
+
+  it('with 256 partitions are read, swept and deleted', async () => {
+    const { server, engine, stream } = await start({ partitions: 256 });
+    await stream.append(drafts(1000).map(({ data }) => ({ data })));
+    expect(await dataOf(stream.read())).toHaveLength(1000);
+    const info = await engine.open({ ...(await stream.status()), maxBytes: 1 });
+    expect(await engine.sweep(info)).toBe(false);
+    expect((await engine.bounds(info)).filter(({ start, end }) => end - start > 1)).toEqual([]);
+    await stream.delete();
+    expect(await server.call('KEYS', '*')).toEqual([]);
+  });
+
+  it('take certificates, and keep prefixes apart', async () => {
+    await using files = await writeTlsFiles();
+    const { tls, paths } = files;
+    const [port] = await freePorts(1);
+    const certificates = [`tls-cert-file ${paths.cert}`, `tls-key-file ${paths.key}`, `tls-ca-cert-file ${paths.ca}`];
+    const { server, streams } = await start({}, `tls-port ${port}`, ...certificates);
+    const other = await open(`redis://127.0.0.1:${port}`, { tls, prefix: 'other:' });
+    await other.stream('s').group('g').pause();
+    expect([await streams.streams(), await other.streams()]).toMatchObject([[], [{ name: 's' }]]);
+    expect(await server.call('KEYS', 'quorate*')).toEqual([]);
+  });
+
+  it('outlive a crash and the loss of the script, and wake a consumer afterwards', async () => {
+    const { server, url, stream } = await start({}, 'appendonly yes', 'appendfsync always');
+    const roundTrip = await consuming(url);
+    await roundTrip();
+    await server.restart();
+    await roundTrip();
+    await server.call('SCRIPT', 'FLUSH');
+    await roundTrip();
+    expect(await dataOf(stream.read())).toEqual([1, 1, 1]);
+  });
+
+  it('are new after a restart without data', async () => {
+    const { server, url, stream } = await start();
+    const { position } = await stream.append(drafts(1));
+    const reader = stream.read({ follow: true });
+    await reader.next();
+    const next = reader.next().catch((error: unknown) => error);
+    await server.restart();
+    expect(await next).toMatchObject({ code: 'stream-deleted' });
+    await (await open(url)).stream('s').append(drafts(2));
+    await expect(dataOf(stream.read({ from: position }))).rejects.toMatchObject({ code: 'foreign-position' });
+  });
+
+  it('wake a reader for what was appended while it did not listen', async () => {
+    const { server, url, stream } = await start();
+    const next = (await open(url)).stream('s').read({ follow: true }).next();
+    await until(async () => String(await server.call('PUBSUB', 'CHANNELS')) !== '');
+    await server.call('CLIENT', 'KILL', 'TYPE', 'pubsub');
+    await stream.append({ data: 'missed' });
+    expect((await next).value).toMatchObject({ data: 'missed' });
+  });
+
+  it('keep a process alive for a consumer, and not for a connection', async () => {
+    const { url } = await start();
+    const { status, stdout } = spawnSync(process.execPath, [program('one-record'), url], { timeout: 30_000 });
+    expect({ status, stdout: String(stdout) }).toEqual({ status: 0, stdout: '2\n' });
+  });
+
+  it('follow a failover by sentinels', async () => {
+    const { primary, replica, sentinels, hosts, stop } = await startSentinels();
+    onTestFinished(stop);
+    const roundTrip = await consuming(`redis+sentinel://${hosts}/main`);
+    await roundTrip();
+    await untilCopied(primary, replica);
+    await until(async () => (await sentinels[0]!.call('SENTINEL', 'FAILOVER', 'main')) === 'OK');
+    await until(async () => String(await replica.call('PUBSUB', 'CHANNELS')).includes('quorate:streams'));
+    await roundTrip();
+    expect(await replica.call('XLEN', RECORDS)).toBe(2);
+  });
+
+  it('wait for the move of their slot, and go on', async () => {
+    const { primary, second, stop } = await startRedisCluster();
+    onTestFinished(stop);
+    const roundTrip = await consuming(`redis+cluster://127.0.0.1:${second.port}`);
+    await roundTrip();
+    const keys = (await primary.call('KEYS', '*')) as string[];
+    const slot = Number(await primary.call('CLUSTER', 'KEYSLOT', keys[0]!));
+    const [from, to] = [String(await primary.call('CLUSTER', 'MYID')), String(await second.call('CLUSTER', 'MYID'))];
+    await second.call('CLUSTER', 'SETSLOT', slot, 'IMPORTING', from);
+    await primary.call('CLUSTER', 'SETSLOT', slot, 'MIGRATING', to);
+    const during = roundTrip();
+    for (const key of keys) await primary.call('MIGRATE', '127.0.0.1', second.port, key, 0, 5000);
+    for (const node of [second, primary]) await node.call('CLUSTER', 'SETSLOT', slot, 'NODE', to);
+    await during;
+    await roundTrip();
+    expect(await second.call('XLEN', 'quorate:{quorate:}stream:s:0')).toBe(3);
+  });
+});
