@@ -68,6 +68,7 @@ const budgets = {
   './jobs/redis': 51_000,
   './shards': 40_000,
   './stream': 60_000,
+  './stream/redis': 80_000,
   './sql': 13_000,
   './transaction': 72_300,
   './transaction/commit': 34_200,

@@ -30,6 +30,7 @@ const needNode = [
   'quorate/coordination/redis',
   'quorate/coordination/zookeeper',
   'quorate/jobs/redis',
+  'quorate/stream/redis',
   'quorate/supervisor',
 ];
 const names = entries.map(({ name }) => name);
