@@ -37,7 +37,7 @@ const packages = {
   'src/services/coordination/postgres/*.ts': ['postgres'],
   'src/services/coordination/nats/*.ts': ['@nats-io/[a-z-]+', 'node:.*'],
   'src/services/coordination/zookeeper/*.ts': ['node-zookeeper-client', 'node:.*'],
-  'src/services/jobs/sql/connect.ts': ['postgres'],
+  'src/services/link/postgres.ts': ['postgres'],
   'src/services/jobs/schedules/timing.ts': ['croner'],
   'src/tools/cli/transactions/load.ts': ['mysql2/promise', 'pg', 'postgres', 'node:.*'], // types only
 };

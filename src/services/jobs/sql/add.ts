@@ -2,8 +2,9 @@ import { faultOf } from '../../../io/sql/errors.js';
 import { queueFull, type NewJob } from '../engine.js';
 import { insertInPostgres } from './postgres.js';
 import type { Parent } from './rows.js';
-import type { Columns, Session } from './session.js';
-import { numberOrNull, raw, textOf } from './sql.js';
+import type { Session } from './session.js';
+import type { Columns } from '../../../io/sql/session.js';
+import { numberOrNull, raw, textOf } from '../../../io/sql/template.js';
 import { BEHIND, placeOf, within } from './tables.js';
 
 /** A job to insert. */

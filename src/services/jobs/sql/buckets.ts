@@ -1,6 +1,6 @@
 import { MAX_BATCH, type JobLimits, type JobRate } from '../engine.js';
 import type { Session } from './session.js';
-import { sql, textOf } from './sql.js';
+import { sql, textOf } from '../../../io/sql/template.js';
 
 /** What rounding may add to a debt, in milliseconds. */
 const SLACK_MS = 0.001;

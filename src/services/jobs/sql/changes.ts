@@ -5,7 +5,7 @@ import { removeFullBuckets } from './buckets.js';
 import { readNotes } from './notes.js';
 import { ENTRY, type Entry } from './rows.js';
 import type { Session } from './session.js';
-import { joined, raw, sql, textOrNull, type Sql } from './sql.js';
+import { joined, raw, sql, textOrNull, type Sql } from '../../../io/sql/template.js';
 import { DEAD, LATER, movementOf, READY, RUNNING, STAGES, within } from './tables.js';
 
 /** The answer for each job, and the queues whose parents may be due now. */

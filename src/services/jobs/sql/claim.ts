@@ -3,8 +3,9 @@ import { Buckets } from './buckets.js';
 import { firstHeld, firstNotes, frontsOf, laterOf, readNotes } from './notes.js';
 import { LOCKED_MS } from './postgres.js';
 import { ENTRY, type Entry } from './rows.js';
-import type { Columns, Session } from './session.js';
-import { numberOrNull, raw, sql, type Sql } from './sql.js';
+import type { Session } from './session.js';
+import type { Columns } from '../../../io/sql/session.js';
+import { numberOrNull, raw, sql, type Sql } from '../../../io/sql/template.js';
 import { DELAYED, HELD, placeOf, READY, RUNNING, STARTED, THROTTLED } from './tables.js';
 
 /** What a claim has started, as the jobs were before. */

@@ -5,7 +5,7 @@
 import { MAX_BATCH } from '../engine.js';
 import { ENTRY, entryOf, type Entry } from './rows.js';
 import type { Session } from './session.js';
-import { joined, raw, sql, textOf, textOrNull, type Sql } from './sql.js';
+import { joined, raw, sql, textOf, textOrNull, type Sql } from '../../../io/sql/template.js';
 import { HELD, LATER, NEXT, PARENT, placeOf, STARTED } from './tables.js';
 
 /** A query for the first notes of a queue. */

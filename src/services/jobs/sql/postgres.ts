@@ -3,9 +3,11 @@ import type { Row } from '../../../io/sql/query.js';
 import { MAX_ANSWER_BYTES, type Claim, type Claimed, type Settlement } from '../engine.js';
 import { firstNotes } from './notes.js';
 import { bytesOf, JOB, jobOf } from './rows.js';
-import type { Columns, Session } from './session.js';
-import { raw, sql, textOf, type Sql } from './sql.js';
-import { MICROS, movementOf, DELAYED, READY, RUNNING, STARTED, THROTTLED, within } from './tables.js';
+import { channelOf } from '../../../io/sql/wakes.js';
+import type { Session } from './session.js';
+import { MICROS, type Columns } from '../../../io/sql/session.js';
+import { raw, sql, textOf, type Sql } from '../../../io/sql/template.js';
+import { movementOf, DELAYED, READY, RUNNING, STARTED, THROTTLED, within } from './tables.js';
 
 const ADDED = `queue text, path text, job_key text, line text, stage smallint, tier integer, moment bigint, priority smallint,
   added_at bigint, run_at bigint, input text, meta text, children integer, family text, parent text`;
@@ -13,9 +15,6 @@ const ADDED_NAMES = raw(ADDED.replace(/(\w+) \w+/g, '$1'));
 
 /** Less than `deadlock_timeout`: an add that waits for an id in a user's transaction gives way before that could be ended for it. */
 const GIVE_WAY = raw("WHERE (SELECT set_config('lock_timeout', '500', true)) IS NOT NULL");
-
-/** The channel on which the engines of some tables wake each other. */
-export const channelOf = (prefix: string): string => prefix.toLowerCase().slice(-63);
 
 /** Inserts jobs with their notes and sizes, and gives the `path` of those that were not there. Workers are woken at the commit. */
 export function insertInPostgres(

@@ -10,7 +10,7 @@ import {
 import { finished } from './changes.js';
 import { bytesOf, fitting, JOB, jobOf } from './rows.js';
 import type { Session } from './session.js';
-import { raw, sql, textOf, textOrNull } from './sql.js';
+import { raw, sql, textOf, textOrNull } from '../../../io/sql/template.js';
 import { DELAYED, READY, RUNNING, STAGES, stateOf, within } from './tables.js';
 
 export async function get(session: Session, queue: string, id: string): Promise<StoredJob | null> {

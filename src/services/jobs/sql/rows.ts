@@ -1,7 +1,7 @@
 import type { SqlDialect } from '../../../io/sql/database.js';
 import type { Row } from '../../../io/sql/query.js';
 import { MAX_ANSWER_BYTES, type StoredJob } from '../engine.js';
-import { numberOrNull, raw, textOf, textOrNull, type Sql } from './sql.js';
+import { numberOrNull, raw, textOf, textOrNull, type Sql } from '../../../io/sql/template.js';
 import { stateOf } from './tables.js';
 
 /** A job without its texts. */

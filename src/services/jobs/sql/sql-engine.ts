@@ -2,33 +2,26 @@ import type { Cancel } from '../../../base/core/clock.js';
 import { QuorateError, type Outcome } from '../../../base/core/errors.js';
 import { waitAtMost } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
-import type { Database } from '../../../io/sql/database.js';
 import { isLockTimeout } from '../../../io/sql/errors.js';
 import { afterCommit } from '../../../io/sql/statements.js';
 import type * as Seam from '../engine.js';
 import { MAX_BATCH } from '../engine.js';
-import { Access, type Follow, type Work } from './access.js';
+import { Access, type Connections } from '../../../io/sql/access.js';
 import { add } from './add.js';
 import { remove, retry, settle, sweep, tidy, type Changed } from './changes.js';
 import { hasLimits, look, reclaim, start, waitOf } from './claim.js';
-import type { Listen } from './listen.js';
-import { channelOf, claimInPostgres, settleInPostgres } from './postgres.js';
+import { claimInPostgres, settleInPostgres } from './postgres.js';
 import * as reads from './reads.js';
 import { JOB, jobOf, type Entry } from './rows.js';
-import { sql, textOrNull } from './sql.js';
-import { RUNNING, stateOf, within } from './tables.js';
-import { Wakes } from './wakes.js';
-
-/** What a {@link SqlEngine} works on. */
-export interface Connections {
-  readonly database: Database;
-  readonly listen: Listen | undefined;
-  readonly follow?: Follow;
-  readonly close?: () => Promise<void>;
-}
+import { sql, textOrNull } from '../../../io/sql/template.js';
+import { Session } from './session.js';
+import { RUNNING, schemaOf, stateOf, within } from './tables.js';
+import { Wakes } from '../../../io/sql/wakes.js';
 
 /** How long `close` waits for work in the background. */
 const CLOSE_MS = 1000;
+
+type Work<Result> = (session: Session) => Promise<Result>;
 
 /** The answer of a method of the seam. */
 type Answer<Method extends Exclude<keyof Seam.JobEngine, 'name' | 'caps'>> = ReturnType<Seam.JobEngine[Method]>;
@@ -37,7 +30,7 @@ type Answer<Method extends Exclude<keyof Seam.JobEngine, 'name' | 'caps'>> = Ret
 export class SqlEngine implements Seam.JobEngine {
   readonly name: string;
   readonly caps: Seam.JobCapabilities;
-  readonly access: Access;
+  readonly access: Access<Session>;
   readonly #connections: Connections;
   readonly #isPostgres: boolean;
   readonly #wakes: Wakes;
@@ -50,20 +43,17 @@ export class SqlEngine implements Seam.JobEngine {
   constructor(connections: Connections, prefix: string) {
     const { database, listen } = connections;
     const { dialect } = database;
-    const name = channelOf(prefix);
-    const send = (messages: readonly string[]): Promise<unknown> =>
-      database.connection((query) =>
-        sql`SELECT pg_notify(${name}::text, value) FROM json_array_elements_text(${JSON.stringify(messages)}::text::json)`.run(
-          dialect,
-          query,
-        ),
-      );
     this.name = dialect;
     this.caps = { wakes: listen !== undefined, transactions: true, exactMaxJobs: dialect === 'sqlite' };
-    this.access = new Access(database, prefix, connections.follow);
+    this.access = new Access(connections, {
+      what: 'jobs',
+      schema: schemaOf(dialect, prefix),
+      lastTable: `${prefix}_jobs`,
+      sessionOf: (query) => new Session(dialect, prefix, query),
+    });
     this.#connections = connections;
     this.#isPostgres = dialect === 'postgres';
-    this.#wakes = new Wakes(database.clock, this.#isPostgres ? { name, listen, send } : undefined);
+    this.#wakes = new Wakes(connections, prefix);
   }
 
   async add(jobs: readonly Seam.NewJob[], options: Parameters<Seam.JobEngine['add']>[1] = {}): Answer<'add'> {

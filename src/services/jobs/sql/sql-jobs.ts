@@ -1,12 +1,11 @@
 import { checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
+import { borrowed, type Connections } from '../../../io/sql/access.js';
 import type { Database } from '../../../io/sql/database.js';
-import { poolOf } from '../../../io/sql/drivers.js';
 import { checkDatabase, checkTable } from '../../../io/sql/table.js';
 import { Jobs } from '../jobs.js';
 import { LINK_KEYS } from '../../link/link.js';
 import type { JobsOptions } from '../link.js';
-import { listenerOf } from './listen.js';
-import { SqlEngine, type Connections } from './sql-engine.js';
+import { SqlEngine } from './sql-engine.js';
 
 /** Options of {@link sqlJobs}. */
 export interface SqlJobsOptions extends JobsOptions {
@@ -52,9 +51,5 @@ export function sqlJobs(options: SqlJobsOptions): SqlJobs {
     checkOptions('options', options, 'an object with database'),
     `database prefix ${LINK_KEYS}`,
   );
-  const database = checkDatabase(options.database);
-  return new SqlJobs(
-    { database, listen: database.dialect === 'postgres' ? listenerOf(poolOf(database)) : undefined },
-    options,
-  );
+  return new SqlJobs(borrowed(checkDatabase(options.database)), options);
 }

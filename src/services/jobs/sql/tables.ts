@@ -1,4 +1,5 @@
 import type { SqlDialect } from '../../../io/sql/database.js';
+import { creationOf, exactTypes } from '../../../io/sql/schema.js';
 import { columnTypes } from '../../../io/sql/table.js';
 import type { JobState, Settlement } from '../engine.js';
 
@@ -58,29 +59,11 @@ export function placeOf(job: { priority: number; runAt: number | null }, since: 
  */
 export const within = (queue: string, name: string): string => `${queue}/${name}`;
 
-/** Microseconds since the Unix epoch. The same in a whole statement. */
-export const MICROS: Readonly<Record<SqlDialect, string>> = {
-  postgres: "(date_part('epoch', statement_timestamp()) * 1000000)::bigint",
-  mysql: "TIMESTAMPDIFF(MICROSECOND, '1970-01-01', UTC_TIMESTAMP(6))",
-  sqlite: "CAST(round((julianday('now') - 2440587.5) * 86400000) AS integer) * 1000",
-};
-
-/** Milliseconds since the Unix epoch. */
-export const nowIn = (dialect: SqlDialect): string => `(${MICROS[dialect]} ${dialect === 'mysql' ? 'DIV' : '/'} 1000)`;
-
-/** Names are equal only byte by byte, also with spaces at their end. */
-const NAME: Readonly<Record<SqlDialect, string>> = {
-  postgres: 'text COLLATE "C"',
-  mysql: 'varbinary(512)',
-  sqlite: 'text',
-};
-
 const TABLES = ['queues', 'schedules', 'rates', 'sizes', 'notes', 'children', 'ids', 'jobs'] as const;
 export type Table = (typeof TABLES)[number];
 
 function columnsOf(dialect: SqlDialect): Readonly<Record<Table, string>> {
-  // MySQL would convert a text to the character set of the connection.
-  const [name, text] = [NAME[dialect], dialect === 'mysql' ? 'longblob' : 'text'];
+  const { name, text } = exactTypes(dialect);
   const [queue, seq] = [`queue ${name} NOT NULL`, `seq ${columnTypes[dialect].serial}`];
   return {
     // Its row is the lock of a queue.
@@ -111,25 +94,14 @@ const INDEXES: readonly (readonly [Table, name: string, columns: string, only?: 
   ['jobs', 'line', 'line, standing, seq', 'line IS NOT NULL'],
 ];
 
-/** Claims pass over the dead rows of PostgreSQL until they are vacuumed, by default only at a fifth of the table. */
-const VACUUM = ' WITH (autovacuum_vacuum_scale_factor = 0.02)';
-
 /** The statements that create the tables. That of the jobs comes last. */
 export function schemaOf(dialect: SqlDialect, prefix: string): readonly string[] {
   const columns = columnsOf(dialect);
-  return TABLES.filter((table) => table !== 'ids' || dialect === 'mysql').flatMap((table) => {
-    const name = `${prefix}_${table}`;
-    const indexes = INDEXES.filter(([of]) => of === table);
-    const create = `CREATE TABLE IF NOT EXISTS ${name} (${columns[table].replace(/\s+/g, ' ')}`;
-    if (dialect === 'mysql')
-      return `${create}${indexes.map(([, index, list]) => `, INDEX by_${index} (${list})`).join('')})`;
-    const bare = name.slice(name.indexOf('.') + 1);
-    return [
-      `${create})${dialect === 'postgres' && table === 'jobs' ? VACUUM : ''}`,
-      ...indexes.map(
-        ([, index, list, only]) =>
-          `CREATE INDEX IF NOT EXISTS ${bare}_${index} ON ${name} (${list})${only ? ` WHERE ${only}` : ''}`,
-      ),
-    ];
-  });
+  return TABLES.filter((table) => table !== 'ids' || dialect === 'mysql').flatMap((table) =>
+    creationOf(dialect, `${prefix}_${table}`, {
+      columns: columns[table],
+      indexes: INDEXES.filter(([of]) => of === table).map(([, ...index]) => index),
+      isBusy: table === 'jobs',
+    }),
+  );
 }

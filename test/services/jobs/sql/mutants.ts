@@ -36,7 +36,7 @@ export const sqlJobsMutants: readonly Mutant[] = [
   {
     name: 'a commit without an answer counts as failed',
     suite,
-    file: `${folder}/access.ts`,
+    file: 'io/sql/access.ts',
     find: "'commit-unknown')) return passing('unknown')",
     replace: "'commit-unknown')) return passing('failed')",
   },

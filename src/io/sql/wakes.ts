@@ -1,8 +1,10 @@
-import { tell } from '../../../base/core/call-listener.js';
-import type { Cancel, Clock } from '../../../base/core/clock.js';
-import { systemLabel } from '../../../base/core/system.js';
-import { pauseInBackground, unlessAborted, WakeablePause } from '../../../base/waiting/index.js';
+import { tell } from '../../base/core/call-listener.js';
+import type { Cancel, Clock } from '../../base/core/clock.js';
+import { systemLabel } from '../../base/core/system.js';
+import { pauseInBackground, unlessAborted, WakeablePause } from '../../base/waiting/index.js';
+import type { Connections } from './access.js';
 import type { Listen } from './listen.js';
+import { sql } from './template.js';
 
 /** How engines in other processes are reached. */
 interface Channel {
@@ -11,6 +13,9 @@ interface Channel {
   readonly listen: Listen | undefined;
   readonly send: (messages: readonly string[]) => Promise<unknown>;
 }
+
+/** The channel on which the engines of some tables wake each other. */
+export const channelOf = (prefix: string): string => prefix.toLowerCase().slice(-63);
 
 /** How often watchers are woken while the channel is not known to work. */
 const POLL_MS = 250;
@@ -34,9 +39,18 @@ export class Wakes {
   readonly #closed = new AbortController();
   #isHeard = false;
 
-  constructor(clock: Clock, channel: Channel | undefined) {
-    this.#clock = clock;
-    this.#channel = channel;
+  /** @param prefix - of the tables */
+  constructor({ database, listen }: Connections, prefix: string) {
+    const name = channelOf(prefix);
+    const send = (messages: readonly string[]): Promise<unknown> =>
+      database.connection((query) =>
+        sql`SELECT pg_notify(${name}::text, value) FROM json_array_elements_text(${JSON.stringify(messages)}::text::json)`.run(
+          'postgres',
+          query,
+        ),
+      );
+    this.#clock = database.clock;
+    this.#channel = database.dialect === 'postgres' ? { name, listen, send } : undefined;
   }
 
   watch(message: string, wake: () => void): Cancel {
@@ -77,7 +91,7 @@ export class Wakes {
     while (this.#unsent.size > 0) {
       const messages = [...this.#unsent];
       this.#unsent.clear();
-      await channel.send(messages).catch(() => {}); // workers also poll, and report a database that is away
+      await channel.send(messages).catch(() => {}); // watchers also poll, and report a database that is away
       await pauseInBackground(this.#clock, SEND_MS, this.#closed.signal);
     }
     this.#sending = undefined;

@@ -1,13 +1,12 @@
-import type { Cancel } from '../../../base/core/clock.js';
-import { ClosedError, isQuorateError, QuorateError, type Outcome } from '../../../base/core/errors.js';
-import { unlessAborted, waitAtMost } from '../../../base/waiting/index.js';
-import { createMissing, hasTable } from '../../../io/sql/create.js';
-import type { Database, SqlDialect, TransactionBounds } from '../../../io/sql/database.js';
-import { faultOf, fullReasonOf, isForbidden, isPermanent, isRefusedLogin } from '../../../io/sql/errors.js';
-import { rowsOf, type DriverQuery, type Query } from '../../../io/sql/query.js';
-import { MAX_CALL_BYTES } from '../engine.js';
-import { Session } from './session.js';
-import { schemaOf } from './tables.js';
+import type { Cancel } from '../../base/core/clock.js';
+import { ClosedError, isQuorateError, QuorateError, type Outcome } from '../../base/core/errors.js';
+import { unlessAborted, waitAtMost } from '../../base/waiting/index.js';
+import { createMissing, hasTable } from './create.js';
+import type { Database, SqlDialect, TransactionBounds } from './database.js';
+import { poolOf } from './drivers.js';
+import { faultOf, fullReasonOf, isForbidden, isPermanent, isRefusedLogin } from './errors.js';
+import { listenerOf, type Listen } from './listen.js';
+import { rowsOf, type DriverQuery, type Query } from './query.js';
 
 /** The server ends a transaction whose process says nothing for this long, and so frees its locks. */
 const MAX_SILENCE_S = 3;
@@ -15,8 +14,8 @@ const MAX_SILENCE_S = 3;
 /** How long a transaction of the user waits for a second connection, which creates the tables. */
 const CREATE_MS = 10_000;
 
-/** A statement of MySQL has the texts of a call, which may take twice their size, and its names. */
-const MIN_PACKET_BYTES = 4 * MAX_CALL_BYTES;
+/** A statement of MySQL has the texts of a call, up to 4 MiB, which may take twice their size, and its names. */
+const MIN_PACKET_BYTES = 16 * 1024 ** 2;
 
 const RESET_MYSQL =
   'SET SESSION wait_timeout = @quorate_silence, innodb_lock_wait_timeout = @quorate_row_wait, sql_safe_updates = @quorate_safe';
@@ -27,16 +26,20 @@ const inTurn =
     for (const text of texts) await query(text);
   };
 
-const BOUNDS: Readonly<Record<SqlDialect, TransactionBounds | undefined>> = {
-  postgres: {
-    begin: inTurn(
-      'BEGIN ISOLATION LEVEL READ COMMITTED',
-      // To compile a statement takes far longer than any of ours runs.
-      `SELECT set_config('idle_in_transaction_session_timeout', '${MAX_SILENCE_S}s', true), set_config('jit', 'off', true)`,
-    ),
-    end: inTurn('COMMIT'),
-    undo: inTurn('ROLLBACK'),
-  },
+const IS_HASTY = "current_setting('synchronous_commit') = 'off'";
+
+const postgresBounds = ({ isDurable = false }): TransactionBounds => ({
+  begin: inTurn(
+    'BEGIN ISOLATION LEVEL READ COMMITTED',
+    // To compile a statement takes far longer than any of ours runs.
+    `SELECT set_config('idle_in_transaction_session_timeout', '${MAX_SILENCE_S}s', true), set_config('jit', 'off', true),
+      CASE WHEN ${isDurable} AND ${IS_HASTY} THEN set_config('synchronous_commit', 'on', true) END`,
+  ),
+  end: inTurn('COMMIT'),
+  undo: inTurn('ROLLBACK'),
+});
+
+const BOUNDS: Readonly<Record<'mysql' | 'sqlite', TransactionBounds | undefined>> = {
   mysql: {
     begin: inTurn(
       `SET @quorate_silence = @@wait_timeout, @quorate_row_wait = @@innodb_lock_wait_timeout, @quorate_safe = @@sql_safe_updates,
@@ -50,28 +53,53 @@ const BOUNDS: Readonly<Record<SqlDialect, TransactionBounds | undefined>> = {
   sqlite: undefined,
 };
 
-export type Work<Result> = (session: Session) => Promise<Result>;
+type Work<Session, Result> = (session: Session) => Promise<Result>;
 
-/** Gets the signal of each call while it runs, to learn of a server that has fallen silent. */
-export type Follow = (signal: AbortSignal) => Cancel;
+/** What an engine works on. */
+export interface Connections {
+  readonly database: Database;
+  readonly listen: Listen | undefined;
+  /** Gets the signal of each call while it runs, to learn of a server that has fallen silent. */
+  readonly follow?: (signal: AbortSignal) => Cancel;
+  readonly close?: () => Promise<void>;
+}
+
+/** The connections of a pool of the user's, which stays open. */
+export function borrowed(database: Database): Connections {
+  return { database, listen: database.dialect === 'postgres' ? listenerOf(poolOf(database)) : undefined };
+}
+
+/** The tables of an engine. */
+interface Tables<Session> {
+  /** What they keep, for messages, such as `jobs`. */
+  readonly what: string;
+  readonly schema: readonly string[];
+  /** The one that `schema` creates last. */
+  readonly lastTable: string;
+  /** Whether commits wait for the disk also where PostgreSQL has `synchronous_commit` off. */
+  readonly isDurable?: boolean;
+  readonly sessionOf: (query: DriverQuery) => Session;
+}
 
 /** Lends sessions on tables that are there, and gives errors the meaning that they have for an engine. */
-export class Access {
+export class Access<Session> {
   readonly database: Database;
   readonly schema: readonly string[];
-  readonly #prefix: string;
-  readonly #follow: Follow | undefined;
+  readonly #tables: Tables<Session>;
+  readonly #follow: Connections['follow'];
+  readonly #bounds: TransactionBounds | undefined;
   #prepared: Promise<void> | undefined;
   #hasTables = false;
-  /** Whether a statement outside a transaction runs at READ COMMITTED. At other levels it would fail after each wait for a row. */
-  #isReadCommitted = false;
+  /** Whether a statement needs no transaction around it. Above READ COMMITTED it would fail after each wait for a row. */
+  #mayRunAlone = false;
   #isClosed = false;
 
-  constructor(database: Database, prefix: string, follow?: Follow) {
+  constructor({ database, follow }: Connections, tables: Tables<Session>) {
     this.#follow = follow;
     this.database = database;
-    this.schema = schemaOf(database.dialect, prefix);
-    this.#prefix = prefix;
+    this.schema = tables.schema;
+    this.#tables = tables;
+    this.#bounds = database.dialect === 'postgres' ? postgresBounds(tables) : BOUNDS[database.dialect];
   }
 
   /** Creates the tables that are missing. */
@@ -85,7 +113,11 @@ export class Access {
   }
 
   /** Runs statements that change nothing. */
-  read<Result>(signal: AbortSignal | undefined, work: Work<Result>, ifLost: Outcome = 'failed'): Promise<Result> {
+  read<Result>(
+    signal: AbortSignal | undefined,
+    work: Work<Session, Result>,
+    ifLost: Outcome = 'failed',
+  ): Promise<Result> {
     const { database } = this;
     return this.#guard(
       signal,
@@ -95,7 +127,7 @@ export class Access {
   }
 
   /** Runs statements of PostgreSQL that each commit by themselves, so that a frozen process holds no lock. */
-  alone<Result>(signal: AbortSignal | undefined, work: Work<Result>): Promise<Result> {
+  alone<Result>(signal: AbortSignal | undefined, work: Work<Session, Result>): Promise<Result> {
     const { database } = this;
     let outcome: Outcome = 'failed';
     const run = this.#on(signal, (session) => ((outcome = 'unknown'), work(session)));
@@ -103,37 +135,41 @@ export class Access {
       signal,
       () => outcome,
       () =>
-        this.#isReadCommitted
+        this.#mayRunAlone
           ? database.retryConflicts(() => database.connection(run))
-          : database.transaction(run, BOUNDS.postgres),
+          : database.transaction(run, this.#bounds),
     );
   }
 
   /** Runs a transaction at READ COMMITTED. `work` runs again after a deadlock. */
   transaction<Result>(
     signal: AbortSignal | undefined,
-    work: Work<Result>,
+    work: Work<Session, Result>,
     ifLost: Outcome = 'failed',
   ): Promise<Result> {
     const { database } = this;
     return this.#guard(
       signal,
       () => ifLost,
-      () => database.transaction(this.#on(signal, work), BOUNDS[database.dialect]),
+      () => database.transaction(this.#on(signal, work), this.#bounds),
     );
   }
 
   /** Runs statements in a transaction of the user, whose errors stay as they are: the user may have to begin it again. */
-  async within<Result>(query: DriverQuery, signal: AbortSignal | undefined, work: Work<Result>): Promise<Result> {
+  async within<Result>(
+    query: DriverQuery,
+    signal: AbortSignal | undefined,
+    work: Work<Session, Result>,
+  ): Promise<Result> {
     const { dialect, clock } = this.database;
     this.#checkOpen();
     const plain: Query = async (text, values = []) => rowsOf(await query(text, [...values]));
-    this.#hasTables ||= await hasTable(dialect, plain, `${this.#prefix}_jobs`);
+    this.#hasTables ||= await hasTable(dialect, plain, this.#tables.lastTable);
     // SQLite has one writer, and that is the user. In a pool, the user may have the last connection.
     if (!this.#hasTables && dialect !== 'sqlite')
       await waitAtMost({ clock, signal, timeoutMs: CREATE_MS }, this.createTables());
     if (this.#hasTables) return this.#on(signal, work)(query);
-    const message = 'the tables of the jobs are missing, and cannot be created during your transaction';
+    const message = `the tables of the ${this.#tables.what} are missing, and cannot be created during your transaction`;
     throw new QuorateError(
       'missing-table',
       `${message}; call createTables() before it, or run the statements in schema`,
@@ -145,30 +181,31 @@ export class Access {
   }
 
   #checkOpen(): void {
-    if (this.#isClosed) throw new ClosedError('the engine of the jobs');
+    if (this.#isClosed) throw new ClosedError(`the engine of the ${this.#tables.what}`);
   }
 
-  #on<Result>(signal: AbortSignal | undefined, work: Work<Result>): (query: DriverQuery) => Promise<Result> {
+  #on<Result>(signal: AbortSignal | undefined, work: Work<Session, Result>): (query: DriverQuery) => Promise<Result> {
     return (query) => {
       signal?.throwIfAborted(); // it may have waited for its connection
-      return work(new Session(this.database.dialect, this.#prefix, query));
+      return work(this.#tables.sessionOf(query));
     };
   }
 
   async #prepare(): Promise<void> {
     const { database } = this;
-    await database.connection((query) => checkServer(database.dialect, query));
+    const { what, isDurable = false } = this.#tables;
+    await database.connection((query) => checkServer(database.dialect, query, what));
     await createMissing(database, this.schema).catch((cause: unknown) => {
       if (!isForbidden(cause)) throw cause;
-      const message = `the tables of the jobs cannot be created: ${fullReasonOf(cause)}`;
-      throw new QuorateError('no-permission', `${message}; let their owner run the statements in jobs.schema`, {
+      const message = `the tables of the ${what} cannot be created: ${fullReasonOf(cause)}`;
+      throw new QuorateError('no-permission', `${message}; let their owner run the statements in ${what}.schema`, {
         cause,
       });
     });
     this.#hasTables = true;
     if (database.dialect !== 'postgres') return;
-    const isolation = await database.connection((query) => valueOf(query, "current_setting('transaction_isolation')"));
-    this.#isReadCommitted = isolation === 'read committed';
+    const fits = `current_setting('transaction_isolation') = 'read committed' AND NOT (${isDurable} AND ${IS_HASTY})`;
+    this.#mayRunAlone = (await database.connection((query) => valueOf(query, `(${fits})::text`))) === 'true';
   }
 
   /** @param ifLost - what has happened when the connection ends during `call` */
@@ -200,17 +237,20 @@ async function valueOf(query: Query, expression: string): Promise<string> {
 }
 
 /** Refuses a server that cannot store each result: a worker would repeat that write for ever, and hold up all its others. */
-async function checkServer(dialect: SqlDialect, query: Query): Promise<void> {
+async function checkServer(dialect: SqlDialect, query: Query, what: string): Promise<void> {
   if (dialect === 'postgres') {
     const encoding = await valueOf(query, "current_setting('server_encoding')");
     if (encoding === 'UTF8' || encoding === 'SQL_ASCII') return;
-    throw new QuorateError('wrong-server', `the database has the encoding ${encoding}; keep jobs in one with UTF8`);
+    throw new QuorateError(
+      'wrong-server',
+      `the database has the encoding ${encoding}; keep the ${what} in one with UTF8`,
+    );
   }
   const bytes = dialect === 'mysql' ? Number(await valueOf(query, '@@max_allowed_packet')) : Infinity;
   if (bytes < MIN_PACKET_BYTES)
     throw new QuorateError(
       'wrong-server',
-      `max_allowed_packet is ${bytes}; for jobs, set it to ${MIN_PACKET_BYTES} or more`,
+      `max_allowed_packet is ${bytes}; for the ${what}, set it to ${MIN_PACKET_BYTES} or more`,
     );
 }
 

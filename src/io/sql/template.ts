@@ -1,6 +1,6 @@
-import type { SqlDialect } from '../../../io/sql/database.js';
-import type { DriverQuery, Row } from '../../../io/sql/query.js';
-import { statement } from '../../../io/sql/statement.js';
+import type { SqlDialect } from './database.js';
+import type { DriverQuery, Row } from './query.js';
+import { statement } from './statement.js';
 
 /** In a statement, a text becomes a parameter, a number is written out, and a list gets commas. */
 export type Value = string | number | null | Sql | readonly Value[];
