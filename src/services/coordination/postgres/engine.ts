@@ -2,6 +2,7 @@ import type { Clock } from '../../../base/core/clock.js';
 import type { EngineSession, PutConditions, StoreEngine, WriteConditions } from '../engine.js';
 import { encoder, StoredEntry, type Entry } from '../entry.js';
 import { requireWritten } from '../errors.js';
+import { rangeOf, type KeyRange } from '../key-range.js';
 import { Lookout } from '../lookout.js';
 import { USUAL_CAPS, type Enqueued, type Listing, type StoreCapabilities } from '../store.js';
 import type { PostgresRow, PostgresSettings, PostgresValue, StatementKind } from './statements.js';
@@ -148,23 +149,6 @@ export class PostgresEngine implements StoreEngine {
   close(): Promise<void> {
     return this.#tables.close();
   }
-}
-
-/** From the first key to before the second one. */
-type KeyRange = readonly [string, string];
-
-/** After all keys: none has so many bytes. */
-const END = '\u{10ffff}'.repeat(257);
-
-/** The keys that begin with a prefix, in the order of code points. */
-function rangeOf(prefix: string): KeyRange {
-  const points = Array.from(prefix);
-  while (points.length > 0) {
-    const last = points.pop()!.codePointAt(0)!;
-    if (last === 0xd7ff) return [prefix, `${points.join('')}\ue000`]; // halves of pairs are no characters
-    if (last < 0x10ffff) return [prefix, points.join('') + String.fromCodePoint(last + 1)];
-  }
-  return [prefix, END];
 }
 
 function bytesOf(value: string | Uint8Array): Uint8Array {

@@ -1,0 +1,7 @@
+/**
+ * Streams in PostgreSQL, MariaDB, MySQL or SQLite, where an append can be a part of your own transaction.
+ *
+ * @module stream/sql
+ */
+export { sqlStreams, type SqlStreams, type SqlStreamsOptions } from '../../services/stream/sql/sql-streams.js';
+export { connectPostgresStreams, type PostgresStreamsOptions } from '../../services/stream/sql/connect.js';

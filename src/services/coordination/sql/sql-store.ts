@@ -1,0 +1,59 @@
+import type { Clock } from '../../../base/core/clock.js';
+import { checkNumber, checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
+import { checkClock } from '../../../base/core/system.js';
+import type { Database } from '../../../io/sql/database.js';
+import { checkDatabase, checkTable } from '../../../io/sql/table.js';
+import type { StoreOptions } from '../background.js';
+import { createStore, STORE_KEYS } from '../create-store.js';
+import type { CoordinationStore } from '../store.js';
+import { SqlStoreEngine } from './engine.js';
+
+/** Options of {@link sqlStore}. */
+export interface SqlStoreOptions extends StoreOptions {
+  /**
+   * What `postgresDatabase`, `mysqlDatabase` or `sqliteDatabase` returns. Its pool stays open when the store is closed. Sessions are renewed
+   * through it, so your work must not hold all its connections.
+   */
+  readonly database: Database;
+  /** How the names of the tables begin: up to 47 letters, digits and `_`, perhaps after a schema and a dot. @defaultValue `'quorate_store'` */
+  readonly prefix?: string;
+  /** The pause between two looks for changes by other processes while something is watched, in milliseconds. @defaultValue 250 */
+  readonly pollMs?: number;
+  /** How long a call may take, in milliseconds. @defaultValue 5000 */
+  readonly callTimeoutMs?: number;
+  /** @defaultValue `systemClock` */
+  readonly clock?: Clock;
+}
+
+/** A store in the tables of a database. Made by {@link sqlStore}. */
+export interface SqlStore extends CoordinationStore {
+  /** The statements that create the tables, for your own migrations. */
+  readonly schema: readonly string[];
+  /** Creates the tables unless they are there. The first call that needs them does so too. */
+  createTables(): Promise<void>;
+}
+
+/**
+ * A store in PostgreSQL 13, MariaDB 10.6, MySQL 8 or SQLite 3.35, or newer ones. Writes of all clients take turns, and sessions end by the
+ * clock of the database. This makes no request.
+ *
+ * @throws InvalidOptionError
+ */
+export function sqlStore(options: SqlStoreOptions): SqlStore {
+  const keys = `database prefix pollMs callTimeoutMs clock ${STORE_KEYS}`;
+  checkOptionKeys('sqlStore', checkOptions('options', options, 'an object with database'), keys);
+  const { database, prefix = 'quorate_store', pollMs, callTimeoutMs } = options;
+  const engine = new SqlStoreEngine(
+    { database: checkDatabase(database), listen: undefined },
+    {
+      prefix: checkTable('prefix', prefix),
+      clock: checkClock(options.clock),
+      ...(pollMs !== undefined && { pollMs: checkNumber('pollMs', pollMs, { min: 1 }) }),
+      ...(callTimeoutMs !== undefined && { callTimeoutMs: checkNumber('callTimeoutMs', callTimeoutMs, { min: 1 }) }),
+    },
+  );
+  return Object.assign(createStore(engine, pickOptions(options, STORE_KEYS)), {
+    schema: engine.access.schema,
+    createTables: () => engine.access.createTables(),
+  });
+}

@@ -1,0 +1,102 @@
+import { compareKeys } from '../../../base/hashing/sharding/partition.js';
+import type { SqlDialect } from '../../../io/sql/database.js';
+import { creationOf, exactTypes } from '../../../io/sql/schema.js';
+import { MICROS, NOTHING, SqlSession } from '../../../io/sql/session.js';
+import { raw, sql, textOf } from '../../../io/sql/template.js';
+import { fromBase64 } from '../binary-text.js';
+import type { WriteConditions } from '../engine.js';
+import { StoredEntry } from '../entry.js';
+import { conflictError, notHeldError } from '../errors.js';
+import type { KeyRange } from '../key-range.js';
+import { USUAL_CAPS, type Listing } from '../store.js';
+
+/** The statements that create the tables of a store. That of the entries comes last. */
+export function storeSchemaOf(dialect: SqlDialect, prefix: string): readonly string[] {
+  const { name, text } = exactTypes(dialect, USUAL_CAPS.maxKeyBytes);
+  return [
+    // Its one row is the lock of all writers.
+    ...creationOf(dialect, `${prefix}_head`, { columns: 'id integer NOT NULL PRIMARY KEY, revision bigint NOT NULL' }),
+    ...creationOf(dialect, `${prefix}_sessions`, {
+      columns: `id ${name} NOT NULL PRIMARY KEY, ends_at bigint NOT NULL`,
+    }),
+    ...creationOf(dialect, `${prefix}_entries`, {
+      columns: `path ${name} NOT NULL PRIMARY KEY, revision bigint NOT NULL, owner ${name}, base64 ${text} NOT NULL`,
+      indexes: [['owner', 'owner', 'owner IS NOT NULL']],
+      isBusy: true,
+    }),
+  ];
+}
+
+const toRevision = (value: unknown): bigint => BigInt(value as string | number);
+
+/** The tables of a store by one connection. */
+export class StoreTables extends SqlSession<'head' | 'sessions' | 'entries'> {
+  /** Entries in a range and the revision, of one moment. `isStale`: a session has expired, and its keys are still there. */
+  async list([from, to]: KeyRange, limit: number): Promise<Listing & { readonly isStale: boolean }> {
+    const expired = sql`SELECT count(*) FROM ${this.table('sessions')} WHERE ends_at <= ${this.now}`;
+    const rows = await this.run`SELECT * FROM (
+        SELECT path, base64, revision, 0 AS expired FROM ${this.table('entries')}
+        WHERE path >= ${from} AND path < ${to} ORDER BY path LIMIT ${limit}) found
+      UNION ALL SELECT NULL, NULL, coalesce(max(revision), 0), (${expired}) FROM ${this.table('head')}`;
+    const head = rows.find((row) => row['path'] === null)!;
+    const entries = rows
+      .filter((row) => row !== head)
+      .map(
+        (row) => new StoredEntry(textOf(row['path']), fromBase64(textOf(row['base64'])), toRevision(row['revision'])),
+      )
+      .sort((a, b) => compareKeys(a.key, b.key));
+    return { entries, revision: toRevision(head['revision']), isStale: Number(head['expired']) > 0 };
+  }
+
+  /**
+   * Takes the lock of the writers, ends the sessions that have expired, and gives the revision of this transaction. That is at least the
+   * time in microseconds, so it also grows across a restore.
+   */
+  async begin(): Promise<bigint> {
+    const [head, time] = [this.table('head'), raw(MICROS[this.dialect])];
+    const otherwise = raw(this.dialect === 'mysql' ? 'ON DUPLICATE KEY UPDATE' : 'ON CONFLICT (id) DO UPDATE SET');
+    const greatest = raw(this.dialect === 'sqlite' ? 'max' : 'greatest');
+    await this.run`INSERT INTO ${head} (id, revision) VALUES (1, ${time})
+      ${otherwise} revision = ${greatest}(${head}.revision + 1, ${time})`;
+    const rows = await this
+      .run`SELECT revision, s.id FROM ${head} LEFT JOIN ${this.table('sessions')} s ON ends_at <= ${this.now}`;
+    for (const { id } of rows) if (id !== null) await this.#expire(textOf(id));
+    return toRevision(rows[0]!['revision']);
+  }
+
+  /** A renewal that is under way may have come in time. */
+  async #expire(id: string): Promise<void> {
+    const rows = await this
+      .run`SELECT id FROM ${this.table('sessions')} WHERE id = ${id} AND ends_at <= ${this.now} ${this.lock('skip')}`;
+    if (rows.length > 0) await this.end(id);
+  }
+
+  /** Deletes a session with its keys. Follows `begin`. */
+  async end(id: string): Promise<void> {
+    await this.run`DELETE FROM ${this.table('entries')} WHERE owner = ${id}`;
+    await this.run`DELETE FROM ${this.table('sessions')} WHERE id = ${id}`;
+  }
+
+  /** It does not wait for the writers, so that load cannot starve it. */
+  async renew(id: string, ttlMs: number): Promise<boolean> {
+    const isAlive = sql`AND ends_at > ${this.now}`;
+    await this.run`UPDATE ${this.table('sessions')} SET ends_at = ${this.now} + ${ttlMs} WHERE id = ${id} ${isAlive}`;
+    return this.hasSession(id, isAlive);
+  }
+
+  async hasSession(id: string, condition = NOTHING): Promise<boolean> {
+    return (await this.run`SELECT id FROM ${this.table('sessions')} WHERE id = ${id} ${condition}`).length > 0;
+  }
+
+  /** `0n` if there is no such key. */
+  async revisionOf(key: string): Promise<bigint> {
+    const [row] = await this.run`SELECT revision FROM ${this.table('entries')} WHERE path = ${key}`;
+    return toRevision(row?.['revision'] ?? 0);
+  }
+
+  /** Follows `begin`. @throws QuorateError with code `not-held` or `conflict` */
+  async require(key: string, { ifRevision, guard }: WriteConditions): Promise<void> {
+    if (guard !== undefined && (await this.revisionOf(guard.key)) !== guard.token) throw notHeldError(guard);
+    if (ifRevision !== undefined && (await this.revisionOf(key)) !== ifRevision) throw conflictError(key, ifRevision);
+  }
+}

@@ -1,0 +1,229 @@
+import { QuorateError } from '../../../base/core/errors.js';
+import { sql, textOf } from '../../../io/sql/template.js';
+import { channelOf } from '../../../io/sql/wakes.js';
+import * as Seam from '../engine.js';
+import { find, requireStream } from './catalog.js';
+import { knownIn, Locked } from './partitions.js';
+import { additionOf, CONTENT, ERASED, lineOf, partOf, pathOf, type Addition, type Session } from './tables.js';
+import { lockVersions, readVersions, saveVersions } from './versions.js';
+
+type Answers = readonly Seam.Appended[];
+
+/** The rows of `versions` that an append needs. */
+export function pathsOf(stream: Seam.StreamInfo, { partition, records }: Seam.Append): string[] {
+  const part = partOf(stream, partition);
+  return records.flatMap(({ key, id }) => [lineOf(part, key!), pathOf(part, id)]);
+}
+
+/** Decides which records of a call are written, and with which versions. */
+class Admission {
+  readonly additions: Addition[] = [];
+  readonly #stream: Seam.StreamInfo;
+  /** By path. Above 0 for each id that is known, also in a stream without versions. */
+  readonly #versions: Map<string, number>;
+  /** By part. */
+  readonly #bytes: Map<string, number>;
+  readonly #changed = new Map<string, number>();
+
+  constructor(stream: Seam.StreamInfo, versions: Map<string, number>, bytes = new Map<string, number>()) {
+    this.#stream = stream;
+    this.#versions = versions;
+    this.#bytes = bytes;
+  }
+
+  /** @param isHeld - whether its keys could not be locked */
+  admit({ partition, records, expected }: Seam.Append, isHeld = false): Seam.Appended {
+    const { versioned } = this.#stream;
+    const part = partOf(this.#stream, partition);
+    const ids = new Set<string>();
+    const fresh = records.filter(({ id }) => this.#versionOf(pathOf(part, id)) === 0 && !ids.has(id) && ids.add(id));
+    const refused = versioned && fresh.length > 0 ? this.#refusal(part, fresh, expected, isHeld) : undefined;
+    if (refused !== undefined) return { refused };
+    for (const record of fresh) {
+      const version = versioned ? this.#versionOf(lineOf(part, record.key!)) + 1 : null;
+      const addition = additionOf(part, record, version);
+      this.additions.push(addition);
+      this.#bytes.set(part, (this.#bytes.get(part) ?? 0) + addition.bytes);
+      this.#set(pathOf(part, record.id), version ?? 1);
+      if (version !== null) this.#set(lineOf(part, record.key!), version);
+    }
+    return {
+      added: fresh.length,
+      next: null,
+      version: versioned ? this.#versionOf(pathOf(part, records.at(-1)!.id)) : null,
+    };
+  }
+
+  /** Stores the versions, and removes the rows that were only locks. */
+  async save(session: Session): Promise<void> {
+    if (!this.#stream.versioned) return;
+    await saveVersions(session, this.#changed);
+    const unused = [...this.#versions.keys()].filter((path) => this.#versionOf(path) === 0);
+    await session.delete('versions', 'path', unused);
+  }
+
+  #refusal(
+    part: string,
+    fresh: readonly Seam.NewRecord[],
+    expected: number | null,
+    isHeld: boolean,
+  ): QuorateError | undefined {
+    const stream = this.#stream;
+    const key = fresh[0]!.key!;
+    if (isHeld) return heldOpen(stream, key);
+    const erased = fresh.find((record) => this.#versionOf(lineOf(part, record.key!)) === ERASED);
+    if (erased !== undefined) return Seam.keyErased(stream, erased.key!);
+    const version = this.#versionOf(lineOf(part, key));
+    if (expected !== null && expected !== version) return Seam.versionConflict(stream, key, expected, version);
+    const bytes = fresh.reduce((sum, record) => sum + Seam.recordBytes(record), this.#bytes.get(part) ?? 0);
+    if (bytes <= (stream.maxBytes ?? Infinity) / stream.partitions) return undefined;
+    return Seam.streamFull(stream, `it may have ${stream.maxBytes} bytes; raise maxBytes`);
+  }
+
+  #versionOf(path: string): number {
+    return this.#versions.get(path) ?? 0;
+  }
+
+  #set(path: string, version: number): void {
+    this.#versions.set(path, version);
+    this.#changed.set(path, version);
+  }
+}
+
+function heldOpen({ name }: Seam.StreamInfo, key: string): QuorateError {
+  const what = `an append to the key ${JSON.stringify(key)} of the stream ${name}`;
+  return new QuorateError(
+    'conflict',
+    `an open transaction holds a key or an id of ${what}; append again when it has ended`,
+  );
+}
+
+/** The paths of those ids that a stream without versions has. */
+async function knownIds(
+  session: Session,
+  tables: readonly ('pending' | 'records')[],
+  appends: readonly Seam.Append[],
+): Promise<Map<string, number>> {
+  const ids = appends.flatMap(({ records }) => records.map(({ id }) => id));
+  const known = new Map<string, number>();
+  for (const table of tables)
+    for (const [part, id] of await knownIn(session, table, ids)) known.set(pathOf(part, id), 1);
+  return known;
+}
+
+function withEnds(answers: Answers, appends: readonly Seam.Append[], endOf: (partition: number) => number): Answers {
+  return answers.map((answer, at) =>
+    'refused' in answer ? answer : { ...answer, next: endOf(appends[at]!.partition) },
+  );
+}
+
+/**
+ * Appends in a transaction of our own.
+ *
+ * @param held - those that are refused unless they are repeats, since a user has their keys
+ * @throws Held, Backlog
+ */
+export async function appendDirectly(
+  session: Session,
+  given: Seam.StreamInfo,
+  appends: readonly Seam.Append[],
+  held: ReadonlySet<Seam.Append>,
+): Promise<Answers> {
+  const locked = await Locked.take(
+    session,
+    given,
+    appends.map(({ partition }) => partOf(given, partition)),
+  );
+  const paths = (isHeld: boolean): string[] =>
+    appends.filter((append) => held.has(append) === isHeld).flatMap((append) => pathsOf(given, append));
+  const ofKeys = given.versioned ? await lockVersions(session, paths(false), 'never') : undefined;
+  // Only now, since a transaction may have committed earlier versions just before we got their keys.
+  await locked.placeAll();
+  const stream = (given.versioned && (await find(session, given.name))) || given;
+  const versions = ofKeys ?? (await knownIds(session, ['records'], appends));
+  if (held.size > 0)
+    for (const [path, version] of await readVersions(session, paths(true)))
+      if (version !== 0) versions.set(path, version);
+  const admission = new Admission(
+    stream,
+    versions,
+    new Map(Array.from(locked.heads, ([part, { bytes }]) => [part, bytes])),
+  );
+  const answers = appends.map((append) => admission.admit(append, held.has(append)));
+  await admission.save(session);
+  await locked.add(admission.additions);
+  await locked.save();
+  return withEnds(answers, appends, (partition) => locked.heads.get(partOf(given, partition))!.end);
+}
+
+/** Appends in a transaction of the user. It locks nothing but the keys and ids of a versioned stream, and its records have no offsets yet. */
+export async function appendPending(
+  session: Session,
+  given: Seam.StreamInfo,
+  appends: readonly Seam.Append[],
+): Promise<Answers> {
+  const stream = await requireStream(session, given);
+  const versions = stream.versioned
+    ? await lockVersions(
+        session,
+        appends.flatMap((append) => pathsOf(stream, append)),
+        'as-set',
+      )
+    : await knownIds(session, ['pending', 'records'], appends); // in the order in which a record moves
+  const bytes = new Map<string, number>();
+  if (stream.versioned && stream.maxBytes !== null) {
+    const parts = [...new Set(appends.map(({ partition }) => partOf(stream, partition)))];
+    const pending = sql`SELECT coalesce(sum(bytes), 0) FROM ${session.table('pending', 'by_order')} WHERE part = p.part`;
+    const rows =
+      await session.run`SELECT part, bytes + (${pending}) AS bytes FROM ${session.table('partitions')} p WHERE part IN (${parts})`;
+    for (const row of rows) bytes.set(textOf(row['part']), Number(row['bytes']));
+  }
+  const admission = new Admission(stream, versions, bytes);
+  const answers = appends.map((append) => admission.admit(append));
+  await admission.save(session);
+  await session.insert(
+    'pending',
+    admission.additions.map((addition) => ({ ...addition, appended_at: session.now })),
+  );
+  if (session.dialect === 'postgres')
+    await session.run`SELECT pg_notify(${channelOf(session.prefix)}::text, ${stream.id}::text)`;
+  return answers;
+}
+
+/** What `appendDirectly` does, in one statement of PostgreSQL for a stream without versions. `undefined` if records are pending, or it is deleted. */
+export async function appendInOneStatement(
+  session: Session,
+  stream: Seam.StreamInfo,
+  appends: readonly Seam.Append[],
+): Promise<Answers | undefined> {
+  const [records, partitions] = [session.table('records'), session.table('partitions')];
+  const parts = [...new Set(appends.map(({ partition }) => partOf(stream, partition)))];
+  const admission = new Admission(stream, new Map());
+  for (const append of appends) admission.admit(append);
+  const rows = await session.run`WITH locked AS MATERIALIZED (
+      SELECT part, end_at, greatest(last_at, ${session.now}) AS time FROM ${partitions}
+      WHERE part IN (${parts}) AND (SELECT min(part) FROM ${session.table('pending')} WHERE part IN (${parts})) IS NULL
+      ORDER BY part FOR UPDATE),
+    added AS (
+      INSERT INTO ${records} (place, appended_at, ${CONTENT})
+      SELECT end_at + row_number() OVER (PARTITION BY part ORDER BY turn) - 1, time, ${CONTENT}
+      FROM ROWS FROM (json_to_recordset(${JSON.stringify(admission.additions)}::text::json)
+        AS (version bigint, bytes integer, part text, id text, record_key text, line text, headers text, data text))
+        WITH ORDINALITY given (${CONTENT}, turn) JOIN locked USING (part)
+      WHERE (SELECT 1 FROM ${records} r WHERE r.id = given.id AND r.part = given.part) IS NULL
+      ON CONFLICT (id, part) DO NOTHING RETURNING part, id, place, bytes, appended_at),
+    sums AS (SELECT part, max(place) + 1 AS end_at, sum(bytes) AS bytes, max(appended_at) AS time, json_agg(id)::text AS ids FROM added GROUP BY part),
+    moved AS (UPDATE ${partitions} p SET end_at = sums.end_at, bytes = p.bytes + sums.bytes, last_at = time FROM sums WHERE p.part = sums.part)
+    SELECT part, coalesce(sums.end_at, locked.end_at) AS end_at, coalesce(ids, '[]') AS ids FROM locked LEFT JOIN sums USING (part)`;
+  if (rows.length < parts.length) return undefined;
+  const byPart = new Map(
+    rows.map((row) => [
+      textOf(row['part']),
+      { next: Number(row['end_at']), ids: new Set(JSON.parse(textOf(row['ids'])) as string[]) },
+    ]),
+  );
+  return appends.map(({ partition, records }) => {
+    const { next, ids } = byPart.get(partOf(stream, partition))!;
+    return { added: records.filter(({ id }) => ids.delete(id)).length, next, version: null };
+  });
+}

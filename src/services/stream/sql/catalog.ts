@@ -1,0 +1,111 @@
+import type { Row } from '../../../io/sql/query.js';
+import { NOTHING } from '../../../io/sql/session.js';
+import { numberOrNull, raw, sql, textOf } from '../../../io/sql/template.js';
+import { MAX_STREAMS, streamDeleted, streamFull, type StreamDefinition, type StreamInfo } from '../engine.js';
+import { removeBelow } from './removal.js';
+import { partsOf, type Session } from './tables.js';
+
+/** How the name of a stream begins that is deleted, while its rows are removed. */
+const DELETED = '~';
+
+/** How many rows one step of a deletion removes. */
+const STEP = 2000;
+
+function infoOf(row: Row): StreamInfo {
+  return {
+    name: textOf(row['name']),
+    id: textOf(row['id']),
+    partitions: Number(row['parts']),
+    hash: textOf(row['hash']),
+    versioned: Number(row['versioned']) === 1,
+    maxBytes: numberOrNull(row['max_bytes']),
+    maxAgeMs: numberOrNull(row['max_age_ms']),
+  };
+}
+
+/** @param isLatest - whether MySQL looks past the snapshot of the transaction, which takes a lock */
+export async function find(session: Session, name: string, isLatest = false): Promise<StreamInfo | undefined> {
+  const lock = isLatest && session.dialect === 'mysql' ? raw('LOCK IN SHARE MODE') : NOTHING;
+  const [row] = await session.run`SELECT * FROM ${session.table('streams')} WHERE name = ${name} ${lock}`;
+  return row && infoOf(row);
+}
+
+export async function list(session: Session): Promise<StreamInfo[]> {
+  const rows =
+    await session.run`SELECT * FROM ${session.table('streams')} WHERE name < ${DELETED} ORDER BY name LIMIT ${MAX_STREAMS}`;
+  return rows.map(infoOf);
+}
+
+/** Inserts the row of a stream unless its name is taken, and gives the one that is there. */
+async function insert(session: Session, stream: StreamDefinition): Promise<StreamInfo | undefined> {
+  const { name, id, partitions: parts, hash, versioned } = stream;
+  const insertion = session.insertion('streams', [{ name, id, parts, hash, versioned: Number(versioned) }]);
+  const otherwise = session.dialect === 'mysql' ? 'ON DUPLICATE KEY UPDATE name = name' : 'ON CONFLICT DO NOTHING';
+  await session.run`${insertion} ${raw(otherwise)}`;
+  return find(session, name, true);
+}
+
+/** A stream with the limits of a definition. */
+export function limited(stream: StreamInfo, definition: StreamDefinition): StreamInfo {
+  const { maxBytes = stream.maxBytes, maxAgeMs = stream.maxAgeMs } = definition;
+  const limits = { maxBytes, maxAgeMs: stream.versioned ? null : maxAgeMs };
+  return limits.maxBytes === stream.maxBytes && limits.maxAgeMs === stream.maxAgeMs ? stream : { ...stream, ...limits };
+}
+
+export async function open(session: Session, definition: StreamDefinition): Promise<StreamInfo> {
+  const streams = session.table('streams');
+  let stream = await find(session, definition.name);
+  while (stream === undefined) {
+    const [row] = await session.run`SELECT count(*) AS streams FROM ${streams} WHERE name < ${DELETED}`;
+    if (Number(row!['streams']) >= MAX_STREAMS)
+      throw streamFull(definition, `there may be ${MAX_STREAMS} streams; delete some`);
+    stream = await insert(session, definition);
+    const partitions = stream?.id === definition.id ? partsOf(stream).map((part) => ({ part })) : [];
+    await session.upsert('partitions', 'part', 'part', partitions);
+  }
+  const wanted = limited(stream, definition);
+  if (wanted !== stream)
+    await session.run`UPDATE ${streams} SET max_bytes = ${wanted.maxBytes}, max_age_ms = ${wanted.maxAgeMs} WHERE name = ${stream.name}`;
+  return wanted;
+}
+
+/** A stream as it is stored now, in a transaction of the user, whose snapshot may be older than the stream. @throws `streamDeleted` */
+export async function requireStream(session: Session, stream: StreamInfo): Promise<StreamInfo> {
+  let found = await find(session, stream.name);
+  if (found?.id === stream.id) return found;
+  if (session.dialect === 'mysql') found = await find(session, stream.name, true);
+  else if (session.dialect === 'postgres') {
+    // If the snapshot hides the stream, this is a failure of serialization, and the user begins again.
+    await insert(session, { ...stream, id: DELETED });
+    await session.delete('streams', 'name', [stream.name], sql`AND id = ${DELETED}`);
+  }
+  if (found?.id === stream.id) return found;
+  throw streamDeleted(stream);
+}
+
+/** Ends a stream for all who use it. Its records stay until `purge`. */
+export async function markDeleted(session: Session, stream: StreamInfo): Promise<void> {
+  const { name, id } = stream;
+  await session.run`UPDATE ${session.table('streams')} SET name = ${DELETED + id} WHERE name = ${name} AND id = ${id}`;
+  await session.delete('partitions', 'part', partsOf(stream).sort());
+}
+
+/** Removes some rows of the streams that were deleted, also by processes that died over it. Says whether there may be more. */
+export async function purge(session: Session): Promise<boolean> {
+  const [row] = await session.run`SELECT * FROM ${session.table('streams')} WHERE name > ${DELETED} LIMIT 1`;
+  if (row === undefined) return false;
+  const { name, id } = infoOf(row);
+  const some = (table: 'records' | 'pending' | 'versions', columns: string, by: string): Promise<readonly Row[]> => {
+    const isOfStream = sql`${raw(by)} > ${`${id}/`} AND ${raw(by)} < ${`${id}0`}`;
+    return session.run`${session.first(STEP, sql`SELECT ${raw(columns)} FROM ${session.table(table)} WHERE ${isOfStream} ORDER BY ${raw(columns)}`)}`;
+  };
+  const records = await some('records', 'part, place', 'part');
+  for (const [part, last] of new Map(records.map((one) => [textOf(one['part']), Number(one['place'])])))
+    await removeBelow(session, part, last + 1);
+  const seqs = (await some('pending', 'part, seq', 'part')).map((one) => Number(one['seq']));
+  await session.delete('pending', 'seq', seqs);
+  const paths = (await some('versions', 'path', 'path')).map((one) => textOf(one['path']));
+  await session.delete('versions', 'path', paths);
+  if (records.length + seqs.length + paths.length === 0) await session.delete('streams', 'name', [name]);
+  return true;
+}

@@ -1,0 +1,30 @@
+import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import type { EngineTlsOptions } from '../../coordination/tls.js';
+import { LINK_KEYS } from '../../link/link.js';
+import { onOwnPool } from '../../link/postgres.js';
+import { SqlStreams, type SqlStreamsOptions } from './sql-streams.js';
+
+/** Options of {@link connectPostgresStreams}. */
+export interface PostgresStreamsOptions extends Omit<SqlStreamsOptions, 'database'> {
+  /** Where the database is, such as `postgres://user:password@host:5432/database`. Of several hosts, with commas between them, the primary is used. */
+  readonly url: string;
+  /** Encrypts the connections: `true` trusts the authorities of the platform. @defaultValue as the url says */
+  readonly tls?: boolean | EngineTlsOptions;
+  /** How many connections run statements. One more listens while there are readers. @defaultValue 4 */
+  readonly maxConnections?: number;
+}
+
+/**
+ * Streams in PostgreSQL 13 or newer, with a pool of their own by the package `postgres`. Creates the tables if they are missing.
+ *
+ * @throws InvalidOptionError
+ * @throws QuorateError with code `unavailable`, `timeout`, `unauthorized`, `wrong-server` or `missing-package`
+ */
+export async function connectPostgresStreams(options: PostgresStreamsOptions): Promise<SqlStreams> {
+  checkOptionKeys(
+    'connectPostgresStreams',
+    checkOptions('options', options, 'an object with url'),
+    `url tls maxConnections prefix store ${LINK_KEYS}`,
+  );
+  return onOwnPool('connectPostgresStreams', options, (connections) => new SqlStreams(connections, options));
+}

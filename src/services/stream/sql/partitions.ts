@@ -1,0 +1,123 @@
+import { inParts, joined, sql, textOf } from '../../../io/sql/template.js';
+import { MAX_RECORDS, streamDeleted, type StreamInfo } from '../engine.js';
+import { CONTENT, type Addition, type Session } from './tables.js';
+
+/** The row of a partition. */
+export interface Head {
+  start: number;
+  end: number;
+  bytes: number;
+  /** The time of its last record. Times never go back in a partition, so that one can be searched for. */
+  lastAt: number;
+}
+
+/** Thrown by work that must first let `placePending` finish, in transactions of its own. */
+export class Backlog extends Error {
+  readonly parts: readonly string[];
+
+  constructor(parts: readonly string[]) {
+    super('records wait for their offsets');
+    this.parts = parts;
+  }
+}
+
+/** Of these ids, the parts and ids that a table has. */
+export async function knownIn(
+  session: Session,
+  table: 'records' | 'pending',
+  ids: readonly string[],
+): Promise<(readonly [part: string, id: string])[]> {
+  const rows = await session.each(
+    ids,
+    (some) => sql`SELECT part, id FROM ${session.table(table, 'by_id')} WHERE id IN (${some})`,
+  );
+  return rows.map((row) => [textOf(row['part']), textOf(row['id'])]);
+}
+
+/** Partitions whose lock this transaction has. Only here records get offsets, so they commit in the order of their offsets. */
+export class Locked {
+  readonly heads: ReadonlyMap<string, Head>;
+  /** By the clock of the database. */
+  readonly now: number;
+  readonly #session: Session;
+
+  private constructor(session: Session, heads: ReadonlyMap<string, Head>, now: number) {
+    this.#session = session;
+    this.heads = heads;
+    this.now = now;
+  }
+
+  /** @throws `streamDeleted` */
+  static async take(session: Session, stream: StreamInfo, given: readonly string[]): Promise<Locked> {
+    const parts = [...new Set(given)].sort();
+    const rows = await session.run`SELECT part, start_at, end_at, bytes, last_at, ${session.now} AS now
+      ${session.from('partitions', 'part', parts)} ORDER BY part ${session.lock('wait')}`;
+    if (rows.length < parts.length) throw streamDeleted(stream);
+    const heads = rows.map(({ part, start_at, end_at, bytes, last_at }): [string, Head] => [
+      textOf(part),
+      { start: Number(start_at), end: Number(end_at), bytes: Number(bytes), lastAt: Number(last_at) },
+    ]);
+    return new Locked(session, new Map(heads), Number(rows[0]!['now']));
+  }
+
+  /** Gives offsets to records whose transactions have committed, and says whether there may be more. */
+  async placePending(): Promise<boolean> {
+    const session = this.#session;
+    const pending = sql`SELECT seq, part, id, bytes, appended_at FROM ${session.table('pending', 'by_order')}
+      WHERE part IN (${[...this.heads.keys()]}) ORDER BY part, seq`;
+    const rows = await session.run`${session.first(MAX_RECORDS, pending)}`;
+    // Transactions that overlap do not see each other's ids.
+    const ids = rows.map((row) => textOf(row['id']));
+    const known = new Set((await knownIn(session, 'records', ids)).map((pair) => pair.join()));
+    const moves = rows.flatMap((row, at) => {
+      const part = textOf(row['part']);
+      if (known.size === known.add(`${part},${ids[at]}`).size) return [];
+      const { place, time } = this.#next(part, Number(row['bytes']), Number(row['appended_at']));
+      return sql`SELECT ${Number(row['seq'])} AS wanted, ${place} AS new_place, ${time} AS new_time`;
+    });
+    const join = session.dialect === 'mysql' ? sql`STRAIGHT_JOIN` : sql`CROSS JOIN`;
+    for (const some of inParts(moves))
+      await session.run`INSERT INTO ${session.table('records')} (place, appended_at, ${CONTENT})
+        SELECT new_place, new_time, ${CONTENT} FROM (${joined(some, ' UNION ALL ')}) given ${join} ${session.table('pending', 'PRIMARY')}
+        WHERE seq = wanted`;
+    await session.delete(
+      'pending',
+      'seq',
+      rows.map((row) => Number(row['seq'])),
+    );
+    return rows.length === MAX_RECORDS;
+  }
+
+  /** The same for work that needs all of them. @throws Backlog */
+  async placeAll(): Promise<void> {
+    if (await this.placePending()) throw new Backlog([...this.heads.keys()]);
+  }
+
+  /** Writes records at the ends of their partitions. */
+  add(additions: readonly Addition[]): Promise<void> {
+    const rows = additions.map((addition) => {
+      const { place, time } = this.#next(addition.part, addition.bytes, this.now);
+      return { ...addition, place, appended_at: time };
+    });
+    return this.#session.insert('records', rows);
+  }
+
+  /** Stores the heads. */
+  save(): Promise<void> {
+    const rows = Array.from(this.heads, ([part, head]) => ({
+      part,
+      start_at: head.start,
+      end_at: head.end,
+      bytes: head.bytes,
+      last_at: head.lastAt,
+    }));
+    return this.#session.upsert('partitions', 'part', 'start_at, end_at, bytes, last_at', rows);
+  }
+
+  #next(part: string, bytes: number, time: number): { readonly place: number; readonly time: number } {
+    const head = this.heads.get(part)!;
+    head.bytes += bytes;
+    head.lastAt = Math.max(head.lastAt, time);
+    return { place: head.end++, time: head.lastAt };
+  }
+}

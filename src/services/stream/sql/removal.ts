@@ -1,0 +1,67 @@
+import type { Row } from '../../../io/sql/query.js';
+import { sql, type Sql } from '../../../io/sql/template.js';
+import { KNOWN_MS, type StreamInfo } from '../engine.js';
+import { Locked } from './partitions.js';
+import { ERASED, lineOf, type Session } from './tables.js';
+import { lockVersions, saveVersions } from './versions.js';
+
+/** How many records one transaction drops. */
+const STEP = 2000;
+
+/** Says of the records from the oldest on whether they go. */
+export type Rule = (
+  record: { readonly offset: number; readonly time: number; readonly bytesAfter: number },
+  now: number,
+) => boolean;
+
+/** What the retention of a stream drops. */
+export function beyondRetention({ maxBytes, maxAgeMs, partitions }: StreamInfo): Rule {
+  return ({ time, bytesAfter }, now) =>
+    bytesAfter >= (maxBytes ?? Infinity) / partitions || time < now - (maxAgeMs ?? Infinity);
+}
+
+export async function removeBelow(session: Session, part: string, offset: number): Promise<void> {
+  await session.run`DELETE FROM ${session.table('records')} WHERE part = ${part} AND place < ${offset}`;
+}
+
+/** Raises the start of a partition, and says whether there may be more to drop. A row stays below it while its id must be known. */
+export async function drop(session: Session, stream: StreamInfo, part: string, rule: Rule): Promise<boolean> {
+  const locked = await Locked.take(session, stream, [part]);
+  await locked.placeAll();
+  const head = locked.heads.get(part)!;
+  /** The oldest rows that a test holds for. Most looks end at the first one. */
+  const oldest = async (condition: Sql, test: (row: Row) => boolean): Promise<readonly Row[]> => {
+    const all = sql`SELECT place, bytes, appended_at FROM ${session.table('records', 'PRIMARY')} WHERE part = ${part} AND ${condition} ORDER BY place`;
+    const [first] = await session.run`${all} LIMIT 1`;
+    if (first === undefined || !test(first)) return [];
+    return session.run`${session.first(STEP, all)}`;
+  };
+  const goes = (row: Row): boolean =>
+    rule(
+      { offset: Number(row['place']), time: Number(row['appended_at']), bytesAfter: head.bytes - Number(row['bytes']) },
+      locked.now,
+    );
+  let dropped = 0;
+  for (const row of await oldest(sql`place >= ${head.start}`, goes)) {
+    if (!goes(row)) break;
+    [head.start, head.bytes, dropped] = [Number(row['place']) + 1, head.bytes - Number(row['bytes']), dropped + 1];
+  }
+  await locked.save();
+  const isForgotten = (row: Row): boolean => Number(row['appended_at']) < locked.now - KNOWN_MS;
+  const forgotten = (await oldest(sql`place < ${head.start}`, isForgotten)).filter(isForgotten);
+  if (forgotten.length > 0) await removeBelow(session, part, Number(forgotten.at(-1)!['place']) + 1);
+  return dropped === STEP || forgotten.length === STEP;
+}
+
+/** @throws Held, Backlog */
+export async function erase(session: Session, stream: StreamInfo, part: string, key: string): Promise<void> {
+  const [line, records] = [lineOf(part, key), session.table('records')];
+  const locked = await Locked.take(session, stream, [part]);
+  await lockVersions(session, [line], 'never');
+  await locked.placeAll();
+  const [row] = await session.run`SELECT sum(bytes) AS bytes FROM ${records} WHERE line = ${line}`;
+  await session.run`DELETE FROM ${records} WHERE line = ${line}`;
+  await saveVersions(session, [[line, ERASED]]);
+  locked.heads.get(part)!.bytes -= Number(row!['bytes']);
+  await locked.save();
+}

@@ -1,0 +1,225 @@
+import type { Cancel } from '../../../base/core/clock.js';
+import { waitAtMost } from '../../../base/waiting/index.js';
+import type { CallOptions } from '../../../io/requests/call-options.js';
+import { Access, type Connections } from '../../../io/sql/access.js';
+import { SqlSession } from '../../../io/sql/session.js';
+import { afterCommit } from '../../../io/sql/statements.js';
+import { Wakes } from '../../../io/sql/wakes.js';
+import { storeSchemaOf } from '../../coordination/sql/tables.js';
+import type { CoordinationStore } from '../../coordination/store.js';
+import * as Seam from '../engine.js';
+import { storeGroups } from '../groups/store-groups.js';
+import { appendDirectly, appendInOneStatement, appendPending, pathsOf } from './append.js';
+import * as catalog from './catalog.js';
+import { Backlog, Locked } from './partitions.js';
+import * as reads from './reads.js';
+import { beyondRetention, drop, erase, type Rule } from './removal.js';
+import { partOf, partsOf, schemaOf, type Session } from './tables.js';
+import { Held, lockVersions, type Patience } from './versions.js';
+
+/** How long `close` waits for the last wakes to be sent. */
+const CLOSE_MS = 1000;
+
+type Answer<Method extends 'append' | 'bounds' | 'readKey'> = ReturnType<Seam.StreamEngine[Method]>;
+type Signal = AbortSignal | undefined;
+
+/** Streams in the tables of a `Database`. */
+export class SqlStreamEngine implements Seam.StreamEngine {
+  readonly name: string;
+  readonly caps: Seam.StreamCapabilities;
+  readonly groups: Seam.GroupEngine;
+  readonly access: Access<Session>;
+  readonly #connections: Connections;
+  readonly #ownStore: CoordinationStore | undefined;
+  readonly #wakes: Wakes;
+  #closing: Promise<void> | undefined;
+
+  /** @param isOwn - whether the store has its tables under the same prefix, and is closed with the engine */
+  constructor(connections: Connections, prefix: string, store: CoordinationStore, isOwn: boolean) {
+    const { dialect } = connections.database;
+    const wakes = connections.listen !== undefined;
+    this.name = dialect;
+    this.caps = { wakes, versions: true, transactions: true, deduplicates: true, administers: true };
+    this.groups = storeGroups(store);
+    this.access = new Access<Session>(connections, {
+      what: 'streams',
+      schema: [...(isOwn ? storeSchemaOf(dialect, prefix) : []), ...schemaOf(dialect, prefix)],
+      lastTable: `${prefix}_records`,
+      isDurable: true,
+      sessionOf: (query) => new SqlSession(dialect, prefix, query),
+    });
+    this.#connections = connections;
+    this.#ownStore = isOwn ? store : undefined;
+    this.#wakes = new Wakes(connections, prefix);
+  }
+
+  async open(definition: Seam.StreamDefinition, { signal, query }: Seam.InTransaction = {}): Promise<Seam.StreamInfo> {
+    const open = (session: Session): Promise<Seam.StreamInfo> => catalog.open(session, definition);
+    if (query !== undefined) return this.access.within(query, signal, open);
+    const found = await this.access.read(signal, (session) => catalog.find(session, definition.name));
+    return found !== undefined && catalog.limited(found, definition) === found
+      ? found
+      : this.access.transaction(signal, open);
+  }
+
+  list({ signal }: CallOptions = {}): Promise<readonly Seam.StreamInfo[]> {
+    return this.access.read(signal, catalog.list);
+  }
+
+  async append(
+    stream: Seam.StreamInfo,
+    appends: readonly Seam.Append[],
+    { signal, query }: Seam.InTransaction = {},
+  ): Answer<'append'> {
+    if (query !== undefined) {
+      const answers = await this.access.within(query, signal, (session) => appendPending(session, stream, appends));
+      afterCommit(query, () => this.#wakes.wake(stream.id));
+      return answers;
+    }
+    const isOneStatement = this.name === 'postgres' && !stream.versioned;
+    let answers = isOneStatement
+      ? await this.access.alone(signal, (session) => appendInOneStatement(session, stream, appends))
+      : undefined;
+    answers ??= await this.#appendDirectly(stream, appends, signal);
+    this.#wakes.announce(stream.id);
+    return answers;
+  }
+
+  /** An append whose key stays with an open transaction is refused, so that it does not hold up the others of its call. */
+  async #appendDirectly(stream: Seam.StreamInfo, appends: readonly Seam.Append[], signal: Signal): Answer<'append'> {
+    const attempt = (held: readonly Seam.Append[]): Answer<'append'> =>
+      this.#change(stream, signal, (session) => appendDirectly(session, stream, appends, new Set(held)));
+    const heldOf = async (some: readonly Seam.Append[], patience: Patience): Promise<readonly Seam.Append[]> => {
+      const paths = some.flatMap((append) => pathsOf(stream, append));
+      const lock = this.access.transaction(signal, (session) => lockVersions(session, paths, patience));
+      if ((await unlessHeld(lock)) !== undefined) return [];
+      if (some.length === 1) return some;
+      const half = some.length >> 1;
+      return [...(await heldOf(some.slice(0, half), 'never')), ...(await heldOf(some.slice(half), 'never'))];
+    };
+    return (await unlessHeld(attempt([]))) ?? attempt(await heldOf(appends, 'briefly'));
+  }
+
+  read(
+    stream: Seam.StreamInfo,
+    partition: number,
+    from: number,
+    { signal }: CallOptions = {},
+  ): Promise<Seam.RecordPage> {
+    return this.#look(stream, signal, (session, mayLag) => reads.read(session, stream, { partition, from }, mayLag));
+  }
+
+  bounds(stream: Seam.StreamInfo, { signal }: CallOptions = {}): Answer<'bounds'> {
+    return this.#look(stream, signal, (session, mayLag) => reads.bounds(session, stream, partsOf(stream), mayLag));
+  }
+
+  offsetAt(stream: Seam.StreamInfo, partition: number, time: number, { signal }: CallOptions = {}): Promise<number> {
+    return this.#look(stream, signal, (session, mayLag) =>
+      reads.offsetAt(session, stream, { partition, time }, mayLag),
+    );
+  }
+
+  readKey(
+    stream: Seam.StreamInfo,
+    place: Parameters<Seam.StreamEngine['readKey']>[1],
+    { signal, query }: Seam.InTransaction = {},
+  ): Answer<'readKey'> {
+    if (query === undefined)
+      return this.#look(stream, signal, (session) => reads.readKey(session, stream, place, false));
+    return this.access.within(query, signal, async (session) =>
+      reads.readKey(session, await catalog.requireStream(session, stream), place, true),
+    );
+  }
+
+  erase(stream: Seam.StreamInfo, partition: number, key: string, { signal }: CallOptions = {}): Promise<void> {
+    return this.#change(stream, signal, (session) => erase(session, stream, partOf(stream, partition), key));
+  }
+
+  async trim(stream: Seam.StreamInfo, partition: number, before: number, { signal }: CallOptions = {}): Promise<void> {
+    while (await this.#drop(stream, partOf(stream, partition), signal, ({ offset }) => offset < before));
+  }
+
+  async sweep(given: Seam.StreamInfo, { signal }: CallOptions = {}): Promise<boolean> {
+    const stream = await this.access.read(signal, (session) => catalog.find(session, given.name));
+    if (stream?.id !== given.id) throw Seam.streamDeleted(given);
+    if (stream.versioned) return false;
+    let hasMore = false;
+    for (const part of partsOf(stream))
+      hasMore = (await this.#drop(stream, part, signal, beyondRetention(stream))) || hasMore;
+    return hasMore;
+  }
+
+  async delete(stream: Seam.StreamInfo, { signal }: CallOptions = {}): Promise<void> {
+    await this.access.transaction(signal, (session) => catalog.markDeleted(session, stream));
+    this.#wakes.announce(stream.id);
+    while (await this.access.transaction(signal, catalog.purge, 'unknown'));
+  }
+
+  watch(stream: Seam.StreamInfo, wake: (partition: number | null) => void): Cancel {
+    return this.#closing === undefined ? this.#wakes.watch(stream.id, () => wake(null)) : () => {};
+  }
+
+  close(): Promise<void> {
+    return (this.#closing ??= this.#close());
+  }
+
+  async #close(): Promise<void> {
+    const { database, close } = this.#connections;
+    this.access.close();
+    await this.#ownStore?.close();
+    await waitAtMost({ clock: database.clock, timeoutMs: CLOSE_MS }, this.#wakes.close());
+    await close?.();
+  }
+
+  #drop(stream: Seam.StreamInfo, part: string, signal: Signal, rule: Rule): Promise<boolean> {
+    return this.#change(stream, signal, (session) => drop(session, stream, part, rule));
+  }
+
+  /** Reads. What was committed before the call gets its offsets first; what comes during it may wait for the next one. */
+  #look<Result>(
+    stream: Seam.StreamInfo,
+    signal: Signal,
+    work: (session: Session, mayLag: boolean) => Promise<Result>,
+  ): Promise<Result> {
+    return this.#afterBacklog(stream, signal, (isRepeat) =>
+      this.access.read(signal, (session) => work(session, isRepeat)),
+    );
+  }
+
+  #change<Result>(
+    stream: Seam.StreamInfo,
+    signal: Signal,
+    work: (session: Session) => Promise<Result>,
+  ): Promise<Result> {
+    return this.#afterBacklog(stream, signal, () => this.access.transaction(signal, work));
+  }
+
+  /** Repeats an attempt that has met pending records, after it has given them their offsets in short transactions. */
+  async #afterBacklog<Result>(
+    stream: Seam.StreamInfo,
+    signal: Signal,
+    attempt: (isRepeat: boolean) => Promise<Result>,
+  ): Promise<Result> {
+    for (let isRepeat = false; ; isRepeat = true) {
+      try {
+        return await attempt(isRepeat);
+      } catch (error) {
+        if (!(error instanceof Backlog)) throw error;
+        const place = async (session: Session): Promise<boolean> => {
+          const locked = await Locked.take(session, stream, error.parts);
+          const hasMore = await locked.placePending();
+          await locked.save();
+          return hasMore;
+        };
+        while (await this.access.transaction(signal, place));
+      }
+    }
+  }
+}
+
+function unlessHeld<Result>(call: Promise<Result>): Promise<Result | undefined> {
+  return call.catch((error: unknown) => {
+    if (error instanceof Held) return undefined;
+    throw error;
+  });
+}

@@ -1,0 +1,70 @@
+import { InvalidOptionError } from '../../../base/core/errors.js';
+import { checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
+import { checkClock } from '../../../base/core/system.js';
+import { borrowed, type Connections } from '../../../io/sql/access.js';
+import type { Database } from '../../../io/sql/database.js';
+import { checkDatabase, checkTable } from '../../../io/sql/table.js';
+import { createStore, STORE_KEYS } from '../../coordination/create-store.js';
+import { SqlStoreEngine } from '../../coordination/sql/engine.js';
+import type { CoordinationStore } from '../../coordination/store.js';
+import { LINK_KEYS } from '../../link/link.js';
+import { Streams, type StreamsOptions } from '../streams.js';
+import { SqlStreamEngine } from './sql-engine.js';
+
+/** Options of {@link sqlStreams}. */
+export interface SqlStreamsOptions extends StreamsOptions {
+  /**
+   * What `postgresDatabase`, `mysqlDatabase` or `sqliteDatabase` returns. Its pool stays open when the streams are closed. Consumers renew
+   * their leases through it, so handlers must not hold all its connections.
+   */
+  readonly database: Database;
+  /** How the names of the tables begin: up to 47 letters, digits and `_`, perhaps after a schema and a dot. @defaultValue `'quorate_stream'` */
+  readonly prefix?: string;
+  /** Keeps the groups, and stays open. It should be in the same database, so that a restore takes both back. @defaultValue tables with `prefix` */
+  readonly store?: CoordinationStore;
+}
+
+/** {@link Streams} in the tables of a database. Made by {@link sqlStreams} and {@link connectPostgresStreams}. */
+export class SqlStreams extends Streams {
+  /** @internal */
+  constructor(connections: Connections, options: Omit<SqlStreamsOptions, 'database'>) {
+    super(engineOf(connections, options), pickOptions(options, LINK_KEYS));
+  }
+
+  /** The statements that create the tables, for your own migrations. */
+  get schema(): readonly string[] {
+    return (this.engine as SqlStreamEngine).access.schema;
+  }
+
+  /** Creates the tables unless they are there. The first call that needs them does so too. */
+  createTables(): Promise<void> {
+    return (this.engine as SqlStreamEngine).access.createTables();
+  }
+}
+
+function engineOf(connections: Connections, options: Omit<SqlStreamsOptions, 'database'>): SqlStreamEngine {
+  const { store } = options;
+  const prefix = checkTable('prefix', options.prefix ?? 'quorate_stream');
+  if (store === undefined) {
+    const engine = new SqlStoreEngine(connections, { prefix, clock: checkClock(options.clock) });
+    return new SqlStreamEngine(connections, prefix, createStore(engine, pickOptions(options, STORE_KEYS)), true);
+  }
+  if (typeof (Object(store) as Partial<CoordinationStore>).openSession !== 'function')
+    throw new InvalidOptionError('store', store, 'a CoordinationStore');
+  return new SqlStreamEngine(connections, prefix, store, false);
+}
+
+/**
+ * Streams in PostgreSQL 13, MariaDB 10.6, MySQL 8 or SQLite 3.35, or newer ones. Records can be appended inside your own transaction, with
+ * the option `query` of `append`. This makes no request.
+ *
+ * @throws InvalidOptionError
+ */
+export function sqlStreams(options: SqlStreamsOptions): SqlStreams {
+  checkOptionKeys(
+    'sqlStreams',
+    checkOptions('options', options, 'an object with database'),
+    `database prefix store ${LINK_KEYS}`,
+  );
+  return new SqlStreams(borrowed(checkDatabase(options.database)), options);
+}

@@ -1,0 +1,107 @@
+import type { SqlDialect } from '../../../io/sql/database.js';
+import type { Row } from '../../../io/sql/query.js';
+import { creationOf, exactTypes, type TableShape } from '../../../io/sql/schema.js';
+import type { Columns, SqlSession } from '../../../io/sql/session.js';
+import { columnTypes } from '../../../io/sql/table.js';
+import { numberOrNull, raw, textOf, textOrNull } from '../../../io/sql/template.js';
+import { recordBytes, type NewRecord, type StoredRecord, type StreamInfo } from '../engine.js';
+
+type Table = 'streams' | 'partitions' | 'versions' | 'pending' | 'records';
+
+/** The tables of the streams by one connection. */
+export type Session = SqlSession<Table>;
+
+/** No two indexes of a table begin with the same column, so a planner cannot take the wrong one, whatever its statistics say. */
+function shapesOf(dialect: SqlDialect): Readonly<Record<Table, TableShape>> {
+  const { name, text } = exactTypes(dialect);
+  const record = `appended_at bigint NOT NULL, version bigint, bytes integer NOT NULL, part ${name} NOT NULL, id ${name} NOT NULL,
+    record_key ${name}, line ${name}, headers ${text} NOT NULL, data ${text} NOT NULL`;
+  const byLine = ['line', 'line, version', 'line IS NOT NULL'] as const;
+  return {
+    streams: {
+      columns: `name ${name} NOT NULL PRIMARY KEY, id ${name} NOT NULL, parts integer NOT NULL, hash ${name} NOT NULL,
+        versioned smallint NOT NULL, max_bytes bigint, max_age_ms bigint`,
+    },
+    // Its row is the lock of a partition. No transaction of a user takes it.
+    partitions: {
+      columns: `part ${name} NOT NULL PRIMARY KEY, start_at bigint NOT NULL DEFAULT 0, end_at bigint NOT NULL DEFAULT 0,
+        bytes bigint NOT NULL DEFAULT 0, last_at bigint NOT NULL DEFAULT 0`,
+    },
+    // The keys and ids of versioned streams. Each row is also their lock.
+    versions: { columns: `path ${name} NOT NULL PRIMARY KEY, version bigint NOT NULL` },
+    // What transactions of users have appended, until it gets its offset.
+    pending: {
+      columns: `seq ${columnTypes[dialect].serial}, ${record}`,
+      indexes: [['order', 'part, seq'], ['id', 'id'], byLine],
+      isBusy: true,
+    },
+    records: {
+      columns: `place bigint NOT NULL, ${record}, PRIMARY KEY (part, place),
+        ${dialect === 'mysql' ? 'UNIQUE by_id' : 'UNIQUE'} (id, part)`,
+      indexes: [byLine],
+    },
+  };
+}
+
+/** The statements that create the tables. That of the records comes last. */
+export function schemaOf(dialect: SqlDialect, prefix: string): readonly string[] {
+  return Object.entries(shapesOf(dialect)).flatMap(([table, shape]) =>
+    creationOf(dialect, `${prefix}_${table}`, shape),
+  );
+}
+
+/** A partition, as the column `part` has it. */
+export const partOf = ({ id }: Pick<StreamInfo, 'id'>, partition: number): string => `${id}/${partition}`;
+
+/** All partitions of a stream. */
+export const partsOf = (stream: Pick<StreamInfo, 'id' | 'partitions'>): string[] =>
+  Array.from({ length: stream.partitions }, (_, partition) => partOf(stream, partition));
+
+/** A key of a versioned stream, as the columns `line` and `path` have it. */
+export const lineOf = (part: string, key: string): string => `${part}/k${key}`;
+
+/** The id of a record, as the column `path` has it. */
+export const pathOf = (part: string, id: string): string => `${part}/r${id}`;
+
+/** The version of a key that was erased. */
+export const ERASED = -1;
+
+/** The columns that a record keeps when it gets its offset. */
+export const CONTENT = raw('version, bytes, part, id, record_key, line, headers, data');
+
+/** A record that is about to be written. */
+export interface Addition extends Columns {
+  readonly part: string;
+  readonly id: string;
+  readonly bytes: number;
+}
+
+export function additionOf(part: string, record: NewRecord, version: number | null): Addition {
+  const { id, key, headers, data } = record;
+  const line = version === null ? null : lineOf(part, key!);
+  return {
+    version,
+    bytes: recordBytes(record),
+    part,
+    id,
+    record_key: key,
+    line,
+    headers: JSON.stringify(headers),
+    data,
+  };
+}
+
+/** The columns for {@link recordOf}, beside `place`. */
+export const RECORD = raw('appended_at, version, id, record_key, headers, data');
+
+export function recordOf(row: Row): StoredRecord {
+  return {
+    id: textOf(row['id']),
+    key: textOrNull(row['record_key']),
+    data: textOf(row['data']),
+    headers: JSON.parse(textOf(row['headers'])) as StoredRecord['headers'],
+    offset: Number(row['place']),
+    time: Number(row['appended_at']),
+    version: numberOrNull(row['version']),
+  };
+}

@@ -1,0 +1,15 @@
+import { it } from 'vitest';
+import { sqlStore } from '../../../../src/entries/coordination/sql.js';
+import { storeCases, type StoreSetup } from '../../../../src/entries/testing.js';
+import { runCases } from '../../../tools/testing/conformance/run-cases.js';
+import { onEachDatabase } from '../../transaction/databases.js';
+
+let places = 0;
+
+onEachDatabase('a store in tables', (here) => {
+  const place: StoreSetup['place'] = () => {
+    const prefix = `store${places++}`;
+    return { open: (clock) => sqlStore({ database: here.database, prefix, pollMs: 50, ...(clock && { clock }) }) };
+  };
+  runCases(storeCases({ place, ttlMs: 2000 }), it.concurrent);
+});

@@ -1,0 +1,24 @@
+import { afterAll, beforeAll, describe } from 'vitest';
+import { connectPostgresStreams, sqlStreams } from '../../../../src/entries/stream/sql.js';
+import { streamEngineCases } from '../../../../src/entries/testing.js';
+import { isInstalled } from '../../../engines/installed.js';
+import { postgresUrl, startPgbouncer, startPostgres, type PostgresServer } from '../../../engines/postgres.js';
+import { runCases } from '../../../tools/testing/conformance/run-cases.js';
+import { onEachDatabase } from '../../transaction/databases.js';
+
+onEachDatabase('the engine of streams', (here) => {
+  const open = () => sqlStreams({ database: here.database }).engine;
+  runCases(streamEngineCases({ place: () => ({ open }) }));
+});
+
+describe.runIf(isInstalled('postgres'))('by url, serializable and behind PgBouncer', () => {
+  let server: PostgresServer;
+  let pooler: PostgresServer;
+  beforeAll(async () => {
+    server = await startPostgres(false, { settings: ['default_transaction_isolation = serializable'] });
+    pooler = await startPgbouncer(server.port);
+  });
+  afterAll(() => pooler.stop().then(() => server.stop()));
+  const open = async () => (await connectPostgresStreams({ url: postgresUrl(pooler.port) })).engine;
+  runCases(streamEngineCases({ place: () => ({ open }) }));
+});
