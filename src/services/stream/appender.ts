@@ -1,5 +1,5 @@
 import { ClosedError, InvalidOptionError, OverloadedError, QuorateError } from '../../base/core/errors.js';
-import { Batch, deferred, unlessAborted, type Deferred } from '../../base/waiting/index.js';
+import { Batch, deferred, onAbort, unlessAborted, type Deferred } from '../../base/waiting/index.js';
 import type { DriverQuery } from '../../io/sql/query.js';
 import { withUnknownOutcome } from '../link/link.js';
 import {
@@ -100,13 +100,18 @@ export class Appender {
     const requests = await passed(all);
     if (requests.length === 0) return;
     const sent = new Set<Waiting>();
+    const left = new AbortController();
+    const abortIfAllLeft = (): void => void (requests.every(({ signal }) => signal?.aborted) && left.abort());
+    const unwatch = requests.map(({ signal }) => signal && onAbort(signal, abortIfAllLeft));
     try {
+      abortIfAllLeft();
       // The time limit counts from the newest call, so that those behind an outage do not wait for it in turn.
       const leftMs = Math.max(1, link.timeoutMs - (link.clock.now() - requests.at(-1)!.since));
-      await link.call(undefined, (signal) => this.#attempt(requests, sent, signal), leftMs);
+      await link.call(left.signal, (signal) => this.#attempt(requests, sent, signal), leftMs);
     } catch (error) {
       for (const { result } of requests) result.reject(error);
     }
+    for (const end of unwatch) end?.();
   }
 
   /** @param sent - those that an earlier attempt may have written */

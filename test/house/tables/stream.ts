@@ -31,7 +31,13 @@ const waits = {
   'stream.trim': unanswered((stream, options) => stream.trim('end', options)),
   'stream.erase': unanswered((stream, options) => stream.erase('k', options)),
   'stream.delete': unanswered((stream, options) => stream.delete(options)),
-  'consumer.replayDead': unanswered((stream, options) => stream.consume('g', () => {}).replayDead(options)),
+  'consumer.replayDead': {
+    prepare(scene) {
+      const streams = scene.keep(new Streams(overlay(engineOf(scene), { open: never, list: never }), { clock: scene.clock }));
+      const consumer = streams.stream('s').consume('g', () => {});
+      return { call: (options) => consumer.replayDead(options) };
+    },
+  },
   'group.status': unanswered((stream, options) => stream.group('g').status(options)),
   'group.untilCaughtUp': {
     ...unanswered((stream, options) => stream.group('g').untilCaughtUp(options)),

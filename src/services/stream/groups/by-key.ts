@@ -75,13 +75,15 @@ class Lanes {
     this.#lanes.add(lane);
   }
 
-  async #handleKey(first: Open): Promise<void> {
-    for (let open: Open | undefined = first; open !== undefined; open = open.nextOfKey) {
+  /** It keeps no finished record, which would keep all later ones in memory. */
+  async #handleKey(open: Open | undefined): Promise<void> {
+    const { key } = open!.record;
+    for (; open !== undefined; open = open.nextOfKey) {
       if (!(await this.#handle(open.record))) return;
       open.isDone = true;
       this.#advance();
     }
-    this.#lastOfKey.delete(first.record.key);
+    this.#lastOfKey.delete(key);
   }
 
   /** Says whether the record is finished. Its key holds no place while it pauses. */
