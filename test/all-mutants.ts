@@ -20,6 +20,7 @@ import { httpMutants } from './traffic/http/mutants.js';
 import { servingMutants } from './traffic/http/serving-mutants.js';
 import { inspectMutants } from './tools/inspect/mutants.js';
 import { jobsMutants } from './services/jobs/mutants.js';
+import { eventMutants } from './services/stream/events/mutants.js';
 import { streamMutants } from './services/stream/mutants.js';
 import { hostMutants } from './replication/log/mutants.js';
 import { clientSessionMutants } from './replication/sessions/mutants.js';
@@ -76,6 +77,7 @@ export const allMutants: Readonly<Record<string, readonly Mutant[]>> = {
   schedules: scheduleMutants,
   jobs: jobsMutants,
   stream: streamMutants,
+  'stream-events': eventMutants,
   'jobs-redis': redisJobsMutants,
   'stream-redis': redisStreamMutants,
   config: configMutants,

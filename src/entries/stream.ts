@@ -25,6 +25,26 @@ export type {
 } from '../services/stream/groups/rules.js';
 export { FinalError } from '../services/transaction/coordinator/errors.js';
 
+// Event sourcing.
+export { Aggregate } from '../services/stream/events/aggregate.js';
+export type {
+  AggregateOptions,
+  AggregateState,
+  CommandResult,
+  ExecuteOptions,
+} from '../services/stream/events/aggregate.js';
+export { storeSnapshots, type SnapshotOptions, type SnapshotStore } from '../services/stream/events/snapshots.js';
+export { upcasting, type Upcasters, type VersionedEvent } from '../services/stream/events/upcasting.js';
+export { openMemoryProjection } from '../services/stream/events/memory-projection.js';
+export type { MemoryProjection, MemoryProjectionOptions } from '../services/stream/events/memory-projection.js';
+export { Projection } from '../services/stream/events/projection.js';
+export type {
+  ProjectInOptions,
+  ProjectionStatus,
+  ProjectOptions,
+  Projector,
+} from '../services/stream/events/projection.js';
+
 // For engines of your own.
 export { storeGroups } from '../services/stream/groups/store-groups.js';
 export {

@@ -57,7 +57,8 @@ export function toNewRecord(draft: RecordDraft, newId: () => string): NewRecord 
   throw new QuorateError('too-large', `${what}; store its data elsewhere, and pass its name`);
 }
 
-function checkHeaders(given: Readonly<Record<string, string>>): NewRecord['headers'] {
+/** @throws InvalidOptionError; QuorateError with code `too-large` */
+export function checkHeaders(given: Readonly<Record<string, string>>): NewRecord['headers'] {
   const entries = checkRecord('headers', given, 'an object of texts');
   for (const [name, value] of entries) {
     if (!/^(?!quorate-|__proto__$)[\w.-]{1,64}$/i.test(name))

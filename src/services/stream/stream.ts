@@ -68,6 +68,11 @@ export class Stream<Input = unknown, Data = Input> {
     this.name = this.#log.name;
   }
 
+  /** For aggregates and projections. @internal */
+  get parts(): StreamParts {
+    return this.#parts;
+  }
+
   /**
    * Appends as a part of your transaction, on an engine in that database. The records can be read once it has committed. Roll back if it
    * throws.

@@ -1,5 +1,14 @@
 import { memoryStore } from '../../../src/entries/coordination.js';
-import { memoryStreams, Streams, type Stream, type StreamEngine } from '../../../src/entries/stream.js';
+import {
+  Aggregate,
+  memoryStreams,
+  openMemoryProjection,
+  Projection,
+  Streams,
+  type MemoryProjection,
+  type Stream,
+  type StreamEngine,
+} from '../../../src/entries/stream.js';
 import { MemoryStreamEngine } from '../../../src/services/stream/memory.js';
 import { never } from '../../services/jobs/world.js';
 import { overlay } from '../../services/stream/world.js';
@@ -65,9 +74,29 @@ async function fail(streams: Streams): Promise<void> {
   streams.stream('s').consume('g', () => Promise.reject(new Error('a bug')));
 }
 
+const COUNTING = { initial: () => 0, evolve: (count: number) => count + 1 };
+const counter = (stream: Stream, more = {}) => new Aggregate(stream, { ...COUNTING, decide: () => 1, ...more });
+
+/** A wait of a projection whose engine has stopped answering. */
+function stalled(call: (projection: MemoryProjection<number>, options: Options) => Promise<unknown>): Wait {
+  return {
+    timesOut: 'timeout',
+    async prepare(scene) {
+      const changes: Partial<StreamEngine> = {};
+      const streams = scene.keep(new Streams(overlay(engineOf(scene), changes), { clock: scene.clock }));
+      const projection = await openMemoryProjection(streams.stream('s'), COUNTING);
+      changes.bounds = never;
+      return { call: (options) => call(projection, options) };
+    },
+  };
+}
+
+const projected = (call: (projection: Projection, options: Options) => Promise<unknown>): Wait =>
+  unanswered((stream, options) => call(new Projection(stream, 'p'), options));
+
 export default {
   'quorate/stream': {
-    plain: `groupInUse keyErased recordBytes streamDeleted streamFull trimmed versionConflict`,
+    plain: `groupInUse keyErased recordBytes streamDeleted streamFull trimmed upcasting versionConflict`,
     rows: {
       Streams: {
         make: (more, scene) => consuming(new Streams(engineOf(scene), more)),
@@ -78,6 +107,42 @@ export default {
         make: (more) => consuming(memoryStreams(more)),
         waits: { streams: 'it is that of `Streams`' },
         fails: (options, { keep }) => fail(keep(memoryStreams(options))),
+      },
+      Aggregate: {
+        make: (more, { keep }) => counter(keep(memoryStreams()).stream('s'), more),
+        waits: {
+          load: unanswered((stream, options) => counter(stream).load('k', options)),
+          execute: unanswered((stream, options) => counter(stream).execute('k', 1, options)),
+          erase: unanswered((stream, options) => counter(stream).erase('k', options)),
+        },
+      },
+      storeSnapshots: { waits: { get: 'it is `get` of the store' } },
+      openMemoryProjection: {
+        make: (more, { keep }) => openMemoryProjection(keep(memoryStreams()).stream('s'), { ...COUNTING, ...more }),
+        waits: {
+          call: unanswered((stream, options) => openMemoryProjection(stream, { ...COUNTING, ...options })),
+          waitFor: stalled((projection, options) => projection.waitFor('a:0.1', options)),
+          untilCaughtUp: stalled((projection, options) => projection.untilCaughtUp(options)),
+        },
+        async fails(options, { keep }) {
+          const stream = keep(memoryStreams()).stream('s');
+          await openMemoryProjection(stream, {
+            ...options,
+            initial: () => 0,
+            evolve: () => JSON.parse('a bug') as number,
+          });
+          await stream.append({ data: 1 });
+        },
+      },
+      Projection: {
+        waits: {
+          run: projected((projection, options) => projection.run(1, () => {}, options)),
+          current: projected((projection, options) => projection.current(options)),
+          status: projected((projection, options) => projection.status(options)),
+          drop: projected((projection, options) => projection.drop(1, options)),
+          untilReady: { ...projected((projection, options) => projection.untilReady(1, options)), timesOut: 'timeout' },
+          waitFor: { ...projected((projection, options) => projection.waitFor('a:0.1', options)), timesOut: 'timeout' },
+        },
       },
       storeGroups: {
         waits: Object.fromEntries(

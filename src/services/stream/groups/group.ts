@@ -172,33 +172,52 @@ export class Group<Data = unknown> {
 
   #until(call: string, place: From, options: GroupWaitOptions, usualMs: number): Promise<void> {
     const log = this.#log;
-    const { timeoutMs = usualMs } = checkOptionKeys(call, checkOptions('options', options), 'timeoutMs signal');
-    checkNumber('timeoutMs', timeoutMs, { min: 0, max: Infinity, integer: false });
-    const what = `the wait for the group ${this.name} of the stream ${log.name}`;
-    const limit = {
-      clock: log.link.clock,
-      timeoutMs,
-      signal: checkSignal(options.signal),
-      what,
-      outcome: 'failed' as const,
-    };
-    return withLimit(limit, async (given) => {
+    return withinWait(log, { call, options, usualMs, whom: `the group ${this.name}` }, async (given) => {
       const offsets = await log.call(given, (info, signal) => log.offsetsOf(info, place, signal));
       await untilAt(log, this.name, offsets, given);
     });
   }
 }
 
-/** Waits until a group has committed some offsets. */
-export function untilAt(log: Log, group: string, offsets: Offsets, given: AbortSignal): Promise<void> {
-  const { clock, random, engine, closed } = log.link;
+/** Runs a wait within the limits of its options. @throws TimeoutError, InvalidOptionError */
+export function withinWait<Result>(
+  log: Log,
+  wait: { readonly call: string; readonly options: GroupWaitOptions; readonly usualMs: number; readonly whom: string },
+  action: (signal: AbortSignal) => Promise<Result>,
+): Promise<Result> {
+  const { call, options, usualMs, whom } = wait;
+  const { timeoutMs = usualMs } = checkOptionKeys(call, checkOptions('options', options), 'timeoutMs signal');
+  checkNumber('timeoutMs', timeoutMs, { min: 0, max: Infinity, integer: false });
+  const what = `the wait for ${whom} of the stream ${log.name}`;
+  const signal = checkSignal(options.signal);
+  return withLimit({ clock: log.link.clock, timeoutMs, signal, what, outcome: 'failed' }, action);
+}
+
+/** Looks again and again, until it finds something. */
+export function untilFound<Found>(
+  log: Log,
+  given: AbortSignal,
+  look: (signal: AbortSignal) => Promise<Found | undefined>,
+): Promise<Found> {
+  const { clock, random, closed } = log.link;
   return withAnySignal([given, closed], async (either) => {
     for (let looks = 1; ; looks++) {
-      const { partitions } = await log.call(either, (info, signal) => engine.groups.get(info, group, { signal }));
-      if ([...offsets].every(([partition, offset]) => (partitions[partition]!.offset ?? -1) >= offset)) return;
+      const found = await look(either);
+      if (found !== undefined) return found;
       await pause(clock, backOffMs(LOOKS, looks, random), either);
     }
   });
+}
+
+/** Whether a group has committed some offsets. */
+export async function isAt(log: Log, group: string, offsets: Offsets, given: AbortSignal): Promise<boolean> {
+  const { partitions } = await log.call(given, (info, signal) => log.link.engine.groups.get(info, group, { signal }));
+  return [...offsets].every(([partition, offset]) => (partitions[partition]!.offset ?? -1) >= offset);
+}
+
+/** Waits until a group has committed some offsets. */
+export async function untilAt(log: Log, group: string, offsets: Offsets, given: AbortSignal): Promise<void> {
+  await untilFound(log, given, async (signal) => ((await isAt(log, group, offsets, signal)) ? true : undefined));
 }
 
 /** The dead letters that were neither replayed nor dropped; `undefined` if the group has no stream of them. Looking creates none. */

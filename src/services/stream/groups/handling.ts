@@ -70,7 +70,9 @@ export class Handling {
   /** Reports a failed attempt, and decides what comes next. */
   judge({ record, partition }: Original, attempt: number, error: unknown): Verdict {
     const { link, stream, group, rules, report } = this.parts;
-    const isDead = attempt >= rules.maxAttempts || causesOf(error).some((cause) => isQuorateError(cause, 'final'));
+    const has = (code: string): boolean => causesOf(error).some((cause) => isQuorateError(cause, code));
+    // A record that a newer program wrote waits for such a program.
+    const isDead = has('final') || (attempt >= rules.maxAttempts && !has('unknown-format'));
     report(error, { stream, group, id: record.id, partition, offset: record.offset, attempt, isDead });
     if (isDead) return { death: deathOf(attempt, error) };
     this.counts.retried++;

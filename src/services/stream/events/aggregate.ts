@@ -1,0 +1,252 @@
+import { InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
+import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import type { StandardSchema } from '../../../base/core/standard-schema.js';
+import { backOffMs, checkSignal, pause, withLimit } from '../../../base/waiting/index.js';
+import type { CallOptions } from '../../../io/requests/call-options.js';
+import type { DriverQuery } from '../../../io/sql/query.js';
+import { signalOf } from '../../coordination/waits.js';
+import { withUnknownOutcome } from '../../link/link.js';
+import { checkLabel } from '../../link/texts.js';
+import type { AppendResult } from '../appender.js';
+import { KNOWN_MS, type InTransaction } from '../engine.js';
+import type { Log } from '../log.js';
+import type { Position } from '../position.js';
+import { checkHeaders, parseData, toNewRecord } from '../record.js';
+import type { Stream } from '../stream.js';
+import { partsOf } from './checks.js';
+import { COMMAND_ID, Histories, type Current } from './histories.js';
+import { KeyTurns } from './key-turns.js';
+import { Snapshots, type SnapshotOptions } from './snapshots.js';
+
+/**
+ * Options of {@link Aggregate}.
+ *
+ * @typeParam Written - the events as they are appended
+ * @typeParam Event - what the schema of the stream makes of them
+ */
+export interface AggregateOptions<State, Command, Written, Event = Written> {
+  /** Makes the state of a key without events, a new object each time. */
+  readonly initial: () => State;
+  /** The events that a command causes: one, several, or `[]`. Throw to refuse it. It runs again after a conflict, so it must have no effects. */
+  readonly decide: (
+    command: Command,
+    state: State,
+  ) => Written | readonly Written[] | PromiseLike<Written | readonly Written[]>;
+  /** The state after an event. It may change `state` and return it, and must depend on nothing but its arguments. */
+  readonly evolve: (state: State, event: Event) => State;
+  /** How often a command is decided at most while other processes write to its key. @defaultValue 20 */
+  readonly maxAttempts?: number;
+  /** About how much memory the snapshots of the keys that were used last may take, in bytes. @defaultValue 16 MiB */
+  readonly cacheBytes?: number;
+  /** Stores snapshots, so that a new process need not read all events of a key. @defaultValue only in memory */
+  readonly snapshots?: SnapshotOptions | undefined;
+}
+
+/** Options of {@link Aggregate.execute}. */
+export interface ExecuteOptions extends CallOptions {
+  /** A command with this id among the last 1,000 ids of its key is not applied again. Up to 255 bytes. @defaultValue none */
+  readonly id?: string | undefined;
+  /** For each of its events. @defaultValue none */
+  readonly headers?: Readonly<Record<string, string>> | undefined;
+}
+
+/** One key of an aggregate. */
+export interface AggregateState<State, Known = Position> {
+  /** A copy, which is yours. */
+  readonly state: State;
+  /** How many events it has. */
+  readonly version: number;
+  /** After its last event: for `waitFor` of a projection. It fits in a header or a cookie. `null` with `query`. */
+  readonly position: Known;
+}
+
+/** What came of a command. */
+export interface CommandResult<State, Event, Known = Position> extends AggregateState<State, Known> {
+  /** Those that it caused, as readers get them. */
+  readonly events: readonly Event[];
+  /** Whether its `id` was known. Then `events` are those of the first time, and `state` is that of now. */
+  readonly isRepeat: boolean;
+}
+
+/** One call of `execute`. */
+interface Call<Command> extends InTransaction {
+  readonly key: string;
+  readonly command: Command;
+  readonly id: string | undefined;
+  readonly headers: Readonly<Record<string, string>>;
+}
+
+/** The pauses after conflicts. */
+const BACK_OFF = { backoffMs: 5, maxBackoffMs: 500 };
+
+/**
+ * Event sourcing on a versioned stream: the records of a key are the history of one order, one account or the like. Any number of
+ * processes may run commands for a key. Each call reads the stream, so none acts on an old state.
+ *
+ * @typeParam Written - the events as they are appended
+ * @typeParam Event - what the schema of the stream makes of them
+ */
+export class Aggregate<State, Command, Written, Event = Written> {
+  readonly #stream: Stream<Written, Event>;
+  readonly #log: Log;
+  readonly #schema: StandardSchema | undefined;
+  readonly #decide: AggregateOptions<State, Command, Written, Event>['decide'];
+  readonly #maxAttempts: number;
+  readonly #snapshots: Snapshots;
+  readonly #histories: Histories<State, Event>;
+  readonly #turns: KeyTurns;
+
+  /** @throws InvalidOptionError */
+  constructor(
+    stream: Stream<Written, Event>,
+    options: AggregateOptions<State, Command, NoInfer<Written>, NoInfer<Event>>,
+  ) {
+    const { appender, schema } = partsOf(stream);
+    checkOptions('options', options, 'an object with initial, decide and evolve');
+    checkOptionKeys('Aggregate', options, 'initial decide evolve maxAttempts cacheBytes snapshots');
+    const { maxAttempts = 20, cacheBytes = 16 * 1024 ** 2 } = options;
+    const { log } = appender;
+    this.#stream = stream;
+    this.#log = log;
+    this.#schema = schema;
+    this.#decide = checkFunction('decide', options.decide);
+    this.#maxAttempts = checkNumber('maxAttempts', maxAttempts, { min: 1 });
+    this.#snapshots = new Snapshots(log, options.snapshots, cacheBytes);
+    this.#histories = new Histories(log, schema, this.#snapshots, options);
+    this.#turns = new KeyTurns(log.link);
+  }
+
+  /** The state of a key, with all events that were acknowledged before. @throws QuorateError with code `erased`; what `evolve` throws */
+  async load(key: string, options?: CallOptions): Promise<AggregateState<State>> {
+    const current = await this.#histories.read(checkLabel('key', key), { signal: signalOf('load', options) });
+    return { state: current.state, version: current.version, position: current.position! };
+  }
+
+  /** Runs a command as a part of your transaction, on an engine in that database. Roll back if it throws. */
+  execute(
+    key: string,
+    command: Command,
+    options: ExecuteOptions & { readonly query: DriverQuery },
+  ): Promise<CommandResult<State, Event, null>>;
+  /**
+   * Decides a command on the newest state, and appends all its events or none. After an error with the outcome `unknown` they may be
+   * there: repeat the command with the same `id`.
+   *
+   * @throws what `decide` or `evolve` throws, and then nothing is written
+   * @throws QuorateError with code `conflict` after `maxAttempts`, `erased`, or one of those of `append`
+   */
+  execute(key: string, command: Command, options?: ExecuteOptions): Promise<CommandResult<State, Event>>;
+  async execute(
+    key: string,
+    command: Command,
+    options: ExecuteOptions & { readonly query?: DriverQuery } = {},
+  ): Promise<CommandResult<State, Event, Position | null>> {
+    const { id, headers: given = {} } = checkOptionKeys(
+      'execute',
+      checkOptions('options', options),
+      'id headers query signal',
+    );
+    const headers = checkHeaders(given);
+    if (COMMAND_ID in headers)
+      throw new InvalidOptionError(`headers.${COMMAND_ID}`, headers[COMMAND_ID], 'left out; pass it as id');
+    const call = {
+      ...{ key: checkLabel('key', key), command, id, signal: checkSignal(options.signal) },
+      headers: id === undefined ? headers : { ...headers, [COMMAND_ID]: checkLabel('id', id) },
+    };
+    if (!('query' in options)) return this.#turns.run(key, call.signal, () => this.#execute(call));
+    const { name, caps } = this.#log.link.engine;
+    if (!caps.transactions)
+      throw new QuorateError('not-supported', `${name} cannot append in your transaction; leave out query`);
+    // It takes no turn: the command that has the turn may be waiting for a lock of this transaction.
+    return this.#execute({ ...call, query: checkFunction('query', options.query!) });
+  }
+
+  /**
+   * Removes the events and the snapshots of a key, and refuses the key from now on. Call it again if it throws. Copies stay in
+   * projections, dead letters and backups.
+   */
+  async erase(key: string, options?: CallOptions): Promise<void> {
+    const signal = signalOf('erase', options);
+    await this.#stream.erase(key, { signal });
+    await this.#snapshots.delete(key, signal).catch((error: unknown) => {
+      throw error === signal?.reason ? error : withUnknownOutcome(error);
+    });
+  }
+
+  async #execute(call: Call<Command>): Promise<CommandResult<State, Event, Position | null>> {
+    const { key, id, signal } = call;
+    const { clock, random } = this.#log.link;
+    const conflict = (why: string): QuorateError =>
+      new QuorateError(
+        'conflict',
+        `others changed the key ${JSON.stringify(key)} of the stream ${this.#log.name} ${why}`,
+      );
+    for (let attempt = 1, outdated = -1; ; attempt++) {
+      const current = await this.#histories.read(key, call);
+      if (call.query !== undefined && current.version === outdated)
+        throw conflict('after your transaction began; roll it back, and begin again');
+      const known = current.commands.find(([other]) => other === id);
+      if (known !== undefined) return resultOf(current, await this.#histories.eventsOf(key, known, call), true);
+      const result = await this.#attempt(call, current);
+      if (result !== undefined) return result;
+      if (attempt === this.#maxAttempts)
+        throw conflict(`during ${attempt} attempts; send its commands to one process, or raise maxAttempts`);
+      outdated = current.version;
+      await pause(clock, backOffMs(BACK_OFF, attempt, random), signal);
+    }
+  }
+
+  /** `undefined` after a conflict. */
+  async #attempt(
+    call: Call<Command>,
+    current: Current<State>,
+  ): Promise<CommandResult<State, Event, Position | null> | undefined> {
+    const { link } = this.#log;
+    const decide = (): unknown => this.#decide(call.command, this.#histories.copyOf(current));
+    const decided = await withLimit({ clock: link.clock, signal: call.signal, what: 'decide' }, decide);
+    if (decided === undefined || decided === null)
+      throw new InvalidOptionError('the result of decide', decided, 'an event or a list of events, or [] for none');
+    const list = (Array.isArray(decided) ? decided : [decided]) as readonly unknown[];
+    const records = list.map((data) => toNewRecord({ data }, () => link.newId()));
+    if (records.length === 0) return resultOf(current, [], false);
+    const asRead = async ({ data }: { readonly data: string }): Promise<Event> =>
+      (this.#schema ? await parseData(this.#schema, JSON.parse(data), 'an event') : JSON.parse(data)) as Event;
+    // Twice, since `evolve` may change its own.
+    const [events, own] = [await Promise.all(records.map(asRead)), await Promise.all(records.map(asRead))];
+    const state = this.#histories.fold(current.state, own);
+    const appended = await this.#append(call, records, current.version);
+    if (appended === undefined) return undefined;
+    const { position } = appended;
+    const after = { state, position, version: current.version + records.length };
+    if (position !== null)
+      this.#histories.appended(call.key, current, { ...after, position }, records.at(-1)!, call.id);
+    return resultOf(after, events, false);
+  }
+
+  /** `undefined` after a conflict of which it is known that nothing was written. */
+  async #append(
+    { key, headers, query, signal }: Call<Command>,
+    records: readonly { readonly id: string; readonly data: string }[],
+    expected: number,
+  ): Promise<AppendResult<Position | null> | undefined> {
+    const { clock, engine } = this.#log.link;
+    const drafts = records.map(({ id, data }) => ({ id, key, headers, data: JSON.parse(data) as Written }));
+    const since = clock.now();
+    try {
+      return await this.#stream.append(drafts, { expected, signal, ...(query && { query }) });
+    } catch (error) {
+      if (!isQuorateError(error, 'conflict') || error.outcome === 'unknown') throw error;
+      // An engine that has forgotten the ids takes the repeat of an append for that of another writer.
+      if (!engine.caps.deduplicates || clock.now() - since >= KNOWN_MS) throw withUnknownOutcome(error);
+      return undefined;
+    }
+  }
+}
+
+function resultOf<State, Event>(
+  { state, version, position }: AggregateState<State, Position | null>,
+  events: readonly Event[],
+  isRepeat: boolean,
+): CommandResult<State, Event, Position | null> {
+  return { events, state, version, position, isRepeat };
+}

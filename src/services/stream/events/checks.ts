@@ -1,0 +1,16 @@
+import { InvalidOptionError } from '../../../base/core/errors.js';
+import type { Stream, StreamParts } from '../stream.js';
+
+/** Checks what `evolve` returned. A `switch` without a case for an event returns `undefined`. @throws InvalidOptionError */
+export function checkEvolved<State>(state: State): State {
+  if (state !== undefined && !(state instanceof Promise)) return state;
+  if (state instanceof Promise) state.catch(() => null); // the caller gets the error below
+  throw new InvalidOptionError('the result of evolve', state, 'the next state, for each event, and not a promise');
+}
+
+/** What a stream stands on. @throws InvalidOptionError */
+export function partsOf(stream: Pick<Stream, 'parts'>): StreamParts {
+  const { parts } = Object(stream) as Partial<Stream>;
+  if (parts === undefined) throw new InvalidOptionError('stream', stream, 'what streams.stream(name) returns');
+  return parts;
+}

@@ -1,0 +1,153 @@
+import { isQuorateError } from '../../../base/core/errors.js';
+import { checkFunction } from '../../../base/core/options.js';
+import type { StandardSchema } from '../../../base/core/standard-schema.js';
+import type { InTransaction } from '../engine.js';
+import type { Log } from '../log.js';
+import { toPosition, type Position } from '../position.js';
+import { readKey } from '../read.js';
+import type { StreamRecord } from '../record.js';
+import { checkEvolved } from './checks.js';
+import type { History, Snapshot, Snapshots } from './snapshots.js';
+import { parseState } from './state-text.js';
+
+/** The header that has the id of the command which caused an event. */
+export const COMMAND_ID = 'command-id';
+
+/** How many ids of commands a key knows. */
+const MAX_COMMANDS = 1000;
+
+const EMPTY: History = { version: 0, last: '', commands: [], stored: 0 };
+
+/** A key as it was just read. */
+export interface Current<State> extends History {
+  readonly state: State;
+  /** `null` in a transaction. */
+  readonly position: Position | null;
+  /** `undefined` if the state cannot be copied. */
+  readonly snapshot: Snapshot | undefined;
+}
+
+interface Rules<State, Event> {
+  readonly initial: () => State;
+  readonly evolve: (state: State, event: Event) => State;
+}
+
+/** Computes the states of keys from snapshots and events. */
+export class Histories<State, Event> {
+  readonly #log: Log;
+  readonly #schema: StandardSchema | undefined;
+  readonly #snapshots: Snapshots;
+  readonly #rules: Rules<State, Event>;
+
+  /** @throws InvalidOptionError */
+  constructor(log: Log, schema: StandardSchema | undefined, snapshots: Snapshots, rules: Rules<State, Event>) {
+    this.#log = log;
+    this.#schema = schema;
+    this.#snapshots = snapshots;
+    this.#rules = {
+      initial: checkFunction('initial', rules.initial, 'a function that makes the first state'),
+      evolve: checkFunction('evolve', rules.evolve),
+    };
+  }
+
+  /** In a transaction it keeps nothing, which might roll back, and does not ask the store, which might need a second connection. */
+  async read(key: string, options: InTransaction): Promise<Current<State>> {
+    const snapshots = this.#snapshots;
+    const isInTransaction = options.query !== undefined;
+    try {
+      const base = isInTransaction ? snapshots.peek(key) : await snapshots.get(key, options.signal);
+      const read = (await this.#replay(key, base, options)) ?? (await this.#replay(key, undefined, options))!;
+      const taken = read.last === base?.last && read.stored === base.stored ? base : snapshots.take(read, read.state);
+      if (isInTransaction) return { ...read, position: null, snapshot: taken };
+      const snapshot = taken === undefined || read.version === 0 ? taken : snapshots.keep(key, taken);
+      return { ...read, position: read.position ?? (await this.#startOf(key, options.signal)), snapshot };
+    } catch (error) {
+      if (isQuorateError(error, 'erased')) snapshots.forget(key);
+      throw error;
+    }
+  }
+
+  /** The state for code that must not change it, and might. */
+  copyOf({ state, snapshot }: Current<State>): State {
+    return snapshot === undefined ? state : (parseState(snapshot.state) as State);
+  }
+
+  fold(state: State, events: readonly Event[]): State {
+    const { evolve } = this.#rules;
+    return events.reduce((state, event) => checkEvolved(evolve(state, event)), state);
+  }
+
+  /** Keeps the state after a command, which saves the next call reading its events. */
+  appended(
+    key: string,
+    { snapshot: before }: Current<State>,
+    { state, version, position }: { readonly state: State; readonly version: number; readonly position: Position },
+    record: Pick<StreamRecord, 'id'>,
+    commandId: string | undefined,
+  ): void {
+    if (before === undefined) return;
+    const commands = [...before.commands];
+    note(commands, commandId, before.version);
+    const snapshot = this.#snapshots.take({ ...before, version, commands, last: markOf(position, record) }, state);
+    if (snapshot !== undefined) this.#snapshots.keep(key, snapshot);
+  }
+
+  /** The events that a known command has caused. */
+  async eventsOf(key: string, [id, before]: History['commands'][number], options: InTransaction): Promise<Event[]> {
+    const events: Event[] = [];
+    for await (const batch of this.#batches(key, before, options))
+      for (const { headers, data } of batch) {
+        if (headers[COMMAND_ID] !== id) return events;
+        events.push(data);
+      }
+    return events;
+  }
+
+  /**
+   * Reads the last record of the snapshot too. `undefined` if that is not there: the snapshot is of a deleted stream, or of records that
+   * the server has lost.
+   */
+  async #replay(
+    key: string,
+    base: Snapshot | undefined,
+    options: InTransaction,
+  ): Promise<Omit<Current<State>, 'snapshot'> | undefined> {
+    const { initial, evolve } = this.#rules;
+    const { version, commands: known, stored } = base ?? EMPTY;
+    const commands = [...known];
+    let state = base === undefined ? initial() : (parseState(base.state) as State);
+    let last: StreamRecord<Event> | undefined;
+    for await (const batch of this.#batches(key, Math.max(0, version - 1), options))
+      for (const record of batch) {
+        if (base === undefined || last !== undefined) {
+          state = checkEvolved(evolve(state, record.data));
+          note(commands, record.headers[COMMAND_ID], record.version! - 1);
+        } else if (markOf(record.position, record) !== base.last) return undefined;
+        last = record;
+      }
+    if (last === undefined) return base === undefined ? { ...EMPTY, state, position: null } : undefined;
+    const { position } = last;
+    return { state, position, commands, stored, version: last.version!, last: markOf(position, last) };
+  }
+
+  #batches(key: string, afterVersion: number, options: InTransaction): AsyncIterable<readonly StreamRecord<Event>[]> {
+    const batches = readKey(this.#log, this.#schema, { key, afterVersion }, options.signal, options.query);
+    return batches as AsyncIterable<readonly StreamRecord<Event>[]>;
+  }
+
+  /** The position of a key without events, which each reader has reached. */
+  #startOf(key: string, signal: AbortSignal | undefined): Promise<Position> {
+    const log = this.#log;
+    return log.call(signal, async (info) => toPosition(info, new Map([[log.partitionOf(info, key), 0]])));
+  }
+}
+
+function markOf(position: Position, { id }: Pick<StreamRecord, 'id'>): string {
+  return position.slice(0, position.indexOf(':') + 1) + id;
+}
+
+/** Adds the command of an event to the last ones. */
+function note(commands: History['commands'][number][], id: string | undefined, before: number): void {
+  if (id === undefined || commands.at(-1)?.[0] === id) return;
+  if (commands.push([id, before]) > MAX_COMMANDS) commands.shift();
+}

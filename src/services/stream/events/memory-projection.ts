@@ -1,0 +1,152 @@
+import { ClosedError } from '../../../base/core/errors.js';
+import { checkFunction, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { reporter, type Report, type ReportOptions } from '../../../base/core/report.js';
+import type { StandardSchema } from '../../../base/core/standard-schema.js';
+import { checkSignal, deferred, unlessAborted, withAnySignal } from '../../../base/waiting/index.js';
+import type { CallOptions } from '../../../io/requests/call-options.js';
+import { Cursor, type PartitionPage } from '../cursor.js';
+import { withinWait, type GroupWaitOptions } from '../groups/group.js';
+import type { From, Log, Opened } from '../log.js';
+import { checkPosition, positionHead, type Offsets, type Position } from '../position.js';
+import { parseRecord, toRecord, type StreamRecord } from '../record.js';
+import type { Stream, StreamParts } from '../stream.js';
+import { checkEvolved, partsOf } from './checks.js';
+
+/** Options of {@link openMemoryProjection}. Without `onError` and `log` it reports as `Streams` does. */
+export interface MemoryProjectionOptions<State, Event> extends CallOptions, ReportOptions {
+  /** Makes the state before the first event. */
+  readonly initial: () => State;
+  /** The state after an event. It may change `state` and return it. Events are in order for each key, and not between keys. */
+  readonly evolve: (state: State, event: Event, record: StreamRecord<Event>) => State;
+}
+
+/**
+ * Computes a state in this process from all records of a stream, and follows the stream, also through outages. Resolves when it has the
+ * records that were there at its start. Keeps the process alive until it is closed.
+ *
+ * @throws InvalidOptionError; what `evolve` or the schema throws
+ */
+export async function openMemoryProjection<State, Written, Event>(
+  stream: Stream<Written, Event>,
+  options: MemoryProjectionOptions<State, NoInfer<Event>>,
+): Promise<MemoryProjection<State>> {
+  const parts = partsOf(stream);
+  const { log } = parts.appender;
+  checkOptions('options', options, 'an object with initial and evolve');
+  checkOptionKeys('openMemoryProjection', options, 'initial evolve signal onError log');
+  checkFunction('initial', options.initial, 'a function that makes the first state');
+  checkFunction('evolve', options.evolve);
+  const [opened, start] = await log.link.call(checkSignal(options.signal), (signal) =>
+    log.use(signal, async (opened) => [opened, await log.offsetsOf(opened.info, 'start', signal)] as const),
+  );
+  const projection = new MemoryProjection(parts, opened, start, options as MemoryProjectionOptions<State, unknown>);
+  try {
+    await projection.untilCaughtUp({ signal: options.signal });
+    return projection;
+  } catch (error) {
+    await projection.close();
+    throw error;
+  }
+}
+
+/** A state that follows a stream. It skips no record: after one that it cannot take it reports the error, and all its calls throw it. */
+export class MemoryProjection<State> implements AsyncDisposable {
+  readonly #log: Log;
+  readonly #opened: Opened;
+  readonly #schema: StandardSchema | undefined;
+  readonly #evolve: MemoryProjectionOptions<State, unknown>['evolve'];
+  /** All before them is in the state. */
+  readonly #offsets: Map<number, number>;
+  /** Aborts with why it has stopped. */
+  readonly #stopped = new AbortController();
+  readonly #following: Promise<void>;
+  #state: State;
+  #failure: { readonly error: unknown } | undefined;
+  /** Resolves after the next page. */
+  #moved = deferred();
+
+  /** @internal */
+  constructor(parts: StreamParts, opened: Opened, start: Offsets, options: MemoryProjectionOptions<State, unknown>) {
+    const { log } = parts.appender;
+    const { clock, reporting } = log.link;
+    const own = (options.onError ?? options.log) === undefined ? reporting : options;
+    const report = reporter({ ...own, clock }, `a projection of the stream ${log.name} has trouble`);
+    this.#log = log;
+    this.#opened = opened;
+    this.#schema = parts.schema;
+    this.#evolve = options.evolve;
+    this.#offsets = new Map(start);
+    this.#state = options.initial();
+    const disown = log.link.own(this);
+    this.#following = this.#follow(report).finally(disown);
+  }
+
+  /** The state as far as this process has read. Do not change it. @throws what has stopped the projection, unless that was `close` */
+  get state(): State {
+    if (this.#failure !== undefined) throw this.#failure.error;
+    return this.#state;
+  }
+
+  /** The state, once it has the records up to a position: for a reader that must see its own write. @throws TimeoutError */
+  async waitFor(position: Position, options: GroupWaitOptions = {}): Promise<State> {
+    return this.#until('waitFor', checkPosition('position', position), options, this.#log.link.timeoutMs);
+  }
+
+  /** The state, once it has all records that the stream has now. @throws TimeoutError */
+  async untilCaughtUp(options: GroupWaitOptions = {}): Promise<State> {
+    return this.#until('untilCaughtUp', 'end', options, Infinity);
+  }
+
+  /** Stops following. Twice is harmless. */
+  close(): Promise<void> {
+    this.#stopped.abort(new ClosedError('the projection'));
+    return this.#following;
+  }
+
+  /** The same as {@link MemoryProjection.close}. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  async #follow(report: Report): Promise<void> {
+    const { signal } = this.#stopped;
+    const cursor = new Cursor(this.#log, this.#opened, this.#offsets, report);
+    try {
+      for (;;) await this.#apply(await cursor.next(signal));
+    } catch (error) {
+      if (signal.aborted) return;
+      this.#failure = { error };
+      this.#stopped.abort(error);
+      report(error);
+    } finally {
+      cursor.close();
+    }
+  }
+
+  /** All records of a page at once, so that no reader sees a part of it. */
+  async #apply({ partition, records: stored, next }: PartitionPage): Promise<void> {
+    const [schema, evolve] = [this.#schema, this.#evolve];
+    const head = positionHead(this.#opened.info, partition);
+    const plain = stored.map((record) => toRecord(record, partition, head));
+    const records = schema === undefined ? plain : await Promise.all(plain.map((one) => parseRecord(schema, one)));
+    for (const record of records) this.#state = checkEvolved(evolve(this.#state, record.data, record));
+    this.#offsets.set(partition, next);
+    this.#moved.resolve();
+    this.#moved = deferred();
+  }
+
+  #until(call: string, place: From, options: GroupWaitOptions, usualMs: number): Promise<State> {
+    const [log, opened] = [this.#log, this.#opened];
+    const wait = async (signal: AbortSignal): Promise<State> => {
+      signal.throwIfAborted();
+      const offsets = await log.link.call(signal, (signal) => log.offsetsOf(opened.info, place, signal));
+      const isBehind = ([partition, offset]: [number, number]): boolean => this.#offsets.get(partition)! < offset;
+      for (const [partition] of [...offsets].filter(isBehind)) opened.tail.appended(partition); // sooner than the next poll
+      while ([...offsets].some(isBehind)) await unlessAborted(this.#moved.promise, signal);
+      return this.state;
+    };
+    return withinWait(log, { call, options, usualMs, whom: 'a projection' }, (given) =>
+      withAnySignal([given, this.#stopped.signal], wait),
+    );
+  }
+}

@@ -1,0 +1,235 @@
+import { ClosedError, InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
+import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { causesOf, reasonOf } from '../../../base/core/reason.js';
+import { reporter } from '../../../base/core/report.js';
+import { checkSignal, retryForever } from '../../../base/waiting/index.js';
+import type { CallOptions } from '../../../io/requests/call-options.js';
+import type { Database } from '../../../io/sql/database.js';
+import { signalOf } from '../../coordination/waits.js';
+import { BACK_OFF } from '../../link/link.js';
+import type { StreamInfo } from '../engine.js';
+import type { Consumer } from '../groups/consumer.js';
+import { isAt, untilFound, withinWait, type GroupStatus, type GroupWaitOptions } from '../groups/group.js';
+import type { ConsumeOptions, Delivery, DeliveryIn } from '../groups/rules.js';
+import type { Log } from '../log.js';
+import { checkPosition, type Position } from '../position.js';
+import type { StreamRecord } from '../record.js';
+import type { Stream } from '../stream.js';
+import { partsOf } from './checks.js';
+import { currentOf, Versions, type Marks } from './versions.js';
+
+/** Options of {@link Projection.run}: those of `consume`, without the ones that would leave a gap. */
+export interface ProjectOptions extends Omit<ConsumeOptions, 'from' | 'maxAttempts' | 'whenTrimmed'>, CallOptions {
+  /** A new version is ready once it is less than this far behind the stream, in milliseconds from 500. @defaultValue 5000 */
+  readonly maxLagMs?: number;
+}
+
+/** Options of {@link Projection.run} for exactly once. */
+export interface ProjectInOptions extends ProjectOptions {
+  /** Where the handler writes. It may be another database than that of the stream. */
+  readonly database: Database;
+  /** The table of positions, which is created if it is missing. @defaultValue `'quorate_stream_positions'` */
+  readonly table?: string;
+}
+
+/** One process that works on one version of a projection. It keeps the process alive until it is closed. */
+export interface Projector extends AsyncDisposable {
+  /** For `status`. Close the projector, not this. */
+  readonly consumer: Consumer;
+  /** As `close` of a consumer. Twice is harmless. */
+  close(): Promise<void>;
+}
+
+/** The versions of a projection. */
+export interface ProjectionStatus {
+  /** The version to read; `null` while none is ready. */
+  readonly current: number | null;
+  /** Those that have run and were not dropped, the lowest first, each with the lag of its group. */
+  readonly versions: readonly (GroupStatus & { readonly version: number; readonly isReady: boolean })[];
+}
+
+/**
+ * A read model that outlives its processes, such as a table. Each of its versions is a consumer group, so a new one is built from the start
+ * of the stream while the old one serves. Processes that only read make one too, to find the version to read.
+ *
+ * @typeParam Written - the events as they are appended
+ * @typeParam Event - what the schema of the stream makes of them
+ */
+export class Projection<Written = unknown, Event = Written> {
+  readonly name: string;
+  readonly #stream: Stream<Written, Event>;
+  readonly #log: Log;
+  readonly #versions: Versions;
+
+  /**
+   * This makes no request.
+   *
+   * @param name - up to 40 letters, digits and `_-`
+   * @throws InvalidOptionError
+   */
+  constructor(stream: Stream<Written, Event>, name: string) {
+    this.#log = partsOf(stream).appender.log;
+    if (typeof name !== 'string' || !/^[\w-]{1,40}$/.test(name))
+      throw new InvalidOptionError('name', name, '1 to 40 letters, digits and the signs _ -');
+    this.name = name;
+    this.#stream = stream;
+    this.#versions = new Versions(this.#log.link, name);
+  }
+
+  /** Works on a version, with each record exactly once: the handler writes with `query`, in the transaction that stores the position. */
+  run(
+    version: number,
+    handler: (record: StreamRecord<Event>, delivery: DeliveryIn) => unknown,
+    options: ProjectInOptions,
+  ): Promise<Projector>;
+  /**
+   * Works on a version, with each record at least once. Processes with the same version share the partitions. A record that fails is
+   * tried again without end, and never skipped. It does not wait until the version is ready.
+   *
+   * @param version - from 1 to 999,999
+   * @throws InvalidOptionError; QuorateError with code `conflict` if the version was dropped
+   */
+  run(
+    version: number,
+    handler: (record: StreamRecord<Event>, delivery: Delivery) => unknown,
+    options?: ProjectOptions,
+  ): Promise<Projector>;
+  async run(
+    version: number,
+    handler: (record: StreamRecord<Event>, delivery: DeliveryIn) => unknown,
+    options: Partial<ProjectInOptions> = {},
+  ): Promise<Projector> {
+    const group = this.#groupOf(version);
+    const keys =
+      'concurrency backoffMs maxBackoffMs timeoutMs ttlMs drainMs id database table maxLagMs signal onError log';
+    const { maxLagMs = 5000, signal, ...rest } = checkOptionKeys('run', checkOptions('options', options), keys);
+    checkNumber('maxLagMs', maxLagMs, { min: 500, max: Infinity, integer: false });
+    const handle = neverFinal(checkFunction('handler', handler));
+    const { link } = this.#log;
+    const { clock, random } = link;
+    const reporting = { clock, ...((options.onError ?? options.log) === undefined ? link.reporting : options) };
+    const report = reporter(reporting, `the projection ${group} cannot say that it is ready, and goes on trying`);
+    this.#requireUsable(await this.#marks(checkSignal(signal)), version);
+    const rules = { ...rest, from: 'start', maxAttempts: Infinity, whenTrimmed: 'stop' } as const;
+    const consumer = this.#stream.consume(group, handle as never, rules);
+    const closing = new AbortController();
+    const announce = (): Promise<void> => this.#announce(version, maxLagMs, closing.signal);
+    // It rejects only when this or the engine is closed.
+    const announcing = retryForever({ ...BACK_OFF, clock, random, signal: closing.signal }, announce, report).catch(
+      () => null,
+    );
+    const close = async (): Promise<void> => {
+      closing.abort(new ClosedError('the projector'));
+      await Promise.all([consumer.close(), announcing]);
+      disown();
+    };
+    const disown = link.own({ close });
+    return { consumer, close, [Symbol.asyncDispose]: close };
+  }
+
+  /** The version to read: the highest that has caught up once, however it lags now. `null` while there is none. One request. */
+  async current(options?: CallOptions): Promise<number | null> {
+    return currentOf(await this.#marks(signalOf('current', options)));
+  }
+
+  /** Waits until a version has caught up for the first time, in whichever process. @throws QuorateError with code `conflict` if it was dropped */
+  async untilReady(version: number, options: GroupWaitOptions = {}): Promise<void> {
+    const whom = `the projection ${this.#groupOf(version)}`;
+    await withinWait(this.#log, { call: 'untilReady', options, usualMs: Infinity, whom }, (given) =>
+      untilFound(this.#log, given, async (signal) => {
+        const { ready } = this.#requireUsable(await this.#marks(signal), version);
+        return ready.has(version) ? true : undefined;
+      }),
+    );
+  }
+
+  /**
+   * Waits until the current version has the records up to a position: for a reader that must see its own write.
+   *
+   * @returns the version to read
+   * @throws TimeoutError; QuorateError with code `foreign-position`
+   */
+  async waitFor(position: Position, options: GroupWaitOptions = {}): Promise<number> {
+    const log = this.#log;
+    checkPosition('position', position);
+    const wait = { call: 'waitFor', options, usualMs: log.link.timeoutMs, whom: `the projection ${this.name}` };
+    return withinWait(log, wait, async (given) => {
+      const offsets = await log.call(given, (info, signal) => log.offsetsOf(info, position, signal));
+      return untilFound(log, given, async (signal) => {
+        const version = await this.current({ signal });
+        return version !== null && (await isAt(log, this.#groupOf(version), offsets, signal)) ? version : undefined;
+      });
+    });
+  }
+
+  /** Its versions, and how far each is. */
+  async status(options?: CallOptions): Promise<ProjectionStatus> {
+    const signal = signalOf('status', options);
+    const form = new RegExp(`^${this.name}-v([1-9]\\d{0,5})$`);
+    const [groups, marks] = await Promise.all([this.#stream.groups({ signal }), this.#marks(signal)]);
+    const numbers = groups.flatMap((group) => form.exec(group)?.[1] ?? []).map(Number);
+    const statusOf = async (version: number): Promise<ProjectionStatus['versions'][number]> => ({
+      ...(await this.#stream.group(this.#groupOf(version)).status({ signal })),
+      ...{ version, isReady: marks.ready.has(version) },
+    });
+    const versions = numbers.filter((version) => !marks.dropped.has(version)).sort((a, b) => a - b);
+    return { current: currentOf(marks), versions: await Promise.all(versions.map(statusOf)) };
+  }
+
+  /**
+   * Ends a version for good, and deletes its group. Then delete what it wrote. If it is the current one, readers go back to the one before.
+   * Twice is harmless.
+   *
+   * @throws QuorateError with code `conflict` while it runs in some process
+   */
+  async drop(version: number, options?: CallOptions): Promise<void> {
+    const signal = signalOf('drop', options);
+    const group = this.#stream.group(this.#groupOf(version));
+    await group.requireUnused(signal);
+    await this.#versions.mark(await this.#info(signal), 'dropped', version, signal);
+    await group.delete({ signal });
+  }
+
+  /** Marks a version as ready when it has reached, within `maxLagMs`, a place that was the end of the stream. */
+  async #announce(version: number, maxLagMs: number, signal: AbortSignal): Promise<void> {
+    const { clock } = this.#log.link;
+    const group = this.#stream.group(this.#groupOf(version));
+    const info = await this.#info(signal);
+    while (!(await this.#versions.marksOf(info, signal)).ready.has(version)) {
+      const since = clock.now();
+      await group.untilCaughtUp({ signal });
+      if (clock.now() - since <= maxLagMs) return this.#versions.mark(info, 'ready', version, signal);
+    }
+  }
+
+  #info(signal: AbortSignal | undefined): Promise<StreamInfo> {
+    return this.#log.call(signal, async (info) => info);
+  }
+
+  async #marks(signal: AbortSignal | undefined): Promise<Marks> {
+    return this.#versions.marksOf(await this.#info(signal), signal);
+  }
+
+  #requireUsable(marks: Marks, version: number): Marks {
+    if (!marks.dropped.has(version)) return marks;
+    const what = `version ${version} of the projection ${this.name} was dropped`;
+    throw new QuorateError('conflict', `${what}; to build it again, give it a new number`);
+  }
+
+  /** @throws InvalidOptionError */
+  #groupOf(version: number): string {
+    return `${this.name}-v${checkNumber('version', version, { min: 1, max: 999_999 })}`;
+  }
+}
+
+/** A `FinalError` would make a dead letter, and so a gap. */
+function neverFinal<Values extends unknown[]>(handler: (...values: Values) => unknown): (...values: Values) => unknown {
+  return async (...values) => {
+    try {
+      return await handler(...values);
+    } catch (error) {
+      if (!causesOf(error).some((cause) => isQuorateError(cause, 'final'))) throw error;
+      throw Object.assign(new Error(`${reasonOf(error)} (a projection skips no record)`), { original: error });
+    }
+  };
+}

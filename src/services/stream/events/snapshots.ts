@@ -1,0 +1,206 @@
+import { crc32 } from '../../../base/core/crc32.js';
+import { InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
+import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { reporter, type Report } from '../../../base/core/report.js';
+import { withAnySignal, withLimit } from '../../../base/waiting/index.js';
+import type { CallOptions } from '../../../io/requests/call-options.js';
+import type { CoordinationStore } from '../../coordination/store.js';
+import type { Log } from '../log.js';
+import { toStateText } from './state-text.js';
+
+/** Where processes share snapshots. It may lose or evict them. Each method may return a promise. A `Map` is one. */
+export interface SnapshotStore {
+  /** The text that was set, or nothing. */
+  get(key: string, options?: CallOptions): string | null | undefined | PromiseLike<string | null | undefined>;
+  /** Replaces a text. */
+  set(key: string, text: string, options?: CallOptions): unknown;
+  /** Removes a text. A missing one is no error. */
+  delete(key: string, options?: CallOptions): unknown;
+}
+
+/** The option `snapshots` of an aggregate. */
+export interface SnapshotOptions {
+  /** Two kinds of aggregate on one stream need two stores. */
+  readonly store: SnapshotStore;
+  /** Raise it whenever `initial`, `evolve` or an upcaster changes. Snapshots with another one are ignored. */
+  readonly schemaVersion: number;
+  /** After how many events of a key a snapshot is stored. @defaultValue 100 */
+  readonly every?: number;
+  /** How long the store may take, in milliseconds. Then the events are read instead. @defaultValue 1000 */
+  readonly timeoutMs?: number;
+}
+
+/** Keeps snapshots in a `CoordinationStore`, under keys that begin with `prefix`. @throws InvalidOptionError */
+export function storeSnapshots(store: CoordinationStore, prefix = 'snapshots/'): SnapshotStore {
+  if (typeof (store as Partial<CoordinationStore> | undefined)?.put !== 'function')
+    throw new InvalidOptionError('store', store, 'a CoordinationStore');
+  if (typeof prefix !== 'string') throw new InvalidOptionError('prefix', prefix, 'a text');
+  return {
+    get: async (key, options) => (await store.get(prefix + key, options))?.text,
+    set: (key, text, options) => store.put(prefix + key, text, options),
+    delete: (key, options) => store.delete(prefix + key, options),
+  };
+}
+
+/** What is known of a key beside its state. */
+export interface History {
+  readonly version: number;
+  /** Tells its last record from all others: the id of the stream, and that of the record. */
+  readonly last: string;
+  /** The ids of its last commands, the oldest first, each with the version before it. */
+  readonly commands: readonly (readonly [string, number])[];
+  /** The version of which the store has a snapshot. */
+  readonly stored: number;
+}
+
+/** A key at one version. */
+export interface Snapshot extends History {
+  /** Of `toStateText`. */
+  readonly state: string;
+}
+
+/** The form of a text in the store. */
+const FORMAT = 1;
+
+/** The snapshots of an aggregate, in memory and in its store. The reader checks each against the stream. Failures are only reported. */
+export class Snapshots {
+  readonly #log: Log;
+  readonly #shared: Required<SnapshotOptions> | undefined;
+  readonly #maxBytes: number;
+  readonly #report: Report;
+  /** The one that was used last comes last. */
+  readonly #kept = new Map<string, { readonly snapshot: Snapshot; readonly bytes: number }>();
+  #bytes = 0;
+  #hasComplained = false;
+
+  /** @throws InvalidOptionError */
+  constructor(log: Log, options: SnapshotOptions | undefined, maxBytes: number) {
+    const { clock, reporting } = log.link;
+    this.#log = log;
+    this.#shared = options === undefined ? undefined : checkSnapshotOptions(options);
+    this.#maxBytes = checkNumber('cacheBytes', maxBytes, { min: 0 });
+    this.#report = reporter({ ...reporting, clock }, `a snapshot of the stream ${log.name} failed; events are read`);
+  }
+
+  /** From memory. */
+  peek(key: string): Snapshot | undefined {
+    return this.#kept.get(key)?.snapshot;
+  }
+
+  /** From memory, or else from the store. @throws the reason of the signal */
+  async get(key: string, signal: AbortSignal | undefined): Promise<Snapshot | undefined> {
+    if (this.#kept.has(key) || this.#shared === undefined) return this.peek(key);
+    try {
+      const text = await this.#ask(key, signal, (store, name, options) => store.get(name, options));
+      return text === undefined || text === null ? undefined : this.#parse(key, text);
+    } catch (error) {
+      signal?.throwIfAborted();
+      this.#failed(error);
+      return undefined;
+    }
+  }
+
+  /** Copies a state; `undefined` if no copy would be equal. */
+  take({ version, last, commands, stored }: History, state: unknown): Snapshot | undefined {
+    try {
+      return { version, last, commands, stored, state: toStateText(state) };
+    } catch (cause) {
+      const remedy = 'make it of plain objects, arrays, Map, Set and Date';
+      const message = `a state of the stream ${this.#log.name} cannot be copied, so each call reads all its events; ${remedy}`;
+      if (!this.#hasComplained) this.#report(new QuorateError('not-encodable', message, { cause }));
+      this.#hasComplained = true;
+      return undefined;
+    }
+  }
+
+  /** Keeps a snapshot in memory and, when that is due, in the store. */
+  keep(key: string, given: Snapshot): Snapshot {
+    const isDue = given.version - given.stored >= (this.#shared?.every ?? Infinity);
+    const snapshot = isDue ? { ...given, stored: given.version } : given;
+    if (isDue) this.#store(key, snapshot).catch((error: unknown) => this.#failed(error));
+    this.#evict(key);
+    const texts = key.length + snapshot.last.length + snapshot.state.length;
+    const bytes = snapshot.commands.reduce((sum, [id]) => sum + 64 + id.length, 256 + texts);
+    if (bytes > this.#maxBytes) return snapshot;
+    this.#kept.set(key, { snapshot, bytes });
+    this.#bytes += bytes;
+    while (this.#bytes > this.#maxBytes) this.#evict(this.#kept.keys().next().value!);
+    return snapshot;
+  }
+
+  /** Removes the snapshots of a key. @throws what the store throws */
+  async delete(key: string, signal?: AbortSignal): Promise<void> {
+    this.#evict(key);
+    if (this.#shared !== undefined) await this.#ask(key, signal, (store, name, options) => store.delete(name, options));
+  }
+
+  /** As `delete`, in the background. */
+  forget(key: string): void {
+    this.delete(key).catch((error: unknown) => this.#failed(error));
+  }
+
+  #evict(key: string): void {
+    this.#bytes -= this.#kept.get(key)?.bytes ?? 0;
+    this.#kept.delete(key);
+  }
+
+  async #store(key: string, snapshot: Snapshot): Promise<void> {
+    const log = this.#log;
+    const body = JSON.stringify({ format: FORMAT, schemaVersion: this.#shared!.schemaVersion, snapshot });
+    await this.#ask(key, undefined, (store, name, options) => store.set(name, `${checksumOf(body)} ${body}`, options));
+    // Another process may have erased the key, and deleted its snapshot before this one arrived.
+    const look = (signal: AbortSignal): Promise<unknown> =>
+      log.use(signal, ({ info }) => {
+        const place = { partition: log.partitionOf(info, key), key, afterVersion: snapshot.version };
+        return log.link.engine.readKey(info, place, { signal });
+      });
+    await log.link.attempt(log.link.closed, look).catch((error: unknown) => {
+      if (!isQuorateError(error, 'erased')) throw error;
+      return this.delete(key);
+    });
+  }
+
+  #parse(key: string, text: string): Snapshot | undefined {
+    const body = text.slice(text.indexOf(' ') + 1);
+    if (text !== `${checksumOf(body)} ${body}`)
+      throw new QuorateError('state-damaged', `the snapshot of ${JSON.stringify(key)} is damaged; it will be replaced`);
+    const { format, schemaVersion, snapshot } = JSON.parse(body) as Record<string, unknown>;
+    return format === FORMAT && schemaVersion === this.#shared!.schemaVersion ? (snapshot as Snapshot) : undefined;
+  }
+
+  #ask<Result>(
+    key: string,
+    given: AbortSignal | undefined,
+    request: (store: SnapshotStore, name: string, options: CallOptions) => Result | PromiseLike<Result>,
+  ): Promise<Result> {
+    const { store, timeoutMs } = this.#shared!;
+    const { name, link } = this.#log;
+    return withAnySignal([given, link.closed], (signal) =>
+      withLimit({ clock: link.clock, timeoutMs, signal, what: 'the store of snapshots' }, (signal) =>
+        request(store, `${name}/${key}`, { signal }),
+      ),
+    );
+  }
+
+  #failed(error: unknown): void {
+    if (!this.#log.link.closed.aborted) this.#report(error);
+  }
+}
+
+function checksumOf(text: string): number {
+  return crc32(new TextEncoder().encode(text));
+}
+
+function checkSnapshotOptions(options: SnapshotOptions): Required<SnapshotOptions> {
+  checkOptions('snapshots', options, 'an object with store and schemaVersion');
+  checkOptionKeys('snapshots', options, 'store schemaVersion every timeoutMs');
+  const { store, schemaVersion, every = 100, timeoutMs = 1000 } = options;
+  for (const method of ['get', 'set', 'delete'] as const)
+    checkFunction(`snapshots.store.${method}`, (Object(store) as Record<string, () => unknown>)[method]!);
+  return {
+    store,
+    schemaVersion: checkNumber('snapshots.schemaVersion', schemaVersion, { min: 1 }),
+    every: checkNumber('snapshots.every', every, { min: 1 }),
+    timeoutMs: checkNumber('snapshots.timeoutMs', timeoutMs, { min: 1, integer: false }),
+  };
+}

@@ -1,0 +1,70 @@
+import { NotEncodableError } from '../../../base/codec/encode-error.js';
+import { isPlain } from '../../../base/core/is-plain.js';
+import { typeOf } from '../../../traffic/rpc/json.js';
+
+/** What JSON holds exactly, or the name of a type and its parts. */
+type Packed = null | boolean | number | string | [string, ...Packed[]];
+
+/**
+ * A state as a text from which {@link parseState} makes an equal one. JSON alone would turn a `Date` into a text, and one object in two
+ * places into two, and so a snapshot would change results.
+ *
+ * @throws NotEncodableError for a function, a symbol or an instance of a class
+ */
+export function toStateText(state: unknown): string {
+  const seen = new Map<object, number>();
+  const pack = (value: unknown): Packed => {
+    if (value === null || typeof value === 'string' || typeof value === 'boolean') return value;
+    if (value === undefined) return ['undefined'];
+    if (Object.is(value, -0)) return ['number', '-0'];
+    if (typeof value === 'number') return Number.isFinite(value) ? value : ['number', String(value)];
+    if (typeof value === 'bigint') return ['bigint', String(value)];
+    if (typeof value !== 'object') throw new NotEncodableError('', `has a ${typeof value}`);
+    if (seen.has(value)) return ['same', seen.get(value)!];
+    seen.set(value, seen.size);
+    const [type, parts] = partsOf(value);
+    return [type, ...parts.map(pack)];
+  };
+  return JSON.stringify(pack(state));
+}
+
+function partsOf(value: object): readonly [string, readonly unknown[]] {
+  const prototype = Object.getPrototypeOf(value) as object | null;
+  if (isPlain(value) && Object.getOwnPropertySymbols(value).length === 0)
+    return [prototype === null ? 'bare' : 'Object', Object.entries(value).flat()];
+  const type = typeOf(value);
+  if (prototype !== null && isPlain(prototype)) {
+    // Not of a subclass.
+    if (type === 'Array' || type === 'Set') return [type, [...(value as Iterable<unknown>)]];
+    if (type === 'Map') return [type, [...(value as Map<unknown, unknown>)].flat()];
+    if (type === 'Date') return [type, [Number(value)]];
+  }
+  throw new NotEncodableError('', 'has an instance of a class, or a symbol as a key');
+}
+
+/** The state in a text of {@link toStateText}. */
+export function parseState(text: string): unknown {
+  const seen: unknown[] = [];
+  const note = <Value>(value: Value): Value => (seen.push(value), value);
+  const unpack = (packed: Packed): unknown => {
+    if (!Array.isArray(packed)) return packed;
+    const [type, ...parts] = packed;
+    if (type === 'undefined') return undefined;
+    if (type === 'number') return Number(parts[0]);
+    if (type === 'bigint') return BigInt(parts[0] as string);
+    if (type === 'same') return seen[parts[0] as number];
+    if (type === 'Date') return note(new Date(unpack(parts[0]!) as number));
+    if (type === 'Array') return parts.reduce((list, part) => (list.push(unpack(part)), list), note<unknown[]>([]));
+    if (type === 'Set') return parts.reduce((set, part) => set.add(unpack(part)), note(new Set()));
+    const whole = note<object>(type === 'Map' ? new Map() : type === 'bare' ? (Object.create(null) as object) : {});
+    for (let at = 0; at < parts.length; at += 2) put(whole, unpack(parts[at]!), unpack(parts[at + 1]!));
+    return whole;
+  };
+  return unpack(JSON.parse(text) as Packed);
+}
+
+function put(whole: object, key: unknown, value: unknown): void {
+  if (whole instanceof Map) whole.set(key, value);
+  else if (key !== '__proto__') (whole as Record<string, unknown>)[key as string] = value;
+  else Object.defineProperty(whole, key, { value, writable: true, enumerable: true, configurable: true });
+}

@@ -1,0 +1,68 @@
+import { describeValue, QuorateError } from '../../../base/core/errors.js';
+import { checkFunction, checkList, checkRecord } from '../../../base/core/options.js';
+import { checkSchema, type SchemaResult, type StandardSchema } from '../../../base/core/standard-schema.js';
+
+/** An event that {@link upcasting} can read. */
+export interface VersionedEvent {
+  readonly type: string;
+  /** The version of its shape. @defaultValue 1 */
+  readonly schemaVersion?: number;
+}
+
+/**
+ * For each type of event, the functions from its version 1 to 2, from 2 to 3 and so on. They must be pure. An event whose type has some
+ * must declare its `schemaVersion`, so that no writer can forget it.
+ */
+export type Upcasters<Event extends VersionedEvent> = {
+  readonly [One in Event as One['type']]: One extends { readonly schemaVersion: number }
+    ? readonly [] | readonly [...((old: never) => object)[], (old: never) => Omit<One, 'type' | 'schemaVersion'>]
+    : readonly [];
+};
+
+/**
+ * A `schema` for a stream of events whose shapes change. All readers of the stream get each event in its newest shape, and what is stored
+ * stays as it is. An event of a type or a version that is not listed is an error with code `unknown-format`.
+ *
+ * @typeParam Event - the newest shapes
+ * @typeParam Written - the shapes that this program appends, if some are older
+ * @param schema - checks each event in its newest shape
+ * @throws InvalidOptionError
+ */
+export function upcasting<Event extends VersionedEvent, Written = Event>(
+  upcasters: NoInfer<Upcasters<Event>>,
+  schema?: StandardSchema<unknown, Event>,
+): StandardSchema<Written, Event> {
+  const given = checkRecord<Step[]>('upcasters', upcasters as never, 'an object with a list for each type');
+  const stepsOf = (type: string, steps: Step[]): Step[] =>
+    checkList(`upcasters.${type}`, steps, 'functions').map((step) => checkFunction(`an upcaster of ${type}`, step));
+  const byType = new Map(given.map(([type, steps]) => [type, stepsOf(type, steps)]));
+  if (schema !== undefined) checkSchema('schema', schema);
+  const validate = (value: unknown): SchemaResult<Event> | Promise<SchemaResult<Event>> => {
+    const { type, schemaVersion = 1 } = Object(value) as VersionedEvent;
+    if (typeof type !== 'string') return { issues: [{ path: ['type'], message: 'must be a text' }] };
+    if (!Number.isInteger(schemaVersion) || schemaVersion < 1)
+      return { issues: [{ path: ['schemaVersion'], message: 'must be a whole number from 1' }] };
+    const event = upcast(value as Event, schemaVersion, byType.get(type));
+    return schema === undefined ? { value: event } : schema['~standard'].validate(event);
+  };
+  return { '~standard': { version: 1, vendor: 'quorate', validate } };
+}
+
+type Step = (old: object) => unknown;
+
+function upcast<Event extends VersionedEvent>(event: Event, from: number, steps: readonly Step[] | undefined): Event {
+  const { type } = event;
+  if (steps === undefined || from > steps.length + 1) {
+    const what = `this program does not know version ${from} of the event ${describeValue(type)}`;
+    throw new QuorateError('unknown-format', `${what}; run a newer program, or add the event to its upcasters`);
+  }
+  for (let version = from; version <= steps.length; version++) {
+    const next = steps[version - 1]!(event);
+    if (typeof next !== 'object' || next === null || next instanceof Promise) {
+      const what = `the upcaster of ${type} from version ${version} returned ${describeValue(next)}`;
+      throw new QuorateError('invalid-input', `${what}; it must return the event, and not be async`);
+    }
+    event = { ...next, type, schemaVersion: version + 1 } as Event;
+  }
+  return event;
+}

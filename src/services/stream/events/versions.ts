@@ -1,0 +1,71 @@
+import { Appender } from '../appender.js';
+import type { StreamInfo } from '../engine.js';
+import { Log, type StreamLink } from '../log.js';
+import { toNewRecord } from '../record.js';
+
+/** What was said of the versions of a projection. Neither is ever taken back. */
+export type Marks = Readonly<Record<'ready' | 'dropped', ReadonlySet<number>>>;
+
+/** What this process has read. */
+interface Read {
+  /** The id of the stream of marks, and the key in it. */
+  readonly of: string;
+  readonly next: number;
+  readonly marks: Marks;
+}
+
+/** The stream in which all projections on an engine say which versions are ready. Its records are `{ mark, version }`. */
+const STREAM = 'quorate.projections';
+
+/** The marks of one projection, which all processes see. */
+export class Versions {
+  readonly #appender: Appender;
+  readonly #name: string;
+  #read: Read | undefined;
+
+  constructor(link: StreamLink, name: string) {
+    this.#appender = new Appender(new Log(link, STREAM, {}), new Set());
+    this.#name = name;
+  }
+
+  /** All marks that were acknowledged before. As a rule this is one request. */
+  marksOf(stream: StreamInfo, given: AbortSignal | undefined): Promise<Marks> {
+    const { log } = this.#appender;
+    const key = this.#keyOf(stream);
+    return log.call(given, async (info, signal) => {
+      const [of, partition] = [`${info.id} ${key}`, log.partitionOf(info, key)];
+      const known = this.#read?.of === of ? this.#read : undefined;
+      const marks = { ready: new Set(known?.marks.ready), dropped: new Set(known?.marks.dropped) };
+      let next = known?.next ?? (await log.offsetsOf(info, 'start', signal, [partition])).get(partition)!;
+      for (let hasMore = true; hasMore;) {
+        const page = await log.link.engine.read(info, partition, next, { signal });
+        for (const { data } of page.records.filter((record) => record.key === key)) {
+          const { mark, version } = JSON.parse(data) as { readonly mark: string; readonly version: number };
+          if (mark === 'ready' || mark === 'dropped') marks[mark].add(version);
+        }
+        hasMore = page.next > next && page.next < page.end;
+        next = page.next;
+      }
+      this.#read = { of, next, marks };
+      return marks;
+    });
+  }
+
+  /** Adds a mark. Twice is harmless. */
+  async mark(stream: StreamInfo, mark: keyof Marks, version: number, signal: AbortSignal | undefined): Promise<void> {
+    const key = this.#keyOf(stream);
+    const record = toNewRecord({ key, data: { mark, version } }, () => `${key}/${mark}/${version}`);
+    await this.#appender.append({ records: [record], expected: null, signal });
+  }
+
+  /** By the id of the stream, so that a new stream with the name of a deleted one has no marks. */
+  #keyOf({ id }: StreamInfo): string {
+    return `${id}/${this.#name}`;
+  }
+}
+
+/** The version to read: the highest one that was ready once, and is not dropped. */
+export function currentOf({ ready, dropped }: Marks): number | null {
+  const usable = [...ready].filter((version) => !dropped.has(version));
+  return usable.length === 0 ? null : Math.max(...usable);
+}

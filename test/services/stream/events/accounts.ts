@@ -1,0 +1,39 @@
+import { Aggregate, type AggregateOptions, type StreamEngine, type Streams } from '../../../../src/entries/stream.js';
+import type { World } from '../world.js';
+
+export interface Moved {
+  readonly by: number;
+}
+
+export interface Account {
+  balance: number;
+}
+
+export const accountsIn = (streams: Streams) => streams.stream<Moved>('accounts', { versioned: true, partitions: 4 });
+
+/** A command is a list of amounts. `evolve` changes its state. */
+export function bankOf(streams: Streams, more: Partial<AggregateOptions<Account, readonly number[], Moved>> = {}) {
+  return new Aggregate(accountsIn(streams), {
+    initial: (): Account => ({ balance: 0 }),
+    decide(amounts: readonly number[], { balance }) {
+      if (amounts.reduce((sum, by) => sum + by, balance) < 0) throw new RangeError('overdrawn');
+      return amounts.map((by) => ({ by }));
+    },
+    evolve(account, { by }) {
+      account.balance += by;
+      return account;
+    },
+    ...more,
+  });
+}
+
+/** A process that counts the records which it reads by key. */
+export function counting(world: World): { readonly streams: Streams; readonly take: () => number } {
+  let count = 0;
+  const readKey: StreamEngine['readKey'] = async (stream, place) => {
+    const page = await world.engine.readKey(stream, place);
+    count += page.records.length;
+    return page;
+  };
+  return { streams: world.open({ readKey }), take: () => ([count, (count = 0)] as const)[0] };
+}

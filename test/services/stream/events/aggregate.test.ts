@@ -1,0 +1,286 @@
+import { describe, expect, expectTypeOf, it } from 'vitest';
+import { deferred } from '../../../../src/base/waiting/index.js';
+import { Aggregate, type StreamEngine } from '../../../../src/entries/stream.js';
+import { away, never, range } from '../../jobs/world.js';
+import { collect, dataIn, World } from '../world.js';
+import { accountsIn, bankOf, type Account, type Moved } from './accounts.js';
+
+describe('an aggregate', () => {
+  it('appends what it decides, and says what came of it', async () => {
+    const world = new World();
+    const [bank, other] = [bankOf(world.open()), world.open()];
+    expect(await world.end(bank.load('a'))).toMatchObject({ state: { balance: 0 }, version: 0 });
+    const result = await world.end(bank.execute('a', [5, -2], { headers: { user: 'ann' } }));
+    expectTypeOf(result.state).toEqualTypeOf<Account>();
+    expectTypeOf(result.events).toEqualTypeOf<readonly Moved[]>();
+    expectTypeOf(result.position).toEqualTypeOf<string>();
+    const { events, isRepeat, ...rest } = result;
+    expect([events, isRepeat]).toEqual([[{ by: 5 }, { by: -2 }], false]);
+    expect(rest).toMatchObject({ state: { balance: 3 }, version: 2 });
+    expect(rest.position).toMatch(/^[\w:.-]{1,90}$/);
+    expect(await world.end(bankOf(other).load('a'))).toEqual(rest);
+    const records = await world.end(collect(accountsIn(other).readKey('a')));
+    expect(records.map(({ headers }) => headers)).toEqual([{ user: 'ann' }, { user: 'ann' }]);
+  });
+
+  it.each([
+    ['decide throws', { decide: () => JSON.parse('{') as Moved }, SyntaxError],
+    ['decide returns nothing', { decide: () => undefined as never }, 'the result of decide is undefined'],
+    ['an event is not JSON', { decide: () => [{ by: 1 }, { by: NaN }] }, 'must be finite'],
+    ['there are too many events', { decide: () => range(1001).map((by) => ({ by })) }, '1001 records'],
+    ['evolve throws', { evolve: () => JSON.parse('{') as Account }, SyntaxError],
+    ['evolve has no case for an event', { evolve: () => undefined as never }, 'the result of evolve is undefined'],
+    ['evolve is async', { evolve: (async () => 1) as never }, 'not a promise'],
+  ])('writes nothing if %s', async (_, more, error) => {
+    const world = new World();
+    const streams = world.open();
+    await expect(world.end(bankOf(streams, more).execute('a', [1]))).rejects.toThrow(error);
+    expect(await world.end(dataIn(accountsIn(streams).read()))).toEqual([]);
+  });
+
+  it('refuses wrong arguments', async () => {
+    const world = new World();
+    const streams = world.open();
+    const rules = { initial: () => 0, decide: () => 1, evolve: () => 1 };
+    expect(() => new Aggregate('s' as never, rules)).toThrow('stream is "s"');
+    expect(() => bankOf(streams, { initial: {} as never })).toThrow('initial is');
+    expect(() => bankOf(streams, { snapshots: { store: new Map() } as never })).toThrow('snapshots.schemaVersion');
+    await expect(world.end(new Aggregate(streams.stream('plain'), rules).load('a'))).rejects.toThrow('versioned: true');
+    const bank = bankOf(streams);
+    await expect(bank.execute('', [1])).rejects.toThrow('key is ""');
+    await expect(bank.execute('a', [1], { id: 7 as never })).rejects.toThrow('id is 7');
+    await expect(bank.execute('a', [1], { headers: { 'command-id': 'x' } })).rejects.toThrow('pass it as id');
+    await expect(bank.execute('a', [1], { query: () => [] })).rejects.toMatchObject({ code: 'not-supported' });
+  });
+
+  it('refuses a command, and gives no events, only on the newest state', async () => {
+    const world = new World();
+    const [one, two] = [bankOf(world.open()), bankOf(world.open())];
+    await world.end(one.execute('a', [1]));
+    await world.end(two.execute('a', [9]));
+    expect(await world.end(one.execute('a', []))).toMatchObject({ events: [], state: { balance: 10 }, version: 2 });
+    await world.end(two.execute('a', [10]));
+    expect((await world.end(one.execute('a', [-20]))).state).toEqual({ balance: 0 });
+  });
+
+  it('evolves events as a later reader gets them', async () => {
+    const world = new World();
+    const aggregate = new Aggregate(world.open().stream<object>('s', { versioned: true }), {
+      initial: (): object[] => [],
+      decide: () => ({ at: new Date(0), none: undefined }),
+      evolve: (all, event) => [...all, event],
+    });
+    const { state, events } = await world.end(aggregate.execute('a', null));
+    expect(state).toStrictEqual([{ at: '1970-01-01T00:00:00.000Z' }]);
+    expect(events).toStrictEqual(state);
+  });
+
+  it('keeps its cache from those who change a state or an event', async () => {
+    const world = new World();
+    const streams = world.open();
+    const bank = bankOf(streams, {
+      decide: (amounts, account) => ((account.balance = 99), amounts.map((by) => ({ by }))),
+      evolve(account, event) {
+        account.balance += event.by;
+        if (event.by === 13) throw new Error('unlucky');
+        Object.assign(event, { by: 0 });
+        return account;
+      },
+    });
+    const result = await world.end(bank.execute('a', [1]));
+    expect(result).toMatchObject({ events: [{ by: 1 }], state: { balance: 1 } });
+    result.state.balance = 50;
+    (await world.end(bank.load('a'))).state.balance = 60;
+    await expect(world.end(bank.execute('a', [2, 13]))).rejects.toThrow('unlucky');
+    expect((await world.end(bank.load('a'))).state).toEqual({ balance: 1 });
+    expect(await world.end(dataIn(accountsIn(streams).read()))).toEqual([{ by: 1 }]);
+  });
+});
+
+describe('commands for one key', () => {
+  it('take turns in one process, in the order of their calls', async () => {
+    const world = new World();
+    let decisions = 0;
+    const bank = bankOf(world.open(), { decide: ([by]) => (decisions++, { by: by! }) });
+    const results = await world.end(Promise.all(range(50).map(() => bank.execute('a', [1]))));
+    expect(results.map(({ version }) => version - 1)).toEqual(range(50));
+    expect(decisions).toBe(50);
+  });
+
+  it('are decided again after a conflict with another process', async () => {
+    const world = new World();
+    const banks = range(4).map(() => bankOf(world.open()));
+    await world.end(banks[0]!.execute('a', [25]));
+    const results = await world.end(Promise.allSettled(range(40).map((at) => banks[at % 4]!.execute('a', [-1]))));
+    const refused = results.flatMap((result) => (result.status === 'rejected' ? [String(result.reason)] : []));
+    expect(refused).toEqual(range(15).map(() => 'RangeError: overdrawn'));
+    expect(await world.end(banks[1]!.load('a'))).toMatchObject({ state: { balance: 0 }, version: 26 });
+  });
+
+  it('end after maxAttempts', async () => {
+    const world = new World();
+    const rival = bankOf(world.open());
+    const bank = bankOf(world.open(), {
+      maxAttempts: 3,
+      decide: async () => (await rival.execute('a', [1]), { by: 100 }),
+    });
+    await expect(world.end(bank.execute('a', []))).rejects.toMatchObject({ code: 'conflict', outcome: 'failed' });
+    expect((await world.end(rival.load('a'))).state).toEqual({ balance: 3 });
+  });
+
+  it('wait in a line with a limit, which they can leave, and hold up no other key', async () => {
+    const world = new World();
+    const gate = deferred();
+    const decide = async ([by]: readonly number[]) => (by === 0 && (await gate.promise), { by: by! });
+    const bank = bankOf(world.open(), { decide });
+    const first = bank.execute('a', [0]);
+    const leaving = new AbortController();
+    const waiting = Promise.allSettled(range(9999).map(() => bank.execute('a', [1], { signal: leaving.signal })));
+    const late = bank.execute('a', [1]);
+    await expect(bank.execute('a', [1])).rejects.toMatchObject({ code: 'overloaded' });
+    leaving.abort();
+    expect((await waiting).every(({ status }) => status === 'rejected')).toBe(true);
+    await world.end(bank.execute('b', [1]));
+    await expect(world.end(late, 1000)).rejects.toMatchObject({ code: 'timeout', outcome: 'failed' });
+    const next = bank.execute('a', [2]);
+    gate.resolve();
+    await world.end(first);
+    expect(await world.end(next)).toMatchObject({ state: { balance: 2 }, version: 2 });
+  });
+});
+
+describe('a command with an id', () => {
+  it('is applied once, also an hour later, by another process, and at the same time', async () => {
+    const world = new World();
+    const banks = range(3).map(() => bankOf(world.open()));
+    const results = await world.end(Promise.all([0, 0, 1].map((at) => banks[at]!.execute('a', [3, 4], { id: 'c' }))));
+    expect(results.filter(({ isRepeat }) => !isRepeat)).toHaveLength(1);
+    await world.end(banks[0]!.execute('a', [-7]));
+    await world.run(3_600_000);
+    const repeat = { isRepeat: true, events: [{ by: 3 }, { by: 4 }], state: { balance: 0 }, version: 3 };
+    for (const bank of banks) expect(await world.end(bank.execute('a', [3, 4], { id: 'c' }))).toMatchObject(repeat);
+    expect((await world.end(banks[0]!.execute('b', [1], { id: 'c' }))).isRepeat).toBe(false);
+  });
+
+  it('is known among the last 1,000, with and without a snapshot', async () => {
+    const world = new World();
+    const streams = world.open();
+    const snapshots = { store: new Map<string, string>(), schemaVersion: 1 };
+    const drafts = range(1000).map((id) => ({ key: 'a', data: { by: 1 }, headers: { 'command-id': `${id}` } }));
+    await world.end(accountsIn(streams).append(drafts));
+    const first = bankOf(streams, { snapshots });
+    await world.end(first.execute('a', [1], { id: '1000' }));
+    for (const bank of [first, bankOf(streams, { snapshots }), bankOf(streams)]) {
+      expect((await world.end(bank.execute('a', [], { id: '1' }))).isRepeat).toBe(true);
+      expect((await world.end(bank.execute('a', [], { id: '0' }))).isRepeat).toBe(false);
+    }
+  });
+});
+
+describe('a lost answer', () => {
+  const losing = (world: World, isLost: () => boolean): StreamEngine['append'] => {
+    return async (stream, appends) => {
+      const answers = await world.engine.append(stream, appends);
+      if (isLost()) throw away();
+      return answers;
+    };
+  };
+
+  it('does not double a command, although others have appended since', async () => {
+    const world = new World();
+    const rival = bankOf(world.open());
+    let answers = 0;
+    const append = losing(world, () => answers++ === 0 && (void rival.execute('a', [10]), true));
+    const bank = bankOf(world.open({ append }));
+    expect(await world.end(bank.execute('a', [1]))).toMatchObject({ state: { balance: 1 }, version: 1 });
+    expect((await world.end(bank.load('a'))).state).toEqual({ balance: 11 });
+  });
+
+  it('stays unknown, and the repeat with the id finds it', async () => {
+    const world = new World();
+    let isAway = true;
+    const bank = bankOf(world.open({ append: losing(world, () => isAway) }));
+    await expect(world.end(bank.execute('a', [1], { id: 'c' }), 1000)).rejects.toMatchObject({ outcome: 'unknown' });
+    isAway = false;
+    expect(await world.end(bank.execute('a', [1], { id: 'c' }))).toMatchObject({ isRepeat: true, version: 1 });
+  });
+
+  it('stays unknown if the engine has forgotten the ids when it is back', async () => {
+    const world = new World();
+    const append = losing(world, () => world.clock.now() < 130_000);
+    const bank = bankOf(world.open({ append }, { timeoutMs: Infinity }));
+    const error = { code: 'conflict', outcome: 'unknown' };
+    await expect(world.end(bank.execute('a', [1]), 1000)).rejects.toMatchObject(error);
+    expect((await world.end(bank.load('a'))).version).toBe(1);
+  });
+});
+
+describe('a command in a transaction', () => {
+  const query = () => [];
+
+  /** Calls with `query` go to `inside`, as if they were not committed. */
+  function transacting(world: World, inside: World): Partial<StreamEngine> {
+    const engineOf = (options?: { query?: unknown }) => (options?.query === query ? inside : world).engine;
+    return {
+      caps: { ...world.engine.caps, transactions: true },
+      open: async (definition) => (await inside.engine.open(definition), world.engine.open(definition)),
+      append: (stream, appends, options) => engineOf(options).append(stream, appends),
+      readKey: (stream, place, options) => engineOf(options).readKey(stream, place),
+    };
+  }
+
+  it('sees the earlier ones of it, and leaves no snapshot', async () => {
+    const [world, inside] = [new World(), new World()];
+    const store = { get: never, set: never, delete: never };
+    const bank = bankOf(world.open(transacting(world, inside)), { snapshots: { store, schemaVersion: 1, every: 1 } });
+    await bank.execute('a', [5], { query });
+    const result = await bank.execute('a', [-5], { query });
+    expectTypeOf(result.position).toEqualTypeOf<null>();
+    expect(result).toMatchObject({ state: { balance: 0 }, version: 2, position: null });
+    await world.run(2000);
+    expect(world.reports).toEqual([]);
+    expect((await world.end(bank.load('a'))).version).toBe(0);
+  });
+
+  it('ends at once if the transaction cannot see what it conflicts with', async () => {
+    const world = new World();
+    await world.end(bankOf(world.open()).execute('a', [1]));
+    const caps = { ...world.engine.caps, transactions: true };
+    const bank = bankOf(world.open({ caps, readKey: async () => ({ records: [], version: 0 }) }));
+    await expect(world.end(bank.execute('a', [1], { query }))).rejects.toThrow('roll it back');
+  });
+});
+
+describe('an erased key', () => {
+  it('loses its events and snapshots, and other processes notice', async () => {
+    const world = new World();
+    const snapshots = { store: new Map<string, string>(), schemaVersion: 1, every: 1 };
+    const [one, two] = [bankOf(world.open(), { snapshots }), bankOf(world.open(), { snapshots })];
+    for (const key of ['a', 'b']) await world.end(two.execute(key, [1], { id: 'c' }));
+    await world.end(one.erase('a'));
+    expect([...snapshots.store.keys()]).toEqual(['accounts/b']);
+    for (const call of [() => two.load('a'), () => two.execute('a', [1], { id: 'c' }), () => one.execute('a', [])])
+      await expect(world.end<unknown>(call())).rejects.toMatchObject({ code: 'erased' });
+    await world.end(one.erase('a'));
+  });
+
+  it('loses a snapshot that was on its way', async () => {
+    const world = new World();
+    const [texts, arrival] = [new Map<string, string>(), deferred()];
+    const set = async (key: string, text: string) => (await arrival.promise, texts.set(key, text));
+    const store = { get: () => null, set, delete: (key: string) => texts.delete(key) };
+    const snapshots = { store, schemaVersion: 1, every: 1, timeoutMs: 60_000 };
+    await world.end(bankOf(world.open(), { snapshots }).execute('a', [1]));
+    await world.end(bankOf(world.open(), { snapshots }).erase('a'));
+    arrival.resolve();
+    await world.run(10);
+    expect(texts.size).toBe(0);
+  });
+
+  it('is an error while its snapshot cannot be deleted', async () => {
+    const world = new World();
+    const store = { get: () => null, set: () => {}, delete: () => Promise.reject(away('failed')) };
+    const bank = bankOf(world.open(), { snapshots: { store, schemaVersion: 1 } });
+    await expect(world.end(bank.erase('a'))).rejects.toMatchObject({ code: 'unavailable', outcome: 'unknown' });
+  });
+});

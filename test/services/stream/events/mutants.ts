@@ -1,0 +1,35 @@
+import type { Mutant } from '../../../mutants.js';
+
+const bug = (name: string, suite: string, file: string, find: string, replace: string): Mutant => ({
+  ...{ name, find, replace },
+  suite: `test/services/stream/events/${suite}.test.ts`,
+  file: `services/stream/events/${file}.ts`,
+});
+
+/** Bugs of aggregates and projections. */
+export const eventMutants: readonly Mutant[] = [
+  bug('a command is appended whatever the version is', 'aggregate', 'aggregate', '{ expected, signal,', '{ signal,'),
+  bug(
+    'a command that may be written is decided again',
+    'aggregate',
+    'aggregate',
+    'clock.now() - since >= KNOWN_MS',
+    'false',
+  ),
+  bug('a transaction leaves snapshots', 'aggregate', 'histories', 'options.query !== undefined', 'false'),
+  bug(
+    'a snapshot of other records is believed',
+    'snapshots',
+    'histories',
+    'markOf(record.position, record) !== base.last',
+    'false',
+  ),
+  bug('an event of a newer version is taken', 'upcasting', 'upcasting', ' || from > steps.length + 1', ''),
+  bug(
+    'a version is ready while it is far behind',
+    'projections',
+    'projection',
+    'clock.now() - since <= maxLagMs',
+    'true',
+  ),
+];

@@ -1,0 +1,178 @@
+import Sqlite from 'libsql';
+import { describe, expect, it } from 'vitest';
+import { sqliteDatabase } from '../../../../src/entries/sql.js';
+import { FinalError, openMemoryProjection, Projection, type StreamEngine } from '../../../../src/entries/stream.js';
+import { away, range } from '../../jobs/world.js';
+import { World } from '../world.js';
+import { accountsIn, bankOf, type Moved } from './accounts.js';
+
+const SUM = { initial: () => 0, evolve: (sum: number, { by }: Moved) => sum + by };
+const ones = (count: number) => range(count).map((at) => ({ key: `k${at % 7}`, data: { by: 1 } }));
+
+describe('a projection in memory', () => {
+  it('begins with all that is there, and follows', async () => {
+    const world = new World();
+    const writer = world.open();
+    await world.end(accountsIn(writer).append(ones(1000)));
+    const projection = await world.end(openMemoryProjection(accountsIn(world.open()), SUM));
+    expect(projection.state).toBe(1000);
+    await world.end(accountsIn(writer).append(ones(5)));
+    await world.run(10);
+    expect(projection.state).toBe(1005);
+  });
+
+  it('lets a reader wait for its own write, without a poll and through an outage', async () => {
+    const world = new World();
+    const bank = bankOf(world.open());
+    const changes: Partial<StreamEngine> = { watch: () => () => {} };
+    const projection = await world.end(openMemoryProjection(accountsIn(world.open(changes, { pollMs: 1e9 })), SUM));
+    expect(await world.end(projection.waitFor((await world.end(bank.load('a'))).position))).toBe(0);
+    expect(await world.end(projection.waitFor((await world.end(bank.execute('a', [2]))).position))).toBe(2);
+    changes.read = () => Promise.reject(away());
+    const { position } = await world.end(bank.execute('a', [3]));
+    await expect(world.end(projection.waitFor(position, { timeoutMs: 500 }))).rejects.toMatchObject({
+      code: 'timeout',
+    });
+    delete changes.read;
+    expect(await world.end(projection.waitFor(position))).toBe(5);
+    await expect(world.end(projection.waitFor('other:0.1'))).rejects.toMatchObject({ code: 'foreign-position' });
+    await expect(projection.waitFor('a cookie')).rejects.toMatchObject({ code: 'invalid-option' });
+  });
+
+  it('passes erased records', async () => {
+    const world = new World();
+    const streams = world.open();
+    const { position } = await world.end(bankOf(streams).execute('a', [2]));
+    await world.end(bankOf(streams).erase('a'));
+    const projection = await world.end(openMemoryProjection(accountsIn(streams), SUM));
+    expect(await world.end(projection.waitFor(position))).toBe(0);
+  });
+
+  it('stops at a record that it cannot take, and says so to all', async () => {
+    const world = new World();
+    const stream = accountsIn(world.open());
+    const projection = await world.end(openMemoryProjection(stream, { ...SUM, evolve: () => undefined as never }));
+    const { position } = await world.end(stream.append(ones(1)));
+    await expect(world.end(projection.waitFor(position))).rejects.toThrow('the result of evolve');
+    expect(() => projection.state).toThrow('the result of evolve');
+    expect(world.reports).toHaveLength(1);
+  });
+
+  it('ends with its streams', async () => {
+    const world = new World();
+    const streams = world.open();
+    const projection = await world.end(openMemoryProjection(accountsIn(streams), SUM));
+    await world.end(streams.close());
+    await expect(projection.untilCaughtUp()).rejects.toMatchObject({ code: 'closed' });
+    expect([projection.state, world.reports]).toEqual([0, []]);
+  });
+});
+
+describe('a durable projection', () => {
+  const totalsIn = (world: World) => new Projection(accountsIn(world.open()), 'totals');
+
+  it('has each record once in its database, and skips none', async () => {
+    const world = new World();
+    const database = sqliteDatabase(new Sqlite(':memory:'), { clock: world.clock });
+    await world.end(database.transaction((query) => query('CREATE TABLE seen (id text)')));
+    const { position } = await world.end(accountsIn(world.open()).append(ones(20)));
+    const totals = totalsIn(world);
+    let failures = 0;
+    const running = totals.run(
+      1,
+      async ({ id, key }, { query }) => {
+        await query('INSERT INTO seen VALUES (?)', [id]);
+        if (key === 'k3' && failures++ < 30) throw failures % 2 === 0 ? new Error('a bug') : new FinalError('no');
+      },
+      { database, backoffMs: 10, maxBackoffMs: 10 },
+    );
+    await world.end(running);
+    expect(await world.end(totals.waitFor(position))).toBe(1);
+    const count = 'SELECT count(*) AS rows, count(DISTINCT id) AS ids FROM seen';
+    expect(await world.end(database.transaction((query) => query(count)))).toMatchObject([{ rows: 20, ids: 20 }]);
+    expect((await world.end(totals.status())).versions).toMatchObject([{ version: 1, isReady: true, lag: 0, dead: 0 }]);
+  });
+
+  it('is rebuilt beside the old version, and readers switch once', async () => {
+    const world = new World();
+    const [stream, reader] = [accountsIn(world.open()), totalsIn(world)];
+    const counts = { 1: 0, 2: 0 };
+    await world.end(stream.append(ones(100)));
+    expect(await world.end(reader.current())).toBeNull();
+    const first = await world.end(totalsIn(world).run(1, () => counts[1]++));
+    await world.end(reader.untilReady(1));
+    const slow = async () => (await world.sleep(100), counts[2]++);
+    const second = await world.end(totalsIn(world).run(2, slow, { concurrency: 1, maxLagMs: 2000 }));
+    let appended = 100;
+    while ((await world.end(reader.current())) === 1) {
+      const { position } = await world.end(stream.append(ones(3)));
+      appended += 3;
+      expect(counts[(await world.end(reader.waitFor(position))) as 1 | 2]).toBe(appended);
+      await world.run(500);
+    }
+    expect(appended).toBeGreaterThan(130);
+    expect(appended - counts[2]).toBeLessThan(20);
+
+    await world.end(second.close());
+    const { position } = await world.end(stream.append(ones(500)));
+    await world.run(60_000);
+    expect(await world.end(totalsIn(world).current())).toBe(2);
+    await expect(world.end(reader.waitFor(position), 1000)).rejects.toMatchObject({ code: 'timeout' });
+    await expect(world.end(reader.drop(1))).rejects.toMatchObject({ code: 'conflict' });
+    await world.end(first.close());
+    for (const _ of range(2)) await world.end(reader.drop(1));
+    expect(await world.end(reader.status())).toMatchObject({ current: 2, versions: [{ version: 2, isReady: true }] });
+    expect(await world.end(stream.groups())).toEqual(['totals-v2']);
+    await expect(world.end(totalsIn(world).run(1, () => {}))).rejects.toThrow('was dropped');
+    await expect(world.end(reader.untilReady(1))).rejects.toThrow('was dropped');
+    expect(world.reports).toEqual([]);
+  });
+
+  it('goes back only by a drop, which also frees a reader that waits', async () => {
+    const world = new World();
+    const totals = totalsIn(world);
+    const second = await world.end(totals.run(2, () => {}));
+    await world.end(totals.untilReady(2));
+    await world.end(totals.run(1, () => {}));
+    await world.end(totals.untilReady(1));
+    expect(await world.end(totals.current())).toBe(2);
+    await world.end(second.close());
+    const waiting = totals.waitFor((await world.end(accountsIn(world.open()).append(ones(1)))).position);
+    await world.run(1000);
+    await world.end(totalsIn(world).drop(2));
+    expect(await world.end(waiting)).toBe(1);
+  });
+
+  it('becomes ready after an outage', async () => {
+    const world = new World();
+    const changes: Partial<StreamEngine> = { append: () => Promise.reject(away()) };
+    const totals = new Projection(accountsIn(world.open(changes)), 'totals');
+    await world.end(totals.run(1, () => {}));
+    await world.run(40_000);
+    expect([await world.end(totals.current()), world.reports[0]?.code]).toEqual([null, 'timeout']);
+    delete changes.append;
+    await world.end(totals.untilReady(1));
+  });
+
+  it('shares nothing with another name, or with a deleted stream', async () => {
+    const world = new World();
+    const stream = accountsIn(world.open());
+    const totals = new Projection(stream, 'totals');
+    const projector = await world.end(totals.run(1, () => {}));
+    await world.end(totals.untilReady(1));
+    expect(await world.end(new Projection(stream, 'total').status())).toEqual({ current: null, versions: [] });
+    await world.end(projector.close());
+    await world.end(stream.delete());
+    expect(await world.end(totals.current())).toBeNull();
+  });
+
+  it('takes the longest name and the highest version, and no more', async () => {
+    const world = new World();
+    const stream = accountsIn(world.open());
+    const longest = new Projection(stream, 'n'.repeat(40));
+    await world.end(longest.run(999_999, () => {}));
+    await world.end(longest.untilReady(999_999));
+    await expect(longest.run(1_000_000, () => {})).rejects.toThrow('version is 1000000');
+    expect(() => new Projection(stream, 'n'.repeat(41))).toThrow('name is');
+  });
+});

@@ -1,0 +1,144 @@
+import { describe, expect, it } from 'vitest';
+import { Aggregate, storeSnapshots, type SnapshotStore } from '../../../../src/entries/stream.js';
+import { parseState, toStateText } from '../../../../src/services/stream/events/state-text.js';
+import { never, range } from '../../jobs/world.js';
+import { World } from '../world.js';
+import { accountsIn, bankOf, counting } from './accounts.js';
+
+const TEN = range(10).map(() => 1);
+
+/** A key with ten events, and its snapshot. */
+async function prepared() {
+  const world = new World();
+  const store = new Map<string, string>();
+  const snapshots = { store, schemaVersion: 1, every: 10 };
+  const bank = bankOf(world.open(), { snapshots });
+  await world.end(bank.execute('a', TEN));
+  return { world, store, snapshots, bank };
+}
+
+describe('snapshots', () => {
+  it('in memory save reading events, up to cacheBytes', async () => {
+    const world = new World();
+    const { streams, take } = counting(world);
+    const bank = bankOf(streams, { cacheBytes: 800 });
+    for (const key of ['a', 'b', 'c']) await world.end(bank.execute(key, TEN));
+    const readFor = async (key: string) => (await world.end(bank.load(key)), take());
+    const counts = [];
+    for (const key of 'cbabc') counts.push(await readFor(key));
+    expect(counts).toEqual([1, 1, 10, 1, 10]);
+  });
+
+  it('in a store serve a new process, and are written after every so many events', async () => {
+    const world = new World();
+    const snapshots = { store: storeSnapshots(world.store), schemaVersion: 1, every: 10 };
+    const bank = bankOf(world.open(), { snapshots });
+    for (let count = 0; count < 23; count++) await world.end(bank.execute('a', [1]));
+    const { streams, take } = counting(world);
+    const other = bankOf(streams, { snapshots });
+    expect((await world.end(other.load('a'))).state).toEqual({ balance: 23 });
+    expect(take()).toBe(4);
+    await world.end(other.erase('a'));
+    expect((await world.end(world.store.list('snapshots/'))).entries).toEqual([]);
+  });
+
+  it.each<[string, (text: string) => ReturnType<SnapshotStore['get']>, string[]]>([
+    ['lost', () => null, []],
+    ['changed', (text) => text.replace('balance\\",10', 'balance\\",11'), ['state-damaged']],
+    ['cut', (text) => text.slice(0, 40), ['state-damaged']],
+    ['not a text', () => 7 as never, ['other']],
+    ['in a store that fails', () => Promise.reject(new Error('down')), ['other']],
+    ['in a store that hangs', never, ['timeout']],
+  ])('change no result if they are %s', async (_, change, reports) => {
+    const { world, store, snapshots } = await prepared();
+    const faulty = { get: (key: string) => change(store.get(key)!), set: () => {}, delete: () => {} };
+    const bank = bankOf(world.open(), { snapshots: { ...snapshots, store: faulty } });
+    expect((await world.end(bank.execute('a', [1]))).state).toEqual({ balance: 11 });
+    expect(world.reports.map(({ code = 'other' }) => code)).toEqual(reports);
+  });
+
+  it('that cannot be stored fail no command', async () => {
+    const world = new World();
+    const store = { get: () => null, set: () => Promise.reject(new Error('full')), delete: () => {} };
+    await world.end(bankOf(world.open(), { snapshots: { store, schemaVersion: 1, every: 1 } }).execute('a', [1]));
+    expect(world.reports).toMatchObject([{ message: 'full' }]);
+  });
+
+  it('of another schemaVersion or another key are ignored', async () => {
+    const { world, store, snapshots, bank } = await prepared();
+    await world.end(bank.execute('b', range(10)));
+    store.set('accounts/b', store.get('accounts/a')!);
+    expect((await world.end(bankOf(world.open(), { snapshots }).load('b'))).state).toEqual({ balance: 45 });
+    const newer = bankOf(world.open(), {
+      initial: () => ({ balance: 100 }),
+      snapshots: { ...snapshots, schemaVersion: 2 },
+    });
+    expect((await world.end(newer.load('a'))).state).toEqual({ balance: 110 });
+  });
+
+  it.each([0, 3, 10, 12])('of a deleted stream are ignored when the new one has %i events', async (count) => {
+    const { world, snapshots, bank } = await prepared();
+    const stream = accountsIn(world.open());
+    const ids = [];
+    for await (const { id } of stream.readKey('a')) ids.push(id);
+    await world.end(stream.delete());
+    for (const at of range(count)) await world.end(stream.append({ key: 'a', id: ids[at], data: { by: 2 } }));
+    await expect(world.end(bank.load('a'))).rejects.toMatchObject({ code: 'stream-deleted' });
+    for (const reader of [bankOf(world.open(), { snapshots }), bank])
+      expect(await world.end(reader.load('a'))).toMatchObject({ state: { balance: 2 * count }, version: count });
+  });
+
+  it('of events that the server has lost are ignored', async () => {
+    const { world, snapshots } = await prepared();
+    const restored = new World();
+    await restored.engine.open((await world.engine.list())[0] as never);
+    await restored.end(bankOf(restored.open()).execute('a', range(10)));
+    expect((await restored.end(bankOf(restored.open(), { snapshots }).load('a'))).state).toEqual({ balance: 45 });
+  });
+
+  it('are not taken of an instance of a class, and that is reported once', async () => {
+    class Sum {
+      total = 0;
+      add(by: number): this {
+        this.total += by;
+        return this;
+      }
+    }
+    const world = new World();
+    const sums = new Aggregate(accountsIn(world.open()), {
+      initial: () => new Sum(),
+      decide: (by: number) => ({ by }),
+      evolve: (sum, { by }) => sum.add(by),
+    });
+    for (const by of [1, 2, 3]) await world.end(sums.execute('a', by));
+    expect((await world.end(sums.load('a'))).state).toStrictEqual(new Sum().add(6));
+    expect(world.reports).toMatchObject([{ code: 'not-encodable' }]);
+  });
+});
+
+describe('the text of a state', () => {
+  it.each([
+    [[null, undefined, true, '\ud800', 1.5, -0, NaN, -Infinity, 2n ** 70n, ['Date', 1]]],
+    [{ at: new Date(5), none: undefined, map: new Map([[[1], new Set([{ a: [] }])]]) }],
+    [JSON.parse('{"__proto__":{"a":1}}')],
+    [Object.assign(Object.create(null) as object, { a: 1 })],
+  ])('gives an equal one: %o', (state) => {
+    const copy = parseState(toStateText(state));
+    expect(copy).toStrictEqual(state);
+    expect(Object.getPrototypeOf(copy)).toBe(Object.getPrototypeOf(state));
+  });
+
+  it('keeps an object that is in two places one', () => {
+    const line = { at: new Date(0), count: 1 };
+    const state = { lines: new Map([['a', line]]), last: line, self: {} };
+    state.self = state;
+    const copy = parseState(toStateText(state)) as typeof state;
+    expect(copy.last).toBe(copy.lines.get('a'));
+    expect(copy.self).toBe(copy);
+  });
+
+  it.each([[() => {}], [Symbol()], [{ [Symbol()]: 1 }], [new (class extends Map {})()], [/a/], [new Uint8Array(1)]])(
+    'refuses %o',
+    (part) => expect(() => toStateText({ part })).toThrow('the value has'),
+  );
+});
