@@ -42,6 +42,7 @@ import { embeddedJobsMutants } from './services/jobs/embedded/mutants.js';
 import { scheduleMutants } from './services/jobs/schedules/mutants.js';
 import { sqlJobsMutants } from './services/jobs/sql/mutants.js';
 import { sessionTokenMutants } from './replication/session-token/mutants.js';
+import { shardsMutants } from './services/shards/mutants.js';
 import { stateMutants } from './replication/state/mutants.js';
 import { updateMutants } from './replication/state/update-mutants.js';
 import { sqlMutants } from './io/sql/mutants.js';
@@ -68,6 +69,7 @@ export const allMutants: Readonly<Record<string, readonly Mutant[]>> = {
   'multi-paxos': multiPaxosMutants,
   host: hostMutants,
   sessions: clientSessionMutants,
+  shards: shardsMutants,
   state: stateMutants,
   'state-updates': updateMutants,
   merge: mergeMutants,

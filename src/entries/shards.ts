@@ -1,8 +1,12 @@
 /**
- * One owner for each key: shards that are spread over the live processes, by leases with tokens. Runs anywhere.
+ * One owner for each key: shards that are spread over the live processes by leases with tokens, and calls that reach the owner. Runs
+ * anywhere.
  *
  * @module shards
  */
-export { openShards, type Shards, type ShardsOptions, type ShardsStatus } from '../services/shards/shards.js';
+export { shardClient, type KeyedClient, type ShardClient, type ShardClientOptions } from '../services/shards/client.js';
 export type { OwnedShard } from '../services/shards/holding.js';
-export type { ShardMember, ShardOwner } from '../services/shards/layout.js';
+export type { ShardMember } from '../services/shards/layout.js';
+export { implementSharded, type KeyedCall, type KeyedHandlers } from '../services/shards/service.js';
+export { openShards } from '../services/shards/shards.js';
+export type { OwnerOptions, ShardOwner, Shards, ShardsOptions, ShardsStatus } from '../services/shards/shards.js';

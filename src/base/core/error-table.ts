@@ -303,6 +303,8 @@ export const ERRORS = /* @__PURE__ */ tableOf(() => ({
   erased: REFUSED, // The records of this key were erased, and it takes no more. Use another key.
   'foreign-position': { ...WRONG_CALL, exit: 2 }, // The position is of another stream, or of a deleted one. Read from the start.
   'layout-differs': WRONG_CALL, // Partitions, shards or `versioned` differ from what is stored. Use that, or another name.
+  'not-owner': NOT_TAKEN, // This process does not own the shard of the key. Look up its owner again.
+  'shard-moved': unknown(OUTDATED), // The owner lost the shard during the call. Repeat it only if that does no harm.
   'stream-deleted': OUTDATED, // The stream was deleted, and its positions with it. The next call creates a new one.
   'stream-full': { ...OTHER, grpc: 8 }, // The stream or its engine is full. Raise the limit, or remove records.
   trimmed: { ...REFUSED, grpc: 11 }, // Retention removed records that were not read. Read from the start, or seek.

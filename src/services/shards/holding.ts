@@ -1,7 +1,9 @@
-import { ClosedError, isQuorateError, TimeoutError } from '../../base/core/errors.js';
 import type { Clock } from '../../base/core/clock.js';
+import { ClosedError, isQuorateError, TimeoutError } from '../../base/core/errors.js';
 import type { Report } from '../../base/core/report.js';
-import { deferred, onAbort, pauseInBackground, waitAtMost } from '../../base/waiting/index.js';
+import { deferred, onAbort, unlessAborted, waitAtMost, WakeablePause } from '../../base/waiting/index.js';
+import { RequestError } from '../../io/requests/request.js';
+import { afterEffect } from '../../traffic/rpc/errors.js';
 import type { Session } from '../coordination/session.js';
 import type { Guard } from '../coordination/store.js';
 
@@ -9,7 +11,7 @@ import type { Guard } from '../coordination/store.js';
 export interface OwnedShard extends Guard {
   /** From 0. */
   readonly shard: number;
-  /** Aborts when work must wind down. The next owner starts once `run` has returned, or after `drainMs`. */
+  /** Aborts when work must wind down. The next owner starts once `run` and the calls under way have ended, or after `drainMs`. */
   readonly releasing: AbortSignal;
   /** Aborts when another process may own the shard: work must stop at once. `releasing` aborts before it. */
   readonly signal: AbortSignal;
@@ -32,13 +34,18 @@ export interface HoldingRules {
 /** How long a shard whose `run` has failed rests, in milliseconds. */
 const REST_MS = 1000;
 
-/** One ownership of one shard, from the start of `run` to its end. */
+/** One ownership of one shard, from the start of `run` to the end of all work. */
 export class Holding {
   readonly owned: OwnedShard;
   /** Resolves when the shard may go to the next owner. */
   readonly ended: Promise<void>;
   readonly #releasing = new AbortController();
   readonly #over = new AbortController();
+  /** Keeps a `run` that always fails from spinning. */
+  readonly #rest: WakeablePause;
+  /** Resolves when the shard is being released, and no work is left. */
+  readonly #drained = deferred<true>();
+  #working = 0;
 
   constructor(place: Guard & { readonly shard: number }, session: Session, rules: HoldingRules) {
     const { signal } = this.#over;
@@ -47,35 +54,91 @@ export class Holding {
       session.requireValid();
     };
     this.owned = { ...place, releasing: this.#releasing.signal, signal, requireValid };
+    this.#rest = new WakeablePause(rules.clock);
     const unwatch = onAbort(session.signal, () => this.lose(session.signal.reason));
     this.ended = this.#hold(rules).finally(unwatch);
   }
 
-  /** Asks `run` to return. */
+  /** Whether new work may begin. Looks at the clock. */
+  get isOpen(): boolean {
+    return this.#isValid() && !this.#releasing.signal.aborted;
+  }
+
+  /** Does work that a handover waits for. @throws RequestError with code `shard-moved`; what the work throws */
+  async call<Result>(work: (shard: OwnedShard) => Result | PromiseLike<Result>): Promise<Result> {
+    const { shard, signal, requireValid } = this.owned;
+    return this.#counted(async () => {
+      try {
+        const result = await unlessAborted(Promise.resolve(work(this.owned)), signal);
+        requireValid();
+        return result;
+      } catch (cause) {
+        // A refusal for another key does not mean that this work had no effect.
+        if (this.#isValid()) throw isQuorateError(cause, 'not-owner') ? afterEffect(cause) : cause;
+        const message = `this process lost shard ${shard} during the call; repeat it only if that does no harm`;
+        throw new RequestError('shard-moved', message, { outcome: 'unknown', cause });
+      }
+    });
+  }
+
+  /** Asks all work to end. */
   release(): void {
-    this.#releasing.abort(new ClosedError(`shard ${this.owned.shard} of this process`));
+    this.#stop();
+    this.#rest.wake();
   }
 
   lose(reason: unknown): void {
     this.#releasing.abort(reason);
     this.#over.abort(reason);
+    this.#rest.wake();
   }
 
-  async #hold({ run, drainMs, clock, report }: HoldingRules): Promise<void> {
+  #stop(): void {
+    if (!this.#releasing.signal.aborted)
+      this.#releasing.abort(new ClosedError(`shard ${this.owned.shard} of this process`));
+  }
+
+  #isValid(): boolean {
+    try {
+      this.owned.requireValid();
+      return true;
+    } catch {
+      return false;
+    }
+  }
+
+  async #counted<Result>(work: () => Promise<Result>): Promise<Result> {
+    this.#working++;
+    try {
+      return await work();
+    } finally {
+      if (--this.#working === 0) this.#drained.resolve(true);
+    }
+  }
+
+  async #hold(rules: HoldingRules): Promise<void> {
+    const { drainMs, clock, report } = rules;
     const { shard, releasing } = this.owned;
     const released = deferred();
     onAbort(releasing, released.resolve);
-    const running = Promise.resolve(this.owned)
-      .then(run)
-      .catch(async (error: unknown) => {
-        if (error !== releasing.reason && !isQuorateError(error, 'session-lost')) report(error);
-        await pauseInBackground(clock, REST_MS, releasing);
-        this.release();
-      })
-      .then(() => true);
+    void this.#counted(() => Promise.all([this.#run(rules), released.promise]));
     await released.promise;
-    const hasReturned = await waitAtMost({ clock, timeoutMs: drainMs, letsProcessEnd: true }, running);
-    if (hasReturned === undefined) report(new TimeoutError(`the work on shard ${shard}, asked to stop,`, drainMs));
-    this.lose(releasing.reason);
+    const isDrained = await waitAtMost({ clock, timeoutMs: drainMs, letsProcessEnd: true }, this.#drained.promise);
+    if (isDrained === undefined) report(new TimeoutError(`the work on shard ${shard}, asked to stop,`, drainMs));
+    this.#over.abort(releasing.reason);
+    await this.#rest.wait(REST_MS); // skipped unless it was a failure of `run` alone that ended it
+  }
+
+  async #run({ run, report }: HoldingRules): Promise<void> {
+    const { releasing } = this.owned;
+    await Promise.resolve(); // `run` finds its shard in `owned`
+    try {
+      if (this.isOpen) await run(this.owned);
+      else this.#stop();
+    } catch (error) {
+      const hasObeyed = releasing.aborted && [error, (Object(error) as Error).cause].includes(releasing.reason);
+      if (!hasObeyed && !isQuorateError(error, 'session-lost')) report(error);
+      this.#stop();
+    }
   }
 }

@@ -12,12 +12,6 @@ export interface ShardMember {
   readonly address: string | null;
 }
 
-/** Who has a shard. */
-export interface ShardOwner extends ShardMember {
-  /** Higher than that of each earlier owner. */
-  readonly token: bigint;
-}
-
 /** What the key of a member and those of its shards hold. `term` is new for each session, so two processes may have one id. */
 export interface Tenure extends ShardMember {
   readonly term: string;
@@ -36,24 +30,34 @@ export function prefixOf(name: string): string {
   return `shards/${checkName(name)}/`;
 }
 
+/** What all processes of one set of shards must agree on. */
+export interface Layout {
+  readonly name: string;
+  readonly count: number;
+}
+
+function textOf({ count }: Layout): string {
+  return JSON.stringify({ count, hash: HASH });
+}
+
+/** @throws QuorateError with code `layout-differs` */
+export function requireLayout(layout: Layout, stored: string | undefined): void {
+  if (stored === undefined || stored === textOf(layout)) return;
+  const problem = `the shards ${layout.name} are stored as ${stored}, not ${textOf(layout)}`;
+  const remedy = 'a key would have two owners, so use the stored count or another name';
+  throw new QuorateError('layout-differs', `${problem}; ${remedy}`);
+}
+
 /** Stores the number of shards, or compares it with the stored one. @throws QuorateError with code `layout-differs` */
-export async function agreeOnLayout(
-  store: CoordinationStore,
-  { name, count }: { readonly name: string; readonly count: number },
-  options: CallOptions,
-): Promise<void> {
-  const [key, text] = [`${prefixOf(name)}layout`, JSON.stringify({ count, hash: HASH })];
-  const stored = (await store.get(key, options))?.text;
-  if (stored === text) return;
-  if (stored !== undefined) {
-    const remedy = 'a key would have two owners, so use the stored count or another name';
-    throw new QuorateError('layout-differs', `the shards ${name} are stored as ${stored}, not ${text}; ${remedy}`);
-  }
+export async function agreeOnLayout(store: CoordinationStore, layout: Layout, options: CallOptions): Promise<void> {
+  const key = `${prefixOf(layout.name)}layout`;
+  const stored = await store.get(key, options);
+  if (stored !== null) return requireLayout(layout, stored.text);
   try {
-    await store.put(key, text, { ...options, ifRevision: 0n });
+    await store.put(key, textOf(layout), { ...options, ifRevision: 0n });
   } catch (error) {
     if (!isQuorateError(error, 'conflict')) throw error;
-    await agreeOnLayout(store, { name, count }, options);
+    await agreeOnLayout(store, layout, options);
   }
 }
 
@@ -62,7 +66,8 @@ export class ShardView {
   /** By term. */
   readonly members = new Map<string, Tenure>();
   /** By shard. */
-  readonly owners = new Map<number, Tenure & ShardOwner>();
+  readonly owners = new Map<number, Tenure & { readonly token: bigint }>();
+  layout: string | undefined;
   readonly #prefix: string;
 
   constructor(name: string) {
@@ -81,14 +86,17 @@ export class ShardView {
     if (event.type === 'put') return this.#set(event.entry.key, event.entry);
     this.members.clear();
     this.owners.clear();
+    this.layout = undefined;
     for (const entry of event.entries) this.#set(entry.key, entry);
   }
 
   #set(key: string, entry: Entry | undefined): void {
     const [kind, name = ''] = key.slice(this.#prefix.length).split('/');
-    if (kind === 'members') {
-      if (entry === undefined) this.members.delete(name);
-      else this.members.set(name, tenureOf(entry));
+    if (kind === 'layout') this.layout = entry?.text;
+    else if (kind === 'members') {
+      const tenure = entry && tenureOf(entry);
+      if (tenure?.term === name) this.members.set(name, tenure);
+      else this.members.delete(name);
     } else if (kind === 'owners') {
       if (entry === undefined) this.owners.delete(Number(name));
       else this.owners.set(Number(name), { ...tenureOf(entry), token: entry.revision });
@@ -96,7 +104,7 @@ export class ShardView {
   }
 }
 
-/** A value that we did not write counts as that of a member without a name. */
+/** A value that we did not write is of no term: it is not a member, and blocks a shard until it is deleted. */
 function tenureOf({ text }: Entry): Tenure {
   try {
     const { id, address, term } = JSON.parse(text) as Partial<Record<keyof Tenure, unknown>>;

@@ -1,5 +1,6 @@
 /**
  * Who is to own each shard: as evenly as can be, and with as few moves. All members compute this from the same lists, and get the same.
+ * A step towards the result never changes it, so members that have seen more or fewer steps still agree.
  *
  * @param owners - by shard; `undefined` for one that is free
  * @param members - those who take shards. An owner that is not among them is leaving
@@ -8,9 +9,10 @@
 export function plan(owners: readonly (string | undefined)[], members: readonly string[]): (string | undefined)[] {
   const counts = new Map(members.map((member) => [member, 0]));
   for (const owner of owners) if (owner !== undefined && counts.has(owner)) counts.set(owner, counts.get(owner)! + 1);
-  // The larger shares go to those who have most already.
-  const ranked = [...members].sort((a, b) => counts.get(b)! - counts.get(a)! || (a < b ? -1 : 1));
   const [share, larger] = [Math.floor(owners.length / members.length), owners.length % members.length];
+  const byName = [...members].sort();
+  // The larger shares go first to those who have one already.
+  const ranked = [...byName].sort((a, b) => Number(counts.get(b)! > share) - Number(counts.get(a)! > share));
   const room = new Map(ranked.map((member, rank) => [member, share + Number(rank < larger)]));
   const take = (member: string | undefined): string | undefined => {
     if (member === undefined || (room.get(member) ?? 0) === 0) return undefined;
@@ -18,6 +20,6 @@ export function plan(owners: readonly (string | undefined)[], members: readonly 
     return member;
   };
   const kept = owners.map(take);
-  const places = ranked.flatMap((member) => Array<string>(room.get(member)!).fill(member));
+  const places = byName.flatMap((member) => Array<string>(room.get(member)!).fill(member));
   return kept.map((owner) => owner ?? places.pop());
 }

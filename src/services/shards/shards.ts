@@ -1,18 +1,21 @@
-import { ClosedError, InvalidOptionError, isQuorateError } from '../../base/core/errors.js';
-import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import type { Clock } from '../../base/core/clock.js';
+import { ClosedError, InvalidOptionError, isQuorateError, TimeoutError } from '../../base/core/errors.js';
+import { checkBoolean, checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import type { ReportOptions } from '../../base/core/report.js';
 import { systemLabel } from '../../base/core/system.js';
-import { checkSignal, pauseInBackground, retryForever, whileHeld, withLimit } from '../../base/waiting/index.js';
+import { checkSignal, Feed, pauseInBackground, retryForever, whileHeld, withLimit } from '../../base/waiting/index.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
+import { RequestError } from '../../io/requests/request.js';
 import { randomOf, reporterOf } from '../coordination/background.js';
-import { requireFencing } from '../coordination/checks.js';
+import { checkName, requireFencing } from '../coordination/checks.js';
 import { checkTtl } from '../coordination/session.js';
 import type { CoordinationStore } from '../coordination/store.js';
-import { inBackground, retryCall } from '../coordination/waits.js';
+import { inBackground, retryCall, signalOf } from '../coordination/waits.js';
 import { checkLabel } from '../link/texts.js';
-import type { OwnedShard } from './holding.js';
-import { agreeOnLayout, prefixOf, shardOf, type ShardMember, type ShardOwner } from './layout.js';
-import { Term, type TermRules } from './term.js';
+import type { Holding, OwnedShard } from './holding.js';
+import { agreeOnLayout, shardOf, ShardView, type ShardMember } from './layout.js';
+import { followStore, Term, type TermRules } from './term.js';
+import { Waiters } from './waiters.js';
 
 /** Options of {@link openShards}. */
 export interface ShardsOptions extends ReportOptions, CallOptions {
@@ -27,13 +30,15 @@ export interface ShardsOptions extends ReportOptions, CallOptions {
    * @defaultValue nothing
    */
   readonly run?: (shard: OwnedShard) => unknown;
-  /** What others see as the owner. @defaultValue a random text */
+  /** With `false` this process takes no shards and only finds their owners, as a gateway does. @defaultValue `true` */
+  readonly owns?: boolean;
+  /** What others see as the owner. For `shardClient`, the id of the transport. @defaultValue a random text */
   readonly id?: string;
   /** Where calls reach this process. @defaultValue none */
   readonly address?: string;
   /** How long the shards stay with a process that died, in milliseconds. @defaultValue 15000 */
   readonly ttlMs?: number;
-  /** How long a shard that moves waits for `run` to return, in milliseconds. @defaultValue 8000 */
+  /** How long a shard that moves waits for `run` and for calls under way, in milliseconds. @defaultValue 8000 */
   readonly drainMs?: number;
   /** Accepts a store without fencing tokens, where a shard may have two owners after a failover. @defaultValue `false` */
   readonly unsafe?: boolean;
@@ -43,12 +48,27 @@ export interface ShardsOptions extends ReportOptions, CallOptions {
 export interface ShardsStatus {
   readonly members: readonly ShardMember[];
   /** By shard; `null` for one that is free. */
-  readonly owners: readonly (ShardOwner | null)[];
+  readonly owners: readonly (ShardMember | null)[];
   /** The shards of this process. */
   readonly owned: readonly number[];
 }
 
-export const MAX_SHARDS = 1024;
+/** The process that has the shard of a key. */
+export interface ShardOwner extends ShardMember {
+  readonly shard: number;
+  /** Higher than that of each earlier owner. */
+  readonly token: bigint;
+  /** Whether it is this process. */
+  readonly isLocal: boolean;
+}
+
+/** Options of {@link Shards.ownerOf}. */
+export interface OwnerOptions extends CallOptions {
+  /** How long to wait while the shard has no owner, in milliseconds. @defaultValue 30000: twice the default of `ttlMs` */
+  readonly timeoutMs?: number;
+}
+
+const MAX_SHARDS = 1024;
 const OPEN_WITHIN_MS = 30_000;
 
 /** The pause between two sessions, in milliseconds. */
@@ -63,14 +83,15 @@ const REST_MS = 100;
 export async function openShards(store: CoordinationStore, options: ShardsOptions): Promise<Shards> {
   if (typeof (store as Partial<CoordinationStore> | undefined)?.openSession !== 'function')
     throw new InvalidOptionError('store', store, 'a CoordinationStore');
-  const keys = 'name count run id address ttlMs drainMs unsafe signal onError log';
+  const keys = 'name count run owns id address ttlMs drainMs unsafe signal onError log';
   checkOptionKeys('openShards', checkOptions('options', options, 'an object with name and count'), keys);
-  requireFencing(store, options.unsafe === true);
+  const owns = checkBoolean('owns', options.owns ?? true);
+  if (owns) requireFencing(store, options.unsafe === true);
   const { name, run = () => {}, drainMs = 8000, id = labelOf(store), address } = options;
   const { clock } = store;
-  prefixOf(name);
   const rules = {
     ...{ store, clock, name },
+    view: new ShardView(name),
     count: checkNumber('count', options.count, { min: 1, max: MAX_SHARDS }),
     run: checkFunction('run', run),
     drainMs: checkNumber('drainMs', drainMs, { min: 0, max: Infinity, integer: false }),
@@ -80,7 +101,7 @@ export async function openShards(store: CoordinationStore, options: ShardsOption
   const ttlMs = checkTtl(options);
   const limit = { clock, signal: checkSignal(options.signal), timeoutMs: OPEN_WITHIN_MS, what: store.engine };
   await withLimit(limit, (signal) => retryCall(store, signal, () => agreeOnLayout(store, rules, { signal })));
-  return new Shards(rules, member, ttlMs);
+  return new Shards(rules, member, owns ? ttlMs : null);
 }
 
 /** A text that no process has had. */
@@ -89,45 +110,103 @@ export function labelOf(store: CoordinationStore): string {
   return random === undefined ? systemLabel().slice(0, 20) : Math.floor(random() * 2 ** 52).toString(36);
 }
 
-/** This process as one of the owners of some shards. Made by {@link openShards}. */
+/** A set of shards as one process sees it: who has them, and those that it has itself. Made by {@link openShards}. */
 export class Shards implements AsyncDisposable {
+  /** What others see as the owner. */
+  readonly id: string;
+  /** Whether this process takes shards. */
+  readonly owns: boolean;
+  /** @internal */
+  readonly clock: Clock;
+  /** @internal */
+  readonly random: (() => number) | undefined;
+  /** @internal */
+  readonly waiters: Waiters;
   readonly #rules: TermRules;
+  readonly #address: string | null;
+  readonly #feeds = new Set<Feed<ShardsStatus>>();
   readonly #closing = new AbortController();
   readonly #running: Promise<void>;
   #term: Term | undefined;
 
-  /** @internal */
-  constructor(rules: Omit<TermRules, 'changed'>, member: ShardMember, ttlMs: number) {
-    this.#rules = { ...rules, changed: () => {} };
-    this.#running = whileHeld(rules.clock, this.#run(member, ttlMs));
+  /** @param ttlMs - `null` for a process that takes no shards @internal */
+  constructor(rules: Omit<TermRules, 'changed'>, { id, address }: ShardMember, ttlMs: number | null) {
+    this.id = id;
+    this.owns = ttlMs !== null;
+    this.clock = rules.clock;
+    this.random = randomOf(rules.store);
+    this.waiters = new Waiters(rules.clock, `the shards ${rules.name}`);
+    this.#address = address;
+    this.#rules = { ...rules, changed: () => this.#changed() };
+    this.#running = whileHeld(rules.clock, this.#run(ttlMs));
   }
 
-  /** The shard of a key. */
+  /** The shard of a key. @throws InvalidOptionError */
   shardOf(key: string): number {
-    return shardOf(key, this.#rules.count);
+    return shardOf(checkLabel('key', key), this.#rules.count);
   }
 
   /** A shard, if this process owns it and is not handing it over. */
   owned(shard: number): OwnedShard | undefined {
-    const owned = this.#term?.holdings.get(shard)?.owned;
-    return owned?.releasing.aborted === false ? owned : undefined;
+    return this.#holding(shard)?.owned;
+  }
+
+  /**
+   * The owner of a key, as this process last heard from the store. Waits while there is none. The shard may have moved since, so the owner
+   * must check, by {@link Shards.runOwned}.
+   *
+   * @throws TimeoutError with outcome `failed`; OverloadedError when 10,000 calls wait; ClosedError; InvalidOptionError
+   */
+  async ownerOf(key: string, options: OwnerOptions = {}): Promise<ShardOwner> {
+    checkOptionKeys('ownerOf', checkOptions('options', options), 'signal timeoutMs');
+    const timeoutMs = checkNumber('timeoutMs', options.timeoutMs ?? 30_000, { min: 0, max: Infinity, integer: false });
+    const [shard, signal] = [this.shardOf(key), checkSignal(options.signal)];
+    const owner = await this.waiters.until(() => this.ownerNow(shard), { timeoutMs, signal });
+    if (owner === undefined) throw this.noOwnerError(shard, timeoutMs);
+    return owner;
+  }
+
+  /**
+   * Does work for a key that this process owns. A handover waits for it, up to `drainMs`.
+   *
+   * @throws RequestError with code `not-owner` if the work did not begin, or `shard-moved`, outcome `unknown`, if the shard was lost
+   * meanwhile; what the work throws; InvalidOptionError
+   */
+  async runOwned<Result>(key: string, work: (shard: OwnedShard) => Result | PromiseLike<Result>): Promise<Result> {
+    checkFunction('work', work);
+    const shard = this.shardOf(key);
+    const holding = this.#holding(shard);
+    if (holding !== undefined) return holding.call(work);
+    const message = `${this.id} does not own shard ${shard} of ${this.#rules.name}; look up its owner again`;
+    throw new RequestError('not-owner', message);
   }
 
   /** What this process last heard from the store. */
   status(): ShardsStatus {
-    const { view, holdings } = this.#term ?? {};
-    const ownerOf = (_: unknown, shard: number): ShardOwner | null => {
-      const owner = view?.owners.get(shard);
-      return owner === undefined ? null : { id: owner.id, address: owner.address, token: owner.token };
-    };
+    const { view, count } = this.#rules;
+    const memberOf = ({ id, address }: ShardMember): ShardMember => ({ id, address });
+    const shards = Array.from({ length: count }, (_, shard) => shard);
     return {
-      members: Array.from(view?.members.values() ?? [], ({ id, address }) => ({ id, address })),
-      owners: Array.from({ length: this.#rules.count }, ownerOf),
-      owned: [...(holdings?.keys() ?? [])].filter((shard) => this.owned(shard)).sort((a, b) => a - b),
+      members: Array.from(view.members.values(), memberOf),
+      owners: shards.map((shard) => (view.owners.has(shard) ? memberOf(view.owners.get(shard)!) : null)),
+      owned: shards.filter((shard) => this.owned(shard)),
     };
   }
 
-  /** Hands all shards over, each when its `run` has returned or after `drainMs`. Twice is harmless. */
+  /** The status now, and after each change. A slow reader skips some. Ends when this is closed. @throws the reason of the signal */
+  watch(options?: CallOptions): AsyncIterableIterator<ShardsStatus> {
+    const stop = (): void => void this.#feeds.delete(feed);
+    const feed: Feed<ShardsStatus> = new Feed({
+      newest: () => this.status(),
+      stop,
+      signal: signalOf('watch', options),
+    });
+    this.#feeds.add(feed);
+    if (this.waiters.isClosed) feed.end();
+    return feed;
+  }
+
+  /** Hands all shards over, each when its work has ended or after `drainMs`. Twice is harmless. */
   async close(): Promise<void> {
     this.#closing.abort(new ClosedError(`the shards ${this.#rules.name}`));
     await this.#term?.leave();
@@ -139,16 +218,38 @@ export class Shards implements AsyncDisposable {
     return this.close();
   }
 
-  async #run(member: ShardMember, ttlMs: number): Promise<void> {
-    const { store, clock, report } = this.#rules;
+  /** Never this process, nor an earlier one at its address, unless it takes work now: a redirect to that would loop. @internal */
+  ownerNow(shard: number): ShardOwner | undefined {
+    const owner = this.#rules.view.owners.get(shard);
+    if (owner === undefined || owner.term === '') return undefined;
+    const { id, address, token, term } = owner;
+    const isLocal = this.owned(shard)?.token === token;
+    const leadsHere = term === this.#term?.tenure.term || (address !== null && address === this.#address);
+    return leadsHere && !isLocal ? undefined : { id, address, shard, token, isLocal };
+  }
+
+  /** @internal */
+  noOwnerError(shard: number, timeoutMs: number): TimeoutError {
+    const { name, view } = this.#rules;
+    const why = view.members.size === 0 ? ', which no process takes,' : ', which has no owner,';
+    return new TimeoutError(`shard ${shard} of ${name}${why}`, timeoutMs, { outcome: 'failed' });
+  }
+
+  #holding(shard: number): Holding | undefined {
+    const holding = this.#term?.holdings.get(shard);
+    return holding?.isOpen === true ? holding : undefined;
+  }
+
+  #changed(): void {
+    this.waiters.changed();
+    for (const feed of this.#feeds) feed.changed();
+  }
+
+  async #run(ttlMs: number | null): Promise<void> {
+    const { store, clock, report, changed } = this.#rules;
     const { signal } = this.#closing;
-    const serve = async (): Promise<void> => {
-      await agreeOnLayout(store, this.#rules, { signal }); // the store may have lost its data
-      const session = await store.openSession({ ttlMs, signal, onError: report });
-      if (signal.aborted) return session.close();
-      this.#term = new Term(this.#rules, session, { ...member, term: labelOf(store) });
-      await this.#term.run().finally(() => (this.#term = undefined));
-    };
+    const serve = (): Promise<void> =>
+      ttlMs === null ? followStore(this.#rules, signal, changed) : this.#serve(ttlMs);
     try {
       while (!signal.aborted) {
         await retryForever(inBackground(store, signal), serve, report);
@@ -157,5 +258,19 @@ export class Shards implements AsyncDisposable {
     } catch (error) {
       if (!signal.aborted && !isQuorateError(error, 'closed')) report(error);
     }
+    this.waiters.close();
+    for (const feed of this.#feeds) feed.end();
+  }
+
+  /** Is a member for as long as one session lives. */
+  async #serve(ttlMs: number): Promise<void> {
+    const { store, report } = this.#rules;
+    const { signal } = this.#closing;
+    await agreeOnLayout(store, this.#rules, { signal }); // the store may have lost its data
+    const session = await store.openSession({ ttlMs, signal, onError: report });
+    if (signal.aborted) return session.close();
+    const term = `${labelOf(store)}.${checkName(session.id)}`; // processes may have the same `random`
+    this.#term = new Term(this.#rules, session, { id: this.id, address: this.#address, term });
+    await this.#term.run();
   }
 }

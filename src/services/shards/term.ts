@@ -4,18 +4,31 @@ import { randomOf, unlessAway } from '../coordination/background.js';
 import { notHeldError } from '../coordination/errors.js';
 import type { Session } from '../coordination/session.js';
 import type { CoordinationStore } from '../coordination/store.js';
+import { isFollowed } from '../coordination/watches.js';
 import { Holding, type HoldingRules } from './holding.js';
-import { prefixOf, ShardView, type Tenure } from './layout.js';
+import { prefixOf, requireLayout, type Layout, type ShardView, type Tenure } from './layout.js';
 import { plan } from './plan.js';
 
 /** What all terms of a member share. */
-export interface TermRules extends HoldingRules {
+export interface TermRules extends HoldingRules, Layout {
   readonly store: CoordinationStore;
-  readonly name: string;
-  readonly count: number;
-  /** Called when owners have changed. */
+  readonly view: ShardView;
+  /** Called when the view or the holdings may have changed. */
   readonly changed: () => void;
 }
+
+/** Keeps the view up to date, and says when it has changed. @throws the reason of the signal; QuorateError with code `layout-differs` */
+export async function followStore(rules: TermRules, signal: AbortSignal, changed: () => void): Promise<void> {
+  const { store, name, view, report } = rules;
+  for await (const event of store.watch(prefixOf(name), { signal, onError: report })) {
+    view.apply(event);
+    if (isFollowed(event)) continue;
+    requireLayout(rules, view.layout);
+    changed();
+  }
+}
+
+type Write = (signal: AbortSignal) => Promise<unknown>;
 
 /** How many keys are written at once. */
 const MAX_WRITES = 32;
@@ -28,48 +41,40 @@ const BACK_OFF = { backoffMs: 50, maxBackoffMs: 2000 };
  * needs no care of its own.
  */
 export class Term {
-  readonly view: ShardView;
+  readonly tenure: Tenure;
   readonly holdings = new Map<number, Holding>();
   readonly #rules: TermRules;
   readonly #session: Session;
-  readonly #tenure: Tenure;
   readonly #prefix: string;
   readonly #pause: WakeablePause;
-  /** The token under which each shard was held last. */
-  readonly #lastTokens = new Map<number, bigint>();
+  /** By shard, the last token that was held or given back. Its key may be gone though the view still shows it. */
+  readonly #spentTokens = new Map<number, bigint>();
   #isLeaving = false;
 
   constructor(rules: TermRules, session: Session, tenure: Tenure) {
     this.#rules = rules;
     this.#session = session;
-    this.#tenure = tenure;
+    this.tenure = tenure;
     this.#prefix = prefixOf(rules.name);
     this.#pause = new WakeablePause(rules.clock);
-    this.view = new ShardView(rules.name);
-  }
-
-  /** Whether the others know of it. */
-  get hasJoined(): boolean {
-    return this.view.members.has(this.#tenure.term);
   }
 
   /** Takes and gives shards until the session ends. @throws what ends the watch */
   async run(): Promise<void> {
-    const { store, report, changed } = this.#rules;
     const { signal } = this.#session;
     let steering: Promise<void> | undefined;
     try {
-      for await (const event of store.watch(this.#prefix, { signal, onError: report })) {
-        this.view.apply(event);
+      await followStore(this.#rules, signal, () => {
         this.#dropLost();
-        steering ??= this.#steer();
-        this.#pause.wake();
-        changed();
-      }
+        if (steering === undefined) steering = this.#steer();
+        else this.#pause.wake();
+        this.#rules.changed();
+      });
     } catch (error) {
       if (!signal.aborted) throw error;
     } finally {
       await this.#session.close();
+      this.#rules.changed();
       await Promise.all([steering, ...Array.from(this.holdings.values(), ({ ended }) => ended)]);
     }
   }
@@ -85,8 +90,8 @@ export class Term {
   /** An operator has deleted a key, or a failover has lost it. */
   #dropLost(): void {
     for (const [shard, holding] of this.holdings) {
-      const owner = this.view.owners.get(shard);
-      if (owner?.token !== holding.owned.token || owner.term !== this.#tenure.term)
+      const owner = this.#rules.view.owners.get(shard);
+      if (owner?.token !== holding.owned.token || owner.term !== this.tenure.term)
         holding.lose(notHeldError(holding.owned));
     }
   }
@@ -107,38 +112,45 @@ export class Term {
   }
 
   /** Starts and stops work as the view demands, and says which writes are missing. */
-  #follow(): ((signal: AbortSignal) => Promise<unknown>)[] {
-    const { store, count, changed } = this.#rules;
-    const { term } = this.#tenure;
-    const create = (key: string) => (signal: AbortSignal) =>
-      store.put(this.#prefix + key, JSON.stringify(this.#tenure), { session: this.#session, ifRevision: 0n, signal });
+  #follow(): Write[] {
+    const { count, view, changed } = this.#rules;
+    const { term } = this.tenure;
     const writes = [];
-    if (!this.hasJoined && !this.#isLeaving) writes.push(create(`members/${term}`));
-    if (this.hasJoined && this.#isLeaving)
-      writes.push((signal: AbortSignal) => store.delete(`${this.#prefix}members/${term}`, { signal }));
-    const owners = Array.from({ length: count }, (_, shard) => this.view.owners.get(shard)?.term);
-    for (const [shard, planned] of plan(owners, [...this.view.members.keys()]).entries()) {
-      const isDue = planned === term && !this.#isLeaving;
-      const [owner, holding] = [this.view.owners.get(shard), this.holdings.get(shard)];
-      const key = `owners/${shard}`;
-      if (holding !== undefined) {
-        if (!isDue) holding.release();
-      } else if (owner === undefined) {
-        if (isDue) writes.push(create(key));
-      } else if (owner.term === term) {
-        if (isDue && this.#lastTokens.get(shard) !== owner.token) this.#hold(shard, owner.token);
-        else
-          writes.push((signal: AbortSignal) => store.delete(this.#prefix + key, { ifRevision: owner.token, signal }));
-      }
+    if (!view.members.has(term) && !this.#isLeaving) writes.push(this.#create(`members/${term}`));
+    if (view.members.has(term) && this.#isLeaving) writes.push(this.#delete(`members/${term}`));
+    const owners = Array.from({ length: count }, (_, shard) => view.owners.get(shard)?.term);
+    for (const [shard, planned] of plan(owners, [...view.members.keys()]).entries()) {
+      const write = this.#steerShard(shard, planned === term && !this.#isLeaving);
+      if (write !== undefined) writes.push(write);
     }
     changed();
     return writes;
   }
 
+  #steerShard(shard: number, isDue: boolean): Write | undefined {
+    const [owner, holding] = [this.#rules.view.owners.get(shard), this.holdings.get(shard)];
+    if (holding !== undefined) return void (isDue || holding.release());
+    if (owner === undefined) return isDue ? this.#create(`owners/${shard}`) : undefined;
+    if (owner.term !== this.tenure.term) return undefined;
+    const isFresh = this.#spentTokens.get(shard) !== owner.token;
+    this.#spentTokens.set(shard, owner.token);
+    if (isDue && isFresh) return void this.#hold(shard, owner.token);
+    return this.#delete(`owners/${shard}`, { ifRevision: owner.token });
+  }
+
+  #create(key: string): Write {
+    const conditions = { session: this.#session, ifRevision: 0n };
+    return (signal) =>
+      this.#rules.store.put(this.#prefix + key, JSON.stringify(this.tenure), { ...conditions, signal });
+  }
+
+  #delete(key: string, conditions?: { readonly ifRevision: bigint }): Write {
+    return (signal) => this.#rules.store.delete(this.#prefix + key, { ...conditions, signal });
+  }
+
   #hold(shard: number, token: bigint): void {
     const holding = new Holding({ shard, token, key: `${this.#prefix}owners/${shard}` }, this.#session, this.#rules);
     this.holdings.set(shard, holding);
-    this.#lastTokens.set(shard, token);
     void holding.ended.then(() => {
       this.holdings.delete(shard);
       this.#pause.wake();

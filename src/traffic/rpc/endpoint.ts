@@ -6,7 +6,6 @@ import type { Transport } from '../../base/core/transport.js';
 import { ChannelRequests, RequestError } from '../../io/requests/request.js';
 import { unsent, type RequestContext } from '../../io/requests/serve.js';
 import type { Deliver } from './call-context.js';
-import type { RpcClient } from './client.js';
 import { notEncodable } from './errors.js';
 import type { RpcServer } from './server.js';
 import { Streams } from './streams/streams.js';
@@ -18,6 +17,11 @@ const CHANNEL = 'rpc';
 /** What a server that stops tells its clients, as a request. */
 export const LEAVING = { leaving: true };
 
+/** Who calls by an endpoint. */
+interface Client {
+  serverLeaves(server: NodeId): void;
+}
+
 const endpoints = new WeakMap<Transport, Endpoint>();
 
 /** The calls of one transport, in both directions: a server and any number of clients share them. */
@@ -25,7 +29,7 @@ export class Endpoint {
   readonly requests: ChannelRequests;
   readonly #transport: Transport;
   readonly #clock: Clock;
-  readonly #clients = new Set<RpcClient>();
+  readonly #clients = new Set<Client>();
   #server: RpcServer | null = null;
   #streams: Streams | null = null;
 
@@ -56,17 +60,23 @@ export class Endpoint {
     this.#server = server;
   }
 
+  /** @throws RequestError with code `not-served` */
+  get server(): RpcServer {
+    if (this.#server !== null) return this.#server;
+    throw new RequestError('not-served', 'this node serves no calls');
+  }
+
   /** False once another server has taken the place of this one. */
   isServedBy(server: RpcServer): boolean {
     return this.#server === server;
   }
 
-  addClient(client: RpcClient): void {
+  addClient(client: Client): void {
     this.#clients.add(client);
   }
 
   /** A server that has closed goes on refusing calls, so that callers learn of it at once. */
-  async removeClient(client: RpcClient): Promise<void> {
+  async removeClient(client: Client): Promise<void> {
     this.#clients.delete(client);
     if (this.#clients.size > 0 || this.#server !== null) return;
     endpoints.delete(this.#transport);
@@ -101,10 +111,7 @@ export class Endpoint {
   }
 
   #answer(body: unknown, context: RequestContext): unknown {
-    if (Array.isArray(body)) {
-      if (this.#server !== null) return this.#server.answerRequest(body, context, this);
-      throw new RequestError('not-served', 'this node serves no calls');
-    }
+    if (Array.isArray(body)) return this.server.answerRequest(body, context, this);
     if ((Object(body) as Partial<typeof LEAVING>).leaving !== true)
       throw new MalformedError('the request is not a call');
     for (const client of this.#clients) client.serverLeaves(context.from);

@@ -1,0 +1,182 @@
+import { meaningOf } from '../../base/core/error-meaning.js';
+import { ClosedError, InvalidOptionError, isQuorateError, TimeoutError } from '../../base/core/errors.js';
+import { checkList, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import type { Transport } from '../../base/core/transport.js';
+import { backOffMs, withAnySignal, withLimit } from '../../base/waiting/index.js';
+import { MemberAddresses } from '../../io/driver/member-addresses.js';
+import { decodeOutput, decodeValue, encodeOutput, encodeValue } from '../../traffic/rpc/codecs.js';
+import type { CheckedOutputOf, InputOf, Methods, ServiceDefinition } from '../../traffic/rpc/contract.js';
+import { Endpoint } from '../../traffic/rpc/endpoint.js';
+import { afterEffect, noteCallError } from '../../traffic/rpc/errors.js';
+import type { Middleware } from '../../traffic/rpc/middleware.js';
+import type { CallOptions, OutgoingCall } from '../../traffic/rpc/outgoing-call.js';
+import { serviceClient, type ClientSettings } from '../../traffic/rpc/service-client.js';
+import { checkTexts, messagePack } from '../../traffic/rpc/whole-texts.js';
+import type { CallBody } from '../../traffic/rpc/wire.js';
+import { checkShards, checkUnary, KEY_FIELD } from './service.js';
+import type { ShardOwner, Shards } from './shards.js';
+
+/** Options of {@link shardClient}. */
+export interface ShardClientOptions {
+  /** Reaches the owners, each by its `id` and `address`. It stays open when the client closes. */
+  readonly transport: Transport;
+  /** Around each call with all its attempts, the first outermost. @defaultValue none */
+  readonly middleware?: Iterable<Middleware<OutgoingCall>>;
+  /**
+   * How long a call may take, with the wait for an owner, in milliseconds, unless it or its method says otherwise.
+   *
+   * @defaultValue 30000: twice the default of `ttlMs`, so that a call outlasts the crash of an owner
+   */
+  readonly timeoutMs?: number;
+}
+
+/** A function for each method of a service, with the key first: `await rooms.say('lobby', 'hello')`. */
+export type KeyedClient<M extends Methods> = {
+  readonly [Name in keyof M]: (
+    key: string,
+    input: InputOf<M[Name]>,
+    options?: Omit<CallOptions, 'key'>,
+  ) => Promise<CheckedOutputOf<M[Name]>>;
+};
+
+/** Between attempts at the same owner. A new owner is tried at once. */
+const PAUSES = { backoffMs: 10, maxBackoffMs: 500 };
+
+/** How often an idempotent call may reach a handler. */
+const MAX_ATTEMPTS = 3;
+
+/** Sends each call to the owner of its key. Made by {@link shardClient}. */
+export class ShardClient implements AsyncDisposable {
+  readonly #shards: Shards;
+  readonly #id: string;
+  readonly #endpoint: Endpoint;
+  readonly #settings: ClientSettings;
+  readonly #closing = new AbortController();
+  readonly #statuses: ReturnType<Shards['watch']>;
+
+  /** @internal */
+  constructor(shards: Shards, options: ShardClientOptions) {
+    checkShards(shards);
+    const { transport, timeoutMs = 30_000 } = checkOptions('options', options, 'an object with transport');
+    checkOptionKeys('shardClient', options, 'transport middleware timeoutMs');
+    this.#id = checkOptions('transport', transport, 'a transport, such as that of openTcpTransport').id;
+    if (shards.owns && shards.id !== transport.id)
+      throw new InvalidOptionError('id of the shards', shards.id, `the id of the transport, ${transport.id}`);
+    this.#settings = {
+      middleware: checkList('middleware', options.middleware ?? [], 'functions'),
+      timeoutMs: checkNumber('timeoutMs', timeoutMs, { min: 1, integer: false }),
+      send: (input, call) => this.#send(input, call),
+    };
+    this.#shards = shards;
+    this.#endpoint = Endpoint.of(transport, shards.clock);
+    this.#endpoint.addClient(this);
+    this.#statuses = shards.watch();
+    void this.#dialMembers(new MemberAddresses(transport));
+  }
+
+  /** The functions of a service. Make them once, not for each call. @throws InvalidOptionError */
+  service<M extends Methods>(definition: ServiceDefinition<M>): KeyedClient<M> {
+    const calls = Object.entries(serviceClient<Methods>(checkUnary(definition), this.#settings));
+    const keyed = calls.map(([name, call]) => [
+      name,
+      (key: string, input: never, options?: CallOptions) => call(input, { ...options, key }),
+    ]);
+    return Object.freeze(Object.fromEntries(keyed)) as KeyedClient<M>;
+  }
+
+  /** Only the store says who gets a call. @internal */
+  serverLeaves(): void {}
+
+  /** Ends the client, and the calls that wait for an owner. The shards stay open. Twice is harmless. */
+  async close(): Promise<void> {
+    this.#closing.abort(new ClosedError('the client of the shards'));
+    await this.#statuses.return?.();
+    await this.#endpoint.removeClient(this);
+  }
+
+  /** The same as {@link ShardClient.close}. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  async #dialMembers(addresses: MemberAddresses): Promise<void> {
+    for await (const { members, owners } of this.#statuses) {
+      // A member that leaves is still an owner.
+      const all = new Map([...owners, ...members].flatMap((one) => (one === null ? [] : [[one.id, one.address]])));
+      addresses.add(Array.from(all, ([id, address]) => ({ id, address, role: 'voter' })));
+      addresses.keep([...all.keys()]);
+    }
+    addresses.close();
+  }
+
+  async #send(input: unknown, call: OutgoingCall): Promise<unknown> {
+    const shards = this.#shards;
+    const shard = shards.shardOf(call.key!);
+    call.metadata[KEY_FIELD] = encodeURIComponent(call.key!);
+    const deadline = shards.clock.now() + call.timeoutMs;
+    const leftMs = (): number => deadline - shards.clock.now();
+    const wait = <Found>(look: () => Found | undefined, ms: number): Promise<Found | undefined> =>
+      withAnySignal([call.signal, this.#closing.signal], (signal) =>
+        shards.waiters.until(look, { timeoutMs: Math.max(0, Math.min(ms, leftMs())), signal }),
+      );
+    /** How many attempts may have had an effect. */
+    let doubtful = 0;
+    try {
+      for (let failures = 1; ; failures++) {
+        this.#closing.signal.throwIfAborted();
+        const owner = await wait(() => shards.ownerNow(shard), Infinity);
+        if (owner === undefined) throw shards.noOwnerError(shard, call.timeoutMs);
+        try {
+          return await this.#request(owner, input ?? null, call, leftMs());
+        } catch (cause) {
+          if (!isQuorateError(cause) || cause === call.signal?.reason) throw cause;
+          if (cause.outcome === 'unknown') doubtful++;
+          if (!mayRepeat(cause, call.idempotent && doubtful < MAX_ATTEMPTS)) throw cause;
+          const hasMoved = (): true | undefined => shards.ownerNow(shard)?.token !== owner.token || undefined;
+          await wait(hasMoved, backOffMs(PAUSES, failures, shards.random));
+          if (leftMs() <= 0)
+            throw new TimeoutError(`the owner of shard ${shard}`, call.timeoutMs, { outcome: 'failed', cause });
+        }
+      }
+    } catch (error) {
+      noteCallError(error);
+      throw doubtful > 0 && error !== call.signal?.reason ? afterEffect(error) : error;
+    }
+  }
+
+  /** A transport does not reach its own node. Values are copied all the same, so that no caller shares memory with a handler. */
+  async #request(owner: ShardOwner, input: unknown, call: OutgoingCall, leftMs: number): Promise<unknown> {
+    const { signal, metadata } = call;
+    const timeoutMs = Math.min(Math.max(1, Math.ceil(leftMs)), Number.MAX_SAFE_INTEGER);
+    const head = call.head.with(metadata);
+    if (owner.id !== this.#id) {
+      const body: CallBody = [head, checkTexts(input), timeoutMs];
+      return this.#endpoint.requests.request(owner.id, body, { timeoutMs, signal });
+    }
+    const path = `${call.service}/${call.method}`;
+    const copy = decodeValue(messagePack, encodeValue(messagePack, input));
+    const output = await withLimit({ clock: this.#shards.clock, timeoutMs, signal, what: path }, (over) => {
+      const arrived = { from: this.#id, metadata: { ...metadata }, timeoutMs, caller: { signal: over } };
+      return this.#endpoint.server.answerBy((value) => encodeOutput(messagePack, value), path, copy, arrived);
+    });
+    return decodeOutput(messagePack, output);
+  }
+}
+
+/** Whether no handler has seen the call, or it was cut and may be repeated. */
+function mayRepeat(error: unknown, isRepeatable: boolean): boolean {
+  const { kind, outcome } = meaningOf(error);
+  if (outcome === 'failed') return kind === 'not-taken';
+  return isRepeatable && (isQuorateError(error, 'shard-moved') || isQuorateError(error, 'connection-lost'));
+}
+
+/**
+ * A client of services that were made by {@link implementSharded}. It sends each call straight to the owner of its key, waits while there
+ * is none, and sends it again when a former owner refuses it. A call that a move or a crash cuts has the outcome `unknown`, and is
+ * repeated only if its method is `idempotent`.
+ *
+ * @throws InvalidOptionError
+ */
+export function shardClient(shards: Shards, options: ShardClientOptions): ShardClient {
+  return new ShardClient(shards, options);
+}

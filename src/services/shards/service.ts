@@ -1,0 +1,73 @@
+import { InvalidOptionError } from '../../base/core/errors.js';
+import { RequestError } from '../../io/requests/request.js';
+import type { CallContext } from '../../traffic/rpc/call-context.js';
+import type { CheckedInputOf, Methods, OutputOf, ServiceDefinition } from '../../traffic/rpc/contract.js';
+import { implement, type Handlers, type Implementation } from '../../traffic/rpc/routes.js';
+import { checkLabel } from '../link/texts.js';
+import type { OwnedShard } from './holding.js';
+import { Shards } from './shards.js';
+
+/** What a call is for. */
+export interface KeyedCall {
+  readonly key: string;
+  /** The shard of the key. It is the same object until the shard moves, so a `WeakMap` can keep state by it. */
+  readonly shard: OwnedShard;
+  /** The context of the call, as all handlers of `quorate/rpc` get it. */
+  readonly context: CallContext;
+}
+
+/** A handler for each method of a service whose calls go to the owner of a key. */
+export type KeyedHandlers<M extends Methods> = {
+  readonly [Name in keyof M]: (
+    input: CheckedInputOf<M[Name]>,
+    call: KeyedCall,
+  ) => OutputOf<M[Name]> | Promise<OutputOf<M[Name]>>;
+};
+
+/** The metadata that has the key of a call, percent-encoded. */
+export const KEY_FIELD = 'shard-key';
+
+/**
+ * As `implement` of `quorate/rpc`, for calls of a {@link shardClient}. A handler runs only in the process that owns its key, and a
+ * handover waits for it. Handlers of one key can run at the same time.
+ *
+ * @throws InvalidOptionError
+ */
+export function implementSharded<M extends Methods>(
+  shards: Shards,
+  service: ServiceDefinition<M>,
+  handlers: KeyedHandlers<M>,
+): Implementation {
+  checkShards(shards);
+  implement(checkUnary(service), handlers as unknown as Handlers<M>); // checks that none is missing
+  const owned = (name: string) => (input: unknown, context: CallContext) => {
+    const key = keyOf(context);
+    return shards.runOwned(key, (shard): unknown => handlers[name]!(input as never, { key, shard, context }));
+  };
+  return { service, handlers: Object.fromEntries(Object.keys(service.methods).map((name) => [name, owned(name)])) };
+}
+
+/** @throws RequestError with code `invalid-input` */
+function keyOf({ metadata }: CallContext): string {
+  try {
+    return checkLabel('key', decodeURIComponent(metadata[KEY_FIELD] ?? ''));
+  } catch {
+    throw new RequestError('invalid-input', `the call has no valid key in the metadata ${KEY_FIELD}; use shardClient`);
+  }
+}
+
+/** @throws InvalidOptionError */
+export function checkShards(shards: Shards): void {
+  if (!(shards instanceof Shards)) throw new InvalidOptionError('shards', shards, 'what openShards resolves with');
+}
+
+/** @throws InvalidOptionError */
+export function checkUnary<M extends Methods>(service: ServiceDefinition<M>): ServiceDefinition<M> {
+  const { methods } = Object(service) as Partial<ServiceDefinition>;
+  if (methods === undefined) throw new InvalidOptionError('service', service, 'what defineService returned');
+  for (const [name, { stream }] of Object.entries(methods)) {
+    if (stream !== 'none')
+      throw new InvalidOptionError(`methods.${name}.stream`, stream, 'none; for streams, connect to ownerOf(key)');
+  }
+  return service;
+}

@@ -1,0 +1,48 @@
+import type { Clock } from '../../base/core/clock.js';
+import { ClosedError, OverloadedError } from '../../base/core/errors.js';
+import { deferred, waitAtMost, type Limit } from '../../base/waiting/index.js';
+
+const MAX_WAITING = 10_000;
+
+/** The calls that wait for a change of owners. */
+export class Waiters {
+  isClosed = false;
+  readonly #clock: Clock;
+  readonly #what: string;
+  readonly #checks = new Set<() => void>();
+
+  constructor(clock: Clock, what: string) {
+    this.#clock = clock;
+    this.#what = what;
+  }
+
+  /** Waits until `look` finds something. Resolves with `undefined` when the time is up. @throws OverloadedError; ClosedError */
+  async until<Found>(look: () => Found | undefined, limit: Omit<Limit, 'clock'>): Promise<Found | undefined> {
+    if (this.isClosed) throw new ClosedError(this.#what);
+    const now = look();
+    if (now !== undefined) return now;
+    if (this.#checks.size >= MAX_WAITING)
+      throw new OverloadedError(`the calls that wait for ${this.#what}`, MAX_WAITING);
+    const { promise, resolve, reject } = deferred<Found>();
+    const check = (): void => {
+      if (this.isClosed) return reject(new ClosedError(this.#what));
+      const found = look();
+      if (found !== undefined) resolve(found);
+    };
+    this.#checks.add(check);
+    try {
+      return await waitAtMost({ ...limit, clock: this.#clock }, promise);
+    } finally {
+      this.#checks.delete(check);
+    }
+  }
+
+  changed(): void {
+    for (const check of this.#checks) check();
+  }
+
+  close(): void {
+    this.isClosed = true;
+    this.changed();
+  }
+}

@@ -1,0 +1,64 @@
+import { deferred } from '../../../src/base/waiting/index.js';
+import { memoryStore } from '../../../src/entries/coordination.js';
+import { defineService, method } from '../../../src/entries/rpc.js';
+import { openShards, shardClient, type Shards } from '../../../src/entries/shards.js';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
+import { Owners } from '../../services/coordination/owners.js';
+import type { Scene, Tables } from '../table.js';
+
+const LAYOUT = { name: 'rooms', count: 2 };
+
+const service = defineService('rooms', { say: method() });
+
+/** Shards that no process takes. */
+const ownerless = async ({ clock, keep }: Scene) =>
+  keep(await openShards(keep(memoryStore({ clock })), { ...LAYOUT, owns: false }));
+
+const clientOf = (shards: Shards, more: object = {}) =>
+  shardClient(shards, { transport: new MemoryNetwork().transport('gateway'), ...more });
+
+export default {
+  'quorate/shards': {
+    plain: `implementSharded`,
+    rows: {
+      openShards: {
+        make: (more, { keep }) => openShards(keep(memoryStore()), { ...LAYOUT, ...more }),
+        waits: {
+          call: {
+            prepare({ clock, keep }) {
+              const store = keep(new Owners().open({ clock, get: () => deferred<null>().promise }));
+              return { call: (options) => openShards(store, { ...LAYOUT, ...options }) };
+            },
+          },
+          ownerOf: {
+            timesOut: 'timeout',
+            async prepare(scene) {
+              const shards = await ownerless(scene);
+              return { call: (options) => shards.ownerOf('key', options) };
+            },
+          },
+        },
+        async fails(options, { keep }) {
+          const run = () => Promise.reject(new Error('a bug'));
+          keep(await openShards(keep(memoryStore()), { ...LAYOUT, run, ...options }));
+        },
+      },
+      shardClient: {
+        async make(more, scene) {
+          const shards = await ownerless(scene);
+          await shards.close(); // open ones keep the process alive
+          return clientOf(shards, more);
+        },
+        waits: {
+          service: {
+            timesOut: 'timeout',
+            async prepare(scene) {
+              const { say } = scene.keep(clientOf(await ownerless(scene))).service(service);
+              return { call: (options) => say('key', undefined, options) };
+            },
+          },
+        },
+      },
+    },
+  },
+} satisfies Tables;

@@ -1,0 +1,240 @@
+import { describe, expect, it } from 'vitest';
+import { deferred } from '../../../src/base/waiting/index.js';
+import type { CoordinationStore } from '../../../src/entries/coordination.js';
+import { defineService, method, RequestError, rpcClient, rpcServer, type } from '../../../src/entries/rpc.js';
+import { implementSharded, shardClient, type KeyedCall, type OwnedShard } from '../../../src/entries/shards.js';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
+import { keyIn, never, World } from './world.js';
+
+const values = { input: type<unknown>(), output: type<unknown>() };
+const service = defineService('rooms', { say: method(values), read: method({ ...values, idempotent: true }) });
+
+class Rooms extends World {
+  readonly network = new MemoryNetwork();
+  /** The process of each call of a handler. */
+  readonly handled: string[] = [];
+  handle: (input: unknown, call: KeyedCall, id: string) => unknown = (_, __, id) => id;
+
+  async start(id: string, store: CoordinationStore = this.open(), owns = true) {
+    const shards = await this.join(id, { owns }, store);
+    const transport = this.network.transport(id);
+    const say = (input: unknown, call: KeyedCall) => (this.handled.push(id), this.handle(input, call, id));
+    const services = [implementSharded(shards, service, { say, read: say })];
+    if (owns) rpcServer({ services, clock: this.clock, onError: () => {} }).listen(transport);
+    const client = shardClient(shards, { transport });
+    return { shards, transport, client, rooms: client.service(service), key: keyIn(shards, 3) };
+  }
+
+  gateway(store?: CoordinationStore) {
+    return this.start('gateway', store, false);
+  }
+}
+
+describe.each(['a', 'gateway'])('a call from %s', (from) => {
+  async function scene() {
+    const world = new Rooms();
+    const a = await world.start('a');
+    await world.has(a.shards, 4);
+    return { world, a, ...(from === 'a' ? a : await world.gateway()) };
+  }
+
+  it('reaches the owner with its key, its shard and copies of the values', async () => {
+    const { world, a, rooms } = await scene();
+    const [key, lines] = ['café\n100%', ['hello']];
+    world.handle = (input, call) => {
+      expect(call).toMatchObject({ key, context: { from, metadata: { user: 'ann' } } });
+      expect(call.shard).toBe(a.shards.owned(a.shards.shardOf(key)));
+      return [input, lines];
+    };
+    const output = (await rooms.say(key, lines, { metadata: { user: 'ann' } })) as unknown[];
+    expect(output).toEqual([lines, lines]);
+    if (from === 'a') expect(output).not.toContain(lines);
+  });
+
+  it('holds up a handover, and the next one waits for the new owner', async () => {
+    const { world, rooms, key } = await scene();
+    const done = deferred<string>();
+    world.handle = (_, __, id) => (id === 'a' ? done.promise : id);
+    const first = rooms.say(key, 1);
+    await world.until(() => world.handled.length === 1);
+    const b = await world.start('b');
+    await world.has(b.shards, 1);
+    const second = rooms.say(key, 2);
+    await world.run(500);
+    expect(b.shards.owned(3)).toBeUndefined();
+    done.resolve('a');
+    expect(await world.settled(Promise.all([first, second]))).toEqual(['a', 'b']);
+    expect(world.handled).toEqual(['a', 'b']);
+  });
+
+  it('is unknown when a move cuts it, and is repeated only if it is idempotent', async () => {
+    const { world, rooms, key } = await scene();
+    world.handle = (_, __, id) => (id === 'a' ? never() : id);
+    const calls = Promise.allSettled([rooms.say(key, 1), rooms.read(key, 2)]);
+    await world.until(() => world.handled.length === 2);
+    await world.start('b');
+    const cut = { code: 'shard-moved', outcome: 'unknown' };
+    expect(await world.settled(calls)).toMatchObject([{ reason: cut }, { value: 'b' }]);
+    expect(world.handled).toEqual(['a', 'a', 'b']);
+  });
+
+  it('is not repeated after an error of its handler', async () => {
+    const { world, a, rooms, key } = await scene();
+    const elsewhere = await world.join('other', { name: 'other', owns: false });
+    const failures = [
+      [() => Promise.reject(new RequestError('full', 'the room is full')), 'full', 'failed'],
+      [() => Promise.reject(new Error('a bug')), 'internal', 'unknown'],
+      [() => elsewhere.runOwned('key', () => {}), 'not-owner', 'unknown'],
+    ] as const;
+    for (const [handle, code, outcome] of failures) {
+      world.handle = handle;
+      expect(await world.rejection(rooms.read(key, 1))).toMatchObject({ code, outcome });
+    }
+    expect([world.handled.length, a.shards.status().owned.length]).toEqual([3, 4]);
+  });
+
+  it('ends at its deadline and with its signal, also for the handler', async () => {
+    const { world, rooms, key } = await scene();
+    const [signals, controller] = [[] as AbortSignal[], new AbortController()];
+    world.handle = (_, { context }) => (signals.push(context.signal), never());
+    const timeout = { code: 'timeout', outcome: 'unknown' };
+    expect(await world.rejection(rooms.say(key, 1, { timeoutMs: 50 }))).toMatchObject(timeout);
+    const call = rooms.say(key, 1, { signal: controller.signal });
+    await world.until(() => signals.length === 2);
+    controller.abort('enough');
+    expect(await world.rejection(call)).toBe('enough');
+    await world.until(() => signals.every(({ aborted }) => aborted));
+  });
+});
+
+describe('calls for keys', () => {
+  it('wait for the first owner, and fail without an effect when none comes', async () => {
+    const world = new Rooms();
+    const { rooms } = await world.gateway();
+    const timeout = { code: 'timeout', outcome: 'failed' };
+    expect(await world.rejection(rooms.say('key', 1, { timeoutMs: 50 }))).toMatchObject(timeout);
+    const call = rooms.say('key', 1);
+    await world.start('a');
+    expect(await world.settled(call)).toBe('a');
+  });
+
+  it('are refused by a former owner, which forwards nothing, and the caller does not spin', async () => {
+    const world = new Rooms();
+    const [a, behind] = [await world.start('a'), world.openCuttable()];
+    const { rooms, key, transport } = await world.gateway(behind.store);
+    await world.run(10);
+    behind.cut();
+    const b = await world.start('b');
+    await world.has(b.shards, 2);
+    const refused = { code: 'timeout', outcome: 'failed', cause: { code: 'not-owner' } };
+    expect(await world.rejection(rooms.say(key, 1, { timeoutMs: 2000 }))).toMatchObject(refused);
+    expect(transport.status().peers.find(({ id }) => id === 'a')!.sent).toBeLessThan(20);
+    expect(a.transport.status().peers.find(({ id }) => id === 'b')?.sent ?? 0).toBe(0);
+    const call = rooms.say(key, 2);
+    behind.mend();
+    expect([await world.settled(call), world.handled]).toEqual(['b', ['b']]);
+  });
+
+  it('are unknown if a crash cuts them; later and idempotent ones reach the next owner', async () => {
+    const world = new Rooms();
+    const crashing = world.openCuttable();
+    const a = await world.start('a', crashing.store);
+    const { rooms, key } = await world.gateway();
+    world.handle = (_, __, id) => (id === 'a' ? never() : id);
+    const cut = Promise.allSettled([rooms.say(key, 1), rooms.read(key, 2)]);
+    await world.until(() => world.handled.length === 2);
+    crashing.cut();
+    await a.transport.close();
+    await world.start('b');
+    expect(await world.settled(rooms.say(key, 3))).toBe('b');
+    expect(await world.settled(cut)).toMatchObject([{ reason: { outcome: 'unknown' } }, { value: 'b' }]);
+  });
+
+  it('stay unknown when a repeated one finds no owner, and reach a handler three times at most', async () => {
+    const world = new Rooms();
+    await world.start('a');
+    const { rooms, key } = await world.gateway();
+    world.handle = async (_, { shard }) => (await world.open().delete(shard.key), never());
+    expect(await world.rejection(rooms.read(key, 1))).toMatchObject({ code: 'shard-moved' });
+    expect(world.handled).toHaveLength(3);
+    world.handle = () => (world.network.disconnect('a', 'gateway'), never());
+    const timeout = { code: 'timeout', outcome: 'unknown' };
+    expect(await world.rejection(rooms.read(key, 1, { timeoutMs: 1000 }))).toMatchObject(timeout);
+  });
+
+  it('give no answer from a process that was frozen meanwhile', async () => {
+    const world = new Rooms();
+    const frozen = world.openPausing();
+    const { shards } = await world.start('a', frozen.store);
+    await world.has(shards, 4);
+    const call = shards.runOwned('key', () => (frozen.pause(), world.clock.advance(2990), 'stale'));
+    await expect(call).rejects.toMatchObject({ code: 'shard-moved', outcome: 'unknown' });
+  });
+
+  it('do not deadlock when A calls B calls A, also during a handover', async () => {
+    const world = new Rooms();
+    const { rooms, shards, key } = await world.start('a');
+    const begin = deferred();
+    world.handle = async (path, { context }) => {
+      const [next, ...rest] = path as string[];
+      await begin.promise;
+      return next === undefined ? 'end' : rooms.say(next, rest, { within: context });
+    };
+    const during = rooms.say(key, ['B', key]);
+    await world.until(() => world.handled.length === 1);
+    await world.start('b');
+    await world.has(shards, 2);
+    begin.resolve();
+    expect(await world.rejection(during)).toMatchObject({ code: 'shard-moved' });
+    expect(await world.settled(rooms.say(key, ['B', key]))).toBe('end');
+  });
+
+  it('keep a room in memory as the guide shows: nothing is lost by a move, or by a write that fails', async () => {
+    const world = new Rooms();
+    const store = world.open();
+    const memory = new WeakMap<OwnedShard, Map<string, Promise<string[]>>>();
+    let loads = 0;
+    world.handle = async (line, { key, shard }) => {
+      const rooms = memory.get(shard) ?? memory.set(shard, new Map()).get(shard)!;
+      const load = async () => (loads++, JSON.parse((await store.get(`rooms/${key}`))?.text ?? '[]') as string[]);
+      const changed = (rooms.get(key)?.catch(load) ?? load()).then(async (lines) => {
+        lines.push(line as string);
+        if (line === 'bad') throw new Error('after a change of memory');
+        await store.put(`rooms/${key}`, JSON.stringify(lines), { guard: shard });
+        return lines;
+      });
+      rooms.set(key, changed);
+      return (await changed).length;
+    };
+    const { rooms, key } = await world.start('a');
+    await world.settled(Promise.allSettled(['1', '2', 'bad', '3'].map((line) => rooms.say(key, line))));
+    await world.has((await world.start('b')).shards, 2);
+    await world.settled(Promise.all(['4', '5'].map((line) => rooms.say(key, line))));
+    expect([(await store.get(`rooms/${key}`))!.text, loads]).toEqual(['["1","2","3","4","5"]', 3]);
+  });
+
+  it('end with their client while they wait', async () => {
+    const { rooms, client } = await new Rooms().gateway();
+    const call = rooms.say('key', 1).catch((error: unknown) => error);
+    await client.close();
+    expect(await call).toMatchObject({ code: 'closed', outcome: 'failed' });
+    await expect(rooms.say('key', 1)).rejects.toMatchObject({ code: 'closed' });
+  });
+
+  it('refuse wrong keys, streams, and shards whose id is not that of the transport', async () => {
+    const world = new Rooms();
+    const { rooms, shards, client } = await world.start('a');
+    for (const key of ['', undefined, '\ud800', 'k'.repeat(256)])
+      await expect(rooms.say(key!, 1)).rejects.toMatchObject({ code: 'invalid-option' });
+    expect(await world.settled(rooms.say('k'.repeat(255), 1))).toBe('a');
+    const transport = world.network.transport('plain');
+    const plain = rpcClient({ transport, servers: ['a'], clock: world.clock }).service(service);
+    await expect(plain.say(1)).rejects.toMatchObject({ code: 'invalid-input', outcome: 'failed' });
+    const streaming = defineService('feed', { follow: method({ stream: 'server' }) });
+    expect(() => client.service(streaming)).toThrow('methods.follow.stream');
+    expect(() => implementSharded(shards, streaming, { follow() {} })).toThrow('methods.follow.stream');
+    expect(() => implementSharded(shards, service, {} as never)).toThrow('handlers.say');
+    expect(() => shardClient(shards, { transport })).toThrow('the id of the transport');
+    expect(() => shardClient({} as never, { transport })).toThrow('openShards');
+  });
+});

@@ -1,0 +1,263 @@
+import { describe, expect, it } from 'vitest';
+import { deferred, pause } from '../../../src/base/waiting/index.js';
+import { createStore, memoryStore, unavailableError } from '../../../src/entries/coordination.js';
+import { openShards, type OwnedShard, type ShardsOptions } from '../../../src/entries/shards.js';
+import { shardOf } from '../../../src/services/shards/layout.js';
+import { keyIn, never, World } from './world.js';
+
+describe('shards', () => {
+  it('are taken, shared and handed back while the clock stands still', async () => {
+    const world = new World();
+    const a = await world.join('a', { address: 'a:1' });
+    for await (const { owned } of a.watch()) if (owned.length === 4) break;
+    const b = await world.join('b');
+    for await (const { owned } of b.watch()) if (owned.length === 2) break;
+    expect(a.status().owned).toEqual([0, 1]);
+    expect(await b.ownerOf(keyIn(b, 0))).toMatchObject({ id: 'a', address: 'a:1', shard: 0, isLocal: false });
+    await a.close();
+    expect(await b.ownerOf(keyIn(b, 0))).toMatchObject({ id: 'b', token: b.owned(0)!.token, isLocal: true });
+    const statuses = b.watch();
+    await b.close();
+    expect([await statuses.next(), await b.watch().next()]).toMatchObject([{ done: true }, { done: true }]);
+    expect((await world.open().list('')).entries.map(({ key }) => key)).toEqual(['shards/rooms/layout']);
+    expect(world.errors).toEqual([]);
+  });
+
+  it('start at the new owner only when `run` has returned at the old one, with a higher token', async () => {
+    const world = new World();
+    const done = deferred();
+    const a = await world.join('a', { run: () => done.promise });
+    await world.has(a, 4);
+    const old = a.owned(3)!;
+    const b = await world.join('b');
+    await world.run(900);
+    expect([old.releasing.aborted, old.signal.aborted, b.status().owned]).toEqual([true, false, []]);
+    await world.open().put('last', 'words', { guard: old });
+    done.resolve();
+    await world.has(b, 2);
+    expect(b.owned(3)!.token).toBeGreaterThan(old.token);
+    await expect(world.open().put('late', '', { guard: old })).rejects.toMatchObject({ code: 'not-held' });
+    expect(world.errors).toEqual([]);
+  });
+
+  it('move after drainMs when `run` hangs, and say so', async () => {
+    const world = new World();
+    const a = await world.join('a', { run: never, count: 1 });
+    await world.has(a, 1);
+    const [old, b] = [a.owned(0)!, await world.join('b', { count: 1 })];
+    await world.settled(a.close());
+    await world.has(b, 1);
+    expect(old.signal.aborted).toBe(true);
+    expect(world.errors).toMatchObject([{ code: 'timeout' }]);
+  });
+
+  it('take no work when `run` has thrown, rest, and begin again with a new token', async () => {
+    const world = new World();
+    const [runs, bug] = [[] as OwnedShard[], new Error('a bug')];
+    const a = await world.join('a', { count: 1, run: (shard) => (runs.push(shard), Promise.reject(bug)) });
+    await world.run(900);
+    expect([runs.length, a.owned(0), world.errors]).toEqual([1, undefined, [bug]]);
+    await world.run(200);
+    expect(runs[1]!.token).toBeGreaterThan(runs[0]!.token);
+    await a.close(); // does not wait for the rest
+  });
+
+  it('do not report a `run` that ends by its signal', async () => {
+    const world = new World();
+    const wrapped = (cause: unknown) => Promise.reject(new Error('aborted', { cause }));
+    const run = ({ shard, releasing }: OwnedShard) =>
+      pause(world.clock, Infinity, releasing).catch(shard === 0 ? wrapped : undefined);
+    const a = await world.join('a', { run });
+    await world.has(a, 4);
+    await a.close();
+    expect(world.errors).toEqual([]);
+  });
+
+  it('come back when the member that they were handed to has crashed', async () => {
+    const world = new World();
+    const done = deferred();
+    const a = await world.join('a', { run: () => done.promise });
+    await world.has(a, 4);
+    const crashing = world.openCuttable();
+    await world.join('b', {}, crashing.store);
+    await world.has(a, 2);
+    crashing.cut();
+    done.resolve();
+    await world.has(a, 4);
+  });
+
+  it('take no work in a process that was frozen, before any of its timers has fired', async () => {
+    const world = new World();
+    const frozen = world.openPausing();
+    const a = await world.join('a', {}, frozen.store);
+    await world.has(a, 4);
+    const old = a.owned(0)!;
+    frozen.pause();
+    world.clock.advance(2990);
+    expect(old.signal.aborted).toBe(false);
+    await expect(a.runOwned('key', () => 1)).rejects.toMatchObject({ code: 'not-owner', outcome: 'failed' });
+    frozen.resume();
+    await world.has(a, 4);
+  });
+
+  it('are lost at once when their key is deleted', async () => {
+    const world = new World();
+    const a = await world.join('a');
+    await world.has(a, 4);
+    const old = a.owned(1)!;
+    await world.open().delete(old.key);
+    await world.until(() => (a.owned(1)?.token ?? 0n) > old.token);
+    expect(old.signal.reason).toMatchObject({ code: 'not-held' });
+  });
+
+  it('never start under a key that was given back, though the watch still shows it', async () => {
+    const world = new World();
+    const [client, late] = [world.client(), [] as (() => unknown)[]];
+    const arrival = deferred();
+    let isDelayed = true;
+    const store = world.open({
+      async put(key, value, conditions) {
+        if (key.includes('owners/1')) await arrival.promise;
+        return client.put(key, value, conditions);
+      },
+      async delete(key, conditions) {
+        if (!isDelayed) return client.delete(key, conditions);
+        late.push(() => client.delete(key, conditions));
+        throw unavailableError('memory', 'the request is still on its way');
+      },
+    });
+    const a = await world.join('a', { count: 2 }, store);
+    await world.run(10);
+    const other = world.open();
+    await other.put('shards/rooms/members/z', JSON.stringify({ id: 'z', term: 'z' }));
+    arrival.resolve();
+    await world.until(() => late.length > 0);
+    await other.delete('shards/rooms/members/z');
+    await world.run(100);
+    expect(a.owned(1)).toBeUndefined();
+    isDelayed = false;
+    await world.has(a, 2);
+  });
+
+  it('tell processes apart that have the same id and the same random numbers', async () => {
+    const world = new World();
+    const join = () => world.join('twin', {}, createStore(world.client(), { random: () => 0.5 }));
+    const twins = [await join(), await join()];
+    await world.run(1000);
+    expect(twins.flatMap((twin) => twin.status().owned).sort()).toEqual([0, 1, 2, 3]);
+  });
+
+  it('ignore a member that they did not write', async () => {
+    const world = new World();
+    await world.open().put('shards/rooms/members/x', 'null');
+    await world.has(await world.join('a'), 4);
+  });
+
+  it('end with their store, and so do calls that wait', async () => {
+    const world = new World();
+    const store = world.open();
+    const a = await world.join('a', {}, store);
+    const gateway = await world.join('g', { name: 'others', owns: false }, store);
+    await world.has(a, 4);
+    const [old, waiting] = [a.owned(0)!, world.rejection(gateway.ownerOf('key'))];
+    await store.close();
+    expect(await waiting).toMatchObject({ code: 'closed' });
+    expect(old.signal.aborted).toBe(true);
+    await Promise.all([a.close(), gateway.close()]);
+    await expect(a.ownerOf('key')).rejects.toMatchObject({ code: 'closed' });
+    expect(world.errors).toEqual([]);
+  });
+});
+
+describe('the layout', () => {
+  it('puts a key into the same shard in every version', () => {
+    expect(['hello', 'The quick brown fox jumps over the lazy dog'].map((key) => shardOf(key, 1024))).toEqual([
+      0x248bfa47 % 1024,
+      0x2e4ff723 % 1024,
+    ]);
+  });
+
+  it.each([true, false])('refuses another count or hash, with owns: %s', async (owns) => {
+    const world = new World();
+    await world.join('a');
+    await expect(world.join('b', { count: 5, owns })).rejects.toMatchObject({ code: 'layout-differs' });
+    await world.open().put('shards/new/layout', '{"count":4,"hash":"other"}');
+    await expect(world.join('b', { name: 'new', owns })).rejects.toMatchObject({ code: 'layout-differs' });
+  });
+
+  it('stops a member under which it is replaced', async () => {
+    const world = new World();
+    const a = await world.join('a');
+    await world.has(a, 4);
+    await world.open().delete('shards/rooms/layout');
+    await world.has(await world.join('b', { count: 8 }), 8);
+    expect(a.status().owned).toEqual([]);
+    expect(world.errors[0]).toMatchObject({ code: 'layout-differs' });
+  });
+
+  it.each<Partial<ShardsOptions>>([
+    { count: 0 },
+    { count: 1025 },
+    { count: 1.5 },
+    { name: '' },
+    { id: '' },
+    { address: '' },
+    { ttlMs: 999 },
+    { drainMs: -1 },
+    { run: 1 as never },
+    { owns: 'no' as never },
+  ])('is not written for %j', async (wrong) => {
+    const store = memoryStore();
+    const refusal = { code: 'invalid-option', message: expect.stringContaining(Object.keys(wrong)[0]!) };
+    await expect(openShards(store, { name: 'a', count: 1, ...wrong })).rejects.toMatchObject(refusal);
+    expect((await store.list('')).entries).toEqual([]);
+  });
+
+  it('needs unsafe on a store without fencing', async () => {
+    const world = new World();
+    const store = world.open({ caps: { ...world.client().caps, fencing: 'none' } });
+    await expect(world.join('a', {}, store)).rejects.toMatchObject({ code: 'no-fencing' });
+    await world.has(await world.join('a', { unsafe: true }, store), 4);
+  });
+});
+
+describe('ownerOf', () => {
+  it('waits for an owner in a process that takes no shards', async () => {
+    const world = new World();
+    const gateway = await world.join('g', { owns: false });
+    const timeout = { code: 'timeout', outcome: 'failed', message: expect.stringContaining('no process takes') };
+    expect(await world.rejection(gateway.ownerOf('key', { timeoutMs: 50 }))).toMatchObject(timeout);
+    const owner = gateway.ownerOf('key');
+    await world.join('a');
+    expect(await owner).toMatchObject({ id: 'a', isLocal: false });
+    expect(gateway.status()).toMatchObject({ members: [{ id: 'a' }], owned: [] });
+    await expect(gateway.ownerOf(7 as never)).rejects.toMatchObject({ code: 'invalid-option' });
+  });
+
+  it('lets 10,000 calls wait, and refuses the next', async () => {
+    const world = new World();
+    const gateway = await world.join('g', { owns: false });
+    const waiting = Array.from({ length: 10_000 }, () => gateway.ownerOf('key'));
+    await expect(gateway.ownerOf('key')).rejects.toMatchObject({ code: 'overloaded', outcome: 'failed' });
+    await world.join('a');
+    await Promise.all(waiting);
+  });
+
+  it('does not name this process while it hands the shard over', async () => {
+    const world = new World();
+    const a = await world.join('a', { run: never });
+    await world.has(a, 4);
+    await world.join('b');
+    await world.has(a, 2);
+    expect(await world.settled(a.ownerOf(keyIn(a, 3)))).toMatchObject({ id: 'b' });
+  });
+
+  it('does not name a crashed process that had this address', async () => {
+    const world = new World();
+    const crashing = world.openCuttable();
+    await world.has(await world.join('old', { address: 'host:1' }, crashing.store), 4);
+    crashing.cut();
+    const restarted = await world.join('new', { address: 'host:1' });
+    expect(await world.settled(restarted.ownerOf('key'))).toMatchObject({ id: 'new', isLocal: true });
+  });
+});

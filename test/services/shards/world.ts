@@ -1,0 +1,25 @@
+import type { CoordinationStore } from '../../../src/entries/coordination.js';
+import { openShards, type Shards, type ShardsOptions } from '../../../src/entries/shards.js';
+import { Owners } from '../coordination/owners.js';
+
+export const never = (): Promise<never> => new Promise(() => {});
+
+/** Processes that share four shards. */
+export class World extends Owners {
+  readonly errors: unknown[] = [];
+
+  join(id: string, options: Partial<ShardsOptions> = {}, store: CoordinationStore = this.open()): Promise<Shards> {
+    const onError = (error: unknown): void => void this.errors.push(error);
+    return openShards(store, { name: 'rooms', count: 4, id, ttlMs: 3000, drainMs: 1000, onError, ...options });
+  }
+
+  /** Moves time until a process has so many shards. */
+  has(shards: Shards, count: number): Promise<void> {
+    return this.until(() => shards.status().owned.length === count);
+  }
+}
+
+/** A key of a shard. */
+export function keyIn(shards: Shards, shard: number): string {
+  for (let n = 0; ; n++) if (shards.shardOf(`room ${n}`) === shard) return `room ${n}`;
+}
