@@ -1,9 +1,16 @@
+import type * as Transport from '@nats-io/transport-node';
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkList, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { warn } from '../../../base/core/report.js';
-import { checkServerOptions, SERVER_KEYS, startStore, type ServerStoreOptions } from '../server.js';
+import {
+  checkServerOptions,
+  SERVER_KEYS,
+  startStore,
+  type ServerSettings,
+  type ServerStoreOptions,
+} from '../server.js';
 import type { CoordinationStore } from '../store.js';
-import { NatsLink } from './connection.js';
+import { NatsLink, type NatsLinkOptions } from './connection.js';
 import { dial } from './dial.js';
 import { NatsEngine } from './engine.js';
 import { loadNats } from './load.js';
@@ -40,6 +47,9 @@ export interface NatsOptions extends ServerStoreOptions {
   readonly pollMs?: number;
 }
 
+/** The options that say where the servers are, and who connects. */
+export const ACCESS_KEYS = 'servers username password token credentials nkey';
+
 /**
  * Opens a store in a bucket of NATS 2.9 or newer.
  *
@@ -52,31 +62,15 @@ export interface NatsOptions extends ServerStoreOptions {
  */
 export async function connectNats(options: NatsOptions): Promise<CoordinationStore> {
   const { servers, bucket = 'quorate', replicas = 1, pollMs = 1000 } = checkOptions('options', options);
-  checkOptionKeys(
-    'connectNats',
-    options,
-    `servers username password user pass token credentials nkey bucket replicas pollMs ${SERVER_KEYS}`,
-  );
+  checkOptionKeys('connectNats', options, `${ACCESS_KEYS} user pass bucket replicas pollMs ${SERVER_KEYS}`);
   const settings = checkServerOptions(options);
-  const list = typeof servers === 'string' ? [servers] : checkList('servers', servers, 'addresses');
-  if (list.some((server) => server.includes('@'))) {
-    throw new InvalidOptionError(
-      'servers',
-      'a url with a password',
-      'without one; use the options username and password',
-    );
-  }
+  const list = checkServers(servers);
   if (!/^[\w-]+$/.test(bucket)) throw new InvalidOptionError('bucket', bucket, 'letters, digits, - and _');
   checkNumber('replicas', replicas, { min: 1, max: 5 });
   checkNumber('pollMs', pollMs, { min: 1 });
-  const { callTimeoutMs, clock, report } = settings;
-  const { transport, jetstream } = await loadNats();
-  const connection = await dial(transport, list, loginOf(transport, options), settings);
+  const purpose = { purpose: 'coordination', hints: `quorate.${bucket}` };
+  const { link, headers, connection } = await openLink(options, settings, purpose);
   const { max_payload: maxPayloadBytes = Infinity, tls_required, tls_available } = connection.info ?? {};
-  const client = jetstream(connection, { timeout: 2 * callTimeoutMs }); // the engine gives up first
-  const manager = await client.jetstreamManager(false);
-  const link = new NatsLink({ connection, client, manager }, { clock, report, hints: `quorate.${bucket}` });
-  const { headers } = transport;
   const unsafe = (message: string): void => warn(options, 'unsafe-setting', message);
   const engine = new NatsEngine({
     ...settings,
@@ -93,4 +87,38 @@ export async function connectNats(options: NatsOptions): Promise<CoordinationSto
     if (list.some((server) => server.startsWith('tls:')) && tls_required !== true && tls_available !== true)
       unsafe('NATS is named with tls://, but offers no TLS, so nothing is encrypted; pass tls: true to refuse that');
   });
+}
+
+function checkServers(servers: NatsOptions['servers']): readonly string[] {
+  const list = typeof servers === 'string' ? [servers] : checkList('servers', servers, 'addresses');
+  if (list.some((server) => server.includes('@'))) {
+    throw new InvalidOptionError(
+      'servers',
+      'a url with a password',
+      'without one; use the options username and password',
+    );
+  }
+  return list;
+}
+
+/** A connection, with what its messages are made with. */
+export interface OpenLink extends Pick<typeof Transport, 'headers' | 'createInbox'> {
+  readonly link: NatsLink;
+  readonly connection: Transport.NatsConnection;
+}
+
+/** Loads the packages, and connects. @param use - its `purpose` is for the error about a missing package */
+export async function openLink(
+  options: NatsOptions,
+  settings: ServerSettings,
+  { purpose, ...use }: { readonly purpose: string } & Pick<NatsLinkOptions, 'hints' | 'onReconnect'>,
+): Promise<OpenLink> {
+  const { callTimeoutMs, clock, report } = settings;
+  const servers = checkServers(options.servers);
+  const { transport, jetstream } = await loadNats(purpose);
+  const connection = await dial(transport, servers, loginOf(transport, options), settings);
+  const client = jetstream(connection, { timeout: 2 * callTimeoutMs }); // the engine gives up first
+  const manager = await client.jetstreamManager(false);
+  const link = new NatsLink({ connection, client, manager }, { ...use, clock, report });
+  return { link, connection, headers: transport.headers, createInbox: transport.createInbox };
 }

@@ -21,6 +21,8 @@ export interface NatsLinkOptions {
   readonly report: Report;
   /** The subject on which clients tell each other what they have written. */
   readonly hints: string;
+  /** Is called when the connection is back: hints were missed meanwhile. */
+  readonly onReconnect?: () => void;
 }
 
 /** How long a server of a cluster may refuse all requests before another one is tried, in milliseconds. */
@@ -70,6 +72,7 @@ export class NatsLink {
       this.#refusal = this.#leaderlessSince = null;
       if (this.#hearing === 'refused') this.#hearing = 'no';
       this.#up.resolve();
+      this.#options.onReconnect?.();
     }
   }
 

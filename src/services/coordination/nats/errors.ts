@@ -7,6 +7,9 @@ const NUMBERS = {
   'no-stream': [10_059],
   'stream-exists': [10_058],
   'no-leader': [10_008],
+  'other-stream': [10_060],
+  'other-last-id': [10_070],
+  'too-many-streams': [10_027],
 } as const;
 
 /** What names and messages of errors have, with the code for a store and a remedy. After each of them, nothing has happened. */

@@ -7,7 +7,8 @@ export function encodeKey(key: string): string {
   return key.split('/').map(encodePart).join('.');
 }
 
-function encodePart(part: string): string {
+/** Any text as one part of a subject. */
+export function encodePart(part: string): string {
   if (part === '') return '='; // subjects have no empty parts
   const bytes = Array.from(encoder.encode(part), (byte) => {
     const character = String.fromCharCode(byte);

@@ -3,13 +3,13 @@ import type * as Transport from '@nats-io/transport-node';
 import { exportsOf, notLoaded } from '../../../base/core/optional-package.js';
 
 /** Loads the two packages of NATS, which are optional peers. @throws QuorateError with code `missing-package` */
-export async function loadNats(): Promise<{ transport: typeof Transport; jetstream: typeof jetstream }> {
+export async function loadNats(purpose: string): Promise<{ transport: typeof Transport; jetstream: typeof jetstream }> {
   let name = '@nats-io/transport-node';
   try {
     const transport = exportsOf(await import('@nats-io/transport-node'));
     name = '@nats-io/jetstream';
     return { transport, jetstream: exportsOf(await import('@nats-io/jetstream')).jetstream };
   } catch (cause) {
-    throw notLoaded(name, 'coordination on NATS, with @nats-io/transport-node and @nats-io/jetstream,', cause);
+    throw notLoaded(name, `${purpose} on NATS, with @nats-io/transport-node and @nats-io/jetstream,`, cause);
   }
 }
