@@ -6,6 +6,7 @@ import { openReplica, REPLICA_KEYS, type Replica, type ReplicaOptions } from '..
 import type { WithoutState } from '../../coordination/embedded/replica.js';
 import { Jobs } from '../jobs.js';
 import { LINK_KEYS } from '../../link/link.js';
+import { operated } from '../../link/member.js';
 import type { JobsOptions } from '../link.js';
 import { EmbeddedEngine } from './engine.js';
 import { jobsState, type JobsLimits, type JobsState } from './state.js';
@@ -66,15 +67,9 @@ export async function openMemberJobs(
   );
   ledSince = clock.now();
   replica.node.on('leader', () => (ledSince = clock.now()));
-  const { node, transport, journal, watch } = replica;
+  const { watch } = replica;
   const access = { with: replica.with.bind(replica), watch, close: () => replica.stop() };
-  const member = {
-    ...clusterCallsOf(replica),
-    ...{ node, transport, journal },
-    status: replica.status.bind(replica),
-    ready: replica.ready.bind(replica),
-    serve: replica.serve.bind(replica),
-  };
+  const member = operated(replica);
   try {
     return Object.assign(new Jobs(new EmbeddedEngine(access, clock), pickOptions(options, LINK_KEYS)), { member });
   } catch (error) {

@@ -1,5 +1,4 @@
 import { checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
-import { stopOnSignals } from '../../../base/waiting/shutdown.js';
 import { clusterCallsOf, type ClusterCalls } from '../../../replication/state/cluster/calls.js';
 import type { BackupCall } from '../../../replication/state/node/backup.js';
 import { connect, CONNECT_KEYS, type ConnectOptions } from '../../../replication/state/node/connect.js';
@@ -8,8 +7,8 @@ import type { WithoutState } from '../../coordination/embedded/replica.js';
 import { defaultMaxBytes } from '../../coordination/node/heap.js';
 import { clientJobs, GROUP, openMemberJobs, type ClientJobs, type MemberJobs } from '../embedded/replica.js';
 import { jobsState, type JobsLimits } from '../embedded/state.js';
-import type { Jobs } from '../jobs.js';
 import { LINK_KEYS } from '../../link/link.js';
+import { stopping } from '../../link/node/stopping.js';
 import type { JobsOptions } from '../link.js';
 
 /** Options of {@link openJobs}: those of `openMember` without a state, and those of `Jobs`. */
@@ -20,9 +19,6 @@ export interface ConnectJobsOptions extends Omit<ConnectOptions, 'state'>, JobsO
   /** Whether SIGINT and SIGTERM drain the workers before they end the process. @defaultValue `false` */
   readonly stopOnSignals?: boolean;
 }
-
-/** How long other parts of the program wait for the queues to close, in milliseconds: workers drain for 8 s by default. */
-const STOP_WITHIN_MS = 30_000;
 
 /**
  * Opens queues that need no server: this process listens on TCP, keeps a journal in files, and serves clients. With itself as the only
@@ -47,11 +43,4 @@ export async function connectJobs(options: ConnectJobsOptions): Promise<ClientJo
   const client = await connect({ group: GROUP, ...pickOptions(options, CONNECT_KEYS), state: jobsState() });
   const cluster = { ...clusterCallsOf(client), backUp: client.backUp.bind(client) };
   return stopping(clientJobs(client, cluster, options), options);
-}
-
-function stopping<Opened extends Jobs>(jobs: Opened, options: ConnectJobsOptions): Opened {
-  if (options.stopOnSignals !== true) return jobs;
-  const close = jobs.close.bind(jobs);
-  const release = stopOnSignals(close, { ...pickOptions(options, 'onError log'), timeoutMs: STOP_WITHIN_MS });
-  return Object.assign(jobs, { close: () => close().finally(release) });
 }

@@ -1,0 +1,18 @@
+import { pickOptions } from '../../../base/core/options.js';
+import type { ReportOptions } from '../../../base/core/report.js';
+import { stopOnSignals } from '../../../base/waiting/shutdown.js';
+import type { Part } from '../link.js';
+
+/** How long other parts of the program wait for it to close, in milliseconds: workers and consumers drain for 8 s by default. */
+const STOP_WITHIN_MS = 30_000;
+
+/** Has SIGINT and SIGTERM close it, if the options ask for that. */
+export function stopping<Opened extends Part>(
+  opened: Opened,
+  options: ReportOptions & { readonly stopOnSignals?: boolean },
+): Opened {
+  if (options.stopOnSignals !== true) return opened;
+  const close = opened.close.bind(opened);
+  const release = stopOnSignals(close, { ...pickOptions(options, 'onError log'), timeoutMs: STOP_WITHIN_MS });
+  return Object.assign(opened, { close: () => close().finally(release) });
+}
