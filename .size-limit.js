@@ -69,6 +69,8 @@ const budgets = {
   './jobs/redis': 51_000,
   './shards': 40_000,
   './stream': 60_000,
+  './stream/embedded': 160_000,
+  './stream/node': 195_000,
   './stream/sql': 85_000,
   './stream/redis': 80_000,
   './sql': 13_000,

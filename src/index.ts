@@ -41,6 +41,7 @@ export * as sessionToken from './entries/session-token.js';
 export * as shards from './entries/shards.js';
 export * as state from './entries/state.js';
 export * as stream from './entries/stream.js';
+export * as streamEmbedded from './entries/stream/embedded.js';
 export * as memoryStorage from './entries/storage/memory.js';
 export * as transaction from './entries/transaction.js';
 export * as commit from './entries/transaction/commit.js';

@@ -17,6 +17,7 @@ const needNode = [
   'quorate/http/node',
   'quorate/inspect/node',
   'quorate/jobs/node',
+  'quorate/stream/node',
   'quorate/state/node',
   'quorate/membership/node',
   'quorate/transport/tcp',

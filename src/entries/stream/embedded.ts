@@ -1,0 +1,14 @@
+/**
+ * The embedded engine of `quorate/stream` anywhere: as a member or a client on a transport of yours.
+ *
+ * @module stream/embedded
+ */
+export { memorySegmentFiles, type SegmentFiles } from '../../services/stream/embedded/files.js';
+export { openStreamsClient, openStreamsReplica } from '../../services/stream/embedded/replica.js';
+export type {
+  ClientStreams,
+  MemberStreams,
+  StreamsClientOptions,
+  StreamsLimits,
+  StreamsReplicaOptions,
+} from '../../services/stream/embedded/replica.js';

@@ -1,0 +1,9 @@
+/**
+ * Streams that need no server, on Node.js: a member with `openStreams`, a client with `connectStreams`. `stopOnSignals` closes streams of
+ * any engine when the process is asked to end.
+ *
+ * @module stream/node
+ */
+export { connectStreams, openStreams } from '../../services/stream/node/member.js';
+export type { ConnectStreamsOptions, OpenStreamsOptions } from '../../services/stream/node/member.js';
+export { stopOnSignals } from '../../base/waiting/shutdown.js';

@@ -1,0 +1,185 @@
+import type { Cancel, Clock } from '../../../base/core/clock.js';
+import { isTemporary } from '../../../base/core/error-meaning.js';
+import { ClosedError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
+import { checkClock, systemRandom } from '../../../base/core/system.js';
+import { pauseUntilNews, retryTemporary } from '../../../base/waiting/index.js';
+import type { CallOptions } from '../../../io/requests/call-options.js';
+import { isWorthRepeating } from '../../../replication/sessions/attempts.js';
+import type { AskOptions } from '../../../replication/sessions/leader-route.js';
+import type { ClientSettings } from '../../../replication/state/client.js';
+import type { CoordinationStore } from '../../coordination/store.js';
+import { ATTEMPT_MS, withUnknownOutcome } from '../../link/link.js';
+import type * as Seam from '../engine.js';
+import { storeGroups } from '../groups/store-groups.js';
+import { decodeFrames, encodeRecords } from './frames.js';
+import { WATCH_MS, type KeyPage, type News, type OfStream, type Outcome, type Page, type Request } from './protocol.js';
+
+type Answer<Name extends 'open' | 'list' | 'append' | 'read' | 'bounds' | 'readKey'> = ReturnType<
+  Seam.StreamEngine[Name]
+>;
+
+/** How an engine reaches the leader, as a member or as a client. */
+export interface StreamsAccess {
+  /** Keeps the groups. Closing it closes the member or the client. */
+  readonly store: CoordinationStore;
+  ask(request: Request, options: AskOptions): Promise<unknown>;
+  /** Aborts when another member leads. */
+  news(): AbortSignal;
+  /** Of a member, which knows the changes itself. */
+  follow?(stream: OfStream, tell: (news: News) => void): Cancel;
+  close(): Promise<void>;
+}
+
+/** As between the attempts of a session. */
+const BACK_OFF = { backoffMs: 20, maxBackoffMs: 1000 };
+
+/** The engine whose members keep the records in their own files. */
+export class EmbeddedEngine implements Seam.StreamEngine {
+  readonly name = 'the embedded engine';
+  readonly caps = { wakes: true, versions: true, transactions: false, deduplicates: true, administers: true };
+  readonly groups: Seam.GroupEngine;
+  readonly #access: StreamsAccess;
+  readonly #retries: typeof BACK_OFF & { clock: Clock; random: () => number; news: () => AbortSignal };
+  readonly #callTimeoutMs: number;
+  readonly #watches = new Set<Cancel>();
+  #closing: Promise<void> | undefined;
+
+  constructor(access: StreamsAccess, options: Omit<ClientSettings, 'state'>) {
+    const { random = systemRandom, callTimeoutMs = 30_000 } = options;
+    this.#access = access;
+    this.#retries = { ...BACK_OFF, clock: checkClock(options.clock), random, news: access.news };
+    this.#callTimeoutMs = callTimeoutMs;
+    this.groups = storeGroups(access.store);
+  }
+
+  open(definition: Seam.StreamDefinition, options?: CallOptions): Answer<'open'> {
+    const given = Object.entries(definition).filter(([, value]) => value !== undefined);
+    return this.#ask({ ...(Object.fromEntries(given) as typeof definition), $stream: 'open' }, options);
+  }
+
+  list(options?: CallOptions): Answer<'list'> {
+    return this.#ask({ $stream: 'list' }, options);
+  }
+
+  async append(stream: Seam.StreamInfo, all: readonly Seam.Append[], options?: CallOptions): Answer<'append'> {
+    const { name, id, versioned } = stream;
+    const [appends, records]: [number[], Seam.NewRecord[]] = [[], []];
+    for (const append of all) {
+      appends.push(append.partition, append.expected ?? -1, append.records.length);
+      records.push(...append.records);
+    }
+    const request = { $stream: 'append', name, id, appends, records: encodeRecords(records) } as const;
+    return (await this.#ask<Outcome[]>(request, options)).map((outcome) => {
+      if ('code' in outcome) return { refused: new QuorateError(outcome.code, outcome.message) };
+      return { added: outcome[0], next: outcome[1], version: versioned ? outcome[2] : null };
+    });
+  }
+
+  async read(stream: Seam.StreamInfo, partition: number, from: number, options?: CallOptions): Answer<'read'> {
+    const { name, id, versioned } = stream;
+    const { frames, next, end } = await this.#ask<Page>({ $stream: 'read', name, id, partition, from }, options);
+    return { records: decodeFrames(frames, versioned), next, end };
+  }
+
+  bounds({ name, id }: Seam.StreamInfo, options?: CallOptions): Answer<'bounds'> {
+    return this.#ask({ $stream: 'bounds', name, id }, options);
+  }
+
+  offsetAt({ name, id }: Seam.StreamInfo, partition: number, time: number, options?: CallOptions): Promise<number> {
+    return this.#ask({ $stream: 'offsetAt', name, id, partition, time }, options);
+  }
+
+  async readKey(
+    { name, id }: Seam.StreamInfo,
+    { partition, key, afterVersion }: Parameters<Seam.StreamEngine['readKey']>[1],
+    options?: CallOptions,
+  ): Answer<'readKey'> {
+    const request = { $stream: 'readKey', name, id, partition, key, afterVersion } as const;
+    const { frames, version } = await this.#ask<KeyPage>(request, options);
+    return { records: decodeFrames(frames, true), version };
+  }
+
+  async erase({ name, id }: Seam.StreamInfo, partition: number, key: string, options?: CallOptions): Promise<void> {
+    await this.#ask({ $stream: 'erase', name, id, partition, key }, options);
+  }
+
+  async trim({ name, id }: Seam.StreamInfo, partition: number, before: number, options?: CallOptions): Promise<void> {
+    await this.#ask({ $stream: 'trim', name, id, partition, before }, options);
+  }
+
+  async sweep({ name, id }: Seam.StreamInfo, options?: CallOptions): Promise<boolean> {
+    await this.#ask({ $stream: 'sweep', name, id }, options);
+    return false;
+  }
+
+  async delete({ name, id }: Seam.StreamInfo, options?: CallOptions): Promise<void> {
+    try {
+      await this.#ask({ $stream: 'delete', name, id }, options);
+    } catch (error) {
+      if (!isQuorateError(error, 'stream-deleted')) throw error;
+    }
+  }
+
+  watch({ name, id }: Seam.StreamInfo, wake: (partition: number | null) => void): Cancel {
+    if (this.#closing !== undefined) return () => {};
+    const tell = ({ partitions }: News): void => {
+      for (const partition of partitions ?? [null]) wake(partition);
+    };
+    const stop = this.#access.follow?.({ name, id }, tell) ?? this.#poll({ name, id }, tell);
+    this.#watches.add(stop);
+    wake(null);
+    return () => void (this.#watches.delete(stop), stop());
+  }
+
+  /** Keeps a request waiting on the leader. An answer covers all since the one before, whichever member gave that. */
+  #poll(stream: OfStream, tell: (news: News) => void): Cancel {
+    const end = new AbortController();
+    const { signal } = end;
+    const limit = { signal, timeoutMs: WATCH_MS + ATTEMPT_MS, idempotent: true };
+    const loop = async (): Promise<void> => {
+      for (let after = 0, failures = 0; !signal.aborted;) {
+        const news = this.#access.news();
+        // Whoever watches also reads now and then, and learns of an error there.
+        const answer = await this.#access.ask({ $stream: 'watch', ...stream, after }, limit).catch(() => null);
+        if (signal.aborted) return;
+        if (answer === null) {
+          failures = await pauseUntilNews({ ...this.#retries, signal }, failures + 1, news);
+        } else {
+          [after, failures] = [(answer as News).index, 0];
+          tell(answer as News);
+        }
+      }
+    };
+    void loop();
+    return () => end.abort();
+  }
+
+  close(): Promise<void> {
+    for (const stop of this.#watches) stop();
+    return (this.#closing ??= this.#access.close());
+  }
+
+  /** Asks until a leader answers. Each request may be repeated, an append because members know its ids. */
+  async #ask<Result>(request: Request, { signal }: CallOptions = {}): Promise<Result> {
+    const { clock } = this.#retries;
+    const deadline = clock.now() + this.#callTimeoutMs;
+    let mayHaveHappened = false;
+    const attempt = (): Promise<unknown> => {
+      if (this.#closing !== undefined) throw new ClosedError(this.name);
+      signal?.throwIfAborted();
+      return this.#access.ask(request, { signal, timeoutMs: ATTEMPT_MS });
+    };
+    const mayRetry = (error: unknown): boolean => {
+      mayHaveHappened ||= isQuorateError(error) && error.outcome === 'unknown';
+      return isWorthRepeating(error) && clock.now() < deadline;
+    };
+    try {
+      return (await retryTemporary({ ...this.#retries, signal }, attempt, mayRetry)) as Result;
+    } catch (error) {
+      if (!isQuorateError(error) || error === signal?.reason) throw error;
+      const { message, outcome } = error;
+      const told = isTemporary(error) ? new QuorateError('unavailable', message, { cause: error, outcome }) : error;
+      throw mayHaveHappened ? withUnknownOutcome(told) : told;
+    }
+  }
+}

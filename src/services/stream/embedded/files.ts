@@ -1,0 +1,42 @@
+/**
+ * The files in which a member keeps its records: for this member alone, and as lasting as its journal. The member makes one call at a time,
+ * except that `sync` runs beside the others. An error of `write`, `truncate`, `remove` or `sync` ends the member.
+ */
+export interface SegmentFiles {
+  /** The size of each file in bytes, by name. */
+  list(): Promise<ReadonlyMap<string, number>>;
+  /** So many bytes from a position on; fewer if the file ends before, and none if it is missing. */
+  read(name: string, position: number, length: number): Promise<Uint8Array>;
+  /** Writes at a position, and creates the file if it is missing. A crash may undo any of it until `sync`. */
+  write(name: string, position: number, bytes: Uint8Array): Promise<void>;
+  /** Gives a file a size, and creates it if it is missing. */
+  truncate(name: string, size: number): Promise<void>;
+  /** A file that is missing is no error. */
+  remove(name: string): Promise<void>;
+  /** Resolves when the contents of these files are durable, and also which files there are. */
+  sync(names: readonly string[]): Promise<void>;
+  /** The last call of a member. @defaultValue nothing is open */
+  close?(): Promise<void>;
+}
+
+/** {@link SegmentFiles} in memory, for tests. They outlive their member, as a `MemoryJournal` does. */
+export function memorySegmentFiles(): SegmentFiles {
+  const files = new Map<string, Uint8Array>();
+  const resize = (name: string, size: number): Uint8Array => {
+    const old = files.get(name) ?? new Uint8Array(0);
+    const hasRoom = size >= old.length && size <= old.buffer.byteLength;
+    const file = new Uint8Array(hasRoom ? old.buffer : new ArrayBuffer(2 * size), 0, size);
+    if (!hasRoom) file.set(old.subarray(0, size));
+    files.set(name, file);
+    return file;
+  };
+  return {
+    list: async () => new Map(Array.from(files, ([name, { length }]) => [name, length])),
+    read: async (name, position, length) => files.get(name)?.slice(position, position + length) ?? new Uint8Array(0),
+    write: async (name, position, bytes) =>
+      resize(name, Math.max(files.get(name)?.length ?? 0, position + bytes.length)).set(bytes, position),
+    truncate: async (name, size) => void resize(name, size),
+    remove: async (name) => void files.delete(name),
+    sync: async () => {},
+  };
+}

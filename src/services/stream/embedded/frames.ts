@@ -1,0 +1,209 @@
+import { decodeText, encodeText } from '../../../base/codec/utf8.js';
+import { allocateBytes } from '../../../base/core/bytes.js';
+import { MalformedError } from '../../../base/core/errors.js';
+import { mix32, withWord, wordAt } from '../../../base/hashing/mix.js';
+import { recordBytes, type NewRecord, type StoredRecord } from '../engine.js';
+
+/*
+ * A record in a file is a frame: a head and a body, each with a checksum. Numbers are little endian.
+ *
+ * head: checksum, bytes of the body, `recordBytes` (u32 each); offset, time (f64 each). In a versioned stream three more f64: the version,
+ *       the position of the key's previous record, and that of its last earlier record whose version is a multiple of `LEAP`.
+ * body: checksum (u32), kind (u8), and in UTF-8, divided by NUL: id, key, data, and the name and the value of each header.
+ *
+ * The caller of an append makes the body, and sends it behind its two sizes. Readers get whole frames. An erased record keeps its head.
+ */
+const [BODY_BYTES, COUNTED, OFFSET, TIME, VERSION, PREVIOUS, LEAP_TO] = [4, 8, 12, 20, 28, 36, 44];
+const [KIND, TEXT] = [4, 5];
+const [ERASED, KEYLESS, KEYED] = [0, 1, 2];
+const SIZES_BYTES = 8;
+
+/** How many records of its key a reader can skip at once. */
+export const LEAP = 256;
+
+/** So that zeros have no valid checksum. */
+const BODY_SEED = 0x5eed;
+
+export function headBytes(isVersioned: boolean): number {
+  return isVersioned ? LEAP_TO + 8 : VERSION;
+}
+
+export function viewOf(bytes: Uint8Array): DataView {
+  return new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+}
+
+/** The steps of MurmurHash3, since a CRC in JavaScript takes several times as long. */
+export function checksum(bytes: Uint8Array, from: number, to: number, seed: number): number {
+  let [sum, at] = [seed, from];
+  for (; at + 4 <= to; at += 4) sum = withWord(sum, wordAt(bytes, at));
+  for (; at < to; at++) sum = withWord(sum, bytes[at]!);
+  return mix32(sum ^ (to - from));
+}
+
+function isSealed(bytes: Uint8Array, from: number, to: number, seed: number): boolean {
+  return wordAt(bytes, from) >>> 0 === checksum(bytes, from + 4, to, seed);
+}
+
+/** Records as an append carries them. */
+export function encodeRecords(records: readonly NewRecord[]): Uint8Array {
+  const sizes = records.map(recordBytes);
+  const bytes = allocateBytes(sizes.reduce((sum, size) => sum + size, 0));
+  const view = viewOf(bytes);
+  let at = 0;
+  for (const [number, { id, key, data, headers }] of records.entries()) {
+    let text = `${id}\0${key ?? ''}\0${data}`;
+    for (const name in headers) text += `\0${name}\0${headers[name]!}`;
+    const body = at + SIZES_BYTES;
+    const end = body + TEXT + encodeText(text, bytes, body + TEXT);
+    bytes[body + KIND] = key === null ? KEYLESS : KEYED;
+    view.setUint32(at, end - body, true);
+    view.setUint32(at + 4, sizes[number]!, true);
+    view.setUint32(body, checksum(bytes, body + KIND, end, BODY_SEED), true);
+    at = end;
+  }
+  return bytes.subarray(0, at);
+}
+
+/** Where the parts of a record are in the bytes of an append. */
+export interface SentRecord {
+  readonly counted: number;
+  readonly body: number;
+  readonly id: number;
+  /** The id ends one byte before it. */
+  readonly key: number;
+  readonly keyEnd: number;
+  readonly end: number;
+}
+
+/** Finds the records of {@link encodeRecords}. @throws MalformedError */
+export function sentRecords(bytes: Uint8Array): SentRecord[] {
+  const records: SentRecord[] = [];
+  for (let at = 0; at < bytes.length;) {
+    const body = at + SIZES_BYTES;
+    const end = body + (wordAt(bytes, at) >>> 0);
+    const key = bytes.indexOf(0, body + TEXT) + 1;
+    const keyEnd = bytes.indexOf(0, key);
+    if (key === 0 || keyEnd < 0 || keyEnd >= end || end > bytes.length)
+      throw new MalformedError('a record of an append is cut off');
+    records.push({ counted: wordAt(bytes, at + 4) >>> 0, body, id: body + TEXT, key, keyEnd, end });
+    at = end;
+  }
+  return records;
+}
+
+export function isIntact(bytes: Uint8Array, { body, end }: SentRecord): boolean {
+  return bytes[body + KIND] !== ERASED && isSealed(bytes, body, end, BODY_SEED);
+}
+
+/** What links a record of a versioned stream with the earlier ones of its key. */
+export interface Links {
+  readonly version: number;
+  readonly previous: number;
+  readonly leap: number;
+}
+
+/** A view of one frame at a time. */
+export class Frame {
+  readonly bytes: Uint8Array;
+  readonly headBytes: number;
+  /** Where it begins in the bytes. */
+  at = 0;
+  readonly #view: DataView;
+
+  constructor(bytes: Uint8Array, isVersioned: boolean) {
+    this.bytes = bytes;
+    this.headBytes = headBytes(isVersioned);
+    this.#view = viewOf(bytes);
+  }
+
+  get end(): number {
+    return this.at + this.headBytes + this.#view.getUint32(this.at + BODY_BYTES, true);
+  }
+
+  get counted(): number {
+    return this.#view.getUint32(this.at + COUNTED, true);
+  }
+
+  get offset(): number {
+    return this.#number(OFFSET);
+  }
+
+  get time(): number {
+    return this.#number(TIME);
+  }
+
+  get links(): Links {
+    return { version: this.#number(VERSION), previous: this.#number(PREVIOUS), leap: this.#number(LEAP_TO) };
+  }
+
+  get isErased(): boolean {
+    return this.bytes[this.at + this.headBytes + KIND] === ERASED;
+  }
+
+  #number(field: number): number {
+    return this.#view.getFloat64(this.at + field, true);
+  }
+
+  /** @param seed - of its place, so that a frame is valid nowhere else */
+  hasHead(seed: number): boolean {
+    const end = this.at + this.headBytes;
+    return end <= this.bytes.length && isSealed(this.bytes, this.at, end, seed);
+  }
+
+  hasBody(): boolean {
+    return this.end <= this.bytes.length && isSealed(this.bytes, this.at + this.headBytes, this.end, BODY_SEED);
+  }
+
+  write(sent: Uint8Array, record: SentRecord, offset: number, time: number, links: Links | null, seed: number): void {
+    const { at, bytes } = this;
+    const view = this.#view;
+    view.setUint32(at + BODY_BYTES, record.end - record.body, true);
+    view.setUint32(at + COUNTED, record.counted, true);
+    view.setFloat64(at + OFFSET, offset, true);
+    view.setFloat64(at + TIME, time, true);
+    if (links !== null) {
+      view.setFloat64(at + VERSION, links.version, true);
+      view.setFloat64(at + PREVIOUS, links.previous, true);
+      view.setFloat64(at + LEAP_TO, links.leap, true);
+    }
+    view.setUint32(at, checksum(bytes, at + 4, at + this.headBytes, seed), true);
+    bytes.set(sent.subarray(record.body, record.end), at + this.headBytes);
+  }
+
+  /** What takes the place of its body when it is erased. */
+  erasedBody(): Uint8Array {
+    const body = new Uint8Array(this.end - this.at - this.headBytes);
+    viewOf(body).setUint32(0, checksum(body, KIND, body.length, BODY_SEED), true);
+    return body;
+  }
+
+  record(): StoredRecord {
+    const body = this.at + this.headBytes;
+    const text = decodeText(this.bytes, body + TEXT, this.end);
+    if (text === undefined) throw new MalformedError(`the record at offset ${this.offset} is not UTF-8`);
+    const key = text.indexOf('\0') + 1;
+    const data = text.indexOf('\0', key) + 1;
+    const headers = text.indexOf('\0', data) + 1;
+    return {
+      id: text.slice(0, key - 1),
+      key: this.bytes[body + KIND] === KEYED ? text.slice(key, data - 1) : null,
+      data: headers === 0 ? text.slice(data) : text.slice(data, headers - 1),
+      headers: headers === 0 ? {} : headersOf(text.slice(headers).split('\0')),
+      offset: this.offset,
+      time: this.time,
+      version: this.headBytes > VERSION ? this.#number(VERSION) : null,
+    };
+  }
+}
+
+function headersOf(texts: readonly string[]): Record<string, string> {
+  return Object.fromEntries(texts.flatMap((name, at) => (at % 2 === 0 ? [[name, texts[at + 1] ?? '']] : [])));
+}
+
+/** The records in frames that a member has checked, without the erased ones. */
+export function decodeFrames(bytes: Uint8Array, isVersioned: boolean): StoredRecord[] {
+  const records: StoredRecord[] = [];
+  for (const frame = new Frame(bytes, isVersioned); frame.at < bytes.length; frame.at = frame.end)
+    if (!frame.isErased) records.push(frame.record());
+  return records;
+}

@@ -1,0 +1,216 @@
+import { writeCount, MAX_COUNT_BYTES } from '../../../base/core/counts.js';
+import { ClosedError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
+import type { CommittedCommand, StateMachine } from '../../../replication/log/state-machine.js';
+import { SnapshotReader } from '../../../replication/sessions/snapshot-reader.js';
+import { fillGap, findGaps, missingFile, parsePieceRequest, type Gap, type Sources } from './catch-up.js';
+import { Disk } from './disk.js';
+import type { SegmentFiles } from './files.js';
+import type { Segment } from './partition.js';
+import { decodeStored, encodeStored, isCommand, type Command } from './protocol.js';
+import { StreamsState, type Erasure, type SavedState } from './state.js';
+
+/** The largest piece of a snapshot. */
+const CHUNK_BYTES = 256 * 1024;
+
+/**
+ * The state machine of a member: the records, and beside them the store of the groups, so that both have one log. A snapshot has no
+ * records. It is complete only once the files that it names are durable.
+ */
+export class StreamsMachine<Answer> implements StateMachine<Answer> {
+  state: StreamsState;
+  /** Told when commands for the records were applied, or a snapshot. */
+  onApplied: () => void = () => {};
+  readonly #store: StateMachine<Answer>;
+  readonly #disk: Disk;
+  readonly #sources: Sources;
+  readonly #over = new AbortController();
+  /** Until the files have all that the state names; `null` from then on. */
+  #settling: Promise<void> | null = null;
+  /** What was missing at the start. It is fetched once the node runs. */
+  #gaps: readonly Gap[] | undefined;
+  /** The files have the erasures up to this index. */
+  #erasedUpTo = 0;
+  /** Up to this index, other members may copy the files. */
+  #offered = -1;
+  #isRunning = false;
+  /** How many of the dropped files the last snapshot that was begun does not need. */
+  #unneeded = 0;
+
+  constructor(store: StateMachine<Answer>, files: SegmentFiles, sources: Omit<Sources, 'signal'>) {
+    this.#store = store;
+    this.#disk = new Disk(files);
+    this.#sources = { ...sources, signal: this.#over.signal };
+    this.state = new StreamsState(this.#disk);
+  }
+
+  /** Resolves when the files can be read; `null` if they can. */
+  get settling(): Promise<void> | null {
+    return this.#settling;
+  }
+
+  /**
+   * The node is open. Missing files are fetched while it takes part, since the others may need its vote before they can give them.
+   *
+   * @throws QuorateError with code `journal-missing-file` if there are no others
+   */
+  start(): void {
+    this.#isRunning = true;
+    if (this.#sources.others().length === 0) this.#requireFiles();
+    this.#begin();
+  }
+
+  #requireFiles(): void {
+    const gap = this.#gaps?.[0];
+    if (gap !== undefined) throw missingFile(gap, 'no other member can give it; put it back, or restore a backup');
+  }
+
+  #begin(): void {
+    if (this.#offered >= 0 || this.#settling !== null) return;
+    const gaps = this.#gaps ?? findGaps(this.#disk, this.state, () => 0); // without a snapshot, the log has everything
+    this.#settling = this.#settle(gaps);
+    this.#settling.catch(() => {}); // the next command fails with it
+  }
+
+  async #settle(finding: readonly Gap[] | Promise<readonly Gap[]>): Promise<void> {
+    const [disk, { index, streams }] = [this.#disk, this.state];
+    const gaps = await finding;
+    if (gaps.length > 0) await disk.sync(0); // what arrives is not to be trusted after a crash
+    for (const gap of gaps) await fillGap(disk, index, gap, this.#sources);
+    const partitions = this.#erasedUpTo < index ? [...streams.values()].flatMap((one) => one.partitions) : [];
+    for (const partition of partitions)
+      for (const { last } of partition.keys.erasedAfter(this.#erasedUpTo)) await this.#erase({ partition, last });
+    await disk.sync(index);
+    [this.#settling, this.#gaps, this.#offered] = [null, [], index];
+  }
+
+  apply(entries: readonly CommittedCommand[]): readonly Answer[] | Promise<readonly Answer[]> {
+    if (!this.#isRunning) this.#requireFiles(); // the first member of a restored cluster
+    this.#begin();
+    const earlier = this.#settling ?? this.#disk.relieve();
+    return earlier === undefined ? this.#apply(entries) : earlier.then(() => this.#apply(entries));
+  }
+
+  #apply(entries: readonly CommittedCommand[]): readonly Answer[] | Promise<readonly Answer[]> {
+    const { state } = this;
+    const own = entries.filter(({ data }) => isCommand(data));
+    if (own.length === 0) return this.#store.apply(entries);
+    const answers = own.map(({ data, index }) => state.apply(decodeStored(data) as Command, index)) as Answer[];
+    const finish = (): readonly Answer[] => {
+      this.#offered = state.index;
+      this.onApplied();
+      if (own.length === entries.length) return answers;
+      const ofStore = this.#store.apply(entries.filter(({ data }) => !isCommand(data))) as readonly Answer[];
+      let [next, nextOfStore] = [0, 0];
+      return entries.map(({ data }) => (isCommand(data) ? answers[next++]! : ofStore[nextOfStore++]!));
+    };
+    return state.erasures.length === 0 ? finish() : this.#eraseAll(state.erasures.splice(0)).then(finish);
+  }
+
+  async #eraseAll(erasures: readonly Erasure[]): Promise<void> {
+    for (const erasure of erasures) await this.#erase(erasure);
+  }
+
+  /** Damage must not end the member, which would fail at this command after each start. */
+  async #erase({ partition, last }: Erasure): Promise<void> {
+    await partition.erase(last).catch((cause: unknown) => {
+      if (!isQuorateError(cause, 'journal-corrupt')) throw cause;
+      const message = `records of an erased key may remain on this member, since ${cause.message}`;
+      this.#sources.report(new QuorateError(cause.code, message, { cause }));
+    });
+  }
+
+  snapshot(): AsyncIterable<Uint8Array> {
+    this.#unneeded = this.state.dropped.length;
+    return this.#chunks(this.state.save(), this.#store.snapshot());
+  }
+
+  /** The head behind its length, the number of tables, each table behind its length, and then the store. */
+  async *#chunks(
+    { head, tables }: SavedState,
+    store: ReturnType<StateMachine['snapshot']>,
+  ): AsyncGenerator<Uint8Array> {
+    const blocks = [encodeStored(head), ...tables.map((rows) => new Uint8Array(rows.buffer, 0, rows.byteLength))];
+    yield countOf(blocks.length);
+    for (const block of blocks) {
+      yield countOf(block.length);
+      for (let at = 0; at < block.length; at += CHUNK_BYTES) yield block.subarray(at, at + CHUNK_BYTES);
+    }
+    yield* store;
+    await this.#settling;
+    await this.#disk.sync(head.index);
+  }
+
+  /** The last snapshot that was begun is durable, so no start needs the files that were dropped before it. */
+  async snapshotStored(): Promise<void> {
+    const names = this.state.dropped.splice(0, this.#unneeded);
+    this.#unneeded = 0;
+    await Promise.all(names.map((name) => this.#disk.remove(name)));
+  }
+
+  async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
+    const reader = new SnapshotReader(chunks);
+    const state = new StreamsState(this.#disk, await readSaved(reader));
+    if (this.#isRunning) await this.#install(state);
+    else await this.#recover(state);
+    await this.#store.restore(reader.rest());
+    this.onApplied();
+  }
+
+  /** At a start. The files are as the snapshot says, unless the member crashed while it fetched them. */
+  async #recover(state: StreamsState): Promise<void> {
+    this.state = state;
+    this.#erasedUpTo = await this.#disk.synced();
+    const isSynced = this.#erasedUpTo >= state.index;
+    if (this.#erasedUpTo > state.index) await this.#disk.sync(state.index); // before what is beyond is cut off
+    this.#gaps = await findGaps(this.#disk, state, ({ from, to }) => (isSynced ? to : from));
+  }
+
+  /** The snapshot of another member. The leader counts this one as caught up only once it has the files. */
+  async #install(state: StreamsState): Promise<void> {
+    await this.#settling;
+    const had = this.state.segments();
+    const trusted = ({ name, from }: Segment): number => had.get(name)?.to ?? from;
+    [this.#erasedUpTo, this.#offered, this.#unneeded] = [this.state.index, -1, 0];
+    this.state = state;
+    await (this.#settling = this.#settle(findGaps(this.#disk, state, trusted)));
+  }
+
+  /** Answers a member that lacks a file. @throws QuorateError with code `unavailable` */
+  async piece(body: unknown): Promise<Uint8Array | null> {
+    const { index, name, position, length } = parsePieceRequest(body);
+    if (index > this.#offered) throw new QuorateError('unavailable', `this member has not reached index ${index} yet`);
+    const piece = await this.#disk.read(name, position, length);
+    return piece.length < length && index < this.state.index && !this.state.segments().has(name) ? null : piece;
+  }
+
+  firstCommand(): Uint8Array {
+    return this.#store.firstCommand!();
+  }
+
+  checkCommand(command: Uint8Array): void {
+    if (!isCommand(command)) this.#store.checkCommand?.(command);
+  }
+
+  restoredFromBackup(index: number): void | Promise<void> {
+    return this.#store.restoredFromBackup?.(index);
+  }
+
+  close(): Promise<void> {
+    this.#over.abort(new ClosedError('the member'));
+    return this.#disk.close();
+  }
+}
+
+function countOf(count: number): Uint8Array {
+  const bytes = new Uint8Array(MAX_COUNT_BYTES);
+  return bytes.subarray(0, writeCount(bytes, 0, count));
+}
+
+async function readSaved(reader: SnapshotReader): Promise<SavedState> {
+  const block = async (): Promise<Uint8Array> => reader.bytes('a block', await reader.count('the size of a block'));
+  const count = await reader.count('the number of blocks');
+  const head = decodeStored(await block()) as SavedState['head'];
+  const tables: Uint32Array[] = [];
+  while (tables.length < count - 1) tables.push(new Uint32Array((await block()).buffer));
+  return { head, tables };
+}

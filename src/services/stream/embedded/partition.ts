@@ -1,0 +1,222 @@
+import { QuorateError } from '../../../base/core/errors.js';
+import { derive32, mix32 } from '../../../base/hashing/mix.js';
+import { SUFFIX, type Disk } from './disk.js';
+import { Frame, headBytes, type Links, type SentRecord } from './frames.js';
+import { Keys, NOWHERE } from './tables.js';
+
+/** The place of a record, or the end of a partition. */
+export interface Mark {
+  readonly offset: number;
+  /** How many bytes of frames were ever before it. */
+  readonly position: number;
+  /** The same in `recordBytes`. */
+  readonly counted: number;
+  /** No record before it is later, and none from it on is earlier. */
+  readonly time: number;
+}
+
+/** A file, and the positions that it has. */
+export interface Segment {
+  readonly name: string;
+  readonly from: number;
+  readonly to: number;
+}
+
+/** What a snapshot has of a partition, besides its keys. Marks are four numbers each, and the last one is the end. */
+export type SavedPartition = readonly [marks: number[], segments: number[], erasedBytes: number, changedAt: number];
+
+/** What tells the files and the digests of a stream from those of all others. */
+export interface Origin {
+  /** The index of the command that created the stream. */
+  readonly index: number;
+  readonly seed: number;
+  readonly isVersioned: boolean;
+}
+
+/** The index that created the stream, the partition, and the first position. */
+export const SEGMENT_NAME = /^\d+-\d+-\d+\.records$/;
+
+/** The distance between two marks, and how much is read at a time. */
+const STRIDE_BYTES = 256 * 1024;
+
+/** Shown each frame with its position. Returns whether to go on. */
+type Visit = (frame: Frame, position: number) => boolean;
+
+/** Where the records of a partition are in its files. */
+export class Partition {
+  readonly seed: number;
+  readonly keys: Keys;
+  readonly end: { -readonly [Field in keyof Mark]: number };
+  /** In `recordBytes`. */
+  erasedBytes: number;
+  /** The index of the last command that added a record. */
+  changedAt: number;
+  readonly #disk: Disk;
+  readonly #prefix: string;
+  readonly #isVersioned: boolean;
+  /** A sparse index, which begins with the start. */
+  readonly #marks: Mark[] = [];
+  /** The position at which each file begins. */
+  readonly #segments: number[];
+  #lastName: string;
+
+  constructor(disk: Disk, origin: Origin, number: number, saved?: SavedPartition, keys?: Uint32Array) {
+    const [marks, segments, erasedBytes, changedAt] = saved ?? [Array<number>(8).fill(0), [], 0, 0];
+    for (let at = 0; at < marks.length; at += 4)
+      this.#marks.push({ offset: marks[at]!, position: marks[at + 1]!, counted: marks[at + 2]!, time: marks[at + 3]! });
+    this.end = this.#marks.pop()!;
+    this.seed = derive32(origin.seed, number);
+    this.keys = new Keys(keys);
+    this.erasedBytes = erasedBytes;
+    this.changedAt = changedAt;
+    this.#disk = disk;
+    this.#prefix = `${origin.index}-${number}-`;
+    this.#isVersioned = origin.isVersioned;
+    this.#segments = segments;
+    this.#lastName = this.#segment(segments.length - 1).name;
+  }
+
+  get start(): Mark {
+    return this.#marks[0]!;
+  }
+
+  /** In `recordBytes`. */
+  get bytes(): number {
+    return this.end.counted - this.start.counted - this.erasedBytes;
+  }
+
+  get segments(): Segment[] {
+    return this.#segments.map((_, number) => this.#segment(number));
+  }
+
+  save(): SavedPartition {
+    const marks: number[] = [];
+    for (const { offset, position, counted, time } of [...this.#marks, this.end])
+      marks.push(offset, position, counted, time);
+    return [marks, [...this.#segments], this.erasedBytes, this.changedAt];
+  }
+
+  /** @param segmentBytes - a file of this size takes no more */
+  append(sent: Uint8Array, record: SentRecord, time: number, links: Links | null, segmentBytes: number): void {
+    const { end } = this;
+    end.time = time;
+    if (end.position - (this.#segments.at(-1) ?? -Infinity) >= segmentBytes)
+      this.#lastName = this.#segment(this.#segments.push(end.position) - 1).name;
+    if (end.position - this.#marks.at(-1)!.position >= STRIDE_BYTES) this.#marks.push({ ...end });
+    const bytes = headBytes(this.#isVersioned) + record.end - record.body;
+    this.#disk
+      .extend(this.#lastName, end.position - this.#segments.at(-1)!, bytes, this.#isVersioned)
+      .write(sent, record, end.offset, time, links, this.#seedAt(end.position));
+    end.offset++;
+    end.position += bytes;
+    end.counted += record.counted;
+  }
+
+  /** Makes a mark the start, and returns the names of the files before it. */
+  trim(start: Mark): string[] {
+    if (start.offset <= this.start.offset) return [];
+    this.#marks.splice(
+      0,
+      countWhile(this.#marks, ({ offset }) => offset <= start.offset),
+      start,
+    );
+    const dropped = this.segments.filter(({ to }) => to <= start.position);
+    this.#segments.splice(0, dropped.length);
+    return dropped.map(({ name }) => name);
+  }
+
+  /**
+   * The first record that is wanted, or the end.
+   *
+   * @param isWanted - gets the mark of a record, and its `recordBytes` or 0. Once it is true, it is for all later ones
+   */
+  async find(isWanted: (mark: Mark, counted: number) => boolean): Promise<Mark> {
+    const passed = countWhile(this.#marks, (mark) => !isWanted(mark, 0));
+    if (passed === 0) return this.start;
+    const end = { ...this.end };
+    let { counted, position } = this.#marks[passed - 1]!;
+    let found: Mark = end;
+    await this.scan(position, end.position, (frame) => {
+      const mark = { offset: frame.offset, position, counted, time: frame.time };
+      if (isWanted(mark, frame.counted)) found = mark;
+      counted += frame.counted;
+      position += frame.end - frame.at;
+      return found === end;
+    });
+    return found;
+  }
+
+  /** Visits the frames between two positions, whose heads it checks. @throws as {@link damaged} */
+  async scan(from: number, to: number, visit: Visit): Promise<void> {
+    for (let position = from, needed = STRIDE_BYTES; position < to;) {
+      const frame = await this.#read(position, Math.min(needed, to - position));
+      for (needed = STRIDE_BYTES; frame.at + frame.headBytes <= frame.bytes.length; frame.at = frame.end) {
+        if (!frame.hasHead(this.#seedAt(position))) throw this.damaged(position);
+        if (frame.end > frame.bytes.length) {
+          needed = Math.max(needed, frame.end - frame.at);
+          break;
+        }
+        if (!visit(frame, position)) return;
+        position += frame.end - frame.at;
+      }
+      // The file ends early, unless the frame is just larger than what was read.
+      if (frame.at === 0 && (needed === STRIDE_BYTES || frame.bytes.length !== STRIDE_BYTES))
+        throw this.damaged(position);
+    }
+  }
+
+  /** The frame at a position, with as much of its body as fits into so many bytes. @throws as {@link damaged} */
+  async frameAt(position: number, bytes: number): Promise<Frame> {
+    const frame = await this.#read(position, bytes);
+    if (frame.hasHead(this.#seedAt(position))) return frame;
+    throw this.damaged(position);
+  }
+
+  /** Overwrites the bodies of a key's records, from the last one back. Twice is harmless. @throws as {@link damaged} */
+  async erase(last: number): Promise<void> {
+    for (let position = last; position !== NOWHERE;) {
+      const frame = await this.frameAt(position, headBytes(true));
+      const { name, from } = this.#segmentAt(position);
+      await this.#disk.write(name, position - from + frame.headBytes, frame.erasedBody());
+      position = frame.links.previous;
+    }
+  }
+
+  /** Code `journal-corrupt`. */
+  damaged(position: number): QuorateError {
+    const { name, from } = this.#segmentAt(position);
+    const remedy = 'stop its member, delete the file, and start the member, which fetches it from the others';
+    const what = `the file of records ${name} is damaged or missing at byte ${position - from}`;
+    return new QuorateError('journal-corrupt', `${what}; ${remedy}. Without others, restore a backup`);
+  }
+
+  async #read(position: number, bytes: number): Promise<Frame> {
+    const { name, from, to } = this.#segmentAt(position);
+    if (position < from || position >= to) throw this.damaged(position); // it was trimmed meanwhile
+    return new Frame(await this.#disk.read(name, position - from, Math.min(bytes, to - position)), this.#isVersioned);
+  }
+
+  #seedAt(position: number): number {
+    return mix32(this.seed ^ position) ^ (position / 2 ** 32);
+  }
+
+  #segmentAt(position: number): Segment {
+    return this.#segment(Math.max(0, countWhile(this.#segments, (from) => from <= position) - 1));
+  }
+
+  #segment(number: number): Segment {
+    const from = this.#segments[number] ?? this.end.position;
+    return { name: `${this.#prefix}${from}${SUFFIX}`, from, to: this.#segments[number + 1] ?? this.end.position };
+  }
+}
+
+/** How many of a list pass a test that holds for its first ones only. */
+function countWhile<Item>(items: readonly Item[], holds: (item: Item) => boolean): number {
+  let [low, high] = [0, items.length];
+  while (low < high) {
+    const middle = (low + high) >> 1;
+    if (holds(items[middle]!)) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}

@@ -1,0 +1,147 @@
+import { messagePackCodec } from '../../../base/codec/messagepack.js';
+import { isBytes, joinBytes } from '../../../base/core/bytes.js';
+import { MalformedError, QuorateError } from '../../../base/core/errors.js';
+import { MAX_PARTITIONS, type StreamDefinition } from '../engine.js';
+import { isIntact, sentRecords } from './frames.js';
+import type { Mark } from './partition.js';
+
+/** Names a stream. */
+export interface OfStream {
+  readonly name: string;
+  readonly id: string;
+}
+
+/** Names a partition. */
+export interface OfPartition extends OfStream {
+  readonly partition: number;
+}
+
+/** What goes into the log as it is asked for. */
+export type Change =
+  | ({ readonly $stream: 'open' } & StreamDefinition)
+  /** Three numbers for each append: its partition, the expected version or -1, and how many of the records it has. */
+  | ({ readonly $stream: 'append'; readonly appends: readonly number[]; readonly records: Uint8Array } & OfStream)
+  | ({ readonly $stream: 'erase'; readonly key: string } & OfPartition)
+  | ({ readonly $stream: 'delete' } & OfStream);
+
+/** What engines ask the leader for. */
+export type Request =
+  | Change
+  | { readonly $stream: 'list' }
+  | ({ readonly $stream: 'bounds' } & OfStream)
+  | ({ readonly $stream: 'sweep' } & OfStream)
+  | ({ readonly $stream: 'read'; readonly from: number } & OfPartition)
+  | ({ readonly $stream: 'offsetAt'; readonly time: number } & OfPartition)
+  | ({ readonly $stream: 'readKey'; readonly key: string; readonly afterVersion: number } & OfPartition)
+  | ({ readonly $stream: 'trim'; readonly before: number } & OfPartition)
+  | ({ readonly $stream: 'watch'; readonly after: number } & OfStream);
+
+/** The leader finds the new starts in its files, so that no command depends on what a disk says. */
+export type Cut = { readonly $stream: 'cut'; readonly starts: readonly (readonly [number, Mark])[] } & OfStream;
+
+/** What the leader adds to each command, so that all members do the same whatever their clocks and options. */
+export interface Stamp {
+  readonly time: number;
+  readonly maxKeys: number;
+  readonly segmentBytes: number;
+}
+
+export type Command = (Change | Cut) & Stamp;
+
+/** What came of an append. */
+export type Outcome = readonly [added: number, next: number, version: number] | { code: string; message: string };
+
+/** The answer to `read`. */
+export type Page = { readonly frames: Uint8Array; readonly next: number; readonly end: number };
+
+/** The answer to `readKey`. */
+export type KeyPage = { readonly frames: Uint8Array; readonly version: number };
+
+/** The answer to `watch`: the partitions that changed up to an index, or `null` for any. */
+export type News = { readonly index: number; readonly partitions: readonly number[] | null };
+
+/** How long a watch waits on the leader, in milliseconds. */
+export const WATCH_MS = 10_000;
+
+type Test = (value: unknown) => boolean;
+
+const isText: Test = (value) => typeof value === 'string';
+const isCount = (value: unknown): value is number => Number.isSafeInteger(value) && (value as number) >= 0;
+const isNumber: Test = (value) => typeof value === 'number' && !Number.isNaN(value);
+const isLimit: Test = (value) => value === undefined || value === null || isNumber(value);
+const OF_STREAM = { name: isText, id: isText };
+const OF_PARTITION = { ...OF_STREAM, partition: isCount };
+
+const FIELDS: Readonly<Record<Request['$stream'], Readonly<Record<string, Test>>>> = {
+  open: {
+    ...OF_STREAM,
+    partitions: (value) => isCount(value) && value >= 1 && value <= MAX_PARTITIONS,
+    hash: isText,
+    versioned: (value) => typeof value === 'boolean',
+    maxBytes: isLimit,
+    maxAgeMs: isLimit,
+  },
+  append: { ...OF_STREAM, appends: Array.isArray, records: isBytes },
+  erase: { ...OF_PARTITION, key: isText },
+  delete: OF_STREAM,
+  list: {},
+  bounds: OF_STREAM,
+  sweep: OF_STREAM,
+  read: { ...OF_PARTITION, from: isCount },
+  offsetAt: { ...OF_PARTITION, time: isNumber },
+  readKey: { ...OF_PARTITION, key: isText, afterVersion: isCount },
+  trim: { ...OF_PARTITION, before: isNumber },
+  watch: { ...OF_STREAM, after: isCount },
+};
+
+/** Whether a body is meant as a {@link Request}, and not for the store of the groups. */
+export function isOfStreams(body: unknown): boolean {
+  return typeof (Object(body) as Partial<Request>).$stream === 'string';
+}
+
+/** Lets nothing pass on which `apply` would fail. @throws MalformedError */
+export function parseRequest(body: unknown): Request {
+  const request = body as Request & Readonly<Record<string, unknown>>;
+  const type = request.$stream;
+  if (!Object.hasOwn(FIELDS, type))
+    throw new MalformedError('members do not know such a request; the client may have a newer version: upgrade them');
+  for (const field in FIELDS[type])
+    if (!FIELDS[type][field]!(request[field]))
+      throw new MalformedError(`${field} of a request to ${type} is not valid`);
+  if (request.$stream === 'append') checkAppend(request.appends, request.records);
+  return request;
+}
+
+function checkAppend(appends: readonly number[], bytes: Uint8Array): void {
+  const records = sentRecords(bytes);
+  let count = 0;
+  for (let at = 0; at < appends.length; at += 3) {
+    const size = appends[at + 2];
+    count += isCount(appends[at]) && isNumber(appends[at + 1]) && isCount(size) && size > 0 ? size : NaN;
+  }
+  if (count !== records.length || !records.every((record) => isIntact(bytes, record)))
+    throw new MalformedError('the records of an append are damaged, or not as many as it says');
+}
+
+/** The first byte of a command for the records. No entry of the store of the groups begins with it. */
+const TAG = 0xe5;
+const FORMAT = 1;
+const PREFIX = /* @__PURE__ */ Uint8Array.of(TAG, FORMAT);
+
+const codec = /* @__PURE__ */ messagePackCodec();
+
+export function isCommand(entry: Uint8Array): boolean {
+  return entry[0] === TAG;
+}
+
+/** A command or the head of a snapshot. */
+export function encodeStored(value: object): Uint8Array {
+  return joinBytes([PREFIX, codec.encode(value)]);
+}
+
+/** @throws QuorateError with code `unknown-format` */
+export function decodeStored(bytes: Uint8Array): unknown {
+  if (bytes[0] === TAG && bytes[1] === FORMAT) return codec.decode(bytes.subarray(PREFIX.length));
+  const remedy = 'check directory and group, or install the version of quorate that wrote it';
+  throw new QuorateError('unknown-format', `the journal does not have streams of format ${FORMAT}; ${remedy}`);
+}

@@ -1,0 +1,70 @@
+import { joinBytes } from '../../../base/core/bytes.js';
+import { keyErased, MAX_PAGE_BYTES, MAX_RECORDS, trimmed, type StreamInfo } from '../engine.js';
+import { headBytes, LEAP, type Frame } from './frames.js';
+import type { Mark, Partition } from './partition.js';
+import type { KeyPage, Page } from './protocol.js';
+import { digestOfKey, shareOf } from './state.js';
+
+/** How many readers are remembered for each partition. */
+const MOST_BOOKMARKS = 64;
+
+/** Most records are read with one call of this size. */
+const USUAL_BYTES = 1024;
+
+/** The positions of the offsets at which recent pages ended, so that a reader who goes on needs no search. */
+const bookmarks = new WeakMap<Partition, Map<number, number>>();
+
+/** @throws `trimmed`; QuorateError with code `journal-corrupt` */
+export async function readPage(info: StreamInfo, partition: Partition, number: number, from: number): Promise<Page> {
+  const { offset: end, position: to } = partition.end;
+  if (from < partition.start.offset) throw trimmed(info, number, from, partition.start.offset);
+  if (from >= end) return { frames: new Uint8Array(0), next: from, end };
+  const known = bookmarks.get(partition) ?? new Map<number, number>();
+  bookmarks.set(partition, known);
+  let position = known.get(from) ?? (await partition.find(({ offset }) => offset >= from)).position;
+  const pieces: { readonly bytes: Uint8Array; to: number }[] = [];
+  let [next, counted] = [from, 0];
+  await partition.scan(position, to, (frame) => {
+    if (frame.offset !== next || !frame.hasBody()) throw partition.damaged(position);
+    if (frame.at === 0) pieces.push({ bytes: frame.bytes, to: 0 });
+    pieces.at(-1)!.to = frame.end;
+    position += frame.end - frame.at;
+    counted += frame.counted;
+    return ++next - from < MAX_RECORDS && counted <= MAX_PAGE_BYTES;
+  });
+  if (known.set(next, position).size > MOST_BOOKMARKS) known.delete(known.keys().next().value!);
+  const frames = pieces.map((piece) => piece.bytes.subarray(0, piece.to));
+  return { frames: frames.length === 1 ? frames[0]! : joinBytes(frames), next, end };
+}
+
+/** @throws `keyErased`; QuorateError with code `journal-corrupt` */
+export async function readKey(info: StreamInfo, partition: Partition, key: string, after: number): Promise<KeyPage> {
+  const { version, last, erasedAt } = partition.keys.get(digestOfKey(partition, key));
+  if (erasedAt > 0) throw keyErased(info, key);
+  const highest = after + MAX_RECORDS;
+  /** The newest first. */
+  const found: { readonly position: number; readonly head: Frame }[] = [];
+  for (let [at, position] = [version, last]; at > after;) {
+    const head = await partition.frameAt(position, at > highest ? headBytes(true) : USUAL_BYTES);
+    if (at <= highest) found.push({ position, head });
+    const leapsTo = Math.floor((at - 1) / LEAP) * LEAP;
+    [at, position] = leapsTo >= highest ? [leapsTo, head.links.leap] : [at - 1, head.links.previous];
+  }
+  const frames: Uint8Array[] = [];
+  for (let counted = 0; counted <= MAX_PAGE_BYTES && found.length > 0;) {
+    const { position, head } = found.pop()!;
+    const frame = head.end > head.bytes.length ? await partition.frameAt(position, head.end) : head;
+    if (!frame.hasBody()) throw partition.damaged(position);
+    if (frame.isErased) throw keyErased(info, key);
+    frames.push(frame.bytes.subarray(0, frame.end));
+    counted += frame.counted;
+  }
+  return { frames: joinBytes(frames), version };
+}
+
+/** The oldest record that the limits of the stream keep. */
+export function firstKept(info: StreamInfo, partition: Partition, time: number): Promise<Mark> {
+  const excess = partition.end.counted - shareOf(info);
+  const oldest = time - (info.maxAgeMs ?? Infinity);
+  return partition.find((mark, counted) => mark.counted + counted > excess && mark.time >= oldest);
+}

@@ -1,0 +1,218 @@
+import { InvalidOptionError } from '../../../base/core/errors.js';
+import { checkNumber, checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
+import { reporter } from '../../../base/core/report.js';
+import { checkClock, systemRandom } from '../../../base/core/system.js';
+import { ChannelRequests } from '../../../io/requests/request.js';
+import { NotLeaderError } from '../../../replication/log/log-errors.js';
+import { onNodeFailure } from '../../../replication/log/node-failure.js';
+import { RAFT_TUNING_KEYS } from '../../../replication/raft/node-options.js';
+import { RaftNode } from '../../../replication/raft/node.js';
+import { CLIENT_KEYS, openClient } from '../../../replication/state/client.js';
+import type { ClientOptions, StateClient, WithNews } from '../../../replication/state/client.js';
+import { clusterCallsOf, type ClusterCalls } from '../../../replication/state/cluster/calls.js';
+import type { CollectionMachine } from '../../../replication/state/machine.js';
+import { LOG_REPLICA_KEYS, openReplicaOn, REPLICA_KEYS } from '../../../replication/state/replica.js';
+import type { NodeParts, Replica, ReplicaOptions } from '../../../replication/state/replica.js';
+import { storeOf } from '../../coordination/embedded/client.js';
+import { openMemberBy, type StoreSettings, type WithoutState } from '../../coordination/embedded/replica.js';
+import { storeState } from '../../coordination/embedded/state.js';
+import { LINK_KEYS } from '../../link/link.js';
+import { operated } from '../../link/member.js';
+import { Streams, type StreamsOptions } from '../streams.js';
+import { EmbeddedEngine, type StreamsAccess } from './engine.js';
+import type { SegmentFiles } from './files.js';
+import { StreamsMachine } from './machine.js';
+import { isOfStreams, parseRequest } from './protocol.js';
+import { StreamsService } from './service.js';
+
+/** The group of the streams, so that another state can use the same transport and journal. */
+export const GROUP = 'streams';
+
+/** Limits of the members that keep streams. Those of the leader count, so give all members the same. */
+export interface StreamsLimits {
+  /** How many keys all versioned streams may have together, up to 2^26. A key takes 50 to 100 bytes of memory. @defaultValue 1,000,000 */
+  readonly maxKeys?: number;
+  /** At which size a file of records is full, in bytes. Retention frees the disk a file at a time. @defaultValue 16 MiB */
+  readonly segmentBytes?: number;
+}
+
+export const LIMIT_KEYS = 'maxKeys segmentBytes';
+
+/** Options of {@link openStreamsReplica}: those of `openReplica` without a state, and those of `Streams`. */
+export type StreamsReplicaOptions = WithoutState<ReplicaOptions> &
+  StreamsOptions &
+  StreamsLimits & {
+    /** Where the records are. An encrypted journal does not encrypt them. */
+    readonly files: SegmentFiles;
+  };
+
+/** Options of {@link openStreamsClient}: those of `openClient` without a state, and those of `Streams`. */
+export type StreamsClientOptions = Omit<ClientOptions, 'state'> & StreamsOptions;
+
+/** Streams in a process that is a member of their cluster. Closing them drains the consumers, and then stops the member. */
+export interface MemberStreams extends Streams {
+  /** For operators, `inspect` and metrics. */
+  readonly member: ClusterCalls & Pick<Replica, 'node' | 'transport' | 'journal' | 'status' | 'ready' | 'serve'>;
+}
+
+/** Streams in a process that is a client of their cluster. */
+export interface ClientStreams<Cluster = ClusterCalls> extends Streams {
+  /** For operators. */
+  readonly cluster: Cluster;
+}
+
+/**
+ * Opens a member that keeps streams, on a transport, a journal and files of yours. With Node.js `openStreams` of `quorate/stream/node` opens
+ * those, too.
+ *
+ * @throws QuorateError with code `journal-missing-file` when the only member lacks a file; whatever `openReplica` throws
+ */
+export async function openStreamsReplica(options: StreamsReplicaOptions): Promise<MemberStreams> {
+  const keys = `${REPLICA_KEYS} ${LINK_KEYS} ${LIMIT_KEYS} files` as const;
+  const { files } = checkOptionKeys('openStreamsReplica', checkOptions('options', options), keys);
+  if (typeof (files as Partial<SegmentFiles> | undefined)?.sync !== 'function')
+    throw new InvalidOptionError('files', files, 'SegmentFiles, such as memorySegmentFiles()');
+  const tuning = pickOptions(options, `${RAFT_TUNING_KEYS} incarnation`);
+  return openMemberStreams(options, files, (settings, openNode) =>
+    openReplicaOn({ ...pickOptions(options, LOG_REPLICA_KEYS), ...settings }, (parts) =>
+      openNode({ ...tuning, ...parts }),
+    ),
+  );
+}
+
+/**
+ * Opens a client of the members that keep streams, on a transport of yours. With Node.js `connectStreams` of `quorate/stream/node` opens that,
+ * too.
+ *
+ * @throws whatever `openClient` throws
+ */
+export function openStreamsClient(options: StreamsClientOptions): ClientStreams {
+  const keys = `${CLIENT_KEYS} transport members` as const;
+  checkOptionKeys('openStreamsClient', checkOptions('options', options), `${keys} ${LINK_KEYS}`);
+  const client = openClient({ group: GROUP, ...pickOptions(options, keys), state: storeState });
+  return clientStreams(client, clusterCallsOf(client), options);
+}
+
+/** The streams that a client reaches. */
+export function clientStreams<Cluster>(
+  client: StateClient<typeof storeState>,
+  cluster: Cluster,
+  options: Omit<StreamsClientOptions, 'transport' | 'members'>,
+): ClientStreams<Cluster> {
+  try {
+    const store = storeOf(client, options);
+    const access = {
+      store,
+      ask: client.ask.bind(client),
+      news: (client as WithNews).news!,
+      close: () => store.close(),
+    };
+    return Object.assign(new Streams(new EmbeddedEngine(access, options), pickOptions(options, LINK_KEYS)), {
+      cluster,
+    });
+  } catch (error) {
+    void client.close();
+    throw error;
+  }
+}
+
+type Node = Replica['node'];
+type Options = Omit<StreamsReplicaOptions, 'transport' | 'journal' | 'files' | 'members'>;
+
+/** The files have the records, so the log may be short: that makes a start quick, and a member small. */
+const LOG_DEFAULTS = { snapshotEveryBytes: 32 * 1024 ** 2, logMemoryBytes: 8 * 1024 ** 2 };
+
+/** The streams on a replica that a function opens. */
+export async function openMemberStreams(
+  options: Options,
+  files: SegmentFiles,
+  open: (
+    settings: StoreSettings,
+    openNode: (parts: NodeParts) => Promise<Node>,
+  ) => Promise<Replica<typeof storeState, Node>>,
+): Promise<MemberStreams> {
+  const records = new Records(options, files);
+  let replica: Replica<typeof storeState, Node> | undefined;
+  try {
+    const storeOptions = { group: GROUP, ...pickOptions(options, 'clock random group onError log') };
+    const store = await openMemberBy(storeOptions, async (settings) => {
+      const onRequest = (body: unknown, signal?: AbortSignal): unknown =>
+        isOfStreams(body) ? records.service.answer(parseRequest(body), signal) : settings.onRequest(body, signal);
+      return (replica = await open({ ...settings, onRequest }, (parts) => records.openNode(parts)));
+    });
+    const access: StreamsAccess = {
+      store,
+      ask: replica!.ask.bind(replica),
+      news: (replica as WithNews).news!,
+      follow: (stream, tell) => records.service.follow(stream, 0, tell),
+      close: () => store.close().finally(() => records.close()),
+    };
+    const streams = new Streams(new EmbeddedEngine(access, options), pickOptions(options, LINK_KEYS));
+    return Object.assign(streams, { member: operated(replica!) });
+  } catch (error) {
+    await replica?.close();
+    await records.close();
+    throw error;
+  }
+}
+
+/** What a member of streams has beyond a member of a store. */
+class Records {
+  readonly #options: Options;
+  readonly #files: SegmentFiles;
+  readonly #limits: Required<StreamsLimits>;
+  readonly #opened: { close(): unknown }[] = [];
+  #service: StreamsService | undefined;
+  #closing: Promise<unknown> | undefined;
+
+  /** @throws InvalidOptionError */
+  constructor(options: Options, files: SegmentFiles) {
+    this.#options = options;
+    this.#files = files;
+    this.#limits = {
+      maxKeys: checkNumber('maxKeys', options.maxKeys ?? 1_000_000, { min: 1, max: 2 ** 26 }),
+      segmentBytes: checkNumber('segmentBytes', options.segmentBytes ?? 16 * 1024 ** 2, { min: 1, max: 2 ** 30 }),
+    };
+  }
+
+  /** @throws NotLeaderError while the node is being opened */
+  get service(): StreamsService {
+    if (this.#service === undefined) throw new NotLeaderError(null);
+    return this.#service;
+  }
+
+  /** Opens the node with a state machine that has the records besides the store. */
+  async openNode(parts: NodeParts): Promise<Node> {
+    const { transport, group, stateMachine: store } = parts;
+    const { random = systemRandom } = this.#options;
+    const clock = checkClock(parts.clock);
+    const report = reporter({ ...pickOptions(parts, 'onError log'), clock }, 'the files of the streams need attention');
+    const requests = new ChannelRequests(transport.channel(`${group}/files`), pickOptions(parts, 'clock onError log'));
+    const machine = new StreamsMachine(store, this.#files, {
+      ...{ clock, random, report },
+      // Followers first, so that the leader is spared.
+      others: () => {
+        const { id, leader, addresses } = node.status();
+        const others = Object.keys(addresses).filter((member) => member !== id);
+        return others.sort((a, b) => Number(a === leader) - Number(b === leader));
+      },
+      ask: (member, request) => requests.request(member, request),
+    });
+    this.#opened.push(machine, requests);
+    const node: Node = await RaftNode.open({ ...LOG_DEFAULTS, ...parts, stateMachine: machine });
+    this.#opened.unshift(node);
+    machine.start();
+    requests.serve((body) => machine.piece(body));
+    const stamp = () => ({ time: (store as CollectionMachine).time.read(), ...this.#limits });
+    const service = (this.#service = new StreamsService({ node, machine, clock, report, stamp }));
+    this.#opened.push(service);
+    node.on('leader', () => service.release());
+    node.on('snapshot', () => service.snapshotStored());
+    onNodeFailure(node, () => void this.close());
+    return node;
+  }
+
+  close(): Promise<unknown> {
+    return (this.#closing ??= Promise.all(this.#opened.map(async (part) => part.close())));
+  }
+}

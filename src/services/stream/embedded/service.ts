@@ -1,0 +1,176 @@
+import type { Cancel, Clock } from '../../../base/core/clock.js';
+import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
+import type { Report } from '../../../base/core/report.js';
+import { unlessAborted, WakeablePause } from '../../../base/waiting/index.js';
+import { NotLeaderError } from '../../../replication/log/log-errors.js';
+import type { ReplicatedLog } from '../../../replication/log/replicated-log.js';
+import type { StreamInfo } from '../engine.js';
+import type { StreamsMachine } from './machine.js';
+import type { Mark, Partition } from './partition.js';
+import { encodeStored, WATCH_MS } from './protocol.js';
+import type { Change, Cut, News, OfPartition, OfStream, Request, Stamp } from './protocol.js';
+import { firstKept, readKey, readPage } from './read.js';
+import { partitionOf, withLimits } from './state.js';
+
+/** What a {@link StreamsService} stands on. */
+export interface ServiceParts {
+  readonly node: ReplicatedLog;
+  readonly machine: StreamsMachine<unknown>;
+  readonly clock: Clock;
+  readonly report: Report;
+  readonly stamp: () => Stamp;
+}
+
+/** How long dropped files wait for a snapshot that is due anyway, in milliseconds. */
+export const RECLAIM_MS = 10_000;
+
+/** What a member does for the engines of members and clients. */
+export class StreamsService {
+  readonly #parts: ServiceParts;
+  readonly #listeners = new Set<() => void>();
+  /** The watches of clients. */
+  readonly #waiting = new Set<WakeablePause>();
+  #cancelReclaim: Cancel | undefined;
+
+  constructor(parts: ServiceParts) {
+    this.#parts = parts;
+    parts.machine.onApplied = () => {
+      for (const listener of this.#listeners) listener();
+      this.#reclaimSoon();
+    };
+  }
+
+  /** @throws NotLeaderError, and what the calls of an engine throw */
+  async answer(request: Request, signal: AbortSignal | undefined): Promise<unknown> {
+    const { node, machine } = this.#parts;
+    const { id, leader } = node.status();
+    if (leader !== id) throw new NotLeaderError(leader);
+    if (request.$stream === 'append' || request.$stream === 'erase' || request.$stream === 'delete')
+      return this.#propose(request);
+    if (request.$stream === 'watch') return this.#news(request, signal);
+    await node.read({ signal });
+    if (machine.settling !== null) await unlessAborted(machine.settling, signal);
+    const { state } = machine;
+    const { index } = state;
+    try {
+      return await this.#query(request);
+    } catch (error) {
+      if (!isQuorateError(error, 'journal-corrupt') || (machine.state === state && state.index === index)) throw error;
+      return this.#query(request); // a command may have dropped the file meanwhile
+    }
+  }
+
+  async #query(request: Exclude<Request, { $stream: 'append' | 'erase' | 'delete' | 'watch' }>): Promise<unknown> {
+    const { state } = this.#parts.machine;
+    if (request.$stream === 'list')
+      return Array.from(state.streams.values(), ({ info }) => info).sort((a, b) => (a.name < b.name ? -1 : 1));
+    if (request.$stream === 'open') {
+      const info = state.streams.get(request.name)?.info;
+      return info !== undefined && hasLimits(info, withLimits(info, request)) ? info : this.#propose(request);
+    }
+    const stream = state.find(request);
+    const { info, partitions } = stream;
+    const partition = (of: OfPartition): Partition => partitionOf(stream, of.partition);
+    switch (request.$stream) {
+      case 'bounds':
+        return partitions.map(({ start, end, bytes }) => ({ start: start.offset, end: end.offset, bytes }));
+      case 'read':
+        return readPage(info, partition(request), request.partition, request.from);
+      case 'readKey':
+        return readKey(info, partition(request), request.key, request.afterVersion);
+      case 'offsetAt':
+        return (await partition(request).find(({ time }) => time >= request.time)).offset;
+      case 'trim':
+        return this.#cut(request, [request.partition], (one) => one.find(({ offset }) => offset >= request.before));
+      case 'sweep': {
+        const { time } = this.#parts.stamp();
+        return this.#cut(request, [...partitions.keys()], (one) => firstKept(info, one, time));
+      }
+    }
+  }
+
+  async #cut(
+    { name, id }: OfStream,
+    numbers: readonly number[],
+    find: (of: Partition) => Promise<Mark>,
+  ): Promise<null> {
+    const stream = this.#parts.machine.state.find({ name, id });
+    const starts: (readonly [number, Mark])[] = [];
+    for (const number of stream.info.versioned ? [] : numbers) {
+      const partition = partitionOf(stream, number);
+      const start = await find(partition);
+      if (start.offset > partition.start.offset) starts.push([number, start]);
+    }
+    if (starts.length > 0) await this.#propose({ $stream: 'cut', name, id, starts });
+    return null;
+  }
+
+  async #propose(change: Change | Cut): Promise<unknown> {
+    const answer = await this.#parts.node.propose(encodeStored({ ...change, ...this.#parts.stamp() }));
+    if (answer instanceof QuorateError) throw answer;
+    return answer;
+  }
+
+  /** Tells of the changes of a stream that this member applies. */
+  follow(of: OfStream, after: number, tell: (news: News) => void): Cancel {
+    let seen = after;
+    let wasThere = true;
+    const listener = (): void => {
+      const { index, streams } = this.#parts.machine.state;
+      const stream = streams.get(of.name);
+      const isThere = stream?.info.id === of.id;
+      const changed: number[] = [];
+      if (isThere) stream.partitions.forEach(({ changedAt }, number) => changedAt > seen && changed.push(number));
+      if (changed.length > 0 || (wasThere && !isThere && index > seen))
+        tell({ index, partitions: isThere ? changed : null });
+      if (index > seen) [seen, wasThere] = [index, isThere];
+    };
+    this.#listeners.add(listener);
+    listener();
+    return () => void this.#listeners.delete(listener);
+  }
+
+  async #news(request: OfStream & { readonly after: number }, signal: AbortSignal | undefined): Promise<News> {
+    const { clock, machine } = this.#parts;
+    if (request.after === 0 && machine.state.index > 0) return { index: machine.state.index, partitions: null };
+    const pause = new WakeablePause(clock);
+    let news: News | undefined;
+    const stop = this.follow(request, request.after, (first) => ((news ??= first), pause.wake()));
+    this.#waiting.add(pause);
+    await pause.wait(WATCH_MS, signal);
+    this.#waiting.delete(pause);
+    stop();
+    return news ?? { index: request.after, partitions: [] };
+  }
+
+  /** Answers the watches of clients, so that they ask whoever leads now. */
+  release(): void {
+    for (const pause of this.#waiting) pause.wake();
+  }
+
+  /** Removes the files that the new snapshot does not need. */
+  snapshotStored(): void {
+    this.#parts.machine.snapshotStored().catch(() => {}); // the next command fails with it
+    this.#cancelReclaim?.();
+    this.#cancelReclaim = undefined;
+    this.#reclaimSoon();
+  }
+
+  #reclaimSoon(): void {
+    const { node, machine, clock, report } = this.#parts;
+    if (machine.state.dropped.length === 0) return;
+    this.#cancelReclaim ??= clock.after(RECLAIM_MS, () => {
+      this.#cancelReclaim = undefined;
+      node.snapshot().catch((error: unknown) => isQuorateError(error, 'closed') || report(error));
+    });
+  }
+
+  close(): void {
+    this.#cancelReclaim?.();
+    this.release();
+  }
+}
+
+function hasLimits(info: StreamInfo, { maxBytes, maxAgeMs }: StreamInfo): boolean {
+  return info.maxBytes === maxBytes && info.maxAgeMs === maxAgeMs;
+}

@@ -1,0 +1,252 @@
+import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
+import { bytesOf, hashKey32 } from '../../../base/hashing/key.js';
+import * as Seam from '../engine.js';
+import type { Disk } from './disk.js';
+import { sentRecords, type SentRecord } from './frames.js';
+import { Partition, type SavedPartition, type Segment } from './partition.js';
+import type { Command, OfStream, Outcome, Stamp } from './protocol.js';
+import { digestOf, KnownIds, NEW_KEY, type Digest, type Span } from './tables.js';
+
+/** A stream as members have it. */
+export interface StoredStream {
+  info: Seam.StreamInfo;
+  /** Of the command that created it. */
+  readonly index: number;
+  readonly partitions: readonly Partition[];
+}
+
+/** What a snapshot has. The tables are those of the generations of ids, and then the keys of each partition that is versioned. */
+export interface SavedState {
+  readonly head: {
+    readonly index: number;
+    readonly time: number;
+    readonly spans: readonly Span[];
+    readonly streams: readonly (readonly [Seam.StreamInfo, index: number, readonly SavedPartition[]])[];
+  };
+  readonly tables: readonly Uint32Array[];
+}
+
+/** The records of a key are to be overwritten in the files. */
+export interface Erasure {
+  readonly partition: Partition;
+  readonly last: number;
+}
+
+/** One append of a command. */
+interface Part {
+  readonly partition: Partition;
+  readonly expected: number;
+  readonly bytes: Uint8Array;
+  readonly records: readonly SentRecord[];
+}
+
+/** Files of a stream with a small `maxBytes` are smaller than `segmentBytes`, down to this. */
+const SMALL_SEGMENT_BYTES = 64 * 1024;
+
+/** What all members know of the streams. Commands change it, and write to the files, which they never read. */
+export class StreamsState {
+  /** Of the last command. */
+  index = 0;
+  time = 0;
+  readonly streams = new Map<string, StoredStream>();
+  /** Files that the last snapshot may still need, and this state does not. */
+  readonly dropped: string[] = [];
+  readonly erasures: Erasure[] = [];
+  readonly #disk: Disk;
+  readonly #known: KnownIds;
+  #keys = 0;
+
+  constructor(disk: Disk, saved?: SavedState) {
+    const tables = [...(saved?.tables ?? [])].reverse();
+    this.#disk = disk;
+    this.#known = new KnownIds(saved?.head.spans.map((span) => [span, tables.pop()!]));
+    if (saved === undefined) return;
+    ({ index: this.index, time: this.time } = saved.head);
+    for (const [info, index, partitions] of saved.head.streams)
+      this.#create(info, index, partitions, () => (info.versioned ? tables.pop() : undefined));
+  }
+
+  save(): SavedState {
+    const [known, all] = [this.#known.save(), [...this.streams.values()]];
+    const streams = all.map(
+      ({ info, index, partitions }) => [info, index, partitions.map((one) => one.save())] as const,
+    );
+    const keys = all.flatMap(({ info, partitions }) =>
+      info.versioned ? partitions.map((one) => one.keys.save()) : [],
+    );
+    return {
+      head: { index: this.index, time: this.time, spans: known.map(([span]) => span), streams },
+      tables: [...known.map(([, rows]) => rows), ...keys],
+    };
+  }
+
+  /** All files by name. */
+  segments(): Map<string, Segment & { readonly partition: Partition }> {
+    const partitions = [...this.streams.values()].flatMap((stream) => stream.partitions);
+    return new Map(
+      partitions.flatMap((partition) => partition.segments.map((one) => [one.name, { ...one, partition }])),
+    );
+  }
+
+  /** @throws `streamDeleted` */
+  find(of: OfStream): StoredStream {
+    const stream = this.streams.get(of.name);
+    if (stream?.info.id !== of.id) throw Seam.streamDeleted(of as Seam.StreamInfo);
+    return stream;
+  }
+
+  /** Returns the answer, or the `QuorateError` with which the command is refused. */
+  apply(command: Command, index: number): unknown {
+    this.index = index;
+    this.time = Math.max(this.time, command.time);
+    this.#known.expire(this.time);
+    try {
+      return this.#run(command) ?? null;
+    } catch (error) {
+      if (error instanceof QuorateError) return error;
+      throw error;
+    }
+  }
+
+  #run(command: Command): unknown {
+    if (command.$stream === 'open') return this.#open(command);
+    const stream = this.find(command);
+    switch (command.$stream) {
+      case 'append':
+        return partsOf(stream, command).map((part) => this.#append(stream.info, part, command));
+      case 'erase':
+        return this.#erase(stream.info, partitionOf(stream, command.partition), command.key, command);
+      case 'cut':
+        for (const [number, start] of command.starts) this.#drop(partitionOf(stream, number).trim(start));
+        return null;
+      case 'delete':
+        for (const { segments, keys } of stream.partitions) {
+          this.#drop(segments.map(({ name }) => name));
+          this.#keys -= keys.size;
+        }
+        return this.streams.delete(command.name);
+    }
+  }
+
+  #drop(names: readonly string[]): void {
+    for (const name of names) this.dropped.push(name);
+  }
+
+  #open(definition: Seam.StreamDefinition): Seam.StreamInfo {
+    const { name, id, partitions, hash, versioned } = definition;
+    if (!this.streams.has(name)) {
+      if (this.streams.size >= Seam.MAX_STREAMS)
+        throw Seam.streamFull(definition, `there may be ${Seam.MAX_STREAMS} streams; delete some`);
+      this.#create({ name, id, partitions, hash, versioned, maxBytes: null, maxAgeMs: null }, this.index);
+    }
+    const stream = this.streams.get(name)!;
+    return (stream.info = withLimits(stream.info, definition));
+  }
+
+  #create(
+    info: Seam.StreamInfo,
+    index: number,
+    saved?: readonly SavedPartition[],
+    nextKeys?: () => Uint32Array | undefined,
+  ): void {
+    const origin = { index, seed: hashKey32(`${index} ${info.id}`), isVersioned: info.versioned };
+    const partitions = Array.from(
+      { length: info.partitions },
+      (_, number) => new Partition(this.#disk, origin, number, saved?.[number], nextKeys?.()),
+    );
+    for (const { keys } of partitions) this.#keys += keys.size;
+    this.streams.set(info.name, { info, index, partitions });
+  }
+
+  #append(info: Seam.StreamInfo, part: Part, stamp: Stamp): Outcome {
+    const { partition, bytes, records } = part;
+    const { end, keys, seed } = partition;
+    const refused = info.versioned ? this.#refusal(info, part, stamp) : undefined;
+    if (refused !== undefined) return { code: refused.code, message: refused.message };
+    const segmentBytes = Math.min(stamp.segmentBytes, Math.max(shareOf(info) / 4, SMALL_SEGMENT_BYTES));
+    const [before, keysBefore] = [end.offset, keys.size];
+    let version: number | undefined;
+    for (const record of records) {
+      const id = digestOf(bytes, record.id, record.key - 1, seed);
+      version = this.#known.versionOf(id);
+      if (version !== undefined) continue;
+      const links = info.versioned ? keys.extend(keyDigest(part, record), end.position, record.counted) : null;
+      partition.append(bytes, record, this.time, links, segmentBytes);
+      partition.changedAt = this.index;
+      this.#known.add(id, (version = links?.version ?? 0), this.time);
+    }
+    this.#keys += keys.size - keysBefore;
+    return [end.offset - before, end.offset, version!];
+  }
+
+  #refusal(info: Seam.StreamInfo, part: Part, { maxKeys }: Stamp): QuorateError | undefined {
+    const { partition, expected, bytes } = part;
+    const textOf = ({ key, keyEnd }: SentRecord): string => new TextDecoder().decode(bytes.subarray(key, keyEnd));
+    const newKeys = new Set<string>();
+    let counted = 0;
+    for (const record of part.records) {
+      if (this.#known.versionOf(digestOf(bytes, record.id, record.key - 1, partition.seed)) !== undefined) continue;
+      const digest = keyDigest(part, record);
+      const key = partition.keys.get(digest);
+      if (key.erasedAt > 0) return Seam.keyErased(info, textOf(record));
+      if (expected >= 0 && expected !== key.version)
+        return Seam.versionConflict(info, textOf(record), expected, key.version);
+      if (key === NEW_KEY) newKeys.add(digest.join());
+      counted += record.counted;
+    }
+    if (counted > 0 && partition.bytes + counted > shareOf(info))
+      return Seam.streamFull(info, `it may have ${info.maxBytes} bytes; raise maxBytes`);
+    return newKeys.size > 0 && this.#keys + newKeys.size > maxKeys ? tooManyKeys(info, maxKeys) : undefined;
+  }
+
+  #erase(info: Seam.StreamInfo, partition: Partition, text: string, { maxKeys }: Stamp): void {
+    if (!info.versioned) return;
+    const digest = digestOfKey(partition, text);
+    const key = partition.keys.get(digest);
+    if (key === NEW_KEY && this.#keys >= maxKeys) throw tooManyKeys(info, maxKeys);
+    if (key === NEW_KEY) this.#keys++;
+    partition.keys.erase(digest, this.index);
+    partition.erasedBytes += key.bytes;
+    this.erasures.push({ partition, last: key.last });
+  }
+}
+
+/** The stream with the limits that a definition sets. */
+export function withLimits(info: Seam.StreamInfo, definition: Seam.StreamDefinition): Seam.StreamInfo {
+  const { maxBytes = info.maxBytes, maxAgeMs = info.maxAgeMs } = definition;
+  return { ...info, maxBytes, maxAgeMs: info.versioned ? null : maxAgeMs };
+}
+
+/** How many bytes a partition may have. */
+export function shareOf({ maxBytes, partitions }: Seam.StreamInfo): number {
+  return (maxBytes ?? Infinity) / partitions;
+}
+
+/** @throws InvalidOptionError */
+export function partitionOf({ partitions }: StoredStream, number: number): Partition {
+  if (number < partitions.length) return partitions[number]!;
+  throw new InvalidOptionError('partition', number, `below ${partitions.length}`);
+}
+
+export function digestOfKey({ seed }: Partition, key: string): Digest {
+  const bytes = bytesOf(key);
+  return digestOf(bytes, 0, bytes.length, seed);
+}
+
+function keyDigest({ bytes, partition }: Part, { key, keyEnd }: SentRecord): Digest {
+  return digestOf(bytes, key, keyEnd, partition.seed);
+}
+
+function partsOf(stream: StoredStream, { appends, records: bytes }: Command & { $stream: 'append' }): Part[] {
+  const all = sentRecords(bytes);
+  const parts: Part[] = [];
+  for (let at = 0, first = 0; at < appends.length; at += 3) {
+    const records = all.slice(first, (first += appends[at + 2]!));
+    parts.push({ partition: partitionOf(stream, appends[at]!), expected: appends[at + 1]!, bytes, records });
+  }
+  return parts;
+}
+
+function tooManyKeys(info: Seam.StreamInfo, maxKeys: number): QuorateError {
+  return Seam.streamFull(info, `all versioned streams together may have ${maxKeys} keys; raise maxKeys on all members`);
+}

@@ -1,0 +1,210 @@
+import { mix32 } from '../../../base/hashing/mix.js';
+import { KNOWN_MS } from '../engine.js';
+import { LEAP, type Links } from './frames.js';
+
+/** 96 bits that stand for an id or a key. */
+export type Digest = readonly [number, number, number];
+
+const DIGEST_WORDS = 3;
+
+/** @param seed - of the partition */
+export function digestOf(bytes: Uint8Array, from: number, to: number, seed: number): Digest {
+  let [a, b, c] = [seed ^ 0x6a09_e667, mix32(seed), 0x3c6e_f372];
+  for (let at = from; at < to; at++) {
+    const byte = bytes[at]! + 1;
+    a = Math.imul(a ^ byte, 0x9e37_79b1) + (c >>> 13);
+    b = Math.imul(b ^ byte, 0x85eb_ca6b) + (a >>> 15);
+    c = Math.imul(c ^ byte, 0xc2b2_ae35) + (b >>> 16);
+  }
+  a = mix32(a ^ mix32(c));
+  b = mix32(b ^ a);
+  return [a, b, mix32(c ^ b)];
+}
+
+/** Rows of 32-bit words by digest, outside the heap. Rows are only added. */
+class Table {
+  size: number;
+  words: Uint32Array;
+  readonly #width: number;
+  /** Open addressing: where a row begins in `words`, plus one. */
+  #slots = new Uint32Array(0);
+
+  constructor(fields: number, words: Uint32Array = new Uint32Array(0)) {
+    this.#width = DIGEST_WORDS + fields;
+    this.words = words;
+    this.size = words.length / this.#width;
+    this.#index();
+  }
+
+  /** The rows as they are, no copy. */
+  get rows(): Uint32Array {
+    return this.words.subarray(0, this.size * this.#width);
+  }
+
+  /** Where the fields of a row begin in `words`; -1 if there is none. */
+  find(digest: Digest): number {
+    const { words } = this;
+    const mask = this.#slots.length - 1;
+    for (let slot = digest[0] & mask; ; slot = (slot + 1) & mask) {
+      const row = this.#slots[slot]! - 1;
+      if (row < 0) return -1;
+      if (words[row] === digest[0] && words[row + 1] === digest[1] && words[row + 2] === digest[2])
+        return row + DIGEST_WORDS;
+    }
+  }
+
+  /** Adds a row of zeros for a new digest, and returns what `find` would. */
+  add(digest: Digest): number {
+    const row = this.size++ * this.#width;
+    if (row === this.words.length) {
+      const old = this.words;
+      (this.words = new Uint32Array(2 ** Math.ceil(Math.log2(this.size)) * this.#width)).set(old);
+    }
+    for (let word = 0; word < DIGEST_WORDS; word++) this.words[row + word] = digest[word]!;
+    if (2 * this.size > this.#slots.length) this.#index();
+    else this.#place(row);
+    return row + DIGEST_WORDS;
+  }
+
+  #index(): void {
+    this.#slots = new Uint32Array(2 ** Math.ceil(Math.log2(2 * Math.max(this.size, 1))));
+    for (let row = 0; row < this.size; row++) this.#place(row * this.#width);
+  }
+
+  #place(row: number): void {
+    const mask = this.#slots.length - 1;
+    let slot = this.words[row]! & mask;
+    while (this.#slots[slot] !== 0) slot = (slot + 1) & mask;
+    this.#slots[slot] = row + 1;
+  }
+}
+
+const GENERATION_IDS = 2 ** 18;
+const FULL_GENERATIONS = 4;
+
+/** An id is known for `KNOWN_MS`, unless so many others come sooner. */
+export const KNOWN_IDS = FULL_GENERATIONS * GENERATION_IDS;
+
+/** When the first and the last id of a generation came. */
+export type Span = readonly [first: number, last: number];
+
+/** The recent ids of all streams, each with the version of its record. They are forgotten a generation at a time. */
+export class KnownIds {
+  /** The oldest first. */
+  readonly #generations: { readonly first: number; last: number; readonly table: Table }[];
+
+  constructor(saved: readonly (readonly [Span, Uint32Array])[] = []) {
+    this.#generations = saved.map(([[first, last], rows]) => ({ first, last, table: new Table(1, rows) }));
+  }
+
+  /** `undefined` for an id that is not known. */
+  versionOf(id: Digest): number | undefined {
+    for (const { table } of this.#generations) {
+      const at = table.find(id);
+      if (at >= 0) return table.words[at];
+    }
+    return undefined;
+  }
+
+  add(id: Digest, version: number, time: number): void {
+    let newest = this.#generations.at(-1);
+    if (newest === undefined || newest.table.size === GENERATION_IDS || time - newest.first > KNOWN_MS) {
+      if (this.#generations.length > FULL_GENERATIONS) this.#generations.shift();
+      this.#generations.push((newest = { first: time, last: time, table: new Table(1) }));
+    }
+    const at = newest.table.add(id);
+    newest.table.words[at] = version;
+    newest.last = time;
+  }
+
+  expire(time: number): void {
+    while (time - (this.#generations[0]?.last ?? time) > KNOWN_MS) this.#generations.shift();
+  }
+
+  /** Rows never change, so they need no copy. */
+  save(): (readonly [Span, Uint32Array])[] {
+    return this.#generations.map(({ first, last, table }) => [[first, last], table.rows]);
+  }
+}
+
+/** A key of a versioned stream. Positions are those of frames in its partition. */
+export interface Key {
+  readonly version: number;
+  readonly last: number;
+  /** Of its last record whose version is a multiple of `LEAP`. */
+  readonly leap: number;
+  /** In `recordBytes`. */
+  readonly bytes: number;
+  /** The index of the command that erased it; 0 if none has. */
+  readonly erasedAt: number;
+}
+
+/** Each field takes two words, but the version one. An erased key has the version `ERASED`, and `erasedAt` in the place of `bytes`. */
+const [LAST, LEAP_TO, BYTES, KEY_FIELDS] = [1, 3, 5, 7];
+const ERASED = 2 ** 32 - 1;
+
+/** The position of no record. */
+export const NOWHERE = Number.MAX_SAFE_INTEGER;
+
+export const NEW_KEY: Key = { version: 0, last: NOWHERE, leap: NOWHERE, bytes: 0, erasedAt: 0 };
+
+/** The keys of a partition, in 48 bytes each. */
+export class Keys {
+  readonly #table: Table;
+
+  constructor(rows?: Uint32Array) {
+    this.#table = new Table(KEY_FIELDS, rows);
+  }
+
+  get size(): number {
+    return this.#table.size;
+  }
+
+  get(digest: Digest): Key {
+    const at = this.#table.find(digest);
+    return at < 0 ? NEW_KEY : this.#keyAt(at);
+  }
+
+  /** Notes a record of the key at a position, and returns what its head must have. */
+  extend(digest: Digest, position: number, bytes: number): Links {
+    const key = this.get(digest);
+    const version = key.version + 1;
+    this.#set(digest, version, position, version % LEAP === 0 ? position : key.leap, key.bytes + bytes);
+    return { version, previous: key.last, leap: key.leap };
+  }
+
+  erase(digest: Digest, index: number): void {
+    this.#set(digest, ERASED, this.get(digest).last, NOWHERE, index);
+  }
+
+  *erasedAfter(index: number): Generator<Key> {
+    const { rows } = this.#table;
+    for (let at = DIGEST_WORDS; at < rows.length; at += DIGEST_WORDS + KEY_FIELDS)
+      if (rows[at] === ERASED && this.#number(at + BYTES) > index) yield this.#keyAt(at);
+  }
+
+  save(): Uint32Array {
+    return this.#table.rows.slice();
+  }
+
+  #keyAt(at: number): Key {
+    const [version, last, bytes] = [this.#table.words[at]!, this.#number(at + LAST), this.#number(at + BYTES)];
+    if (version === ERASED) return { ...NEW_KEY, last, erasedAt: bytes };
+    return { version, last, leap: this.#number(at + LEAP_TO), bytes, erasedAt: 0 };
+  }
+
+  #number(at: number): number {
+    return this.#table.words[at]! + this.#table.words[at + 1]! * 2 ** 32;
+  }
+
+  #set(digest: Digest, version: number, ...numbers: [last: number, leap: number, bytes: number]): void {
+    let at = this.#table.find(digest);
+    if (at < 0) at = this.#table.add(digest);
+    const { words } = this.#table;
+    words[at++] = version;
+    for (const number of numbers) {
+      words[at++] = number % 2 ** 32;
+      words[at++] = number / 2 ** 32;
+    }
+  }
+}

@@ -1,0 +1,84 @@
+import { constants, open, readdir, rm, stat, type FileHandle } from 'node:fs/promises';
+import { join } from 'node:path';
+import { nodeFileLayer, readFully } from '../../../io/storage/file/node-file-layer.js';
+import { SUFFIX } from '../embedded/disk.js';
+import type { SegmentFiles } from '../embedded/files.js';
+
+/** How many files stay open. */
+export const MOST_OPEN_FILES = 128;
+
+const PRIVATE_FILE = 0o600;
+
+function unlessMissing(error: unknown): undefined {
+  if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
+  return undefined;
+}
+
+/** The files of records in the directory of a journal, whose lock covers them. */
+export class DirectoryFiles implements SegmentFiles {
+  readonly #directory: string;
+  /** The one that was used last comes last. */
+  readonly #handles = new Map<string, FileHandle>();
+
+  constructor(directory: string) {
+    this.#directory = directory;
+  }
+
+  async list(): Promise<Map<string, number>> {
+    const names = (await readdir(this.#directory)).filter((name) => name.endsWith(SUFFIX));
+    const sizeOf = async (name: string) => [name, (await stat(this.#path(name))).size] as const;
+    return new Map(await Promise.all(names.map(sizeOf)));
+  }
+
+  async read(name: string, position: number, length: number): Promise<Uint8Array> {
+    const handle = await this.#handle(name, 0).catch(unlessMissing);
+    if (handle === undefined) return new Uint8Array(0);
+    const bytes = new Uint8Array(Buffer.allocUnsafeSlow(length).buffer);
+    return bytes.subarray(0, await readFully(handle, bytes, position));
+  }
+
+  async write(name: string, position: number, bytes: Uint8Array): Promise<void> {
+    const handle = await this.#handle(name, constants.O_CREAT);
+    for (let done = 0; done < bytes.length;)
+      done += (await handle.write(bytes, done, bytes.length - done, position + done)).bytesWritten;
+  }
+
+  async truncate(name: string, size: number): Promise<void> {
+    await (await this.#handle(name, constants.O_CREAT)).truncate(size);
+  }
+
+  async remove(name: string): Promise<void> {
+    await this.#release(name);
+    await rm(this.#path(name), { force: true });
+  }
+
+  /** With descriptors of its own, since the other calls close theirs meanwhile. A file that somebody has removed is an error. */
+  async sync(names: readonly string[]): Promise<void> {
+    for (const name of names) {
+      const handle = await open(this.#path(name), constants.O_RDWR);
+      await handle.datasync().finally(() => handle.close());
+    }
+    await nodeFileLayer.syncDirectory(this.#directory, 'segment-directory');
+  }
+
+  async close(): Promise<void> {
+    await Promise.all([...this.#handles.keys()].map((name) => this.#release(name)));
+  }
+
+  #path(name: string): string {
+    return join(this.#directory, name);
+  }
+
+  async #handle(name: string, flags: number): Promise<FileHandle> {
+    const handle = this.#handles.get(name) ?? (await open(this.#path(name), constants.O_RDWR | flags, PRIVATE_FILE));
+    this.#handles.delete(name);
+    if (this.#handles.set(name, handle).size > MOST_OPEN_FILES) await this.#release(this.#handles.keys().next().value!);
+    return handle;
+  }
+
+  async #release(name: string): Promise<void> {
+    const handle = this.#handles.get(name);
+    this.#handles.delete(name);
+    await handle?.close();
+  }
+}

@@ -1,0 +1,60 @@
+import { InvalidOptionError } from '../../../base/core/errors.js';
+import { checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
+import { checkDirectory } from '../../../io/storage/file/options.js';
+import { clusterCallsOf, type ClusterCalls } from '../../../replication/state/cluster/calls.js';
+import type { BackupCall } from '../../../replication/state/node/backup.js';
+import { connect, CONNECT_KEYS, type ConnectOptions } from '../../../replication/state/node/connect.js';
+import { MEMBER_KEYS, openMemberOn, type MemberOptions } from '../../../replication/state/node/member.js';
+import type { WithoutState } from '../../coordination/embedded/replica.js';
+import { storeState } from '../../coordination/embedded/state.js';
+import { LINK_KEYS } from '../../link/link.js';
+import { stopping } from '../../link/node/stopping.js';
+import { clientStreams, GROUP, LIMIT_KEYS, openMemberStreams } from '../embedded/replica.js';
+import type { ClientStreams, MemberStreams, StreamsLimits } from '../embedded/replica.js';
+import type { StreamsOptions } from '../streams.js';
+import { DirectoryFiles } from './files.js';
+
+/** Options of {@link openStreams}: those of `openMember` without a state, and those of `Streams`. `encryption` is refused. */
+export type OpenStreamsOptions = WithoutState<MemberOptions> & StreamsOptions & StreamsLimits;
+
+/** Options of {@link connectStreams}: those of `connect` without a state, and those of `Streams`. */
+export interface ConnectStreamsOptions extends Omit<ConnectOptions, 'state'>, StreamsOptions {
+  /** Whether SIGINT and SIGTERM drain the consumers before they end the process. @defaultValue `false` */
+  readonly stopOnSignals?: boolean;
+}
+
+/**
+ * Opens streams that need no server: this process listens on TCP, keeps a journal and the records in a directory, and serves clients. With
+ * itself as the only member it works alone. Of three members any one may fail. With `stopOnSignals`, consumers drain before the member stops.
+ *
+ * @throws QuorateError with code `journal-missing-file` when the only member lacks a file; whatever `openMember` of `quorate/state/node` throws
+ */
+export async function openStreams(options: OpenStreamsOptions): Promise<MemberStreams> {
+  checkOptionKeys('openStreams', checkOptions('options', options), `${MEMBER_KEYS} ${LINK_KEYS} ${LIMIT_KEYS}`);
+  if (options.encryption !== undefined)
+    throw new InvalidOptionError(
+      'encryption',
+      'given',
+      'left out, since it would not cover the records; encrypt the disk',
+    );
+  const files = new DirectoryFiles(checkDirectory('directory', options.directory));
+  const known = { ...pickOptions(options, MEMBER_KEYS), stopOnSignals: false };
+  const streams = await openMemberStreams(options, files, (settings, openNode) =>
+    openMemberOn({ ...known, ...settings }, openNode),
+  );
+  return stopping(streams, options);
+}
+
+/**
+ * Connects over TCP with the members that keep streams, to append or to read. Resolves at once: the first call finds the leader.
+ *
+ * @throws whatever `connect` of `quorate/state/node` throws
+ */
+export async function connectStreams(
+  options: ConnectStreamsOptions,
+): Promise<ClientStreams<ClusterCalls & BackupCall>> {
+  checkOptionKeys('connectStreams', checkOptions('options', options), `${CONNECT_KEYS} ${LINK_KEYS} stopOnSignals`);
+  const client = await connect({ group: GROUP, ...pickOptions(options, CONNECT_KEYS), state: storeState });
+  const cluster = { ...clusterCallsOf(client), backUp: client.backUp.bind(client) };
+  return stopping(clientStreams(client, cluster, options), options);
+}
