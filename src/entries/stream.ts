@@ -6,6 +6,7 @@
  */
 export { Streams, type StreamOptions, type StreamsOptions } from '../services/stream/streams.js';
 export { memoryStreams } from '../services/stream/memory.js';
+export { toStream } from '../services/stream/outbox.js';
 export type { AppendOptions, ReadKeyOptions, Stream, StreamStatus } from '../services/stream/stream.js';
 export type { AppendResult } from '../services/stream/appender.js';
 export type { From } from '../services/stream/log.js';

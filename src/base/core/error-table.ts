@@ -282,6 +282,7 @@ export const ERRORS = /* @__PURE__ */ tableOf(() => ({
   'not-prepared': REFUSED, // The database has no such prepared branch. `prepared()` lists them.
   'not-received': unknown(BUSY), // The receiver answered with an error status. The request is repeated.
   'prepare-disabled': REFUSED, // PostgreSQL refuses prepared transactions. Raise `max_prepared_transactions`.
+  'relay-conflict': WRONG_CALL, // Two relays of one outbox send to different places. Keep one, and let it feed a stream.
   'row-changed': REFUSED, // Somebody else changed a row that must be undone. Repair it by hand.
   settled: REFUSED, // The transaction was settled by hand before. The message says how.
   'table-in-use': OTHER, // Open transactions have changed the table. Try again when they have ended.

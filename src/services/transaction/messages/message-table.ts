@@ -37,6 +37,9 @@ export type NewMessage = Pick<StoredMessage, 'id' | 'key' | 'text' | 'traceparen
 /** The longest body, in characters of JSON: a relay has hundreds in memory. */
 const MAX_TEXT_LENGTH = 1_000_000;
 
+/** How many characters of bodies a list of failing messages has at most. */
+const MAX_LISTED_LENGTH = 4 * MAX_TEXT_LENGTH;
+
 /** When messages are due that are not sent again, though they failed: the last moment that a `Date` can have. */
 export const NEVER = 8.64e15;
 
@@ -68,6 +71,8 @@ interface TableOptions {
   readonly channel?: string | undefined;
   /** Whether it has the column `traceparent`. */
   readonly traces?: boolean;
+  /** Finds the body in a stored text that has more. */
+  readonly bodyOf?: (text: string) => unknown;
 }
 
 /** A table of messages that wait. */
@@ -85,13 +90,16 @@ export class MessageTable {
   readonly #insert: string;
   readonly #traces: boolean;
   readonly #table: SqlTable;
+  readonly #bodyOf: (text: string) => unknown;
 
-  constructor(database: Database, name: string, order: MessageOrder, { channel, traces = false }: TableOptions = {}) {
+  constructor(database: Database, name: string, order: MessageOrder, options: TableOptions = {}) {
+    const { channel, traces = false, bodyOf = JSON.parse } = options;
     const { dialect } = database;
     this.database = database;
     this.order = order;
     this.now = wallForDueTimes(database.clock);
     this.#traces = traces;
+    this.#bodyOf = bodyOf;
     const index = (column: string): string => `${name.slice(name.indexOf('.') + 1)}_${column}`;
     const indexes = [['due', ' WHERE due > 0']];
     if (order === 'due') indexes.push(['message_key', '']);
@@ -197,7 +205,20 @@ export class MessageTable {
   /** Messages that failed, or wait for a time, the earliest first. */
   async failing(options: { readonly limit?: number }): Promise<readonly FailingMessage[]> {
     const which = `due > 0 AND attempts > 0 ORDER BY due LIMIT ${limitOf('failing', options)}`;
-    return (await this.#select(`SELECT ${COLUMNS} FROM ${this.name} WHERE ${which}`)).map(toFailing);
+    let room = MAX_LISTED_LENGTH;
+    return (await this.#select(`SELECT ${COLUMNS} FROM ${this.name} WHERE ${which}`)).map((message) => {
+      if (message.text.length > room) return toFailing(message);
+      room -= message.text.length;
+      return this.#withBody(message);
+    });
+  }
+
+  #withBody(message: StoredMessage): FailingMessage {
+    try {
+      return { ...toFailing(message), body: this.#bodyOf(message.text) };
+    } catch {
+      return { ...toFailing(message), body: message.text }; // a row that was written by hand may fail for just that
+    }
   }
 
   /** How many messages there are, how many of them have failed, and for how long the oldest has been there. */
@@ -246,7 +267,7 @@ export class MessageTable {
     const failed = { ...message, attempts: message.attempts + 1, due, reason };
     const text = `UPDATE ${this.name} SET attempts = $2, due = $3, reason = $4 WHERE id = $1`;
     await this.#write(text, message.place, failed.attempts, due, reason);
-    return toFailing(failed);
+    return this.#withBody(failed);
   }
 
   /** Makes a message that failed due now, as if it was new. @returns whether it is there */

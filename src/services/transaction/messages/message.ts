@@ -29,6 +29,12 @@ export interface FailingMessage {
   readonly reason: string;
   /** When it is sent again, in milliseconds since 1970; `null` for never. */
   readonly nextAt: number | null;
+  /**
+   * The whole body. One list has bodies of at most 4 million characters of JSON together, and always that of its first message.
+   *
+   * @defaultValue none: it did not fit into the list
+   */
+  readonly body?: unknown;
 }
 
 /** 128 random bits. */

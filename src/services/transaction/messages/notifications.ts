@@ -81,7 +81,7 @@ export class Notifications {
   /** @throws InvalidOptionError */
   constructor(database: Database, options: NotificationsOptions = {}) {
     const table = tableOf('Notifications', options, 'quorate_notifications');
-    this.#table = new MessageTable(database, table, 'due');
+    this.#table = new MessageTable(database, table, 'due', { bodyOf: (text) => (JSON.parse(text) as NewNotice).body });
   }
 
   /** The statements that create the tables, for your own migrations. */

@@ -1,5 +1,6 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkBoolean, checkFunction, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { onAbort } from '../../../base/waiting/index.js';
 import { trace } from '../../../io/requests/traced.js';
 import type { Database } from '../../../io/sql/database.js';
 import type { DriverQuery } from '../../../io/sql/query.js';
@@ -7,6 +8,7 @@ import { FAILURE_KEYS, postponing, type FailureOptions } from './failures.js';
 import { MessageTable, toText, type MessageCount } from './message-table.js';
 import { checkAnswer, randomId, traced, type FailingMessage, type Message, type TracedMessage } from './message.js';
 import { Relay, RELAY_KEYS, type RelayOptions, type RelayWork } from './relay.js';
+import { checkLocalRelays, Rivals, targetOf } from './target.js';
 
 /** Options of an {@link Outbox}. */
 export interface OutboxOptions {
@@ -45,7 +47,19 @@ export type SendMessage<Body = unknown> = (
 ) => unknown;
 
 /** Options of {@link Outbox.relay}. While a message waits after a failure, the later ones of its key wait with it. */
-export type OutboxRelayOptions = RelayOptions & FailureOptions;
+export type OutboxRelayOptions = RelayOptions &
+  FailureOptions & {
+    /**
+     * Names where the messages go, in 1 to 80 ASCII characters. Relays with the same name share the messages, whatever their functions. A
+     * relay that finds one with another name takes no messages, and reports `relay-conflict`.
+     *
+     * @defaultValue the stream of `toStream`, or the queue or exchange of `toRabbitMq`; none for your own function
+     */
+    readonly target?: string;
+  };
+
+/** The adapters of this library put the messages of many keys into one request, so more at once cost little. */
+const ADAPTER_CONCURRENCY = 256;
 
 /**
  * Messages that are sent if, and only if, a transaction of a database commits. They are stored in the transaction, and a relay sends them: those of
@@ -96,13 +110,17 @@ export class Outbox {
   }
 
   /**
-   * Sends messages from now on, also those of other processes.
+   * Sends messages from now on, also those of other processes. Each message goes to one relay, so all relays of an outbox must send to
+   * the same place.
    *
-   * @throws InvalidOptionError
+   * @throws InvalidOptionError; QuorateError with code `relay-conflict` if this process has a relay with another function or `target`
    */
   relay<Body = unknown>(send: SendMessage<Body>, options: OutboxRelayOptions = {}): Relay {
     checkFunction('send', send, 'a function that sends a message');
-    checkOptionKeys('relay', checkOptions('options', options), `${RELAY_KEYS} ${FAILURE_KEYS}`);
+    checkOptionKeys('relay', checkOptions('options', options), `${RELAY_KEYS} ${FAILURE_KEYS} target`);
+    const target = targetOf(send, options.target);
+    const local = { table: this.#table.name, send, target };
+    const running = checkLocalRelays(this.database, local, options);
     const work: RelayWork = {
       send: ({ id, key, text, attempts, traceparent }, signal) => {
         const about: TracedMessage = { id, name: this.#table.name, traceparent };
@@ -114,8 +132,15 @@ export class Outbox {
       },
       finish: (messages) => this.#table.remove(messages),
       fail: postponing(this.#table, options),
+      rivals: new Rivals(this.#table, target, options),
+      start: (closing) => {
+        running.add(local);
+        onAbort(closing, () => running.delete(local));
+        return target.adapter?.use?.();
+      },
     };
-    return new Relay(this.#table, work, options);
+    const { concurrency = target.adapter && ADAPTER_CONCURRENCY } = options;
+    return new Relay(this.#table, work, concurrency === undefined ? options : { ...options, concurrency });
   }
 
   /** How many messages there are. Counts all rows. */
@@ -123,7 +148,7 @@ export class Outbox {
     return this.#table.count();
   }
 
-  /** Messages that failed and wait to be sent again, the next first. */
+  /** Messages that failed and wait to be sent again, the next first, with their bodies. */
   failing(options: { readonly limit?: number } = {}): Promise<readonly FailingMessage[]> {
     return this.#table.failing(options);
   }

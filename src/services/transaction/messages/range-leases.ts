@@ -19,6 +19,14 @@ interface HeldRange {
   readonly isLeaving: boolean;
 }
 
+/** What {@link RangeLeases} tells and asks of other relays. */
+interface Others {
+  /** Called for a relay that has stopped renewing its leases. */
+  readonly onLost?: (relay: string) => void;
+  /** Says why this relay must not work beside those that live, if so. */
+  readonly objection?: (relays: readonly string[], hasJoined: boolean) => Error | undefined;
+}
+
 /**
  * Divides the ranges of keys among the relays of all processes, by leases in the database. A relay takes over from one that renewed nothing for
  * `ttlMs` by its own clock, so clocks need not agree. Each change is one statement that compares and sets, so a relay that
@@ -29,29 +37,20 @@ export class RangeLeases {
   readonly #owner: string;
   readonly #ttlMs: number;
   readonly #table: string;
-  readonly #onLost: (relay: string) => void;
+  readonly #others: Others;
   /** What was seen of each lease, and since when. */
   #seen = new Map<string, { readonly lease: Lease; readonly since: number }>();
   #held: readonly HeldRange[] = [];
   #heldUntil = -Infinity;
   #renewAt = -Infinity;
 
-  /**
-   * @param owner - a name that no other relay has
-   * @param onLost - called for a relay that has stopped renewing its leases
-   */
-  constructor(
-    database: Database,
-    table: string,
-    owner: string,
-    ttlMs: number,
-    onLost: (relay: string) => void = () => {},
-  ) {
+  /** @param owner - a name that no other relay has */
+  constructor(database: Database, table: string, owner: string, ttlMs: number, others: Others = {}) {
     this.#database = database;
     this.#table = table;
     this.#owner = owner;
     this.#ttlMs = ttlMs;
-    this.#onLost = onLost;
+    this.#others = others;
   }
 
   /** The ranges from which this relay may take messages. */
@@ -72,25 +71,34 @@ export class RangeLeases {
    * Renews the leases when it is time to, takes over ranges that are free, and passes on those that are due to others.
    *
    * @param isBusy - whether messages of a range are under way: it is kept until they are not
+   * @throws an objection to this relay, which has no leases then
    */
   async renew(isBusy: (range: number) => boolean): Promise<void> {
     const now = this.#database.clock.now();
     if (now < this.#renewAt) return;
     const held = await writeAlone(this.#database, (query) => this.#divide(query, now, isBusy));
+    if (held instanceof Error) {
+      await this.release();
+      throw held;
+    }
     this.#held = held;
     this.#heldUntil = now + this.#ttlMs;
     this.#renewAt = now + this.#ttlMs / 3;
   }
 
-  async #divide(query: Query, now: number, isBusy: (range: number) => boolean): Promise<readonly HeldRange[]> {
+  async #divide(query: Query, now: number, isBusy: (range: number) => boolean): Promise<readonly HeldRange[] | Error> {
     await this.#run(query, `UPDATE ${this.#table} SET renewals = renewals + 1 WHERE owner = $1`, this.#owner);
-    const leases = await this.#readAll(query);
-    this.#note(leases);
+    const found = await this.#read(query);
+    const objection = this.#objection(found, now);
+    if (objection !== undefined) return objection;
+    const leases = await this.#addMissing(query, found);
+    const lateObjection = leases === found ? undefined : this.#objection(leases, now);
+    if (lateObjection !== undefined) return lateObjection;
     const relays = leases.filter((lease) => lease.name === lease.owner);
     const living = relays.filter((lease) => this.#isAlive(lease, now));
     const lost = relays.filter((lease) => !living.includes(lease));
     await this.#change(query, `DELETE FROM ${this.#table}`, lost);
-    for (const { name } of lost) this.#onLost(name);
+    for (const { name } of lost) this.#others.onLost?.(name);
     const isDue = (range: number): boolean => living[range % living.length]?.name === this.#owner;
     const ranges = rangesIn(leases);
     const given = ranges.filter((lease, range) => lease.owner === this.#owner && !isDue(range) && !isBusy(range));
@@ -100,6 +108,14 @@ export class RangeLeases {
     await this.#pass(query, taken, this.#owner);
     const after = given.length + taken.length === 0 ? ranges : rangesIn(await this.#read(query));
     return after.flatMap(({ owner }, range) => (owner === this.#owner ? [{ range, isLeaving: !isDue(range) }] : []));
+  }
+
+  /** Notes the leases, and asks whether this relay may work beside the others. */
+  #objection(leases: readonly Lease[], now: number): Error | undefined {
+    this.#note(leases);
+    const living = leases.filter((lease) => lease.name === lease.owner && this.#isAlive(lease, now));
+    const names = living.map(({ name }) => name);
+    return this.#others.objection?.(names, names.includes(this.#owner));
   }
 
   #pass(query: Query, leases: readonly Lease[], owner: string): Promise<void> {
@@ -118,8 +134,7 @@ export class RangeLeases {
   }
 
   /** All rows, after adding those that are missing. */
-  async #readAll(query: Query): Promise<readonly Lease[]> {
-    const leases = await this.#read(query);
+  async #addMissing(query: Query, leases: readonly Lease[]): Promise<readonly Lease[]> {
     const missing = [...NAMES, this.#owner].filter((name) => !leases.some((lease) => lease.name === name));
     if (missing.length === 0) return leases;
     const [ignore, unlessThere] =

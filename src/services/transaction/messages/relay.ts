@@ -2,7 +2,6 @@ import type { Clock } from '../../../base/core/clock.js';
 import { TimeoutError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptions } from '../../../base/core/options.js';
 import { reporter, warn, type Report, type ReportOptions } from '../../../base/core/report.js';
-import { systemRandom } from '../../../base/core/system.js';
 import {
   backOffMs,
   holdProcess,
@@ -14,14 +13,16 @@ import {
 import { Batch } from '../../../base/waiting/batch.js';
 import { Lanes, type Group } from './lanes.js';
 import type { MessageTable, StoredMessage } from './message-table.js';
+import { randomId } from './message.js';
 import { RangeLeases, rangeOf } from './range-leases.js';
+import type { Rivals } from './target.js';
 
 /**
  * Options of what sends messages in the background. `onError` gets errors of the database, and without `onAlarm` those
  * of messages too. The relay goes on after each.
  */
 export interface RelayOptions extends ReportOptions {
-  /** How many messages are sent at the same time, at most. Those that have failed before get at most half of it. @defaultValue 16 */
+  /** How many messages are sent at the same time, at most. Those that have failed before get at most half of it. @defaultValue 16; 256 for `toStream` and `toRabbitMq` */
   readonly concurrency?: number;
   /** How long one may take to send, in milliseconds. Then its signal aborts, and it counts as failed. @defaultValue 30,000 */
   readonly timeoutMs?: number;
@@ -44,6 +45,10 @@ export interface RelayWork {
   finish(messages: readonly StoredMessage[]): Promise<void>;
   /** Writes that a message failed, and when it is due again. */
   fail(message: StoredMessage, error: unknown): Promise<void>;
+  /** Keeps relays with different targets apart. */
+  readonly rivals?: Rivals;
+  /** Called when the relay starts. The signal aborts when it begins to close, and the result is called at its end. */
+  readonly start?: (closing: AbortSignal) => (() => Promise<void>) | undefined;
 }
 
 /** How many messages are read, and deleted, at once. */
@@ -95,14 +100,16 @@ export class Relay implements AsyncDisposable {
     this.#pollMs = Math.min(checkNumber('pollMs', pollMs, { min: 1, max: 1e9 }), ttlMs / 3);
     this.#pause = new WakeablePause(clock);
     this.#report = reporter({ ...options, clock }, `the relay of ${table.name} cannot go on`);
-    const owner = `relay ${systemRandom().toString(36).slice(2)}${systemRandom().toString(36).slice(2)}`;
-    this.#leases = new RangeLeases(table.database, table.leases, owner, ttlMs, (lost) =>
-      warn(
-        options,
-        'relay-lost',
-        `${lost} of ${table.name} renewed nothing for ${ttlMs} ms; others take over its keys`,
-      ),
-    );
+    const owner = `relay ${randomId()}${work.rivals?.suffix ?? ''}`;
+    this.#leases = new RangeLeases(table.database, table.leases, owner, ttlMs, {
+      onLost: (lost) =>
+        warn(
+          options,
+          'relay-lost',
+          `${lost} of ${table.name} renewed nothing for ${ttlMs} ms; others take over its keys`,
+        ),
+      objection: (relays, hasJoined) => work.rivals?.objection(relays, hasJoined),
+    });
     this.#finished = new Batch(BATCH_SIZE, (messages) => this.#write(() => work.finish(messages)));
     this.#end = this.#run();
   }
@@ -132,6 +139,7 @@ export class Relay implements AsyncDisposable {
 
   async #run(): Promise<void> {
     const release = holdProcess(this.#clock);
+    const end = this.#work.start?.(this.#closing.signal);
     this.#table.listeners.add(this.wake);
     while (!this.#closing.signal.aborted) {
       const idlers = this.#idlers.splice(0);
@@ -147,6 +155,7 @@ export class Relay implements AsyncDisposable {
     this.#table.listeners.delete(this.wake);
     while (this.#groups.size > 0) await this.#pause.wait(this.#pollMs);
     await this.#watch(this.#leases.release()).catch(this.#report);
+    await end?.();
     for (const resolve of this.#idlers) resolve();
     release();
   }

@@ -55,7 +55,14 @@ onEachDatabase('notifications', (here) => {
       await relay.idle();
     }
     expect(alarms).toEqual([
-      { id: 'paid', key: 'order-7', attempts: 3, reason: 'the receiver answered with status 404', nextAt: null },
+      {
+        id: 'paid',
+        key: 'order-7',
+        attempts: 3,
+        reason: 'the receiver answered with status 404',
+        nextAt: null,
+        body: { id: 'paid' },
+      },
     ]);
     expect(await notifications.failing()).toEqual(alarms);
     expect(await notifications.about('order-7')).toMatchObject([{ state: 'failed' }]);

@@ -227,3 +227,25 @@ it('a relay reports a statement that has no answer, and closes without it', asyn
   expect(onError.mock.calls).toMatchObject([[{ code: 'timeout' }]]);
   await Promise.all([relay.close(), pass(2200)]);
 });
+
+it('an alarm and the list of failing messages have the body, and the log does not', async () => {
+  const [onAlarm, log, body] = [vi.fn(), vi.fn(), { item: 'kettle' }];
+  await add(body);
+  for (const options of [{ log }, { alarmAfter: 1, onAlarm }]) {
+    await using relay = outbox.relay(() => ({ ok: false }), options);
+    await relay.idle();
+    clock.advance(1000);
+  }
+  expect([onAlarm.mock.calls[0], await outbox.failing()]).toMatchObject([[{ body }], [{ body }]]);
+  expect(JSON.stringify(log.mock.calls)).toSatisfy((text: string) => /failed/.test(text) && !/kettle/.test(text));
+});
+
+it('a list of failing messages has 4 million characters of bodies at most, and shows text that is not JSON', async () => {
+  const insert = `INSERT INTO quorate_outbox (message_id, message_key, key_range, body, added, attempts, due)
+    VALUES ('id', 'key', 0, $1, 0, 1, $2)`;
+  const json = (length: number): string => JSON.stringify('a'.repeat(length - 2));
+  const texts = [json(1e6), json(1e6), json(1e6), json(1e6 - 4), json(5), '{oh}', '1'];
+  for (const [at, text] of texts.entries()) await outbox.database.transaction((query) => query(insert, [text, at + 1]));
+  const lengths = (await outbox.failing()).map(({ body }) => (body as string | undefined)?.length);
+  expect(lengths).toEqual([999_998, 999_998, 999_998, 999_994, undefined, 4, undefined]);
+});

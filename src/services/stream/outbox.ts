@@ -1,0 +1,21 @@
+import { InvalidOptionError } from '../../base/core/errors.js';
+import type { SendMessage } from '../transaction/messages/outbox.js';
+import { asAdapter } from '../transaction/messages/target.js';
+import type { Stream } from './stream.js';
+
+/**
+ * Lets an outbox feed a stream: `outbox.relay(toStream(stream))`. Each message becomes a record with its id, its key, its body as data,
+ * and its trace. The stream drops a message that is sent again, as far as its engine knows ids. Close the relay before the stream.
+ *
+ * @throws InvalidOptionError
+ */
+export function toStream<Body>(stream: Stream<Body, unknown>): SendMessage<Body> {
+  if (typeof (stream as Partial<Stream> | undefined)?.append !== 'function')
+    throw new InvalidOptionError('stream', stream, 'a Stream, as streams.stream(name) returns');
+  const send: SendMessage<Body> = ({ id, key, body, traceparent }, { signal }) =>
+    stream.append(
+      { id, key, data: body, headers: traceparent === undefined ? undefined : { traceparent } },
+      { signal },
+    );
+  return asAdapter(send, { target: `stream ${stream.name}` });
+}

@@ -1,0 +1,134 @@
+import { crc32 } from '../../../base/core/crc32.js';
+import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
+import { warn, type LogOptions } from '../../../base/core/report.js';
+import type { Database } from '../../../io/sql/database.js';
+import type { MessageTable } from './message-table.js';
+
+/** What a send function of this library tells its relay. */
+interface Adapter {
+  /** Where it sends. */
+  readonly target: string;
+  /** Called when a relay starts. The relay calls the result at its end. */
+  readonly use?: () => () => Promise<void>;
+}
+
+type Send = (...values: never[]) => unknown;
+
+const adapters = /* @__PURE__ */ new WeakMap<Send, Adapter>();
+
+/** Marks a send function as one of this library. */
+export function asAdapter<Marked extends Send>(send: Marked, adapter: Adapter): Marked {
+  adapters.set(send, adapter);
+  return send;
+}
+
+/** Where a relay sends, as far as relays can compare that. */
+export interface Target {
+  /** The same in all processes and versions of a program; `undefined` if it has none. */
+  readonly name: string | undefined;
+  /** A checksum of the source text of the send function. */
+  readonly code: string;
+}
+
+/** A name fits into the name of a relay, which has at most 128 characters. */
+const NAME = /^[!-~]([ -~]{0,78}[!-~])?$/;
+
+/** @param given - the option `target` @throws InvalidOptionError */
+export function targetOf(send: Send, given: string | undefined): Target & { readonly adapter: Adapter | undefined } {
+  if (given !== undefined && !(typeof given === 'string' && NAME.test(given)))
+    throw new InvalidOptionError('target', given, '1 to 80 printable ASCII characters, without a space at either end');
+  const adapter = adapters.get(send);
+  const name = given ?? (adapter && fitted(adapter.target));
+  return { name, code: checksumOf(Function.prototype.toString.call(send)), adapter };
+}
+
+function fitted(name: string): string {
+  return NAME.test(name) ? name : `${name.slice(0, 70).replace(/[^ -~]/g, '?')}#${checksumOf(name)}`;
+}
+
+function checksumOf(text: string): string {
+  return crc32(new TextEncoder().encode(text)).toString(16);
+}
+
+const REMEDY =
+  'each message goes to one relay only. For several receivers, relay to a stream with a group for each. ' +
+  'If both send to the same place, give both the same option target';
+
+function conflict(table: string, mine: Target, other: Target): QuorateError {
+  const [to, otherTo] = [mine, other].map(({ name, code }) => (name === undefined ? `function ${code}` : `"${name}"`));
+  return new QuorateError('relay-conflict', `${table} has a relay to ${otherTo}, and this one is to ${to}: ${REMEDY}`);
+}
+
+function warnOfSplit(options: LogOptions, what: string): void {
+  warn(options, 'relay-split', `${what}: ${REMEDY}`);
+}
+
+/** A relay of this process. */
+export interface LocalRelay {
+  readonly table: string;
+  readonly send: Send;
+  readonly target: Target;
+}
+
+const localRelays = /* @__PURE__ */ new WeakMap<Database, Set<LocalRelay>>();
+
+/**
+ * Compares a new relay with those of this process. Closures of one source text may well send to one place, so they only get a warning.
+ *
+ * @returns the relays of the database: keep the new one there while it runs
+ * @throws QuorateError with code `relay-conflict`
+ */
+export function checkLocalRelays(database: Database, relay: LocalRelay, options: LogOptions): Set<LocalRelay> {
+  const relays = localRelays.get(database) ?? new Set();
+  localRelays.set(database, relays);
+  const { name, code } = relay.target;
+  for (const { table, send, target } of relays) {
+    if (table !== relay.table) continue;
+    if (target.name !== name || (name === undefined && target.code !== code))
+      throw conflict(table, relay.target, target);
+    if (name === undefined && send !== relay.send)
+      warnOfSplit(options, `two relays of ${table} in this process have different closures of one function`);
+  }
+  return relays;
+}
+
+/**
+ * Compares a relay with those of all processes. Each has its target at the end of its name in the table of leases, where released versions
+ * take it for a part of the name. Source texts differ during a deploy too, so only names can conflict.
+ */
+export class Rivals {
+  /** The end of the name of this relay. */
+  readonly suffix: string;
+  readonly #table: string;
+  readonly #target: Target;
+  readonly #options: LogOptions;
+  #hasWarned = false;
+
+  constructor(table: MessageTable, target: Target, options: LogOptions) {
+    this.suffix = target.name === undefined ? ` by ${target.code}` : ` to ${target.name}`;
+    this.#table = table.name;
+    this.#target = target;
+    this.#options = options;
+  }
+
+  /**
+   * A relay does not join those of another target. If two joined at the same moment, the target that sorts first stays.
+   *
+   * @param relays - the names of those that live
+   * @returns why this relay must take no messages, if so
+   */
+  objection(relays: readonly string[], hasJoined: boolean): Error | undefined {
+    const mine = this.#target.name;
+    const others = relays.flatMap((relay) => {
+      const [suffix, name, code = ''] = / (?:to (.+)|by (\w+))$/.exec(relay) ?? [];
+      return suffix === undefined || suffix === this.suffix ? [] : [{ name, code }];
+    });
+    const rival = others.find(({ name }) => name !== undefined && mine !== undefined && (!hasJoined || name < mine));
+    if (rival !== undefined) return conflict(this.#table, this.#target, rival);
+    if (!this.#hasWarned && others.some(({ name }) => name === undefined || mine === undefined)) {
+      this.#hasWarned = true;
+      warnOfSplit(this.#options, `another relay of ${this.#table} has a different function, as during a deploy`);
+    }
+    return undefined;
+  }
+}

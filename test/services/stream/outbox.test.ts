@@ -1,0 +1,74 @@
+import Sqlite from 'libsql';
+import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
+import { memoryStreams, toStream, type Stream, type StreamRecord, type Streams } from '../../../src/entries/stream.js';
+import { Outbox, sqliteDatabase, type OutboxMessage } from '../../../src/entries/transaction.js';
+
+let outbox: Outbox;
+let streams: Streams;
+let orders: Stream;
+beforeEach(async () => {
+  outbox = new Outbox(sqliteDatabase(new Sqlite(':memory:')), { traces: true });
+  await outbox.createTable();
+  streams = memoryStreams();
+  orders = streams.stream('orders', { partitions: 4 });
+  onTestFinished(() => streams.close());
+});
+
+const add = (...messages: readonly OutboxMessage[]): Promise<void> =>
+  outbox.database.transaction(async (query) => {
+    for (const message of messages) await outbox.add(query, message);
+  });
+
+async function relayed(options = {}): Promise<StreamRecord[]> {
+  await using relay = outbox.relay(toStream(orders), options);
+  await relay.idle();
+  const records: StreamRecord[] = [];
+  for await (const record of orders.read()) records.push(record);
+  return records;
+}
+
+it('a message becomes a record with its id, key, body and trace', async () => {
+  const traceparent = `00-${'a'.repeat(32)}-${'b'.repeat(16)}-01`;
+  await add({ id: 'traced', key: 'a', body: { total: 20 } });
+  await outbox.database.transaction((query) => query('UPDATE quorate_outbox SET traceparent = $1', [traceparent]));
+  await add({ id: 'plain', key: 'a', body: null });
+  expect((await relayed()).map(({ id, key, data, headers }) => ({ id, key, data, headers }))).toEqual([
+    { id: 'traced', key: 'a', data: { total: 20 }, headers: { traceparent } },
+    { id: 'plain', key: 'a', data: null, headers: {} },
+  ]);
+});
+
+it('a message that is sent again is dropped', async () => {
+  const message = { id: 'once', key: 'a', body: 1 };
+  await add(message);
+  await relayed();
+  await add(message, { key: 'a', body: 2 });
+  expect((await relayed()).map(({ data }) => data)).toEqual([1, 2]);
+});
+
+it('each key keeps its order, and many keys share a request', async () => {
+  const append = vi.spyOn(streams.engine, 'append');
+  await add(...Array.from({ length: 300 }, (_, n) => ({ key: `${n % 100}`, body: n })));
+  const records = await relayed();
+  for (let n = 0; n < 100; n++)
+    expect(records.filter(({ key }) => key === `${n}`).map(({ data }) => data)).toEqual([n, n + 100, n + 200]);
+  expect(append.mock.calls.length).toBeLessThan(10);
+});
+
+it('a message that is too large for a record fails, and holds back only its key', async () => {
+  await add({ key: 'a', body: 'a'.repeat(600_000) }, { key: 'a', body: 1 }, { key: 'b', body: 2 });
+  expect(await relayed({ onError() {} })).toMatchObject([{ data: 2 }]);
+  expect(await outbox.failing()).toMatchObject([{ key: 'a', reason: expect.stringContaining('bytes') }]);
+});
+
+it('relays to one stream work together, and one to another stream is refused, also if only the ends of long names differ', async () => {
+  const [one, other] = ['a', 'b'].map((end) => streams.stream(`${'s'.repeat(64)}.${'g'.repeat(40)}${end}.dead`));
+  await using _ = outbox.relay(toStream(one!));
+  await outbox.relay(toStream(one!)).close();
+  for (const stream of [orders, other!])
+    expect(() => outbox.relay(toStream(stream))).toThrow(expect.objectContaining({ code: 'relay-conflict' }));
+});
+
+it('refuses what is not a stream', () => {
+  expect(() => toStream(streams as never)).toThrow('must be a Stream');
+});
