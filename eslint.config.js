@@ -13,6 +13,7 @@ const nodeFiles = [
   'src/io/transport/websocket/node{.ts,/**/*.ts}',
   'src/io/storage/!(memory){.ts,/**/*.ts}',
   'src/services/coordination/{zookeeper/**/*,redis/connections,nats/dial}.ts',
+  'src/services/transaction/rabbitmq/publisher.ts',
   'src/tools/{cli,supervisor/run,supervisor/agent}/**/*.ts',
   'src/tools/{supervisor/notify,inspect/page/files}.ts',
 ];

@@ -11,6 +11,7 @@ const engines = {
   postgres: { files: ['postgres'], packages: 'postgresql' },
   mariadb: { files: ['mariadbd', 'my_print_defaults'], packages: 'mariadb-server-core mariadb-client-core' },
   mysql: { files: ['mysqld'], packages: null },
+  rabbitmq: { files: ['rabbitmqctl'], packages: null },
   nginx: { files: ['nginx'], packages: 'nginx-light' },
   prometheus: { files: ['promtool'], packages: 'prometheus' },
   chromium: { files: ['chromium'], packages: 'chromium' },
@@ -28,8 +29,11 @@ const areHidden = process.env['TEST_SERVERS'] === 'hidden';
 export function findProgram(name: string): string | null {
   if (areHidden) return null;
   // MariaDB installs a link to itself under the name of MySQL's server.
+  // Of RabbitMQ, the tests know only the layout of conda-forge.
   const isIt = (path: string): boolean =>
-    existsSync(path) && (name !== 'mysqld' || !realpathSync(path).endsWith('mariadbd'));
+    existsSync(path) &&
+    (name !== 'mysqld' || !realpathSync(path).endsWith('mariadbd')) &&
+    (name !== 'rabbitmqctl' || realpathSync(path).includes('/lib/rabbitmq/sbin/'));
   return folders.map((folder) => join(folder, name)).find(isIt) ?? null;
 }
 
@@ -47,6 +51,7 @@ export function missingEngines(): string | null {
   const sentences = [`Not installed, so not tested: ${missing.join(', ')}`];
   if (missing.includes('consul')) sentences.push('conda-forge has consul');
   if (missing.includes('mysql')) sentences.push('conda-forge has mysql-server');
+  if (missing.includes('rabbitmq')) sentences.push('conda-forge has rabbitmq-server');
   if (packages.length > 0) sentences.push(`On Debian: apt-get install ${packages.join(' ')}`);
   return sentences.join('. ');
 }

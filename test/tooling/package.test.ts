@@ -20,6 +20,7 @@ const needNode = [
   'quorate/stream/node',
   'quorate/state/node',
   'quorate/membership/node',
+  'quorate/transaction/rabbitmq',
   'quorate/transport/tcp',
   'quorate/transport/udp',
   'quorate/transport/gossip',

@@ -96,7 +96,7 @@ const projected = (call: (projection: Projection, options: Options) => Promise<u
 
 export default {
   'quorate/stream': {
-    plain: `groupInUse keyErased recordBytes streamDeleted streamFull trimmed upcasting versionConflict`,
+    plain: `groupInUse keyErased recordBytes streamDeleted streamFull toStream trimmed upcasting versionConflict`,
     rows: {
       Streams: {
         make: (more, scene) => consuming(new Streams(engineOf(scene), more)),

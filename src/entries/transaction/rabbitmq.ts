@@ -1,0 +1,24 @@
+/**
+ * RabbitMQ between an `Outbox` and an `Inbox` of `quorate/transaction`, through your `amqplib`. For Node.js.
+ *
+ * @module transaction/rabbitmq
+ */
+export type {
+  AmqpChannel,
+  AmqpConnection,
+  AmqpMessage,
+  ConnectAmqp,
+} from '../../services/transaction/rabbitmq/amqp.js';
+export { consumeRabbitMq } from '../../services/transaction/rabbitmq/consumer.js';
+export type {
+  FailedDelivery,
+  RabbitMqConsumer,
+  RabbitMqConsumerOptions,
+  RabbitMqHandler,
+  RabbitMqMessage,
+} from '../../services/transaction/rabbitmq/consumer.js';
+export {
+  toRabbitMq,
+  type RabbitMqTarget,
+  type ToRabbitMqOptions,
+} from '../../services/transaction/rabbitmq/publisher.js';

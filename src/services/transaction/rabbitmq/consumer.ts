@@ -1,0 +1,284 @@
+import type { Clock } from '../../../base/core/clock.js';
+import {
+  ClosedError,
+  InvalidOptionError,
+  isQuorateError,
+  MalformedError,
+  QuorateError,
+} from '../../../base/core/errors.js';
+import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { causesOf, reasonOf } from '../../../base/core/reason.js';
+import { reporter, type LogOptions, type Report } from '../../../base/core/report.js';
+import { systemClock } from '../../../base/core/system.js';
+import {
+  backOffMs,
+  holdProcess,
+  linkAbort,
+  pauseInBackground,
+  waitAtMost,
+  withLimit,
+} from '../../../base/waiting/index.js';
+import type { Query } from '../../../io/sql/query.js';
+import { checkName } from '../../../io/sql/table.js';
+import type { Inbox } from '../messages/inbox.js';
+import type { AmqpMessage, ConnectAmqp } from './amqp.js';
+import { checkAmqpName, KEY_HEADER, Line, RECONNECTS } from './line.js';
+
+/** A message from RabbitMQ. */
+export interface RabbitMqMessage<Body = unknown> {
+  /** Its `messageId`. */
+  readonly id: string;
+  /** Its key in the outbox, from the header `quorate-key`; `null` without that. */
+  readonly key: string | null;
+  /** Its content, read as JSON. */
+  readonly body: Body;
+  /** From 1. It begins again when the broker delivers the message again. */
+  readonly attempt: number;
+}
+
+/** Handles a message in the transaction of the inbox. It may run again after a rollback. The signal aborts when its work will be rolled back. */
+export type RabbitMqHandler<Body = unknown> = (
+  message: RabbitMqMessage<Body>,
+  delivery: { readonly query: Query; readonly signal: AbortSignal },
+) => unknown;
+
+/** The message that a failure belongs to. */
+export interface FailedDelivery {
+  /** `null` if it has none. */
+  readonly id: string | null;
+  readonly attempt: number;
+  /** Whether it is rejected: the broker passes it to the dead letter exchange of the queue, or drops it if there is none. */
+  readonly isDead: boolean;
+  /** As it came. Logs do not get it. */
+  readonly content: Uint8Array;
+}
+
+/** Options of {@link consumeRabbitMq}. */
+export interface RabbitMqConsumerOptions extends LogOptions {
+  /** Declare it yourself, with a dead letter exchange. */
+  readonly queue: string;
+  /** Remembers the ids, in the database in which the handler writes. */
+  readonly inbox: Inbox;
+  /** Its name in the inbox. @defaultValue `queue` */
+  readonly consumer?: string;
+  /** How many messages this process has at once, with those that wait for another attempt. Up to 65,535. @defaultValue 32 */
+  readonly prefetch?: number;
+  /** After so many failures of the handler a message is rejected, and its key goes on. May be `Infinity`. @defaultValue 10 */
+  readonly maxAttempts?: number;
+  /** The first pause between attempts, in milliseconds. It doubles. @defaultValue 1000 */
+  readonly backoffMs?: number;
+  /** @defaultValue 60,000 */
+  readonly maxBackoffMs?: number;
+  /** How long `close` waits for handlers, in milliseconds. @defaultValue 8000 */
+  readonly drainMs?: number;
+  /** Gets each failed attempt with its message, and failures of the connection without one. @defaultValue `log` gets them */
+  readonly onError?: ((error: unknown, failed?: FailedDelivery) => void) | undefined;
+  /** @defaultValue the system's */
+  readonly clock?: Clock;
+}
+
+/** Made by {@link consumeRabbitMq}. It goes on after each failure until it is closed, and keeps the process alive. */
+export interface RabbitMqConsumer extends AsyncDisposable {
+  /** Begins no more messages, waits up to `drainMs` for handlers, and disconnects. The rest goes back to the queue. Twice is harmless. */
+  close(): Promise<void>;
+}
+
+/** How long it may take to connect, and to subscribe, in milliseconds. */
+const CONNECT_MS = 10_000;
+
+/**
+ * Handles each message of a queue once, by its id, and acknowledges it after the commit. In one process, messages with the same key are
+ * handled in order.
+ *
+ * @throws InvalidOptionError
+ */
+export function consumeRabbitMq<Body = unknown>(
+  connect: ConnectAmqp,
+  options: RabbitMqConsumerOptions,
+  handler: RabbitMqHandler<Body>,
+): RabbitMqConsumer {
+  checkFunction('connect', connect, 'a function that opens a connection, such as () => amqp.connect(url)');
+  const rules = rulesOf(options, checkFunction('handler', handler) as RabbitMqHandler);
+  const closing = new AbortController();
+  const ended = consume(connect, rules, closing.signal).finally(holdProcess(rules.clock));
+  const close = (): Promise<void> => {
+    closing.abort(new ClosedError('the RabbitMQ consumer'));
+    return ended;
+  };
+  return { close, [Symbol.asyncDispose]: close };
+}
+
+/** The options, checked. */
+interface Rules extends Required<Omit<RabbitMqConsumerOptions, 'onError' | 'log'>> {
+  readonly handler: RabbitMqHandler;
+  readonly report: Report;
+  readonly reportMessage: Report<[FailedDelivery]>;
+}
+
+function rulesOf(options: RabbitMqConsumerOptions, handler: RabbitMqHandler): Rules {
+  const { queue, inbox, consumer = queue } = checkOptions('options', options, 'an object with queue and inbox');
+  const keys = 'queue inbox consumer prefetch maxAttempts backoffMs maxBackoffMs drainMs onError log clock';
+  checkOptionKeys('consumeRabbitMq', options, keys);
+  const { prefetch = 32, maxAttempts = 10, backoffMs = 1000, drainMs = 8000, clock = systemClock } = options;
+  const { maxBackoffMs = Math.max(60_000, backoffMs) } = options;
+  if (typeof (inbox as Partial<Inbox> | undefined)?.run !== 'function')
+    throw new InvalidOptionError('inbox', inbox, 'an Inbox');
+  const fieldsOf = ({ id, attempt, isDead }: FailedDelivery) => ({ id, attempt, isDead });
+  return {
+    ...{ inbox, handler, clock },
+    queue: checkAmqpName('queue', queue),
+    consumer: checkName('consumer', consumer),
+    prefetch: checkNumber('prefetch', prefetch, { min: 1, max: 65_535 }),
+    maxAttempts: maxAttempts === Infinity ? Infinity : checkNumber('maxAttempts', maxAttempts, { min: 1 }),
+    backoffMs: checkNumber('backoffMs', backoffMs, { min: 1, integer: false }),
+    maxBackoffMs: checkNumber('maxBackoffMs', maxBackoffMs, { min: 1, integer: false }),
+    drainMs: checkNumber('drainMs', drainMs, { min: 0, max: Infinity, integer: false }),
+    report: reporter(options, `a consumer of the RabbitMQ queue ${queue} connects again`),
+    reportMessage: reporter<[FailedDelivery]>(options, `a message of the RabbitMQ queue ${queue} failed`, fieldsOf),
+  };
+}
+
+/** Subscribes, and again after each failure. */
+async function consume(connect: ConnectAmqp, rules: Rules, closing: AbortSignal): Promise<void> {
+  for (let failures = 1; !closing.aborted; failures++) {
+    let subscription: Subscription | undefined;
+    try {
+      subscription = new Subscription(await Line.open(connect, rules.clock, CONNECT_MS, closing), rules, closing);
+      await subscription.begin();
+      failures = 1;
+      await subscription.untilStopped();
+    } catch (error) {
+      if (!closing.aborted) rules.report(error);
+    }
+    await subscription?.end();
+    await pauseInBackground(rules.clock, backOffMs(RECONNECTS, failures), closing);
+  }
+}
+
+type Received = Omit<RabbitMqMessage, 'attempt'> & { readonly traceparent: string | undefined };
+
+/** The messages of one channel. Their tags mean nothing on another one, so they are acknowledged here or not at all. */
+class Subscription {
+  readonly #line: Line;
+  readonly #rules: Rules;
+  /** Aborts when no more attempts may begin. */
+  readonly #stopping = new AbortController();
+  /** Aborts when those that have begun must not commit. */
+  readonly #abandoning = new AbortController();
+  readonly #unlink: readonly (() => void)[];
+  /** The end of the last message of each key. A message without a key is its own key. */
+  readonly #lanes = new Map<unknown, Promise<void>>();
+  #tag: string | undefined;
+
+  constructor(line: Line, rules: Rules, closing: AbortSignal) {
+    this.#line = line;
+    this.#rules = rules;
+    this.#unlink = [linkAbort(this.#stopping, [closing, line.lost]), linkAbort(this.#abandoning, [line.lost])];
+  }
+
+  async begin(): Promise<void> {
+    const { clock, queue, prefetch } = this.#rules;
+    const { channel } = this.#line;
+    const what = `the subscription to the RabbitMQ queue ${queue}`;
+    await withLimit({ clock, timeoutMs: CONNECT_MS, signal: this.#stopping.signal, what }, async () => {
+      await channel.prefetch(prefetch);
+      this.#tag = (await channel.consume(queue, (delivery) => this.#receive(delivery))).consumerTag;
+    });
+  }
+
+  /** @throws why it has stopped */
+  async untilStopped(): Promise<void> {
+    await pauseInBackground(this.#rules.clock, Infinity, this.#stopping.signal);
+    this.#stopping.signal.throwIfAborted();
+  }
+
+  /** Lets handlers finish, and closes the line. The broker takes back what is not acknowledged. */
+  async end(): Promise<void> {
+    const { clock, drainMs } = this.#rules;
+    this.#stopping.abort();
+    if (this.#tag !== undefined) this.#line.channel.cancel(this.#tag).catch(() => null); // the channel may be gone
+    await waitAtMost({ clock, timeoutMs: drainMs }, Promise.all(this.#lanes.values()));
+    await this.#line.close();
+    for (const unlink of this.#unlink) unlink();
+  }
+
+  #receive(delivery: AmqpMessage | null): void {
+    if (delivery === null) {
+      const why = `RabbitMQ has cancelled the consumer of the queue ${this.#rules.queue}; see whether the queue was deleted`;
+      return this.#stopping.abort(new QuorateError('unavailable', why));
+    }
+    if (this.#stopping.signal.aborted) return;
+    let message: Received;
+    try {
+      message = read(delivery);
+    } catch (error) {
+      return this.#fail(delivery, error, 1, true);
+    }
+    const key = message.key ?? delivery;
+    const lane: Promise<void> = Promise.resolve(this.#lanes.get(key))
+      .then(() => this.#handle(delivery, message))
+      .then(() => void (this.#lanes.get(key) === lane && this.#lanes.delete(key)));
+    this.#lanes.set(key, lane);
+  }
+
+  /** The message stays here between attempts: the broker would deliver it again at once, and behind later ones of its key. */
+  async #handle(delivery: AmqpMessage, { traceparent, ...message }: Received): Promise<void> {
+    const { inbox, consumer, handler, clock, maxAttempts } = this.#rules;
+    const { signal } = this.#abandoning;
+    for (let attempt = 1, failures = 1; !this.#stopping.signal.aborted; failures++) {
+      // Only an attempt that reaches the handler counts, or an outage of the database would make dead letters of all messages.
+      let counts = false;
+      try {
+        await inbox.run({ consumer, id: message.id, traceparent }, async (query) => {
+          signal.throwIfAborted();
+          counts = true;
+          await handler({ ...message, attempt }, { query, signal });
+          signal.throwIfAborted(); // the handler may have returned early
+        });
+        return this.#settle(() => this.#line.channel.ack(delivery));
+      } catch (error) {
+        if (signal.aborted) return;
+        const isDead =
+          counts && (attempt >= maxAttempts || causesOf(error).some((cause) => isQuorateError(cause, 'final')));
+        this.#fail(delivery, error, attempt, isDead);
+        if (isDead) return;
+      }
+      if (counts) attempt++;
+      await pauseInBackground(clock, backOffMs(this.#rules, failures), this.#stopping.signal);
+    }
+  }
+
+  #fail(delivery: AmqpMessage, error: unknown, attempt: number, isDead: boolean): void {
+    const { content, properties } = delivery;
+    this.#rules.reportMessage(error, { id: textOf(properties.messageId) ?? null, attempt, isDead, content });
+    if (isDead) this.#settle(() => this.#line.channel.reject(delivery, false));
+  }
+
+  #settle(answer: () => void): void {
+    try {
+      if (!this.#line.lost.aborted) answer();
+    } catch (error) {
+      this.#line.fail(error);
+    }
+  }
+}
+
+/** @throws MalformedError */
+function read({ content, properties: { messageId, headers } }: AmqpMessage): Received {
+  try {
+    return {
+      id: checkName('messageId', messageId as string),
+      key: textOf(headers?.[KEY_HEADER]) ?? null,
+      body: JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(content)),
+      traceparent: textOf(headers?.['traceparent']),
+    };
+  } catch (cause) {
+    // The error of JSON.parse quotes the content.
+    const why = isQuorateError(cause) ? reasonOf(cause) : 'its content is not JSON in UTF-8';
+    throw new MalformedError(`a message from RabbitMQ cannot be handled: ${why}`);
+  }
+}
+
+function textOf(value: unknown): string | undefined {
+  return typeof value === 'string' ? value : undefined;
+}

@@ -1,0 +1,100 @@
+import type { Clock } from '../../../base/core/clock.js';
+import { ClosedError, InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
+import { reasonOf } from '../../../base/core/reason.js';
+import { onAbort, waitAtMost, withLimit } from '../../../base/waiting/index.js';
+import type { AmqpChannel, AmqpConnection, ConnectAmqp } from './amqp.js';
+
+/** The header with the key of a message. */
+export const KEY_HEADER = 'quorate-key';
+
+/** The pauses between attempts to connect. */
+export const RECONNECTS = { backoffMs: 100, maxBackoffMs: 5000 };
+
+/** How long a broker may take to answer a close, in milliseconds. */
+const CLOSE_MS = 2000;
+
+/** Checks the name of a queue or an exchange, or a routing key. @throws InvalidOptionError */
+export function checkAmqpName(option: string, name: unknown, minBytes = 1): string {
+  const bytes = typeof name === 'string' ? new TextEncoder().encode(name).length : -1;
+  if (bytes >= minBytes && bytes <= 255) return name as string;
+  throw new InvalidOptionError(option, name, `a text of ${minBytes} to 255 bytes`);
+}
+
+/** A connection with one channel. When either fails, both are given up. */
+export class Line {
+  readonly connection: AmqpConnection;
+  readonly #clock: Clock;
+  readonly #lost = new AbortController();
+  #channel: AmqpChannel | undefined;
+  #closed: Promise<void> | undefined;
+
+  private constructor(connection: AmqpConnection, clock: Clock) {
+    this.connection = connection;
+    this.#clock = clock;
+    connection.on('error', this.fail);
+    connection.on('close', this.fail);
+  }
+
+  /** Connects. What opens after the limit is closed. @throws TimeoutError; what `connect` throws; the reason of the signal */
+  static open(connect: ConnectAmqp, clock: Clock, timeoutMs: number, signal: AbortSignal): Promise<Line> {
+    const limit = { clock, timeoutMs, signal, what: 'the attempt to connect to RabbitMQ', outcome: 'failed' as const };
+    return withLimit(limit, async (given) => {
+      const connection = await connect();
+      if (typeof (connection as Partial<AmqpConnection> | undefined)?.createConfirmChannel !== 'function')
+        throw new InvalidOptionError('the result of connect', typeof connection, 'a connection of amqplib');
+      const line = new Line(connection, clock);
+      const unwatch = onAbort(given, () => void line.close());
+      try {
+        given.throwIfAborted();
+        line.#channel = await connection.createConfirmChannel();
+        line.#channel.on('error', line.fail);
+        // A connection closes its channels before it says why.
+        line.#channel.on('close', () => void Promise.resolve().then(line.fail));
+        return line;
+      } catch (error) {
+        void line.close();
+        throw error;
+      } finally {
+        unwatch();
+      }
+    });
+  }
+
+  get channel(): AmqpChannel {
+    return this.#channel!;
+  }
+
+  /** Aborts, with the reason, when nothing more may be sent. */
+  get lost(): AbortSignal {
+    return this.#lost.signal;
+  }
+
+  /** Gives it up. */
+  readonly fail = (cause?: unknown): void => {
+    const why = cause === undefined ? 'it was closed' : reasonOf(cause);
+    this.#lost.abort(
+      new QuorateError('unavailable', `the channel to RabbitMQ is lost: ${why}`, { cause, outcome: 'unknown' }),
+    );
+    void this.close();
+  };
+
+  /** Never rejects. */
+  close(): Promise<void> {
+    this.#lost.abort(new ClosedError('the channel to RabbitMQ', { outcome: 'unknown' }));
+    return (this.#closed ??= Promise.resolve().then(() => this.#close()));
+  }
+
+  async #close(): Promise<void> {
+    const politely = async (): Promise<void> => {
+      // The channel first, or the close of the connection may overtake acknowledgements. Either may be closed already.
+      await this.#channel?.close().catch(() => null);
+      await this.connection.close();
+    };
+    await waitAtMost({ clock: this.#clock, timeoutMs: CLOSE_MS }, politely()).catch(() => null);
+    // amqplib has no call that ends a socket whose other side is blocked or silent, and that socket keeps the process alive.
+    const { connection } = this.connection as {
+      readonly connection?: { readonly stream?: { destroy?(error: Error): void } };
+    };
+    connection?.stream?.destroy?.(new ClosedError('the connection to RabbitMQ'));
+  }
+}

@@ -1,0 +1,234 @@
+import { Buffer } from 'node:buffer';
+import type { Clock } from '../../../base/core/clock.js';
+import { ClosedError, InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
+import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { systemClock } from '../../../base/core/system.js';
+import {
+  backOffMs,
+  deferred,
+  noteError,
+  pauseInBackground,
+  unlessAborted,
+  withAnySignal,
+  withLimit,
+  type Deferred,
+} from '../../../base/waiting/index.js';
+import type { CallOptions } from '../../../io/requests/call-options.js';
+import { toText } from '../messages/message-table.js';
+import type { Message } from '../messages/message.js';
+import { asAdapter } from '../messages/target.js';
+import type { AmqpMessage, ConnectAmqp } from './amqp.js';
+import { checkAmqpName, KEY_HEADER, Line, RECONNECTS } from './line.js';
+
+/** Options of {@link toRabbitMq}. Give `queue` or `exchange`. Neither is declared for you. */
+export interface ToRabbitMqOptions<Body = unknown> {
+  /** The queue that gets all messages. @defaultValue none: give `exchange` */
+  readonly queue?: string;
+  /** The exchange that routes the messages. @defaultValue none: give `queue` */
+  readonly exchange?: string;
+  /** For `exchange`. @defaultValue the key of the message */
+  readonly routingKey?: string | ((message: Message<Body>) => string);
+  /** How long a message may take until the broker confirms it, in milliseconds. Then it has failed. @defaultValue 10,000 */
+  readonly timeoutMs?: number;
+  /** @defaultValue the system's */
+  readonly clock?: Clock;
+}
+
+/** A send function for `Outbox.relay`, with a connection of its own. */
+export interface RabbitMqTarget<Body = unknown> extends AsyncDisposable {
+  /**
+   * Resolves once the broker has confirmed that a queue has the message.
+   *
+   * @throws QuorateError with code `not-found` if no queue takes it, `not-received`, `unavailable` or `timeout`; what `connect` throws
+   */
+  (message: Message<Body>, options?: CallOptions): Promise<void>;
+  /** Closes it for good. Needed only if your own function calls it: a relay that got it directly disconnects it at its end. */
+  close(): Promise<void>;
+}
+
+/**
+ * Lets an outbox feed RabbitMQ: `outbox.relay(toRabbitMq(connect, { queue }))`. Messages are persistent, and count as sent once a queue has
+ * them. It connects with the first message, and again after each failure.
+ *
+ * @throws InvalidOptionError
+ */
+export function toRabbitMq<Body = unknown>(
+  connect: ConnectAmqp,
+  options: ToRabbitMqOptions<Body>,
+): RabbitMqTarget<Body> {
+  checkFunction('connect', connect, 'a function that opens a connection, such as () => amqp.connect(url)');
+  checkOptions('options', options, 'an object with queue or exchange');
+  checkOptionKeys('toRabbitMq', options, 'queue exchange routingKey timeoutMs clock');
+  const { timeoutMs = 10_000, clock = systemClock } = options;
+  const { target, exchange, routingKeyOf } = routeOf(options);
+  const publisher = new Publisher(connect, clock, checkNumber('timeoutMs', timeoutMs, { min: 1, integer: false }));
+  const send = async (message: Message<Body>, given?: CallOptions): Promise<void> =>
+    publisher.send({ exchange, routingKey: routingKeyOf(message), message }, given?.signal);
+  const close = (): Promise<void> => publisher.close();
+  return asAdapter(Object.assign(send, { close, [Symbol.asyncDispose]: close }), {
+    target,
+    use: () => publisher.use(),
+  });
+}
+
+function routeOf<Body>({ queue, exchange, routingKey }: ToRabbitMqOptions<Body>) {
+  if (queue !== undefined) {
+    if ((exchange ?? routingKey) !== undefined)
+      throw new InvalidOptionError('queue', queue, 'left out with exchange or routingKey');
+    return { target: `RabbitMQ queue ${checkAmqpName('queue', queue)}`, exchange: '', routingKeyOf: () => queue };
+  }
+  if (exchange === undefined) throw new InvalidOptionError('queue', queue, 'given, unless exchange is');
+  const target = `RabbitMQ exchange ${checkAmqpName('exchange', exchange)}`;
+  if (routingKey !== undefined && typeof routingKey !== 'function') checkAmqpName('routingKey', routingKey, 0);
+  const routingKeyOf = (message: Message<Body>): string =>
+    checkAmqpName(
+      'routingKey',
+      typeof routingKey === 'function' ? routingKey(message) : (routingKey ?? message.key),
+      0,
+    );
+  return { target, exchange, routingKeyOf };
+}
+
+interface Routed {
+  readonly exchange: string;
+  readonly routingKey: string;
+  readonly message: Message;
+}
+
+/** Keeps one line open for all messages. */
+class Publisher {
+  readonly #connect: ConnectAmqp;
+  readonly #clock: Clock;
+  readonly #timeoutMs: number;
+  /** The line, or the attempt to open it. */
+  #current: { readonly opened: Promise<Confirms>; readonly giveUp: AbortController } | undefined;
+  /** How many lines were opened since a message went through. */
+  #attempts = 0;
+  #relays = 0;
+  #isClosed = false;
+
+  constructor(connect: ConnectAmqp, clock: Clock, timeoutMs: number) {
+    this.#connect = connect;
+    this.#clock = clock;
+    this.#timeoutMs = timeoutMs;
+  }
+
+  async send(routed: Routed, given: AbortSignal | undefined): Promise<void> {
+    const limit = { clock: this.#clock, timeoutMs: this.#timeoutMs, signal: given, what: 'a message to RabbitMQ' };
+    await withLimit(limit, async (signal) => {
+      const confirms = await this.#working(signal);
+      await confirms.publish(routed, signal);
+    });
+    this.#attempts = 0;
+  }
+
+  /** For a relay. @returns what it calls at its end; the last one disconnects */
+  use(): () => Promise<void> {
+    this.#relays++;
+    return async () => (--this.#relays === 0 ? this.#disconnect() : undefined);
+  }
+
+  close(): Promise<void> {
+    this.#isClosed = true;
+    return this.#disconnect();
+  }
+
+  async #disconnect(): Promise<void> {
+    const current = this.#current;
+    this.#current = undefined;
+    current?.giveUp.abort(new ClosedError('the RabbitMQ target'));
+    await (await current?.opened.catch(() => undefined))?.line.close();
+  }
+
+  /** A line that is not known to be lost. Messages share an attempt to connect, and its error. */
+  async #working(signal: AbortSignal): Promise<Confirms> {
+    for (;;) {
+      if (this.#isClosed) throw new ClosedError('the RabbitMQ target');
+      const current = (this.#current ??= this.#open());
+      const confirms = await unlessAborted(current.opened, signal);
+      if (!confirms.line.lost.aborted) return confirms;
+      if (this.#current === current) this.#current = undefined;
+    }
+  }
+
+  #open(): { readonly opened: Promise<Confirms>; readonly giveUp: AbortController } {
+    const [giveUp, failures] = [new AbortController(), this.#attempts++];
+    const open = async (): Promise<Confirms> => {
+      const backOff = { ...RECONNECTS, maxBackoffMs: Math.min(RECONNECTS.maxBackoffMs, this.#timeoutMs / 2) };
+      if (failures > 0) await pauseInBackground(this.#clock, backOffMs(backOff, failures), giveUp.signal);
+      return new Confirms(await Line.open(this.#connect, this.#clock, this.#timeoutMs, giveUp.signal));
+    };
+    const current = { opened: open(), giveUp };
+    current.opened.catch(() => {
+      if (this.#current === current) this.#current = undefined; // the messages that wait get the error
+    });
+    return current;
+  }
+}
+
+/** Publishes on one line, and finds the broker's answer to each message. */
+class Confirms {
+  readonly line: Line;
+  readonly #unconfirmed = new Set<{ readonly id: string; isReturned: boolean }>();
+  /** While the broker reads nothing, for lack of memory or disk space. */
+  #blocked: { readonly error: Error; readonly ended: Deferred } | undefined;
+  readonly #waiting = new Set<AbortSignal>();
+
+  constructor(line: Line) {
+    this.line = line;
+    // The broker returns a message that no queue takes, and then confirms it all the same.
+    line.channel.on('return', ({ properties }: AmqpMessage) => {
+      for (const sent of this.#unconfirmed) sent.isReturned ||= sent.id === properties.messageId;
+    });
+    line.connection.on('blocked', (reason: string) => {
+      const error = new QuorateError('overloaded', `RabbitMQ blocks publishers: ${reason}`);
+      this.#blocked ??= { error, ended: deferred() };
+      for (const signal of this.#waiting) noteError(signal, error);
+    });
+    line.connection.on('unblocked', () => {
+      this.#blocked?.ended.resolve();
+      this.#blocked = undefined;
+    });
+  }
+
+  async publish(routed: Routed, signal: AbortSignal): Promise<void> {
+    this.#waiting.add(signal);
+    try {
+      await withAnySignal([signal, this.line.lost], async (either) => {
+        // Nothing is written meanwhile, or each attempt would leave a copy in the socket.
+        while (this.#blocked !== undefined) {
+          noteError(signal, this.#blocked.error);
+          await unlessAborted(this.#blocked.ended.promise, either);
+        }
+        either.throwIfAborted();
+        await unlessAborted(this.#publish(routed), either);
+      });
+    } finally {
+      this.#waiting.delete(signal);
+      // A connection may be dead without any sign of it. One that is blocked would be blocked again.
+      if (isQuorateError(signal.reason, 'timeout') && this.#blocked === undefined) this.line.fail(signal.reason);
+    }
+  }
+
+  async #publish({ exchange, routingKey, message }: Routed): Promise<void> {
+    const { id, key, body, traceparent } = message;
+    const headers = { [KEY_HEADER]: key, ...(traceparent !== undefined && { traceparent }) };
+    const messageId = checkAmqpName('id', id);
+    const properties = { messageId, headers, contentType: 'application/json', persistent: true, mandatory: true };
+    const content = Buffer.from(toText(body));
+    const sent = { id, isReturned: false };
+    this.#unconfirmed.add(sent);
+    const refusal = await new Promise((resolve) =>
+      this.line.channel.publish(exchange, routingKey, content, properties, resolve),
+    ).finally(() => this.#unconfirmed.delete(sent));
+    this.line.lost.throwIfAborted();
+    const where =
+      exchange === '' ? `the queue "${routingKey}"` : `the key "${routingKey}" of the exchange "${exchange}"`;
+    if (sent.isReturned)
+      throw new QuorateError('not-found', `RabbitMQ has no queue for a message to ${where}; declare or bind one`);
+    if (refusal !== null && refusal !== undefined) {
+      const why = `RabbitMQ refused a message to ${where}; see whether a queue is full or has lost its majority`;
+      throw new QuorateError('not-received', why, { cause: refusal, outcome: 'unknown' });
+    }
+  }
+}

@@ -1,0 +1,26 @@
+import Sqlite from 'libsql';
+import { Inbox, sqliteDatabase } from '../../../src/entries/transaction.js';
+import { consumeRabbitMq, toRabbitMq } from '../../../src/entries/transaction/rabbitmq.js';
+import { MockAmqp } from '../../services/transaction/rabbitmq/mock-amqp.js';
+import type { Tables } from '../table.js';
+
+const connect = async () => new MockAmqp();
+const refuse = () => Promise.reject(new Error('it is down'));
+const options = (more: object) => ({
+  queue: 'orders',
+  inbox: new Inbox(sqliteDatabase(new Sqlite(':memory:'))),
+  ...more,
+});
+
+export default {
+  'quorate/transaction/rabbitmq': {
+    plain: ``,
+    rows: {
+      toRabbitMq: { make: (more) => toRabbitMq(connect, { queue: 'orders', ...more }) },
+      consumeRabbitMq: {
+        make: (more) => consumeRabbitMq(connect, options(more), () => {}),
+        fails: (more, { keep }) => keep(consumeRabbitMq(refuse, options(more), () => {})),
+      },
+    },
+  },
+} satisfies Tables;

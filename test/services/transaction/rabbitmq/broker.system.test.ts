@@ -1,0 +1,200 @@
+import type { ConfirmChannel, Options } from 'amqplib';
+import Sqlite from 'libsql';
+import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { FinalError, Inbox, Outbox, sqliteDatabase, type Database } from '../../../../src/entries/transaction.js';
+import {
+  consumeRabbitMq,
+  toRabbitMq,
+  type RabbitMqConsumerOptions,
+  type RabbitMqHandler,
+} from '../../../../src/entries/transaction/rabbitmq.js';
+import { layCable } from '../../../engines/cable.js';
+import { isInstalled } from '../../../engines/installed.js';
+import { startRabbitMq, type RabbitMqServer } from '../../../engines/rabbitmq.js';
+import { Traces } from '../../../tools/metrics/real-opentelemetry.js';
+import { Moment } from '../moment.js';
+
+/** For what starts the broker, or its tools. */
+const SLOW_MS = 240_000;
+
+describe.runIf(isInstalled('rabbitmq'))('RabbitMQ', () => {
+  let broker: RabbitMqServer;
+  beforeAll(async () => void (broker = await startRabbitMq()), SLOW_MS);
+  afterAll(() => broker.stop());
+
+  const connect = () => broker.connect();
+  async function admin<Result>(work: (channel: ConfirmChannel) => Promise<Result>): Promise<Result> {
+    const connection = await connect();
+    return work(await connection.createConfirmChannel()).finally(() => connection.close());
+  }
+  const declare = (name: string, more: object = {}) =>
+    admin(async (channel) => {
+      await channel.assertQueue(`${name}.dead`);
+      const dead = { deadLetterExchange: '', deadLetterRoutingKey: `${name}.dead` };
+      await channel.assertQueue(name, { ...dead, arguments: { 'x-queue-type': 'quorum', ...more } });
+    });
+  const countOf = async (name: string) => (await admin((channel) => channel.checkQueue(name))).messageCount;
+  const publish = (text: string, properties: Options.Publish) =>
+    admin((channel) => (channel.sendToQueue(queue, Buffer.from(text), properties), channel.waitForConfirms()));
+
+  let [queue, queues] = ['', 0];
+  let outbox: Outbox;
+  let inbox: Inbox;
+  let receiving: Database;
+  beforeEach(async () => {
+    await declare((queue = `queue-${++queues}`));
+    outbox = new Outbox(sqliteDatabase(new Sqlite(':memory:')), { traces: true });
+    inbox = new Inbox((receiving = sqliteDatabase(new Sqlite(':memory:'))));
+    await Promise.all([outbox.createTable(), inbox.createTable()]);
+    await receiving.transaction((query) => query('CREATE TABLE handled (body integer)'));
+  });
+  const add = (...bodies: readonly number[]) =>
+    outbox.database.transaction(async (query) => {
+      for (const body of bodies) await outbox.add(query, { key: `${body % 5}`, body });
+    });
+  const message = (body: number) => ({ id: `m${body}`, key: 'a', body, attempt: 1 });
+  const store: RabbitMqHandler = ({ body }, { query }) => query('INSERT INTO handled VALUES ($1)', [body]);
+  const handled = async () =>
+    (await receiving.transaction((query) => query('SELECT body FROM handled'))).map(({ body }) => body as number);
+  const consume = (handler: RabbitMqHandler, more: Partial<RabbitMqConsumerOptions> = {}) => {
+    const consumer = consumeRabbitMq(connect, { queue, inbox, backoffMs: 1, ...more }, handler);
+    onTestFinished(() => consumer.close());
+    return consumer;
+  };
+
+  it('carries a trace from the transaction to the handler', async () => {
+    const traces = new Traces();
+    await traces.within('checkout', () => add(1));
+    await using _ = outbox.relay(toRabbitMq(connect, { queue }));
+    consume((...given) => traces.within('work', async () => store(...given)));
+    await expect.poll(handled).toEqual([1]);
+    expect(traces.paths('work')).toEqual([
+      `checkout > create quorate_outbox > send quorate_outbox > process ${queue} > work`,
+    ]);
+  });
+
+  it('keeps a message in the outbox while its exchange is missing, and while no queue is bound', async () => {
+    await add(7);
+    const send = toRabbitMq<number>(connect, { exchange: 'shop', routingKey: ({ body }) => `order.${body}` });
+    await using relay = outbox.relay(send, { pausesMs: [1e6], onError() {} });
+    const failsWith = async (text: string): Promise<string> => {
+      await relay.idle();
+      const failing = await outbox.failing();
+      expect(failing).toMatchObject([{ body: 7, reason: expect.stringContaining(text) }]);
+      return failing[0]!.id;
+    };
+    const id = await failsWith("no exchange 'shop'");
+    await admin((channel) => channel.assertExchange('shop', 'topic'));
+    await outbox.retry(id);
+    await failsWith('no queue for a message to the key "order.7"');
+    await admin((channel) => channel.bindQueue(queue, 'shop', 'order.*'));
+    await outbox.retry(id);
+    await relay.idle();
+    expect(await admin((channel) => channel.get(queue))).toMatchObject({
+      content: Buffer.from('7'),
+      properties: { messageId: id, deliveryMode: 2, contentType: 'application/json', headers: { 'quorate-key': '2' } },
+    });
+  });
+
+  it('fails a message that a full queue refuses', async () => {
+    await declare('full', { 'x-queue-type': 'classic', 'x-max-length': 1, 'x-overflow': 'reject-publish' });
+    await using send = toRabbitMq(connect, { queue: 'full' });
+    await send(message(1));
+    await expect(send(message(2))).rejects.toMatchObject({ code: 'not-received' });
+  });
+
+  it('handles a repeated id once, and makes dead letters of what cannot be handled', async () => {
+    await publish('1', {});
+    await publish('{', { messageId: 'broken' });
+    await publish('2', { messageId: 'x'.repeat(129) });
+    await using send = toRabbitMq(connect, { queue });
+    for (const body of [3, 4, 5, 5, 6]) await send(message(body));
+    const onError = vi.fn();
+    const consumer = consume(
+      async (...given) => {
+        await store(...given);
+        if (given[0].body === 3) throw new Error('poison');
+        if (given[0].body === 4) throw new FinalError('never');
+      },
+      { maxAttempts: 2, onError },
+    );
+    await expect.poll(handled).toEqual([5, 6]);
+    await consumer.close();
+    await expect.poll(() => countOf(`${queue}.dead`)).toBe(5);
+    expect([await countOf(queue), onError.mock.calls.length]).toEqual([0, 6]);
+  });
+
+  it('finishes and acknowledges what has begun when it closes, and gives back the rest', async () => {
+    await using send = toRabbitMq(connect, { queue });
+    for (const body of [1, 2, 3]) await send(message(body));
+    const [begun, end] = [new Moment(), new Moment()];
+    const consumer = consume((...given) => (begun.come(), end.comes.then(() => store(...given))), { prefetch: 2 });
+    await begun.comes;
+    await expect.poll(() => countOf(queue)).toBe(1);
+    const closed = consumer.close();
+    end.come();
+    await closed;
+    expect(await handled()).toEqual([1]);
+    await expect.poll(() => countOf(queue)).toBe(2);
+  });
+
+  it('subscribes again after its queue was deleted and declared again', async () => {
+    const onError = vi.fn();
+    consume(store, { onError });
+    await publish('1', { messageId: '1' });
+    await expect.poll(handled).toEqual([1]);
+    await admin((channel) => channel.deleteQueue(queue));
+    await expect.poll(() => String(onError.mock.calls)).toMatch(/cancelled.*NOT.FOUND/);
+    await declare(queue);
+    await publish('2', { messageId: '2' });
+    await expect.poll(handled).toEqual([1, 2]);
+  });
+
+  it('leaves a connection that has gone silent', async () => {
+    await using cable = await layCable(broker.port);
+    await using send = toRabbitMq(() => broker.connect(cable.port), { queue, timeoutMs: 1e6 });
+    await send(message(1));
+    cable.freeze();
+    await add(2);
+    await using _ = outbox.relay(send, { timeoutMs: 1000, pausesMs: [0], pollMs: 20, onError() {} });
+    consume(store);
+    await expect.poll(handled).toEqual([1, 2]);
+  });
+
+  it('times out while the broker blocks publishers, and says why', { timeout: SLOW_MS }, async () => {
+    await add(1);
+    await broker.control('set_vm_memory_high_watermark', 'absolute', '1');
+    const send = toRabbitMq(connect, { queue, timeoutMs: 500 });
+    await using _ = outbox.relay(send, { pausesMs: [0], pollMs: 20, onError() {} });
+    try {
+      const reason = expect.stringMatching(/no answer within 500 ms.*blocks publishers: low on memory/);
+      await expect.poll(() => outbox.failing()).toMatchObject([{ reason }]);
+    } finally {
+      await broker.control('set_vm_memory_high_watermark', '0.6');
+    }
+    consume(store);
+    await expect.poll(handled).toEqual([1]);
+  });
+
+  it('handles each message once and in order through a kill of the broker', { timeout: SLOW_MS }, async () => {
+    // A quorum queue may not come back if its only server is killed within a second of its creation.
+    await declare((queue = 'killed'), { 'x-queue-type': 'classic' });
+    const bodies = Array.from({ length: 300 }, (_, body) => body);
+    const [halfway, killed] = [new Moment(), new Moment()];
+    await using _ = outbox.relay(toRabbitMq(connect, { queue }), { pausesMs: [50], pollMs: 50, onError() {} });
+    const handler: RabbitMqHandler = async (...given) => {
+      await store(...given);
+      if (given[0].body === 50) await (halfway.come(), killed.comes);
+    };
+    consume(handler, { onError() {} });
+    await add(...bodies.slice(0, 200));
+    await halfway.comes;
+    const restarted = broker.restart();
+    killed.come();
+    await add(...bodies.slice(200));
+    await restarted;
+    await expect.poll(async () => (await handled()).length, { timeout: SLOW_MS }).toBe(300);
+    const byKey = (list: number[]) => [...list].sort((a, b) => (a % 5) - (b % 5));
+    expect(byKey(await handled())).toEqual(byKey(bodies));
+  });
+});

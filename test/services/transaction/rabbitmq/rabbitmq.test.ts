@@ -1,0 +1,207 @@
+import Sqlite from 'libsql';
+import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { VirtualClock } from '../../../../src/entries/testing.js';
+import { Inbox, Outbox, sqliteDatabase } from '../../../../src/entries/transaction.js';
+import {
+  consumeRabbitMq,
+  toRabbitMq,
+  type RabbitMqConsumerOptions,
+  type RabbitMqHandler,
+} from '../../../../src/entries/transaction/rabbitmq.js';
+import { cut, intercept } from '../intercept.js';
+import { Moment } from '../moment.js';
+import { MockAmqp } from './mock-amqp.js';
+
+let clock: VirtualClock;
+let lines: MockAmqp[];
+beforeEach(() => void ([clock, lines] = [new VirtualClock(), []]));
+const connect = async (): Promise<MockAmqp> => lines[lines.push(new MockAmqp()) - 1]!;
+
+/** Lets time pass, and all that is due in each tenth of a second come to its end. */
+async function pass(ms = 0): Promise<void> {
+  for (let left = ms; left >= 0; left -= 100) {
+    await new Promise((resolve) => setImmediate(resolve));
+    if (left > 0) clock.advance(100);
+  }
+}
+
+describe('a RabbitMQ target', () => {
+  const message = (id: string) => ({ id, key: id, body: 1, attempt: 1 });
+  const outcome = (sent: Promise<void>): Promise<unknown> =>
+    sent.then(
+      () => 'sent',
+      (error: unknown) => error,
+    );
+
+  it('shares a connection, and fails only the message that came back', async () => {
+    const send = toRabbitMq(connect, { exchange: 'shop', clock });
+    const sent = ['a', 'b'].map((id) => outcome(send(message(id))));
+    await pass();
+    lines[0]!.emit('return', { properties: { messageId: 'b' } });
+    for (const confirm of lines[0]!.confirms) confirm(null);
+    expect(await Promise.all(sent)).toMatchObject(['sent', { code: 'not-found', outcome: 'failed' }]);
+    expect(lines.map(({ calls }) => calls)).toEqual([['publish a', 'publish b']]);
+  });
+
+  it('writes nothing while it is blocked, and keeps its connection', async () => {
+    const send = toRabbitMq(connect, { exchange: 'shop', clock, timeoutMs: 1000 });
+    const first = outcome(send(message('a')));
+    await pass();
+    lines[0]!.emit('blocked', 'low on disk');
+    const second = outcome(send(message('b')));
+    await pass(1200);
+    const timeout = { code: 'timeout', message: expect.stringContaining('low on disk') };
+    expect([await first, await second]).toMatchObject([timeout, timeout]);
+    void outcome(send(message('c')));
+    await pass();
+    lines[0]!.emit('unblocked');
+    await pass();
+    expect(lines.map(({ calls }) => calls)).toEqual([['publish a', 'publish c']]);
+  });
+
+  it('pauses between attempts to connect, however many messages fail', async () => {
+    const refuse = vi.fn(() => Promise.reject(new Error('refused')));
+    const send = toRabbitMq(refuse, { queue: 'orders', clock });
+    const sending = (async () => {
+      for (let n = 0; n < 100; n++) await outcome(send(message('a')));
+    })();
+    await pass(1500);
+    expect(refuse.mock.calls.length).toSatisfy((count: number) => count >= 4 && count <= 6);
+    await send.close();
+    await sending;
+    await expect(send(message('a'))).rejects.toMatchObject({ code: 'closed' });
+  });
+
+  it('closes a connection that opens too late', async () => {
+    const late = new Moment();
+    const sent = outcome(toRabbitMq(() => late.comes.then(connect), { queue: 'orders', clock })(message('a')));
+    await pass(10_200);
+    expect(await sent).toMatchObject({ code: 'timeout' });
+    late.come();
+    await pass();
+    expect(lines).toMatchObject([{ isClosed: true, calls: [] }]);
+  });
+
+  it('is disconnected by the last of its relays, and refuses a relay to another queue', async () => {
+    const outbox = new Outbox(sqliteDatabase(new Sqlite(':memory:')));
+    await outbox.createTable();
+    const send = toRabbitMq(connect, { queue: 'größe', clock });
+    const relays = [outbox.relay(send), outbox.relay(send)];
+    expect(() => outbox.relay(toRabbitMq(connect, { queue: 'grüße' }))).toThrow('has a relay to "RabbitMQ queue gr');
+    void outcome(send(message('a')));
+    await relays[0]!.close();
+    expect(lines).toMatchObject([{ isClosed: false }]);
+    await relays[1]!.close();
+    expect(lines).toMatchObject([{ isClosed: true }]);
+  });
+
+  it.each([
+    [{}, 'queue'],
+    [{ queue: '' }, 'queue'],
+    [{ queue: 'a', exchange: 'b' }, 'queue'],
+    [{ exchange: 'ü'.repeat(128) }, 'exchange'],
+    [{ exchange: 'a'.repeat(255), routingKey: 7 }, 'routingKey'],
+    [{ queue: 'a', timeoutMs: 0 }, 'timeoutMs'],
+  ])('refuses wrong options: %#', (options, option) => {
+    expect(() => toRabbitMq(connect, options as object)).toThrow(expect.objectContaining({ option }));
+  });
+});
+
+describe('a RabbitMQ consumer', () => {
+  let inbox: Inbox;
+  /** The statements that fail. */
+  let failing: RegExp | null;
+  let handled: string[];
+  const onError = vi.fn();
+  beforeEach(async () => {
+    [failing, handled] = [null, []];
+    onError.mockClear();
+    const database = sqliteDatabase(new Sqlite(':memory:'));
+    inbox = new Inbox(intercept(database, (text, run) => (failing?.test(text) ? Promise.reject(cut()) : run()), clock));
+    await inbox.createTable();
+  });
+  const note: RabbitMqHandler = ({ id }) => handled.push(id);
+  async function consume(handler: RabbitMqHandler, more: Partial<RabbitMqConsumerOptions> = {}) {
+    const consumer = consumeRabbitMq(connect, { queue: 'orders', inbox, clock, onError, ...more }, handler);
+    onTestFinished(() => consumer.close());
+    await pass();
+    return consumer;
+  }
+
+  it('pauses before each new attempt, holds back only that key, and rejects the message after the last one', async () => {
+    const poison: RabbitMqHandler = ({ id, attempt }) => {
+      handled.push(`${id} ${attempt}`);
+      if (id === 'a1') throw new Error('poison');
+    };
+    await consume(poison, { maxAttempts: 3 });
+    lines[0]!.deliver('a1', 'a2', 'b1');
+    await pass(400);
+    expect(handled).toEqual(['a1 1', 'b1 1']);
+    await pass(3000);
+    expect(handled).toEqual(['a1 1', 'b1 1', 'a1 2', 'a1 3', 'a2 1']);
+    expect(lines[0]!.calls).toEqual(['prefetch 32', 'ack b1', 'reject a1', 'ack a2']);
+    expect(onError.mock.lastCall).toMatchObject([{ message: 'poison' }, { id: 'a1', attempt: 3, isDead: true }]);
+  });
+
+  it('makes no dead letters while the database is away', async () => {
+    await consume(note, { maxAttempts: 1, maxBackoffMs: 1000 });
+    failing = /./;
+    lines[0]!.deliver('a1');
+    await pass(5000);
+    failing = null;
+    await pass(1100);
+    expect([handled, lines[0]!.calls]).toEqual([['a1'], ['prefetch 32', 'ack a1']]);
+  });
+
+  it('acknowledges nothing that did not commit', async () => {
+    await consume(note);
+    failing = /COMMIT/;
+    lines[0]!.deliver('a1');
+    await pass(300);
+    expect([onError.mock.calls.length, lines[0]!.calls]).toEqual([1, ['prefetch 32']]);
+  });
+
+  it('rolls back a handler whose channel is lost, and acknowledges only the new delivery on the new channel', async () => {
+    const end = new Moment();
+    await consume(async (message, delivery) => (await end.comes, delivery.signal.aborted || note(message, delivery)));
+    lines[0]!.deliver('a1', 'a2');
+    await pass();
+    lines[0]!.emit('close', new Error('CONNECTION_FORCED'));
+    end.come();
+    await pass(200);
+    lines[1]!.deliver('a1', 'a2');
+    await pass();
+    expect(handled).toEqual(['a1', 'a2']);
+    expect(lines.map(({ calls }) => calls.filter((call) => call.startsWith('ack')))).toEqual([
+      [],
+      ['ack a1', 'ack a2'],
+    ]);
+    expect(onError).toHaveBeenCalledExactlyOnceWith(
+      expect.objectContaining({ message: expect.stringContaining('FORCED') }),
+    );
+  });
+
+  it('closes after drainMs though a handler hangs, and aborts its signal', async () => {
+    const signals: AbortSignal[] = [];
+    const consumer = await consume((_, { signal }) => new Promise(() => signals.push(signal)), { drainMs: 1000 });
+    lines[0]!.deliver('a1');
+    await pass();
+    const closed = consumer.close();
+    await pass(900);
+    expect([signals[0]!.aborted, lines[0]!.isClosed]).toEqual([false, false]);
+    await pass(300);
+    await closed;
+    expect([signals[0]!.aborted, lines[0]!.isClosed, lines[0]!.calls]).toEqual([true, true, ['prefetch 32', 'cancel']]);
+  });
+
+  it.each([
+    { queue: '' },
+    { inbox: {} },
+    { consumer: 'a'.repeat(129) },
+    { prefetch: 0 },
+    { prefetch: 65_536 },
+    { maxAttempts: 0 },
+  ])('refuses wrong options: %#', async (more) => {
+    await expect(consume(note, more as object)).rejects.toMatchObject({ option: Object.keys(more)[0] });
+  });
+});
