@@ -10,7 +10,7 @@ export interface AmqpMessage {
 /** The part of a confirm channel of `amqplib` that is used. */
 export interface AmqpChannel {
   /** Listens to `error`, `close` and `return`. */
-  on(event: string, listener: (value: never) => void): unknown;
+  on(event: string, listener: (value: unknown) => void): unknown;
   /** Sends a message, and calls back with the broker's answer. */
   publish(
     exchange: string,
@@ -36,7 +36,7 @@ export interface AmqpChannel {
 /** The part of a connection of `amqplib` that is used. */
 export interface AmqpConnection {
   /** Listens to `error`, `close`, `blocked` and `unblocked`. */
-  on(event: string, listener: (value: never) => void): unknown;
+  on(event: string, listener: (value: unknown) => void): unknown;
   /** Opens a channel on which the broker confirms each message. */
   createConfirmChannel(): Promise<AmqpChannel>;
   /** Closes it. */

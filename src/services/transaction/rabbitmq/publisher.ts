@@ -177,11 +177,12 @@ class Confirms {
   constructor(line: Line) {
     this.line = line;
     // The broker returns a message that no queue takes, and then confirms it all the same.
-    line.channel.on('return', ({ properties }: AmqpMessage) => {
+    line.channel.on('return', (returned) => {
+      const { properties } = returned as AmqpMessage;
       for (const sent of this.#unconfirmed) sent.isReturned ||= sent.id === properties.messageId;
     });
-    line.connection.on('blocked', (reason: string) => {
-      const error = new QuorateError('overloaded', `RabbitMQ blocks publishers: ${reason}`);
+    line.connection.on('blocked', (reason) => {
+      const error = new QuorateError('overloaded', `RabbitMQ blocks publishers: ${String(reason)}`);
       this.#blocked ??= { error, ended: deferred() };
       for (const signal of this.#waiting) noteError(signal, error);
     });

@@ -140,4 +140,32 @@ export const messagesMutants: readonly Mutant[] = [
     find: 'if (text !== likely) await',
     replace: 'if (text !== null && text !== likely) await',
   },
+  {
+    name: 'relays with different targets share the messages',
+    suite: 'test/services/transaction/messages/targets.test.ts',
+    file: 'services/transaction/messages/target.ts',
+    find: 'if (rival !== undefined) return',
+    replace: 'if (false) return',
+  },
+  {
+    name: 'a message that RabbitMQ returns counts as sent',
+    suite: 'test/services/transaction/rabbitmq/rabbitmq.test.ts',
+    file: 'services/transaction/rabbitmq/publisher.ts',
+    find: 'if (sent.isReturned)',
+    replace: 'if (false)',
+  },
+  {
+    name: 'an outage of the database makes dead letters in RabbitMQ',
+    suite: 'test/services/transaction/rabbitmq/rabbitmq.test.ts',
+    file: 'services/transaction/rabbitmq/consumer.ts',
+    find: 'let counts = false;',
+    replace: 'let counts = true;',
+  },
+  {
+    name: 'a handler that returns because of its signal commits',
+    suite: 'test/services/transaction/rabbitmq/rabbitmq.test.ts',
+    file: 'services/transaction/rabbitmq/consumer.ts',
+    find: 'signal.throwIfAborted(); // the handler may have returned early',
+    replace: '',
+  },
 ];
