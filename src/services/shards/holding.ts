@@ -66,11 +66,11 @@ export class Holding {
 
   /** Does work that a handover waits for. @throws RequestError with code `shard-moved`; what the work throws */
   async call<Result>(work: (shard: OwnedShard) => Result | PromiseLike<Result>): Promise<Result> {
-    const { shard, signal, requireValid } = this.owned;
+    const { shard, signal } = this.owned;
     return this.#counted(async () => {
       try {
         const result = await unlessAborted(Promise.resolve(work(this.owned)), signal);
-        requireValid();
+        this.owned.requireValid();
         return result;
       } catch (cause) {
         // A refusal for another key does not mean that this work had no effect.

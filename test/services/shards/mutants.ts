@@ -80,7 +80,7 @@ export const shardsMutants: readonly Mutant[] = [
     name: 'an owner answers after it lost the shard',
     suite: calls,
     file: 'services/shards/holding.ts',
-    find: '        requireValid();\n        return result;',
+    find: '        this.owned.requireValid();\n        return result;',
     replace: '        return result;',
   },
   {
