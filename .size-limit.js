@@ -73,6 +73,7 @@ const budgets = {
   './stream/node': 195_000,
   './stream/sql': 85_000,
   './stream/redis': 80_000,
+  './stream/nats': 85_000,
   './sql': 13_000,
   './transaction': 72_300,
   './transaction/commit': 34_200,

@@ -40,6 +40,7 @@ const packages = {
   'src/services/coordination/zookeeper/*.ts': ['node-zookeeper-client', 'node:.*'],
   'src/services/link/postgres.ts': ['postgres'],
   'src/services/jobs/schedules/timing.ts': ['croner'],
+  'src/services/stream/nats/*.ts': ['@nats-io/[a-z-]+'], // types only
   'src/tools/cli/transactions/load.ts': ['mysql2/promise', 'pg', 'postgres', 'node:.*'], // types only
 };
 

@@ -33,6 +33,7 @@ const needNode = [
   'quorate/coordination/zookeeper',
   'quorate/jobs/redis',
   'quorate/stream/redis',
+  'quorate/stream/nats',
   'quorate/supervisor',
 ];
 const names = entries.map(({ name }) => name);

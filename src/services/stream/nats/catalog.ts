@@ -1,0 +1,191 @@
+import type { StreamConfig } from '@nats-io/jetstream';
+import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
+import type { Entry } from '../../coordination/entry.js';
+import { risksOf } from '../../coordination/nats/bucket.js';
+import { isAnswer } from '../../coordination/nats/errors.js';
+import type { CoordinationStore } from '../../coordination/store.js';
+import { KNOWN_MS, MAX_STREAMS, streamFull, type StreamDefinition, type StreamInfo } from '../engine.js';
+import { describeLimits, type Partition } from './partition.js';
+import { damaged, NANOS_PER_MS, type Server, type Signal } from './server.js';
+
+/** What a {@link Catalog} is made with. */
+export interface CatalogOptions {
+  readonly server: Server;
+  readonly store: CoordinationStore;
+  readonly replicas: number;
+  /** Gets settings that put records at risk. */
+  readonly warn: (message: string) => void;
+  readonly partitionsOf: (stream: StreamInfo) => readonly Partition[];
+}
+
+/** A stream in the store. Any process finishes what another has begun. */
+interface Listed {
+  readonly info: StreamInfo;
+  readonly state: 'creating' | 'ready' | 'deleting';
+  readonly revision: bigint;
+}
+
+const PREFIX = 'streams/';
+
+/** How many partitions are created or deleted at once. */
+const AT_ONCE = 16;
+
+/** The longest `max_age` whose nanoseconds NATS can hold: about 250 years. */
+const MAX_AGE_MS = 8e12;
+
+/** Creates and deletes streams. One key of the store decides which id and layout a name has, since its partitions come one by one. */
+export class Catalog {
+  readonly #options: CatalogOptions;
+
+  constructor(options: CatalogOptions) {
+    this.#options = options;
+  }
+
+  async open(definition: StreamDefinition, signal: Signal): Promise<StreamInfo> {
+    const { name, id, partitions, hash, versioned } = definition;
+    for (;;) {
+      const listed = await this.#get(name, signal);
+      if (listed?.state === 'deleting') {
+        await this.#remove(listed, signal);
+        continue;
+      }
+      const stored = listed?.info ?? { name, id, partitions, hash, versioned, maxBytes: null, maxAgeMs: null };
+      const { maxBytes = stored.maxBytes, maxAgeMs = stored.maxAgeMs } = definition;
+      const info = { ...stored, maxBytes, maxAgeMs: stored.versioned ? null : maxAgeMs };
+      if (listed === null || describeLimits(info) !== describeLimits(stored))
+        await this.#put({ state: 'creating', revision: 0n, ...listed, info }, signal);
+      else if (listed.state === 'creating') await this.#create(listed, signal);
+      else if (await this.#verify(listed, signal)) return info;
+    }
+  }
+
+  async list(signal: Signal): Promise<readonly StreamInfo[]> {
+    const { entries } = await this.#options.store.list(PREFIX, { signal, limit: MAX_STREAMS });
+    return entries.map(parse).flatMap(({ info, state }) => (state === 'ready' ? [info] : []));
+  }
+
+  async delete({ name, id }: StreamInfo, signal: Signal): Promise<void> {
+    for (;;) {
+      const listed = await this.#get(name, signal);
+      if (listed?.info.id !== id) return;
+      if (listed.state === 'deleting') await this.#remove(listed, signal);
+      else await this.#put({ ...listed, state: 'deleting' }, signal);
+    }
+  }
+
+  async #create(listed: Listed, signal: Signal): Promise<void> {
+    const { server, replicas } = this.#options;
+    const { info } = listed;
+    await this.#each(info, async ({ name, filter }) => {
+      const config = { name, subjects: [filter], num_replicas: replicas, allow_direct: false, ...settingsOf(info) };
+      await server
+        .run(signal, 'failed', ({ manager }) =>
+          manager.streams.add({ ...config, duplicate_window: KNOWN_MS * NANOS_PER_MS }),
+        )
+        .catch((error: unknown) => {
+          if (isAnswer(error, 'too-many-streams'))
+            throw streamFull(info, 'each partition is a stream of JetStream; raise max_streams of the account');
+          if (!isAnswer(error, 'stream-exists')) throw error;
+        });
+    });
+    if (await this.#put({ ...listed, state: 'ready' }, signal)) return;
+    // It may have been deleted meanwhile, and what was made here would hold its subjects.
+    if ((await this.#get(info.name, signal))?.info.id !== info.id) await this.#drop(info, signal);
+  }
+
+  /** Reads the settings of the partitions back, and sets their limits. Says whether there was nothing to do. */
+  async #verify(listed: Listed, signal: Signal): Promise<boolean> {
+    const { info } = listed;
+    const missing: string[] = [];
+    let isChanged = false;
+    await this.#each(info, async (partition) => {
+      const found = await partition.info(signal).catch((error: unknown) => {
+        if (!isQuorateError(error, 'stream-deleted')) throw error;
+      });
+      if (found === undefined) return void missing.push(partition.name);
+      requireSafe(partition, found.config);
+      for (const risk of risksOf(found.config, this.#options.replicas)) this.#options.warn(risk);
+      if (found.config.description === describeLimits(info)) return;
+      await partition.run(signal, 'failed', ({ manager }) => manager.streams.update(partition.name, settingsOf(info)));
+      isChanged = true;
+    });
+    if (missing.length === 0) return !isChanged;
+    // Made again under the old id, it would give old offsets to new records.
+    if (missing.length === info.partitions) await this.#unlist(listed, signal);
+    else if ((await this.#get(info.name, signal))?.revision === listed.revision)
+      throw damaged(`${missing[0]} is missing; restore it, or delete the other partitions of ${info.name} too`);
+    return false;
+  }
+
+  async #remove(listed: Listed, signal: Signal): Promise<void> {
+    await this.#drop(listed.info, signal);
+    await this.#unlist(listed, signal);
+  }
+
+  #drop(info: StreamInfo, signal: Signal): Promise<void> {
+    return this.#each(info, async (partition) => {
+      await partition
+        .run(signal, 'unknown', ({ manager }) => manager.streams.delete(partition.name))
+        .catch((error: unknown) => {
+          if (!isQuorateError(error, 'stream-deleted')) throw error;
+        });
+    });
+  }
+
+  async #each(info: StreamInfo, action: (partition: Partition) => Promise<void>): Promise<void> {
+    const all = this.#options.partitionsOf(info);
+    for (let at = 0; at < all.length; at += AT_ONCE) await Promise.all(all.slice(at, at + AT_ONCE).map(action));
+  }
+
+  async #get(name: string, signal: Signal): Promise<Listed | null> {
+    const entry = await this.#options.store.get(PREFIX + name, { signal });
+    return entry === null ? null : parse(entry);
+  }
+
+  #put({ info, state, revision: ifRevision }: Listed, signal: Signal): Promise<boolean> {
+    return won(this.#options.store.put(PREFIX + info.name, JSON.stringify({ info, state }), { signal, ifRevision }));
+  }
+
+  #unlist({ info, revision: ifRevision }: Listed, signal: Signal): Promise<boolean> {
+    return won(this.#options.store.delete(PREFIX + info.name, { signal, ifRevision }));
+  }
+}
+
+/** False if another process has changed the key. */
+function won(write: Promise<unknown>): Promise<boolean> {
+  return write.then(
+    () => true,
+    (error: unknown) => {
+      if (isQuorateError(error, 'conflict')) return false;
+      throw error;
+    },
+  );
+}
+
+function parse({ key, text, revision }: Entry): Listed {
+  try {
+    return { ...(JSON.parse(text) as Listed), revision };
+  } catch {
+    throw damaged(`the key ${key} of the bucket for streams is not JSON; restore it`);
+  }
+}
+
+/** NATS refuses a `max_age` below the time for which it knows ids. */
+function settingsOf(info: StreamInfo): Pick<StreamConfig, 'description' | 'max_age'> {
+  const maxAgeMs = info.maxAgeMs === null || info.maxAgeMs > MAX_AGE_MS ? 0 : Math.max(info.maxAgeMs, KNOWN_MS);
+  return { description: describeLimits(info), max_age: maxAgeMs * NANOS_PER_MS };
+}
+
+/** @throws QuorateError with code `not-supported` for settings that would lose or double records */
+function requireSafe({ name, filter, stream }: Partition, config: StreamConfig): void {
+  const drops = config.max_age > 0 || Math.max(config.max_bytes, config.max_msgs, config.max_msgs_per_subject) > 0;
+  const needs: readonly (readonly [boolean, string])[] = [
+    [config.subjects.join() === filter, `only the subject ${filter}`],
+    [config.no_ack !== true, 'no_ack turned off, or appends get no answer'],
+    [config.duplicate_window >= KNOWN_MS * NANOS_PER_MS, 'a duplicate_window of 2 minutes, or retries double records'],
+    [!(stream.versioned && drops), 'no limit on age, bytes or messages, since it is versioned'],
+  ];
+  const wanted = needs.find(([isMet]) => !isMet)?.[1];
+  if (wanted !== undefined)
+    throw new QuorateError('not-supported', `NATS: the stream ${name} must have ${wanted}; change that`);
+}

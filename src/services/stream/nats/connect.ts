@@ -1,0 +1,58 @@
+import { InvalidOptionError } from '../../../base/core/errors.js';
+import { checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
+import { warn } from '../../../base/core/report.js';
+import { ACCESS_KEYS, connectNats, openLink, type NatsOptions } from '../../coordination/nats/connect.js';
+import { checkServerOptions, SERVER_KEYS } from '../../coordination/server.js';
+import { LINK_KEYS } from '../../link/link.js';
+import { Streams, type StreamsOptions } from '../streams.js';
+import { NatsStreamEngine } from './engine.js';
+import { Server } from './server.js';
+
+/** Options of {@link connectNatsStreams}. */
+export interface NatsStreamsOptions
+  extends
+    StreamsOptions,
+    Pick<
+      NatsOptions,
+      'servers' | 'username' | 'password' | 'token' | 'credentials' | 'nkey' | 'tls' | 'callTimeoutMs'
+    > {
+  /**
+   * What the names of subjects, streams and buckets in NATS begin with: up to 32 letters, digits, `-` and `_`. Streams with different ones
+   * have nothing in common.
+   *
+   * @defaultValue `'quorate'`
+   */
+  readonly prefix?: string;
+  /** How many servers keep a stream that is created, and the groups: 3 survive the loss of one. What exists keeps its number. @defaultValue 1 */
+  readonly replicas?: number;
+}
+
+/**
+ * Opens the streams in JetStream of NATS 2.9 or newer.
+ *
+ * NATS acknowledges an append before it is on disk. In a cluster, pass `replicas: 3`.
+ *
+ * @throws InvalidOptionError
+ * @throws QuorateError with code `unavailable`, `timeout`, `unauthorized`, `wrong-server`, `not-supported` or `missing-package`
+ */
+export async function connectNatsStreams(options: NatsStreamsOptions): Promise<Streams> {
+  const { servers, prefix = 'quorate', replicas = 1 } = checkOptions('options', options);
+  checkOptionKeys('connectNatsStreams', options, `${ACCESS_KEYS} prefix replicas ${SERVER_KEYS} ${LINK_KEYS}`);
+  if (typeof prefix !== 'string' || !/^[\w-]{1,32}$/.test(prefix))
+    throw new InvalidOptionError('prefix', prefix, '1 to 32 letters, digits, - and _');
+  const access = { ...pickOptions(options, `${ACCESS_KEYS} ${SERVER_KEYS}`), servers };
+  const settings = checkServerOptions(access);
+  // The store has a connection of its own, so that records cannot hold up the renewals of groups.
+  const store = await connectNats({ ...access, bucket: `${prefix}_streams`, replicas });
+  let engine: NatsStreamEngine | undefined;
+  try {
+    const use = { purpose: 'streams', hints: `${prefix}.stream.appended`, onReconnect: () => engine?.wakeAll() };
+    const server = new Server(await openLink(access, settings, use), settings);
+    const unsafe = (message: string): void => warn(options, 'unsafe-setting', message);
+    engine = new NatsStreamEngine({ server, store, prefix, replicas, warn: unsafe });
+    return new Streams(engine, pickOptions(options, LINK_KEYS));
+  } catch (error) {
+    await (engine ?? store).close();
+    throw error;
+  }
+}

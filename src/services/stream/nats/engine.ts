@@ -1,0 +1,180 @@
+import type { Cancel } from '../../../base/core/clock.js';
+import { isQuorateError } from '../../../base/core/errors.js';
+import type { CallOptions } from '../../../io/requests/call-options.js';
+import { withUnknownOutcome } from '../../link/link.js';
+import {
+  streamFull,
+  type Append,
+  type Appended,
+  type GroupEngine,
+  type StreamDefinition,
+  type StreamEngine,
+  type StreamInfo,
+} from '../engine.js';
+import { storeGroups } from '../groups/store-groups.js';
+import { Catalog, type CatalogOptions } from './catalog.js';
+import { eraseKey, KeyStates, readKey } from './keys.js';
+import { boundsOf, offsetOf, readPage } from './pages.js';
+import { Partition } from './partition.js';
+import { appendPlain, sweepPlain } from './plain.js';
+import type { Signal } from './server.js';
+import { VersionedAppends } from './versioned.js';
+
+/** What a {@link NatsStreamEngine} is made with. It closes the server and the store. */
+export interface NatsStreamEngineOptions extends Omit<CatalogOptions, 'partitionsOf'> {
+  readonly prefix: string;
+}
+
+type Answer<Name extends 'read' | 'bounds' | 'readKey'> = ReturnType<StreamEngine[Name]>;
+
+/** Of how many streams the partitions are remembered. */
+const MOST_STREAMS = 2000;
+
+/** Streams in JetStream, with one of its streams for each partition, so that sequences count the records of a partition. */
+export class NatsStreamEngine implements StreamEngine {
+  readonly name = 'nats';
+  readonly caps = { wakes: true, versions: true, transactions: false, deduplicates: true, administers: true };
+  readonly groups: GroupEngine;
+  readonly #options: NatsStreamEngineOptions;
+  readonly #catalog: Catalog;
+  readonly #keys = new KeyStates();
+  readonly #partitions = new Map<string, readonly Partition[]>();
+  readonly #watchers = new Set<{ readonly id: string; readonly wake: (partition: number | null) => void }>();
+
+  constructor(options: NatsStreamEngineOptions) {
+    this.#options = options;
+    this.#catalog = new Catalog({ ...options, partitionsOf: (stream) => this.#all(stream) });
+    this.groups = storeGroups(options.store);
+  }
+
+  open(definition: StreamDefinition, options?: CallOptions): Promise<StreamInfo> {
+    return this.#catalog.open(definition, options?.signal);
+  }
+
+  list(options?: CallOptions): Promise<readonly StreamInfo[]> {
+    return this.#catalog.list(options?.signal);
+  }
+
+  async append(stream: StreamInfo, appends: readonly Append[], options?: CallOptions): Promise<readonly Appended[]> {
+    options?.signal?.throwIfAborted();
+    const numbers = [...new Set(appends.map(({ partition }) => partition))];
+    const answers: Appended[] = [];
+    const results = await Promise.allSettled(
+      numbers.map(async (number) => {
+        const places = [...appends.keys()].filter((at) => appends[at]!.partition === number);
+        const own = places.map((at) => appends[at]!);
+        const got = await this.#append(this.#all(stream)[number]!, own, options?.signal);
+        for (const [n, at] of places.entries()) answers[at] = got[n]!;
+      }),
+    );
+    this.#tell(stream, numbers);
+    const failure = results.find((result) => result.status === 'rejected');
+    if (failure === undefined) return answers;
+    const error: unknown = failure.reason;
+    if (isQuorateError(error, 'stream-deleted') || error === options?.signal?.reason) throw error;
+    const isFull = isQuorateError(error, 'store-full');
+    throw withUnknownOutcome(isFull ? streamFull(stream, 'raise the limits of the account or the server') : error);
+  }
+
+  #append(partition: Partition, appends: readonly Append[], signal: Signal): Promise<Appended[]> {
+    if (!partition.stream.versioned) return appendPlain(partition, appends, signal);
+    return new VersionedAppends(partition, this.#keys, signal).write(appends);
+  }
+
+  read(stream: StreamInfo, partition: number, from: number, options?: CallOptions): Answer<'read'> {
+    return readPage(this.#all(stream)[partition]!, from, options?.signal);
+  }
+
+  async bounds(stream: StreamInfo, options?: CallOptions): Answer<'bounds'> {
+    const states = await Promise.all(this.#all(stream).map((partition) => partition.state(options?.signal)));
+    return states.map((state) => ({ ...boundsOf(stream, state), bytes: state.bytes }));
+  }
+
+  async offsetAt(stream: StreamInfo, number: number, since: number, { signal }: CallOptions = {}): Promise<number> {
+    const partition = this.#all(stream)[number]!;
+    return offsetOf(stream, await partition.search(signal, await partition.state(signal), ({ time }) => time >= since));
+  }
+
+  readKey(stream: StreamInfo, place: Parameters<StreamEngine['readKey']>[1], options?: CallOptions): Answer<'readKey'> {
+    return readKey(this.#all(stream)[place.partition]!, place, options?.signal);
+  }
+
+  async erase(stream: StreamInfo, partition: number, key: string, options?: CallOptions): Promise<void> {
+    await eraseKey(this.#all(stream)[partition]!, key, options?.signal);
+    this.#tell(stream, [partition]);
+  }
+
+  async trim(stream: StreamInfo, number: number, before: number, { signal }: CallOptions = {}): Promise<void> {
+    const partition = this.#all(stream)[number]!;
+    const state = await partition.state(signal);
+    await partition.purge(signal, state, Math.min(before, state.last) + 1);
+  }
+
+  async sweep(stream: StreamInfo, options?: CallOptions): Promise<boolean> {
+    const now = this.#options.server.clock.wall();
+    let hasMore = false;
+    for (const partition of this.#all(stream)) if (await sweepPlain(partition, now, options?.signal)) hasMore = true;
+    return hasMore;
+  }
+
+  async delete(stream: StreamInfo, options?: CallOptions): Promise<void> {
+    await this.#catalog.delete(stream, options?.signal);
+    this.#tell(stream, []);
+  }
+
+  watch({ id }: StreamInfo, wake: (partition: number | null) => void): Cancel {
+    const watcher = { id, wake };
+    this.#watchers.add(watcher);
+    this.#listen([watcher]);
+    return () => void this.#watchers.delete(watcher);
+  }
+
+  /** For a connection that was cut. */
+  wakeAll(): void {
+    if (this.#watchers.size > 0) this.#listen([...this.#watchers]);
+  }
+
+  async close(): Promise<void> {
+    this.#watchers.clear();
+    await Promise.all([this.#options.store.close(), this.#options.server.close()]);
+  }
+
+  /** Wakes watchers once the server sends them hints. */
+  #listen(watchers: readonly { readonly id: string; readonly wake: (partition: null) => void }[]): void {
+    const { server } = this.#options;
+    const listening = server.run(undefined, 'failed', ({ connection }) => {
+      server.open.link.hear((hint) => this.#hear(hint));
+      return connection.flush();
+    });
+    const wake = (): void => {
+      for (const watcher of this.#watchers) if (watchers.includes(watcher)) watcher.wake(null);
+    };
+    listening.then(wake, wake);
+  }
+
+  /** A subscription to the records themselves would get them before they are stored. @param partitions - none for all */
+  #tell({ id }: StreamInfo, partitions: readonly number[]): void {
+    const { link, connection } = this.#options.server.open;
+    if (!connection.isClosed()) link.tell([id, ...partitions].join(' '));
+  }
+
+  #hear(hint: string): void {
+    const [id, ...partitions] = hint.split(' ');
+    for (const watcher of this.#watchers) {
+      if (watcher.id !== id) continue;
+      if (partitions.length === 0) watcher.wake(null);
+      for (const partition of partitions) watcher.wake(Number(partition));
+    }
+  }
+
+  #all(stream: StreamInfo): readonly Partition[] {
+    const { server, prefix } = this.#options;
+    const key = `${stream.name} ${stream.id} ${stream.partitions} ${stream.versioned}`;
+    const all =
+      this.#partitions.get(key) ??
+      Array.from({ length: stream.partitions }, (_, number) => new Partition(server, prefix, stream, number));
+    this.#partitions.set(key, all);
+    if (this.#partitions.size > MOST_STREAMS) this.#partitions.delete(this.#partitions.keys().next().value!);
+    return all;
+  }
+}

@@ -1,0 +1,183 @@
+import { decoder, encoder } from '../../coordination/entry.js';
+import { decodeKey } from '../../coordination/nats/keys.js';
+import { MAX_RECORDS, type NewRecord, type StoredRecord } from '../engine.js';
+
+type Header = readonly [name: string, value: string];
+
+/** A message to publish. */
+export interface Draft {
+  readonly subject: string;
+  readonly headers: readonly Header[];
+  readonly payload: Uint8Array;
+}
+
+/** A message of JetStream. */
+export interface Message {
+  readonly subject: string;
+  readonly sequence: number;
+  readonly time: number;
+  readonly headers: ReadonlyMap<string, string>;
+  readonly payload: Uint8Array;
+}
+
+/** The last message of a key in a versioned stream; zeros for a new key. */
+export interface Head {
+  readonly sequence: number;
+  readonly version: number;
+}
+
+const ID = 'Nats-Msg-Id';
+const OWN_ID = 'Quorate-Id';
+const KEY = 'Quorate-Key';
+const VERSION = 'Quorate-Version';
+const PREVIOUS = 'Quorate-Previous';
+const COUNT = 'Quorate-Records';
+const ERASED = 'Quorate-Erased';
+
+/** Each message of a versioned stream has this many offsets, and its records have the last ones. */
+export const VERSIONED_STRIDE = MAX_RECORDS;
+
+/** NATS 2.9 finds the names of its own headers anywhere, also inside a value. Clients trim values. */
+const NEEDS_QUOTES = /^$|^["\s]|\s$|[\r\n]|Nats-/;
+
+function quote(text: string): string {
+  return NEEDS_QUOTES.test(text) ? JSON.stringify(text).replaceAll('Nats-', 'Nats\\u002d') : text;
+}
+
+function unquote(value: string): string {
+  try {
+    return value.startsWith('"') ? (JSON.parse(value) as string) : value;
+  } catch {
+    return value; // of another client
+  }
+}
+
+const RESERVED = /Nats-|^Quorate-/;
+
+function headersOf({ headers }: NewRecord): Header[] {
+  return Object.entries(headers).map(([name, value]) => [
+    RESERVED.test(name) ? name.replaceAll('-', '~') : name,
+    quote(value),
+  ]);
+}
+
+/** A record of a stream that is not versioned. */
+export function plainDraft(subject: string, record: NewRecord): Draft {
+  const headers: Header[] = [[ID, quote(record.id)], ...headersOf(record)];
+  if (record.key !== null) headers.push([KEY, quote(record.key)]);
+  return { subject, headers, payload: encoder.encode(record.data) };
+}
+
+/** The header with which a message is stored only directly after another one. */
+export function onlyAfter({ headers }: Draft): Header {
+  return ['Nats-Expected-Last-Msg-Id', headers[0]![1]];
+}
+
+/** Where the next message of a key goes. */
+export interface Slot {
+  readonly subject: string;
+  /** The sequence of the last one; 0 for none. */
+  readonly previous: number;
+  readonly isReplicated: boolean;
+}
+
+/**
+ * The headers with which only one message gets a slot. With replicas, NATS before 2.9.21 lets several pass that expect the same sequence at
+ * the same moment. It never lets two with one id pass, so there the id names the slot.
+ */
+function claim({ subject, previous, isReplicated }: Slot, id: string | null): Header[] {
+  const headers: Header[] = [];
+  if (isReplicated) headers.push([ID, quote(previous > 0 ? `after ${previous}` : `first ${subject}`)]);
+  if (id !== null) headers.push([isReplicated ? OWN_ID : ID, quote(id)]);
+  return [...headers, ['Nats-Expected-Last-Subject-Sequence', String(previous)]];
+}
+
+/** Records of one key as one message. @param version - of the key before it */
+export function versionedDraft(slot: Slot, records: readonly NewRecord[], version: number): Draft {
+  const { subject, previous } = slot;
+  const first = records[0]!;
+  const headers = claim(slot, first.id);
+  headers.push([PREVIOUS, String(previous)], [VERSION, String(version + records.length)]);
+  if (records.length === 1)
+    return { subject, headers: [...headers, ...headersOf(first)], payload: encoder.encode(first.data) };
+  const fields = records.flatMap(({ id, data, headers }) => {
+    const entries = Object.entries(headers);
+    return [entries.length, id, data, ...entries.flat()];
+  });
+  headers.push([COUNT, String(records.length)]);
+  return { subject, headers, payload: encoder.encode(fields.join('\0')) };
+}
+
+/** Whether JetStream knows a message of records by its slot, and not by the id of the first. */
+export function namesSlot({ headers }: Draft): boolean {
+  return headers.some(([name]) => name === OWN_ID);
+}
+
+/** The last message of a key that was erased. */
+export function erasedDraft(slot: Slot): Draft {
+  return { subject: slot.subject, headers: [...claim(slot, null), [ERASED, 'true']], payload: new Uint8Array() };
+}
+
+export function isErased(message: Message | null): boolean {
+  return message?.headers.has(ERASED) ?? false;
+}
+
+/** The version of the last record of a message; `null` if it has none. */
+export function versionOf({ headers }: Message): number | null {
+  return Number(headers.get(VERSION)) || null;
+}
+
+/** The sequence of the message of the same key before it; 0 for none. */
+export function previousOf({ headers }: Message): number {
+  return Number(headers.get(PREVIOUS)) || 0;
+}
+
+/** How many bytes headers take in a message. */
+export function headerBytes(headers: readonly Header[]): number {
+  return (
+    encoder.encode(headers.map((header) => `${header.join(': ')}\r\n`).join('')).length + 'NATS/1.0\r\n\r\n'.length
+  );
+}
+
+type Content = Omit<NewRecord, 'key'>;
+
+function contentOf({ subject, sequence, headers, payload }: Message): Content {
+  const own: Header[] = [];
+  for (const [name, value] of headers)
+    if (!RESERVED.test(name) && /^[\w.~-]{1,64}$/.test(name)) own.push([name.replaceAll('~', '-'), unquote(value)]);
+  const id = unquote(headers.get(OWN_ID) ?? headers.get(ID) ?? '') || `${subject}:${sequence}`;
+  return { id, data: decoder.decode(payload), headers: Object.fromEntries(own) };
+}
+
+function contentsOf({ payload }: Message): Content[] {
+  const fields = decoder.decode(payload).split('\0');
+  const contents: Content[] = [];
+  for (let at = 0; at + 2 < fields.length;) {
+    const [count, id, data] = [Number(fields[at++]), fields[at++]!, fields[at++]!];
+    const headers: Header[] = [];
+    while (headers.length < count && at < fields.length) headers.push([fields[at++]!, fields[at++] ?? '']);
+    contents.push({ id, data, headers: Object.fromEntries(headers) });
+  }
+  return contents;
+}
+
+/** The record of a message in a stream that is not versioned, whoever published it. */
+export function plainRecord(message: Message): StoredRecord {
+  const { id, data, headers } = contentOf(message);
+  const key = unquote(message.headers.get(KEY) ?? '') || null;
+  return { id, key, data, headers, offset: message.sequence - 1, time: message.time, version: null };
+}
+
+/** The records of a message in a versioned stream. */
+export function versionedRecords(message: Message): StoredRecord[] {
+  if (isErased(message)) return [];
+  const { subject, sequence, time } = message;
+  const key = decodeKey(subject.slice(subject.lastIndexOf('.') + 1));
+  const last = versionOf(message);
+  const contents = message.headers.has(COUNT) ? contentsOf(message) : [contentOf(message)];
+  return contents.map((content, at) => {
+    const later = contents.length - 1 - at;
+    const offset = sequence * VERSIONED_STRIDE - 1 - later;
+    return { ...content, key, offset, time, version: last === null ? null : last - later };
+  });
+}

@@ -1,0 +1,156 @@
+import { keyErased, KNOWN_MS, MAX_RECORDS, type StoredRecord } from '../engine.js';
+import { erasedDraft, isErased, previousOf, versionedRecords, versionOf, type Head, type Message } from './format.js';
+import { firstPage } from './pages.js';
+import { outOfDate, type Partition } from './partition.js';
+import { damaged, type Signal } from './server.js';
+
+/** Where a record with some id is. */
+export type Known = Pick<StoredRecord, 'offset' | 'time' | 'version'>;
+
+/** What an append must know of a key. */
+export interface KeyState extends Head {
+  /** The ids of its last two minutes, the oldest first. */
+  readonly ids: ReadonlyMap<string, Known>;
+}
+
+/** So many messages of a key are found by going back from its last one. More are searched for. */
+const MOST_STEPS = 16;
+
+/** How many ids a process remembers, so that it need not read them again. */
+const MOST_IDS = 100_000;
+
+/** The last message of a key, and its version. `null` for a key that was erased. */
+async function lastOf(
+  partition: Partition,
+  key: string,
+  signal: Signal,
+): Promise<{ readonly last: Message | null; readonly version: number } | null> {
+  const subject = partition.subjectOf(key);
+  const last = await partition.get(signal, { last_by_subj: subject });
+  if (isErased(last)) return null;
+  const version = last === null ? 0 : versionOf(last);
+  if (version !== null) return { last, version };
+  throw damaged(`another program published to ${subject}; delete message ${last!.sequence} of ${partition.name}`);
+}
+
+/** The messages of a key up to its last one, in pages. @param hasEarlier - whether the one before a message may be wanted too */
+async function* history(
+  partition: Partition,
+  last: Message,
+  hasEarlier: (message: Message) => boolean,
+  signal: Signal,
+): AsyncGenerator<readonly Message[], void> {
+  const newest = [last];
+  const goesOn = (message: Message): boolean => previousOf(message) > 0 && hasEarlier(message);
+  while (goesOn(newest[0]!) && newest.length < MOST_STEPS) {
+    const message = await partition.get(signal, { seq: previousOf(newest[0]!) });
+    if (message === null) break;
+    newest.unshift(message);
+  }
+  const { subject, sequence: end } = newest[0]!;
+  if (goesOn(newest[0]!)) {
+    const after = await partition.search(signal, { first: 1, last: end, subject }, goesOn);
+    // The search ends directly after the last message that needs no earlier one.
+    for (let from = Math.max(1, after - 1); from < end;) {
+      const messages = await partition.scan(signal, { from, subject, count: MAX_RECORDS });
+      if (messages.length === 0) throw outOfDate();
+      yield messages.filter(({ sequence }) => sequence < end);
+      from = messages.at(-1)!.sequence + 1;
+    }
+  }
+  yield newest;
+}
+
+/** As `readKey` of an engine. */
+export async function readKey(
+  partition: Partition,
+  { key, afterVersion }: { readonly key: string; readonly afterVersion: number },
+  signal: Signal,
+): Promise<{ readonly records: readonly StoredRecord[]; readonly version: number }> {
+  const found = await lastOf(partition, key, signal);
+  if (found === null) throw keyErased(partition.stream, key);
+  const { last, version } = found;
+  if (last === null || version <= afterVersion) return { records: [], version };
+  const hasEarlier = (message: Message): boolean => versionedRecords(message)[0]!.version! > afterVersion + 1;
+  let records: readonly StoredRecord[] = [];
+  for await (const messages of history(partition, last, hasEarlier, signal)) {
+    const all = [...records, ...messages.flatMap(versionedRecords).filter((one) => one.version! > afterVersion)];
+    records = firstPage(all);
+    if (records.length < all.length) break;
+  }
+  if (records.length > 0 && records.every((one, at) => one.version === afterVersion + 1 + at))
+    return { records, version };
+  if ((await lastOf(partition, key, signal)) === null) throw keyErased(partition.stream, key);
+  throw damaged(`messages of ${last.subject} were removed from ${partition.name}; restore them, or erase the key`);
+}
+
+/** Marks a key, which ends its appends, and then overwrites its messages. A purge would leave them in the files. */
+export async function eraseKey(partition: Partition, key: string, signal: Signal): Promise<void> {
+  const subject = partition.subjectOf(key);
+  await partition.info(signal);
+  for (let tried = -1; ;) {
+    const last = await partition.get(signal, { last_by_subj: subject });
+    if (isErased(last)) break;
+    const previous = last?.sequence ?? 0;
+    if (previous === tried) throw outOfDate();
+    await partition.publish(signal, [erasedDraft(partition.slotOf(key, (tried = previous)))]);
+  }
+  for (let from = 1; ;) {
+    const message = await partition.next(signal, from, subject);
+    if (message === null) throw outOfDate();
+    if (isErased(message)) return;
+    const { sequence } = message;
+    await partition
+      .run(signal, 'unknown', ({ manager }) => manager.streams.deleteMessage(partition.name, sequence, true))
+      .catch(async (error: unknown) => {
+        if ((await partition.get(signal, { seq: sequence })) !== null) throw error; // or another process was faster
+      });
+    from = sequence + 1;
+  }
+}
+
+/** Reads the state of keys. JetStream knows one id for each message, so the others are found in the history of their key. */
+export class KeyStates {
+  /** The least recently used first. */
+  readonly #seen = new Map<string, { readonly sequence: number; readonly ids: Map<string, Known> }>();
+  #count = 0;
+
+  /** `null` for a key that was erased. */
+  async load(partition: Partition, key: string, signal: Signal): Promise<KeyState | null> {
+    const name = `${partition.name} ${key}`;
+    const found = await lastOf(partition, key, signal);
+    const seen = this.#take(name);
+    if (found === null) return null;
+    const { last, version } = found;
+    if (last === null) return { sequence: 0, version, ids: new Map() };
+    const { sequence } = last;
+    const { sequence: known = 0, ids = new Map<string, Known>() } =
+      seen !== undefined && seen.sequence <= sequence ? seen : {};
+    const since = last.time - KNOWN_MS;
+    const hasEarlier = (message: Message): boolean => previousOf(message) > known && message.time >= since;
+    for await (const messages of history(partition, last, hasEarlier, signal))
+      for (const { id, offset, time, version } of messages.flatMap(versionedRecords)) {
+        ids.delete(id);
+        ids.set(structuredClone(id), { offset, time, version }); // a part of a text would keep all of it in memory
+      }
+    for (const [id, { time }] of ids) {
+      if (time >= since) break;
+      ids.delete(id);
+    }
+    this.#take(name);
+    for (const oldest of this.#seen.keys()) {
+      if (this.#count + ids.size <= MOST_IDS) break;
+      this.#take(oldest);
+    }
+    this.#seen.set(name, { sequence, ids });
+    this.#count += ids.size;
+    return { sequence, version, ids };
+  }
+
+  #take(name: string): { readonly sequence: number; readonly ids: Map<string, Known> } | undefined {
+    const seen = this.#seen.get(name);
+    this.#seen.delete(name);
+    this.#count -= seen?.ids.size ?? 0;
+    return seen;
+  }
+}

@@ -1,0 +1,65 @@
+import {
+  MAX_PAGE_BYTES,
+  MAX_RECORDS,
+  recordBytes,
+  trimmed,
+  type Bounds,
+  type RecordPage,
+  type StoredRecord,
+  type StreamLayout,
+} from '../engine.js';
+import { plainRecord, VERSIONED_STRIDE, versionedRecords } from './format.js';
+import { outOfDate, type Partition, type State } from './partition.js';
+import type { Signal } from './server.js';
+
+/** The first offset of a message. */
+export function offsetOf({ versioned }: StreamLayout, sequence: number): number {
+  return (sequence - 1) * (versioned ? VERSIONED_STRIDE : 1);
+}
+
+/** The first message of a versioned stream goes when its key is erased, which is not a trim. */
+export function boundsOf(layout: StreamLayout, { first, last }: State): Bounds {
+  return { start: layout.versioned ? 0 : first - 1, end: offsetOf(layout, last + 1) };
+}
+
+/** As many as one answer may have. */
+export function firstPage(records: readonly StoredRecord[]): readonly StoredRecord[] {
+  let [count, bytes] = [0, 0];
+  while (count < Math.min(records.length, MAX_RECORDS) && bytes <= MAX_PAGE_BYTES)
+    bytes += recordBytes(records[count++]!);
+  return records.slice(0, count);
+}
+
+/** As `read` of an engine. */
+export async function readPage(partition: Partition, from: number, signal: Signal): Promise<RecordPage> {
+  const { stream } = partition;
+  const look = async (): Promise<State & Bounds> => {
+    const state = await partition.state(signal);
+    const bounds = boundsOf(stream, state);
+    if (from < bounds.start) throw trimmed(stream, partition.number, from, bounds.start);
+    return { ...state, ...bounds };
+  };
+  const state = await look();
+  const { end, last } = state;
+  if (from >= end) return { records: [], next: from, end };
+  const first = Math.floor(from / offsetOf(stream, 2)) + 1;
+  const range = { from: first, count: Math.min(MAX_RECORDS, last + 1 - first) };
+  const found = await partition.scan(signal, range, state.bytes / Math.max(1, state.messages));
+  const messages = found.filter(({ sequence }) => sequence <= last);
+  const reached = messages.at(-1)?.sequence ?? last;
+  if (reached + 1 - first > messages.length) {
+    // JetStream jumps over what is gone: that was trimmed just now, or single messages were deleted.
+    const now = await look();
+    if (now.messages === now.last + 1 - (stream.versioned ? 1 : now.first)) throw outOfDate();
+    if (stream.versioned && found.length === 0) throw outOfDate(); // nothing deletes the last message
+  }
+  const all = stream.versioned
+    ? messages.flatMap(versionedRecords).filter(({ offset }) => offset >= from)
+    : messages.map(plainRecord);
+  const records = firstPage(all);
+  return {
+    records,
+    next: records.length < all.length ? records.at(-1)!.offset + 1 : offsetOf(stream, reached + 1),
+    end,
+  };
+}

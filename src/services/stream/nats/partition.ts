@@ -1,0 +1,203 @@
+import type { StreamInfo as JetStreamInfo } from '@nats-io/jetstream';
+import { QuorateError, type Outcome } from '../../../base/core/errors.js';
+import { unavailableError } from '../../coordination/errors.js';
+import type { JetStream } from '../../coordination/nats/connection.js';
+import { hadNoResponders, isAnswer } from '../../coordination/nats/errors.js';
+import { encodePart } from '../../coordination/nats/keys.js';
+import { MAX_PAGE_BYTES, streamDeleted, type StreamInfo, type StreamRetention } from '../engine.js';
+import { headerBytes, type Draft, type Message, type Slot } from './format.js';
+import { toMap, type Range, type Server, type Signal } from './server.js';
+
+/** What the leader of a partition says of it. */
+export interface State extends StreamRetention {
+  /** The sequences of its messages; `first` is above `last` if there are none. */
+  readonly first: number;
+  readonly last: number;
+  readonly messages: number;
+  /** About the sum of `recordBytes`. */
+  readonly bytes: number;
+}
+
+/** What came of a message: `null` if what it expected before it was not there. */
+export type Ack = { readonly sequence: number; readonly isNew: boolean } | null;
+
+/** Up to this many messages are asked for one by one, which costs less than a consumer. */
+const MOST_GETS = 32;
+
+/** What the file store adds to a message, less the 32 of `recordBytes`, with the names and numbers in our headers. */
+const [PLAIN_BYTES, VERSIONED_BYTES] = [32, 113];
+
+/** For an answer that cannot be the latest. */
+export function outOfDate(): QuorateError {
+  return unavailableError('NATS', 'the leader of a stream is changing', { outcome: 'failed' });
+}
+
+/** One partition, which is one stream of JetStream. Its name has the id of the stream, so no request reaches a successor. */
+export class Partition {
+  readonly stream: StreamInfo;
+  readonly number: number;
+  /** In JetStream. */
+  readonly name: string;
+  /** Of its messages. In a versioned stream the key follows. */
+  readonly subject: string;
+  /** Matches all its messages. */
+  readonly filter: string;
+  /** As last seen. */
+  replicas: number | undefined;
+  readonly #server: Server;
+  readonly #guard: readonly [string, string];
+  /** The highest sequence that this process has seen. */
+  #latest = 0;
+
+  constructor(server: Server, prefix: string, stream: StreamInfo, number: number) {
+    const name = stream.name.replaceAll('.', '=');
+    this.#server = server;
+    this.stream = stream;
+    this.number = number;
+    this.name = `${prefix}~${name}~${stream.id}~${number}`;
+    this.subject = `${prefix}.stream.${name}.${number}`;
+    this.filter = stream.versioned ? `${this.subject}.*` : this.subject;
+    this.#guard = ['Nats-Expected-Stream', this.name];
+  }
+
+  subjectOf(key: string): string {
+    return `${this.subject}.${encodePart(key)}`;
+  }
+
+  /** The place after a message of a key. Needs `replicas`. */
+  slotOf(key: string, previous: number): Slot {
+    return { subject: this.subjectOf(key), previous, isReplicated: this.replicas !== 1 };
+  }
+
+  /** All that JetStream says of it. */
+  async info(signal: Signal): Promise<JetStreamInfo> {
+    const latest = this.#latest;
+    const info = await this.run(signal, 'failed', ({ manager }) => manager.streams.info(this.name));
+    this.replicas = info.config.num_replicas;
+    // Without a leader any replica answers, and a new leader may not have applied its log yet.
+    if (this.replicas > 1 && (!info.cluster?.leader || info.state.last_seq < latest)) throw outOfDate();
+    this.#latest = Math.max(this.#latest, info.state.last_seq);
+    return info;
+  }
+
+  async state(signal: Signal): Promise<State> {
+    const { config, state } = await this.info(signal);
+    const { messages, last_seq: last } = state;
+    const added =
+      this.subject.length + headerBytes([this.#guard]) + (this.stream.versioned ? VERSIONED_BYTES : PLAIN_BYTES);
+    const bytes = Math.max(0, state.bytes - messages * added);
+    return { ...limitsIn(config.description), first: Math.max(state.first_seq, 1), last, messages, bytes };
+  }
+
+  /** An error if the server would not take it. @param spareBytes - for headers that may be added */
+  oversize({ headers, payload }: Draft, spareBytes = 0): QuorateError | undefined {
+    const { maxPayloadBytes } = this.#server;
+    const roughly = headers.reduce((sum, [name, value]) => sum + name.length + 3 * value.length + 4, 1024);
+    if (payload.length + roughly <= maxPayloadBytes) return undefined;
+    const bytes = payload.length + headerBytes([...headers, this.#guard]) + spareBytes;
+    if (bytes <= maxPayloadBytes) return undefined;
+    const what = `a message for the stream ${this.stream.name} has ${bytes} bytes, and NATS takes ${maxPayloadBytes}`;
+    return new QuorateError('too-large', `${what}; store less, or raise max_payload`);
+  }
+
+  /** Sends messages without waiting for each other. After an error any of them may be stored. */
+  async publish(signal: Signal, drafts: readonly Draft[]): Promise<readonly Ack[]> {
+    const send = async ({ client }: JetStream, draft: Draft): Promise<Ack> => {
+      const headers = this.#server.open.headers();
+      for (const [name, value] of draft.headers) headers.append(name, value);
+      headers.append(...this.#guard);
+      try {
+        const { seq: sequence, duplicate } = await client.publish(draft.subject, draft.payload, { headers });
+        if (sequence === 0) throw outOfDate(); // a newer server, whose first copy is not stored yet
+        this.#latest = Math.max(this.#latest, sequence);
+        return { sequence, isNew: !duplicate };
+      } catch (error) {
+        if (isAnswer(error, 'conflict') || isAnswer(error, 'other-last-id')) return null;
+        throw error;
+      }
+    };
+    return this.run(signal, 'unknown', (jetStream) => Promise.all(drafts.map((draft) => send(jetStream, draft))));
+  }
+
+  /** One message, from the leader. */
+  async get(
+    signal: Signal,
+    query: { seq: number; next_by_subj?: string } | { last_by_subj: string },
+  ): Promise<Message | null> {
+    const found = await this.run(signal, 'failed', ({ manager }) => manager.streams.getMessage(this.name, query));
+    if (found === null) return null;
+    const { subject, seq: sequence, time, header, data: payload } = found;
+    return { subject, sequence, time: time.getTime(), headers: toMap(header), payload };
+  }
+
+  /** The first message from a sequence on. */
+  next(signal: Signal, seq: number, subject = this.filter): Promise<Message | null> {
+    return this.get(signal, { seq, next_by_subj: subject });
+  }
+
+  /** The first messages of a range: none only if the leader has none. @param averageBytes - of a message */
+  async scan(signal: Signal, range: Range, averageBytes = 0): Promise<readonly Message[]> {
+    const { from, subject } = range;
+    const count = Math.min(range.count, Math.ceil(MAX_PAGE_BYTES / averageBytes) + 1);
+    const pulled = count > MOST_GETS ? await this.#server.pull(signal, this.name, range) : [];
+    if (pulled.length > 0) return pulled;
+    const length = subject === undefined ? Math.min(count, MOST_GETS) : 1;
+    const found = await Promise.all(Array.from({ length }, (_, at) => this.next(signal, from + at, subject)));
+    const messages: Message[] = [];
+    for (const message of found) {
+      if (message === null) break;
+      if (message.sequence > (messages.at(-1)?.sequence ?? 0)) messages.push(message);
+    }
+    return messages;
+  }
+
+  /** A sequence from which on all messages are wanted, and none before it. @param isWanted - holds for all after one for which it holds */
+  async search(
+    signal: Signal,
+    { first, last, subject }: { readonly first: number; readonly last: number; readonly subject?: string },
+    isWanted: (message: Message) => boolean,
+  ): Promise<number> {
+    let [low, high] = [first, last + 1];
+    while (low < high) {
+      const middle = Math.floor((low + high) / 2);
+      const message = await this.next(signal, middle, subject);
+      if (message === null || message.sequence >= high || isWanted(message)) high = middle;
+      else low = message.sequence + 1;
+    }
+    return low;
+  }
+
+  /** Removes the messages below a sequence, which is at most one above the last. */
+  async purge(signal: Signal, { first }: State, seq: number): Promise<void> {
+    // For NATS, a purge below 1 is one of everything.
+    if (seq > first) await this.run(signal, 'unknown', ({ manager }) => manager.streams.purge(this.name, { seq }));
+  }
+
+  /** A request that needs the partition. @throws `streamDeleted` */
+  async run<Result>(
+    signal: Signal,
+    outcome: Outcome,
+    action: (jetStream: JetStream) => Promise<Result>,
+  ): Promise<Result> {
+    try {
+      return await this.#server.run(signal, outcome, action);
+    } catch (error) {
+      if (!isAnswer(error, 'no-stream') && !isAnswer(error, 'other-stream') && !hadNoResponders(error)) throw error;
+      // A stream without a leader looks the same.
+      const names = await this.#server.run(signal, 'failed', ({ manager }) =>
+        manager.streams.names(this.filter).next(),
+      );
+      throw names.includes(this.name) ? error : streamDeleted(this.stream);
+    }
+  }
+}
+
+/** The description of a stream of JetStream has the limits, so that they come with its state. */
+export function describeLimits({ maxBytes, maxAgeMs }: StreamRetention): string {
+  return JSON.stringify({ maxBytes, maxAgeMs });
+}
+
+function limitsIn(description = ''): StreamRetention {
+  const [, bytes, age] = /^\{"maxBytes":(\w+),"maxAgeMs":(\w+)\}$/.exec(description) ?? [];
+  return { maxBytes: Number(bytes) || null, maxAgeMs: Number(age) || null };
+}

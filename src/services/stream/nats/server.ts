@@ -1,0 +1,138 @@
+import type { MsgHdrs } from '@nats-io/transport-node';
+import type { Clock } from '../../../base/core/clock.js';
+import { QuorateError, type Outcome } from '../../../base/core/errors.js';
+import { deferred, unlessAborted, withLimit } from '../../../base/waiting/index.js';
+import { EngineCalls } from '../../coordination/engine-calls.js';
+import type { OpenLink } from '../../coordination/nats/connect.js';
+import type { JetStream } from '../../coordination/nats/connection.js';
+import type { ServerSettings } from '../../coordination/server.js';
+import { MAX_PAGE_BYTES } from '../engine.js';
+import type { Message } from './format.js';
+
+export type Signal = AbortSignal | undefined;
+
+/** Which messages of a JetStream stream are wanted. */
+export interface Range {
+  readonly from: number;
+  /** At most so many. */
+  readonly count: number;
+  /** Only those of this subject. */
+  readonly subject?: string | undefined;
+}
+
+/** How long a consumer may take for a page, and how long none is tried after one has failed, in milliseconds. */
+const [PULL_MS, REST_MS] = [2000, 10_000];
+
+export const NANOS_PER_MS = 1_000_000;
+
+/** The connection of the engine: each request has a time limit, and ends when the engine closes. */
+export class Server {
+  readonly open: OpenLink;
+  readonly clock: Clock;
+  readonly #calls: EngineCalls;
+  #pullsFrom = -Infinity;
+
+  constructor(open: OpenLink, { clock, callTimeoutMs }: ServerSettings) {
+    this.open = open;
+    this.clock = clock;
+    this.#calls = new EngineCalls({ engine: 'NATS', clock, timeoutMs: callTimeoutMs });
+  }
+
+  /** What the server takes in one message. */
+  get maxPayloadBytes(): number {
+    return this.open.connection.info?.max_payload ?? Infinity;
+  }
+
+  /** @param outcome - of a request without an answer */
+  run<Result>(given: Signal, outcome: Outcome, action: (jetStream: JetStream) => Promise<Result>): Promise<Result> {
+    return this.#calls.run(given, (signal) => this.open.link.run(signal, outcome, action));
+  }
+
+  /**
+   * The first messages of a range, by a consumer that lives for this one page. It may read a replica that is behind. It gives none if that
+   * fails: a cluster may place it on a server that has died, and an account may allow no consumers.
+   */
+  async pull(signal: Signal, stream: string, range: Range): Promise<readonly Message[]> {
+    const { clock } = this;
+    if (clock.now() < this.#pullsFrom) return [];
+    const limit = { clock, signal, what: 'a consumer', timeoutMs: PULL_MS };
+    try {
+      return await this.run(signal, 'failed', (jetStream) =>
+        withLimit(limit, (until) => this.#pull(jetStream, stream, range, until)),
+      );
+    } catch {
+      signal?.throwIfAborted();
+      this.#pullsFrom = clock.now() + REST_MS;
+      return [];
+    }
+  }
+
+  async #pull(jetStream: JetStream, stream: string, range: Range, signal: AbortSignal): Promise<readonly Message[]> {
+    const { consumers } = jetStream.manager;
+    const { name, num_pending: pending } = await consumers.add(stream, {
+      deliver_policy: 'by_start_sequence',
+      opt_start_seq: range.from,
+      ...(range.subject !== undefined && { filter_subject: range.subject }),
+      ack_policy: 'none',
+      mem_storage: true,
+      num_replicas: 1,
+      inactive_threshold: 2 * PULL_MS * NANOS_PER_MS, // for a process that dies here
+    });
+    try {
+      return pending === 0
+        ? []
+        : await this.#fetch(jetStream, `${stream}.${name}`, Math.min(range.count, pending), signal);
+    } finally {
+      await consumers.delete(stream, name).catch(() => null); // then it expires
+    }
+  }
+
+  /** The client cannot limit a fetch by both number and bytes. */
+  async #fetch(
+    { connection, manager }: JetStream,
+    consumer: string,
+    batch: number,
+    signal: AbortSignal,
+  ): Promise<readonly Message[]> {
+    const messages: Message[] = [];
+    const { promise, resolve, reject } = deferred();
+    const reply = this.open.createInbox();
+    const subscription = connection.subscribe(reply, {
+      callback(error, message) {
+        if (error !== null) return reject(error);
+        const tokens = message.reply?.split('.') ?? [];
+        const [sequence, number, nanos] = tokens.slice(tokens.length === 9 ? 5 : 7); // newer servers add domain and account
+        if (Number(number) !== messages.length + 1) return resolve(); // a status, or one was lost
+        const { subject, headers, data: payload } = message;
+        const time = Number(nanos!.slice(0, -6));
+        messages.push({ subject, sequence: Number(sequence), time, headers: toMap(headers), payload });
+        if (messages.length === batch) resolve();
+      },
+    });
+    try {
+      const request = JSON.stringify({ batch, max_bytes: 2 * MAX_PAGE_BYTES, expires: (PULL_MS / 2) * NANOS_PER_MS });
+      connection.publish(`${manager.getOptions().apiPrefix}.CONSUMER.MSG.NEXT.${consumer}`, request, { reply });
+      await unlessAborted(promise, signal);
+      return messages;
+    } finally {
+      subscription.unsubscribe();
+    }
+  }
+
+  close(): Promise<void> {
+    this.#calls.close();
+    return this.open.link.close();
+  }
+}
+
+/** The first value of each header. */
+export function toMap(headers: MsgHdrs | undefined): ReadonlyMap<string, string> {
+  const map = new Map<string, string>();
+  for (const [name, values] of headers ?? []) map.set(name, values[0]!);
+  return map;
+}
+
+/** For what only a change by hand can cause. @param what - with the remedy */
+export function damaged(what: string): QuorateError {
+  return new QuorateError('state-damaged', `NATS: ${what}`);
+}

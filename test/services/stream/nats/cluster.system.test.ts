@@ -1,0 +1,88 @@
+import { once } from 'node:events';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { retryTemporary } from '../../../../src/base/waiting/index.js';
+import { systemClock } from '../../../../src/entries/core.js';
+import type { Stream } from '../../../../src/entries/stream.js';
+import { connectNatsStreams } from '../../../../src/entries/stream/nats.js';
+import { streamEngineCases } from '../../../../src/entries/testing.js';
+import { numbered } from '../../../../src/tools/testing/conformance/stream/bench.js';
+import { isInstalled } from '../../../engines/installed.js';
+import { startNatsCluster } from '../../../engines/nats.js';
+import { until } from '../../../engines/until.js';
+import { runCases } from '../../../tools/testing/conformance/run-cases.js';
+import { collect, overlay } from '../world.js';
+import { bare, nameOf, open, urlOf } from './setup.js';
+
+describe.runIf(isInstalled('nats'))('streams on a cluster of NATS', () => {
+  let cluster: Awaited<ReturnType<typeof startNatsCluster>>;
+  const options = () => ({ servers: cluster.servers.map(urlOf), replicas: 3, onError: () => {} });
+  beforeAll(async () => {
+    cluster = await startNatsCluster();
+    await until(async () => (await (await connectNatsStreams(options())).close(), true));
+  }, 120_000);
+  afterAll(() => cluster.stop());
+
+  const place = () => ({
+    async open() {
+      const { engine } = await connectNatsStreams(options());
+      // A stream that another engine is creating has no leader yet, and the kit repeats nothing.
+      const rules = { backoffMs: 50, maxBackoffMs: 500, clock: systemClock };
+      return overlay(engine, { open: (definition) => retryTemporary(rules, () => engine.open(definition)) });
+    },
+  });
+  const cases = streamEngineCases({ place });
+  runCases(
+    cases.filter(({ name }) => /race|two writers|known id|erased key|made again|behind the trim|at once/.test(name)),
+  );
+
+  it('knows the ids of a key, and lets no append pass the mark of its erasure', async () => {
+    const connect = async () => (await open(options())).stream('erasing', { versioned: true });
+    const [one, two] = [await connect(), await connect()];
+    const records = ['a', 'b'].map((id) => ({ id, key: 'kept', data: 1 }));
+    await one.append(records, { expected: 0 });
+    expect(await two.append(records[1]!, { expected: 1 })).toMatchObject({ added: 0, version: 2 });
+    for (const key of numbered(5)) {
+      await one.append({ key, data: 1 });
+      await Promise.allSettled([one.append({ key, data: 2 }), two.erase(key)]);
+      await expect(one.append({ key, data: 3 })).rejects.toMatchObject({ code: 'erased' });
+    }
+    expect((await collect(two.read())).map(({ id }) => id)).toEqual(['a', 'b']);
+  });
+
+  it('loses, doubles and reorders nothing when the leader is killed', async () => {
+    const patient = { ...options(), timeoutMs: 90_000 };
+    const processes = [await open(patient), await open(patient)];
+    const [plain, versioned] = [false, true].map((versioned) =>
+      processes.map((streams) => streams.stream<string>(`killed-${versioned}`, { versioned })),
+    ) as [Stream<string>[], Stream<string>[]];
+    const { connection, manager } = await bare(options().servers);
+    for (const [stream] of [plain, versioned]) {
+      const name = nameOf(await stream!.status());
+      await until(async () => {
+        const leader = (await manager.streams.info(name)).cluster?.leader;
+        if (leader && leader !== '0') await connection.request(`$JS.API.STREAM.LEADER.STEPDOWN.${name}`);
+        return leader === '0';
+      });
+    }
+    const victim = cluster.servers[0]!.process;
+    const work = async (streams: readonly Stream<string>[], isVersioned: boolean): Promise<void> => {
+      const write = async (key: string, at: number): Promise<void> => {
+        for (let n = 0; n < 60; n += 3) {
+          const records = [n, n + 1, n + 2].map((each) => ({ key, data: `${key}${each}` }));
+          await streams[at % 2]!.append(records, isVersioned ? { expected: n } : {});
+        }
+      };
+      const seen: string[] = [];
+      const follow = async (): Promise<void> => {
+        for await (const { data } of streams[0]!.read({ follow: true })) {
+          if (seen.push(data) === 12) victim.kill('SIGKILL');
+          if (seen.length === 240) return;
+        }
+      };
+      await Promise.all([follow(), ...[...'abcd'].map(write)]);
+      for (const key of 'abcd') expect(seen.filter((data) => data.startsWith(key))).toEqual(numbered(60, key));
+      expect((await collect(streams[1]!.read())).map(({ data }) => data)).toEqual(seen);
+    };
+    await Promise.all([once(victim, 'exit'), work(plain, false), work(versioned, true)]);
+  });
+});

@@ -1,0 +1,39 @@
+import { jetstreamManager } from '@nats-io/jetstream';
+import { connect } from '@nats-io/transport-node';
+import { onTestFinished } from 'vitest';
+import { systemClock } from '../../../../src/entries/core.js';
+import type { StreamInfo } from '../../../../src/entries/stream.js';
+import { connectNatsStreams, type NatsStreamsOptions } from '../../../../src/entries/stream/nats.js';
+import { StreamBench } from '../../../../src/tools/testing/conformance/stream/bench.js';
+
+export const urlOf = ({ port }: { readonly port: number }): string => `nats://127.0.0.1:${port}`;
+
+/** Streams that are closed after the test. */
+export async function open(options: NatsStreamsOptions) {
+  const streams = await connectNatsStreams(options);
+  onTestFinished(() => streams.close());
+  return streams;
+}
+
+/** A client of NATS that knows nothing of quorate. */
+export async function bare(servers: string | string[]) {
+  const connection = await connect({ servers });
+  onTestFinished(() => connection.close());
+  const manager = await jetstreamManager(connection, { checkAPI: false, timeout: 2000 });
+  return { connection, manager, client: manager.jetstream() };
+}
+
+let names = 0;
+
+/** Two engines, and a new name for a stream with one partition. */
+export async function benchOf(options: NatsStreamsOptions): Promise<StreamBench> {
+  const [one, two] = [await open(options), await open(options)];
+  return new StreamBench(one.engine, two.engine, `s${names++}`, {
+    clock: systemClock,
+    patienceMs: 30_000,
+    partitions: 1,
+  });
+}
+
+/** The name of the first partition in JetStream. */
+export const nameOf = ({ name, id }: StreamInfo): string => `quorate~${name}~${id}~0`;
