@@ -72,6 +72,7 @@ const budgets = {
   './stream/embedded': 160_000,
   './stream/node': 195_000,
   './stream/sql': 85_000,
+  './stream/kafka': 60_000,
   './stream/redis': 80_000,
   './stream/nats': 85_000,
   './sql': 13_000,

@@ -9,6 +9,7 @@ import { codecMutants } from './base/codec/mutants.js';
 import { configMutants } from './base/config/mutants.js';
 import { coordinationMutants } from './services/coordination/mutants.js';
 import { redisJobsMutants } from './services/jobs/redis/mutants.js';
+import { kafkaStreamMutants } from './services/stream/kafka/mutants.js';
 import { redisStreamMutants } from './services/stream/redis/mutants.js';
 import { heartbeatMutants } from './traffic/detector/heartbeats/mutants.js';
 import { detectorMutants } from './traffic/detector/mutants.js';
@@ -82,6 +83,7 @@ export const allMutants: Readonly<Record<string, readonly Mutant[]>> = {
   'stream-events': eventMutants,
   'jobs-redis': redisJobsMutants,
   'stream-redis': redisStreamMutants,
+  'stream-kafka': kafkaStreamMutants,
   config: configMutants,
   quorum: quorumMutants,
   hashing: hashingMutants,

@@ -8,6 +8,7 @@ const engines = {
   redis: { files: ['redis-server'], packages: 'redis-server' },
   consul: { files: ['consul'], packages: null },
   nats: { files: ['nats-server'], packages: 'nats-server' },
+  kafka: { files: ['gcc', '/usr/include/librdkafka/rdkafka_mock.h'], packages: 'gcc libc6-dev librdkafka-dev' },
   postgres: { files: ['postgres'], packages: 'postgresql' },
   mariadb: { files: ['mariadbd', 'my_print_defaults'], packages: 'mariadb-server-core mariadb-client-core' },
   mysql: { files: ['mysqld'], packages: null },

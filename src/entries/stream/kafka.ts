@@ -1,0 +1,14 @@
+/**
+ * Streams on Kafka, with Kafka's own consumer groups, through your client of the package `kafkajs`.
+ *
+ * @module stream/kafka
+ */
+export { kafkaStreams, type KafkaStreamsOptions } from '../../services/stream/kafka/engine.js';
+export type {
+  KafkaAdmin,
+  KafkaClient,
+  KafkaConnection,
+  KafkaConsumer,
+  KafkaMessage,
+  KafkaProducer,
+} from '../../services/stream/kafka/client.js';

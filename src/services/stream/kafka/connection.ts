@@ -1,0 +1,79 @@
+import type { Clock } from '../../../base/core/clock.js';
+import { ClosedError } from '../../../base/core/errors.js';
+import { unlessAborted, waitAtMost } from '../../../base/waiting/index.js';
+import { ATTEMPT_MS } from '../../link/link.js';
+import type { KafkaConnection } from './client.js';
+import { fromKafka } from './errors.js';
+
+/** Connects a client, and leaves no socket open if that fails. */
+export async function connected<Client extends KafkaConnection>(client: Client): Promise<Client> {
+  try {
+    await client.connect();
+    return client;
+  } catch (error) {
+    await client.disconnect().catch(() => null); // the first error says more
+    throw error;
+  }
+}
+
+/** Disconnects a client after its work, which would connect it again. During an outage that goes on after this has resolved. */
+export async function disconnectAfter(
+  clock: Clock,
+  work: Iterable<Promise<unknown>>,
+  client: Promise<KafkaConnection> | KafkaConnection,
+): Promise<void> {
+  const disconnected = Promise.allSettled(work).then(async () => (await client).disconnect());
+  await waitAtMost({ clock, timeoutMs: ATTEMPT_MS }, Promise.allSettled([disconnected]));
+}
+
+interface Open<Client> {
+  readonly client: Promise<Client>;
+  readonly calls: Set<Promise<unknown>>;
+}
+
+/**
+ * An admin or a producer, which is replaced after each failure. An admin of kafkajs keeps asking a former leader. A producer gives the
+ * sequence numbers of a failed request to the next records, which the broker may then drop as repeats.
+ */
+export class Connection<Client extends KafkaConnection> {
+  readonly #clock: Clock;
+  readonly #connect: () => Promise<Client>;
+  readonly #ending = new Set<Promise<unknown>>();
+  #open: Open<Client> | undefined;
+  #isClosed = false;
+
+  constructor(clock: Clock, connect: () => Promise<Client>) {
+    this.#clock = clock;
+    this.#connect = connect;
+  }
+
+  /** @param signal - ends the wait, and not the request @throws what `fromKafka` makes of an error; ClosedError */
+  async use<Result>(request: (client: Client) => Promise<Result>, signal?: AbortSignal): Promise<Result> {
+    if (this.#isClosed) throw new ClosedError('the engine');
+    signal?.throwIfAborted();
+    const open = (this.#open ??= { client: this.#connect(), calls: new Set() });
+    const call: Promise<Result> = open.client
+      .then(request)
+      .catch((error: unknown) => {
+        if (this.#open === open) this.#retire();
+        throw fromKafka(error);
+      })
+      .finally(() => open.calls.delete(call));
+    open.calls.add(call);
+    return unlessAborted(call, signal);
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    this.#retire();
+    await Promise.all(this.#ending);
+  }
+
+  #retire(): void {
+    if (this.#open === undefined) return;
+    const { calls, client } = this.#open;
+    const ended: Promise<unknown> = disconnectAfter(this.#clock, calls, client).then(() => this.#ending.delete(ended));
+    this.#ending.add(ended);
+    this.#open = undefined;
+  }
+}

@@ -1,0 +1,146 @@
+import type { Cancel, Clock } from '../../../base/core/clock.js';
+import { ClosedError, InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
+import { checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
+import { checkClock } from '../../../base/core/system.js';
+import { after } from '../../../base/waiting/index.js';
+import type { CallOptions } from '../../../io/requests/call-options.js';
+import { BACK_OFF, LINK_KEYS } from '../../link/link.js';
+import * as Seam from '../engine.js';
+import { Streams, type StreamsOptions } from '../streams.js';
+import type { KafkaClient } from './client.js';
+import { KafkaGroups } from './groups.js';
+import { Reader } from './reader.js';
+import { partitionOf } from './record.js';
+import { Topics } from './topics.js';
+import { Writer } from './writer.js';
+
+/** Options of {@link kafkaStreams}. */
+export interface KafkaStreamsOptions extends StreamsOptions {
+  /** Your client, with its brokers, TLS and credentials: `new Kafka({ brokers })` of kafkajs. */
+  readonly kafka: KafkaClient;
+}
+
+/**
+ * Streams that are topics of Kafka, with Kafka's own consumer groups. This makes no request. `close` disconnects all that it has made of the
+ * client; until then the connections keep the process alive.
+ *
+ * Kafka has no versions and does not drop a known id, and its tools set the retention.
+ *
+ * @throws InvalidOptionError
+ */
+export function kafkaStreams(options: KafkaStreamsOptions): Streams {
+  const { kafka } = checkOptionKeys('kafkaStreams', checkOptions('options', options), `kafka ${LINK_KEYS}`);
+  const { admin, producer, consumer } = Object(kafka) as Readonly<Record<string, unknown>>;
+  if (![admin, producer, consumer].every((method) => typeof method === 'function'))
+    throw new InvalidOptionError('kafka', kafka, 'a client such as new Kafka({ brokers }) of kafkajs');
+  return new Streams(new KafkaStreamEngine(options), pickOptions(options, LINK_KEYS));
+}
+
+/** How long the consumer of `read` stays without a call, in milliseconds. */
+const IDLE_MS = 60_000;
+
+type Answer<Name extends 'open' | 'list' | 'append' | 'read' | 'bounds'> = ReturnType<Seam.StreamEngine[Name]>;
+
+class KafkaStreamEngine implements Seam.StreamEngine {
+  readonly name = 'Kafka';
+  readonly caps = { wakes: false, versions: false, transactions: false, deduplicates: false, administers: false };
+  readonly groups: KafkaGroups;
+  readonly partitionOf = partitionOf;
+  readonly #clock: Clock;
+  readonly #topics: Topics;
+  readonly #writer: Writer;
+  /** By `keyOf`, each with what cancels its end. */
+  readonly #readers = new Map<string, { readonly reader: Reader; readonly keep: Cancel }>();
+  #closing: Promise<void> | undefined;
+
+  constructor(options: KafkaStreamsOptions) {
+    const clock = (this.#clock = checkClock(options.clock));
+    this.#topics = new Topics(options.kafka, clock);
+    this.#writer = new Writer(this.#topics, options);
+    this.groups = new KafkaGroups(this.#topics, { ...BACK_OFF, clock, random: options.random });
+  }
+
+  open(definition: Seam.StreamDefinition, options?: CallOptions): Answer<'open'> {
+    return this.#topics.open(definition, options?.signal);
+  }
+
+  list(options?: CallOptions): Answer<'list'> {
+    return this.#topics.list(options?.signal);
+  }
+
+  append(stream: Seam.StreamInfo, appends: readonly Seam.Append[], options?: CallOptions): Answer<'append'> {
+    return this.#writer.append(stream, appends, options?.signal);
+  }
+
+  async read(stream: Seam.StreamInfo, partition: number, from: number, options?: CallOptions): Answer<'read'> {
+    const { start, end } = (await this.#topics.bounds(stream, options?.signal))[partition]!;
+    if (from < start) throw Seam.trimmed(stream, partition, from, start);
+    if (from >= end) return { records: [], next: from, end };
+    const page = await this.#readerOf(stream).read(partition, from, options?.signal);
+    return { ...page, end: Math.max(end, page.end) };
+  }
+
+  async bounds(stream: Seam.StreamInfo, options?: CallOptions): Answer<'bounds'> {
+    return (await this.#topics.bounds(stream, options?.signal)).map((bounds) => ({ ...bounds, bytes: null }));
+  }
+
+  offsetAt(stream: Seam.StreamInfo, partition: number, time: number, options?: CallOptions): Promise<number> {
+    return this.#topics.offsetAt(stream, partition, time, options?.signal);
+  }
+
+  async readKey(): Promise<never> {
+    throw new QuorateError('not-supported', 'Kafka cannot read by key; use another engine');
+  }
+
+  async erase(): Promise<never> {
+    throw new QuorateError('not-supported', 'Kafka cannot erase a key; use another engine');
+  }
+
+  trim(stream: Seam.StreamInfo, partition: number, before: number, options?: CallOptions): Promise<void> {
+    return this.#topics.trim(stream, partition, before, options?.signal);
+  }
+
+  async sweep(): Promise<boolean> {
+    return false;
+  }
+
+  async delete(stream: Seam.StreamInfo, options?: CallOptions): Promise<void> {
+    await this.#endReader(keyOf(stream));
+    await this.#topics.delete(stream, options?.signal);
+  }
+
+  watch(_stream: Seam.StreamInfo, wake: (partition: null) => void): Cancel {
+    wake(null);
+    return () => {};
+  }
+
+  close(): Promise<void> {
+    return (this.#closing ??= this.#close());
+  }
+
+  async #close(): Promise<void> {
+    await Promise.all([this.groups.close(), ...[...this.#readers.keys()].map((key) => this.#endReader(key))]);
+    await Promise.all([this.#writer.close(), this.#topics.admin.close()]);
+  }
+
+  #readerOf(stream: Seam.StreamInfo): Reader {
+    if (this.#closing !== undefined) throw new ClosedError('the engine');
+    const key = keyOf(stream);
+    const { reader = new Reader(this.#topics, stream), keep } = this.#readers.get(key) ?? {};
+    keep?.();
+    this.#readers.set(key, { reader, keep: after(this.#clock, IDLE_MS, () => void this.#endReader(key)) });
+    return reader;
+  }
+
+  async #endReader(key: string): Promise<void> {
+    const { reader, keep } = this.#readers.get(key) ?? {};
+    this.#readers.delete(key);
+    keep?.();
+    await reader?.close();
+  }
+}
+
+/** A topic that has grown needs another reader. */
+function keyOf({ name, partitions }: Seam.StreamInfo): string {
+  return `${name} ${partitions}`;
+}

@@ -1,0 +1,62 @@
+import type { ErrorCode } from '../../../base/core/error-table.js';
+import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
+import { causesOf, reasonOf } from '../../../base/core/reason.js';
+import { unavailableError } from '../../coordination/errors.js';
+import type { StreamInfo } from '../engine.js';
+
+/** An error of kafkajs. Those of calls for many topics, groups or partitions hold one for each. */
+interface KafkaError extends Error {
+  /** The name of the protocol's error code. */
+  readonly type?: string;
+  readonly errors?: readonly unknown[];
+  readonly groups?: readonly { readonly error?: unknown }[];
+  readonly partitions?: readonly { readonly error?: unknown }[];
+}
+
+/** What repeating does not mend, with the remedy. */
+const REFUSALS: readonly (readonly [RegExp, ErrorCode, string])[] = [
+  [/AUTHORIZATION_FAILED|SASL_?Authentication|SASL_MECHANISM/i, 'unauthorized', 'check the credentials and their ACLs'],
+  [/^(MESSAGE|RECORD_LIST)_TOO_LARGE/, 'too-large', 'raise max.message.bytes of the topic to 1 MiB'],
+  [/^INVALID_SESSION_TIMEOUT/, 'not-supported', 'set ttlMs within the session timeouts that the broker allows'],
+  [/^INCONSISTENT_GROUP_PROTOCOL/, 'conflict', 'consumers of another library are in the group; use another name'],
+  [/^INVALID_RECORD/, 'invalid-input', 'a compacted topic needs a key in each record'],
+  [/^KafkaJSNotImplemented/, 'not-supported', 'give the client the codec that the records are compressed with'],
+  [
+    /DoesNotSupportApiKey|^UNSUPPORTED_VERSION|_DISABLED$|^POLICY_|^INVALID_(TOPIC|CONFIG|REPLICATION|PARTITIONS)/,
+    'not-supported',
+    'use the tools of this cluster for that',
+  ],
+];
+
+/** The first error, among an error and those within it, whose type or name fits. */
+export function findKafkaError(error: unknown, kind: RegExp): Error | undefined {
+  const all = causesOf(error).flatMap((cause: KafkaError) => {
+    const within = [...(cause.groups ?? []), ...(cause.partitions ?? [])].map((part) => part.error);
+    return [cause, ...[...(cause.errors ?? []), ...within].flatMap(causesOf)];
+  });
+  return all.find(({ type, name }: KafkaError) => kind.test(type ?? name));
+}
+
+/** What an error of the client means. All that is not a known refusal may pass. */
+export function fromKafka(cause: unknown): QuorateError {
+  if (isQuorateError(cause)) return cause;
+  for (const [kind, code, remedy] of REFUSALS) {
+    const refusal = findKafkaError(cause, kind);
+    if (refusal !== undefined) return new QuorateError(code, `Kafka refuses: ${refusal.message}; ${remedy}`, { cause });
+  }
+  return unavailableError('Kafka', reasonOf(cause), { cause });
+}
+
+/** The result of a request, or `null` if it fails with an error of this kind. */
+export function unlessKafka<Result>(kind: RegExp, request: Promise<Result>): Promise<Result | null> {
+  return request.catch((error: unknown) => {
+    if (findKafkaError(error, kind) === undefined) throw error;
+    return null;
+  });
+}
+
+export function layoutChanged({ name, partitions }: StreamInfo, now: number | 'more'): QuorateError {
+  const what = `the topic ${name} had ${partitions} partitions and has ${now}, so keys have other partitions`;
+  const remedy = 'stop the writers, and restart the consumers and then the writers with the new number';
+  return new QuorateError('layout-differs', `${what}; ${remedy}`);
+}

@@ -1,0 +1,176 @@
+import { ClosedError, QuorateError } from '../../../base/core/errors.js';
+import { systemLabel } from '../../../base/core/system.js';
+import { pause, pauseInBackground, withAnySignal, type RetryOptions } from '../../../base/waiting/index.js';
+import type { CallOptions } from '../../../io/requests/call-options.js';
+import { unavailableError, unlessRefused } from '../../coordination/errors.js';
+import { groupInUse, MAX_STREAMS } from '../engine.js';
+import type { GroupEngine, GroupMember, StoredGroup, StreamInfo } from '../engine.js';
+import type { KafkaAdmin } from './client.js';
+import { findKafkaError, unlessKafka } from './errors.js';
+import { groupIdOf, readMarks } from './marks.js';
+import { Membership } from './membership.js';
+import { MIN_TTL_MS } from './session.js';
+import type { Topics } from './topics.js';
+
+/** How often a seek looks whether a rebalance is over, in milliseconds. */
+const LOOK_MS = 20;
+
+/** The members of a group in this process. Kafka knows no pause, so one lasts as long as they do. */
+interface Local {
+  readonly members: Set<Membership>;
+  isPaused: boolean;
+}
+
+/** Consumer groups that are Kafka's own. */
+export class KafkaGroups implements GroupEngine {
+  readonly #topics: Topics;
+  readonly #retrying: RetryOptions;
+  /** By the id of the group. */
+  readonly #local = new Map<string, Local>();
+  /** Also those that have joined only to seek. */
+  readonly #all = new Set<Membership>();
+  readonly #closed = new AbortController();
+
+  constructor(topics: Topics, retrying: RetryOptions) {
+    this.#topics = topics;
+    this.#retrying = retrying;
+  }
+
+  async join(stream: StreamInfo, group: string, member: GroupMember): Promise<{ close(): Promise<void> }> {
+    const id = groupIdOf(stream, group);
+    const local = this.#local.get(id) ?? { members: new Set(), isPaused: false };
+    const membership = this.#enter(stream, group, member, () => local.isPaused);
+    this.#local.set(id, local);
+    local.members.add(membership);
+    membership.reader.start(); // so that both wait for their first rebalance at the same time
+    const close = async (): Promise<void> => {
+      await this.#leave(membership);
+      if (local.members.delete(membership) && local.members.size === 0) this.#local.delete(id);
+    };
+    return { close };
+  }
+
+  async list(stream: StreamInfo, options?: CallOptions): Promise<readonly string[]> {
+    const prefix = groupIdOf(stream, '');
+    const listed = await this.#askIfAble((admin) => admin.listGroups(), options);
+    const ids = new Set([...(listed?.groups ?? []).map(({ groupId }) => groupId), ...this.#local.keys()]);
+    const names = [...ids].filter((id) => id.startsWith(prefix)).map((id) => id.slice(prefix.length));
+    return names
+      .filter((name) => /^[\w-]{1,48}$/.test(name))
+      .sort()
+      .slice(0, MAX_STREAMS);
+  }
+
+  /** A consumer of another process has its own id once it has committed, and that of Kafka until then. */
+  async get(stream: StreamInfo, group: string, options?: CallOptions): Promise<StoredGroup> {
+    const [marks, others] = await Promise.all([
+      readMarks(this.#topics, stream, group, options?.signal),
+      this.#others(stream, group, options),
+    ]);
+    const here = this.#here(stream, group);
+    const partitions = marks.map(({ offset, owner = null, member = '' }, partition) => {
+      const holder = here.find(({ holdings }) => holdings.has(partition));
+      return { offset, owner: holder?.member.id ?? (others.includes(member) ? owner : null) };
+    });
+    const members = [
+      ...here.map(({ member }) => member.id),
+      ...others.map((id) => marks.find(({ member }) => member === id)?.owner ?? id),
+    ];
+    return { isPaused: this.#local.get(groupIdOf(stream, group))?.isPaused ?? false, members, partitions };
+  }
+
+  async setPaused(stream: StreamInfo, group: string, isPaused: boolean, options?: CallOptions): Promise<void> {
+    const others = await this.#others(stream, group, options);
+    const local = this.#local.get(groupIdOf(stream, group));
+    const what = `Kafka cannot ${isPaused ? 'pause' : 'resume'} the group ${group} of the stream ${stream.name} from outside`;
+    const remedy = 'call this in each process that has a consumer';
+    if (local === undefined) throw new QuorateError('not-supported', `${what}; ${remedy}`);
+    local.isPaused = isPaused;
+    for (const membership of local.members) membership.steer();
+    if (!isPaused || others.length === 0) return;
+    const state = `the consumers of this process are paused, and ${others.length} others are not affected`;
+    throw new QuorateError('not-supported', `${what}: ${state}; ${remedy}`, { outcome: 'unknown' });
+  }
+
+  /** Only the owner of a partition can set its offset. If this process has no member, one joins for that. */
+  async seek(
+    stream: StreamInfo,
+    group: string,
+    offsets: ReadonlyMap<number, number>,
+    options?: CallOptions,
+  ): Promise<void> {
+    const others = await this.#others(stream, group, options);
+    const failed = new AbortController();
+    const move = (members: () => readonly Membership[]): Promise<void> =>
+      withAnySignal([options?.signal, this.#closed.signal, failed.signal], async (signal) => {
+        while (!members().every(({ isSettled }) => isSettled)) await pause(this.#retrying.clock, LOOK_MS, signal);
+        if (!(await seekWith(members(), offsets))) throw heldElsewhere(stream, group);
+      });
+    if (this.#here(stream, group).length > 0) return move(() => this.#here(stream, group));
+    if (others.length > 0) throw heldElsewhere(stream, group);
+    const report = (error: unknown): void => failed.abort(error);
+    const run: GroupMember['run'] = ({ releasing }) => pauseInBackground(this.#retrying.clock, Infinity, releasing);
+    const visitor = this.#enter(stream, group, { id: 'seek', ttlMs: MIN_TTL_MS, drainMs: 0, report, run }, () => true);
+    await move(() => [visitor]).finally(() => this.#leave(visitor));
+  }
+
+  async remove(stream: StreamInfo, group: string, options?: CallOptions): Promise<void> {
+    if (this.#here(stream, group).length > 0) throw groupInUse(stream, group);
+    const removal = this.#topics.admin.use((admin) => admin.deleteGroups([groupIdOf(stream, group)]), options?.signal);
+    await unlessKafka(/^GROUP_ID_NOT_FOUND/, removal).catch((error: unknown) => {
+      throw findKafkaError(error, /^NON_EMPTY_GROUP/) === undefined ? error : groupInUse(stream, group);
+    });
+  }
+
+  async close(): Promise<void> {
+    this.#closed.abort(new ClosedError('the engine'));
+    await Promise.all(Array.from(this.#all, (membership) => this.#leave(membership)));
+  }
+
+  #enter(stream: StreamInfo, group: string, member: GroupMember, isPaused: () => boolean): Membership {
+    this.#closed.signal.throwIfAborted();
+    const place = { topics: this.#topics, retrying: this.#retrying, stream, group, isPaused };
+    const membership = new Membership(place, member);
+    this.#all.add(membership);
+    return membership;
+  }
+
+  async #leave(membership: Membership): Promise<void> {
+    await membership.close();
+    this.#all.delete(membership);
+  }
+
+  #here(stream: StreamInfo, group: string): readonly Membership[] {
+    return [...(this.#local.get(groupIdOf(stream, group))?.members ?? [])];
+  }
+
+  /** What Kafka calls the members in other processes. None, if it cannot tell. */
+  async #others(stream: StreamInfo, group: string, options: CallOptions | undefined): Promise<readonly string[]> {
+    const described = await this.#askIfAble((admin) => admin.describeGroups([groupIdOf(stream, group)]), options);
+    const here = this.#here(stream, group);
+    const ids = (described?.groups[0]?.members ?? []).map(({ memberId }) => memberId);
+    const others = ids.filter((id) => !here.some(({ memberId }) => memberId === id));
+    // A member learns its id at the end of its first join, and Kafka lists it before.
+    return others.slice(here.filter(({ memberId }) => memberId === '').length);
+  }
+
+  /** `null` from a broker that lacks the call. */
+  #askIfAble<Result>(request: (admin: KafkaAdmin) => Promise<Result>, options?: CallOptions): Promise<Result | null> {
+    return this.#topics.admin.use((admin) => unlessKafka(/DoesNotSupportApiKey/, request(admin)), options?.signal);
+  }
+}
+
+/** Moves all partitions, or none if the members do not hold them all. Says which. */
+async function seekWith(members: readonly Membership[], offsets: ReadonlyMap<number, number>): Promise<boolean> {
+  const holdings = new Map(members.flatMap((member) => [...member.holdings]));
+  if (![...offsets.keys()].every((partition) => holdings.has(partition))) return false;
+  const id = systemLabel();
+  const seeks = Array.from(offsets, ([partition, offset]) => holdings.get(partition)!.seek({ id, offset }));
+  if ((await unlessRefused('not-held', Promise.all(seeks))) !== null) return true;
+  throw unavailableError('Kafka', 'the group was rebalanced during the seek');
+}
+
+function heldElsewhere({ name }: StreamInfo, group: string): QuorateError {
+  const what = `Kafka lets only its owner move a partition, and other processes consume in the group ${group} of the stream ${name}`;
+  return new QuorateError('conflict', `${what}; close them, seek, and start them again`);
+}

@@ -1,0 +1,163 @@
+import { isTemporary } from '../../../base/core/error-meaning.js';
+import { ClosedError, QuorateError } from '../../../base/core/errors.js';
+import { linkAbort, retryForever, retryTemporary, WakeablePause } from '../../../base/waiting/index.js';
+import type { RetryOptions } from '../../../base/waiting/index.js';
+import { whenLasting } from '../../coordination/background.js';
+import { unavailableError } from '../../coordination/errors.js';
+import type { Assignment, GroupMember } from '../engine.js';
+import { findKafkaError } from './errors.js';
+import { InTurn } from './in-turn.js';
+import type { Mark } from './marks.js';
+import type { Reader } from './reader.js';
+
+/** What a {@link Holding} needs of its member. */
+export interface Holder {
+  /** Names group and stream. */
+  readonly name: string;
+  readonly member: GroupMember;
+  readonly reader: Reader;
+  readonly retrying: RetryOptions;
+  /** How often it has joined. */
+  readonly joins: number;
+  readonly isRebalancing: boolean;
+  /** Whether partitions may be worked on now. */
+  readonly isWorking: boolean;
+  /** Ends all holdings if the session may have run out. */
+  checkSession(): void;
+  marks(): Promise<readonly Mark[]>;
+  commit(partition: number, mark: Mark): Promise<void>;
+}
+
+/** A partition, for as long as it stays with a member. It has a new run after each rebalance, pause, seek and failure. */
+export class Holding {
+  readonly #holder: Holder;
+  readonly #partition: number;
+  readonly #over = new AbortController();
+  readonly #changed: WakeablePause;
+  readonly #writes = new InTurn<null>();
+  #releasing = new AbortController();
+  #running: Promise<unknown> = Promise.resolve();
+  #mark: Mark | undefined;
+  /** The join after which the stored token was last seen to be no higher than this one. */
+  #checkedJoin = -1;
+
+  constructor(holder: Holder, partition: number) {
+    this.#holder = holder;
+    this.#partition = partition;
+    this.#changed = new WakeablePause(holder.retrying.clock);
+    void this.#hold();
+  }
+
+  get isOver(): boolean {
+    return this.#over.signal.aborted;
+  }
+
+  /** Has the run wind down, and resolves when it has ended. */
+  release(): Promise<unknown> {
+    this.#releasing.abort(new ClosedError(`partition ${this.#partition} of this consumer`));
+    return this.#running;
+  }
+
+  /** Work may go on. */
+  wake(): void {
+    this.#changed.wake();
+  }
+
+  /** Another member may have the partition from now on. */
+  lose(why: string): void {
+    if (this.isOver) return;
+    const what = `partition ${this.#partition} of ${this.#holder.name} is no longer held`;
+    this.#over.abort(new QuorateError('not-held', `${what}: ${why}`));
+    this.#holder.reader.forget(this.#partition);
+  }
+
+  async seek(seek: NonNullable<Assignment['seek']>): Promise<void> {
+    await this.#write((mark) => ({ ...mark, seek, offset: seek.offset }));
+    void this.release();
+  }
+
+  async #hold(): Promise<void> {
+    const { signal } = this.#over;
+    const { retrying, member } = this.#holder;
+    const work = (): Promise<void> => (this.#holder.isWorking ? this.#run() : this.#changed.wait(Infinity, signal));
+    try {
+      while (!signal.aborted) await retryForever({ ...retrying, signal }, work, member.report);
+    } catch (error) {
+      // Something that the run needs was closed. The next heartbeat brings a new holding.
+      if (!signal.aborted) member.report(error);
+      this.lose('its work has failed');
+    }
+  }
+
+  async #run(): Promise<void> {
+    const { signal } = this.#over;
+    const [partition, { member, reader }] = [this.#partition, this.#holder];
+    const releasing = (this.#releasing = new AbortController());
+    const unlink = linkAbort(releasing, [signal]);
+    try {
+      const { offset, seek, token } = await this.#write((mark) => mark);
+      if (releasing.signal.aborted) return;
+      const running = member.run({
+        ...{ partition, offset, seek, signal, token: BigInt(token), releasing: releasing.signal },
+        requireValid: () => this.#requireValid(),
+        commit: async (offset) => void (await this.#write((mark) => (mark.seek === seek ? { ...mark, offset } : mark))),
+        read: (from, given) => this.#persist(given, () => reader.read(partition, from, given)),
+      });
+      this.#running = Promise.allSettled([running]);
+      await running;
+    } finally {
+      unlink();
+    }
+  }
+
+  #requireValid(): void {
+    this.#holder.checkSession();
+    this.#over.signal.throwIfAborted();
+  }
+
+  /** Changes the mark of the partition. Kafka stores none without an offset. */
+  #write(change: (mark: Mark) => Mark): Promise<Mark> {
+    const { signal } = this.#over;
+    const attempt = async (): Promise<Mark> => {
+      this.#requireValid();
+      while (this.#checkedJoin !== this.#holder.joins) await this.#claim();
+      const mark = change(this.#mark!);
+      if (mark.offset !== null) await this.#commit(mark);
+      return (this.#mark = mark);
+    };
+    return this.#writes.run(null, signal, () => this.#persist(signal, attempt));
+  }
+
+  /** The clock keeps tokens growing where the stored one is gone: offsets expire, and Kafka's tools overwrite their metadata. */
+  async #claim(): Promise<void> {
+    const { joins, retrying } = this.#holder;
+    const stored = (await this.#holder.marks())[this.#partition]!;
+    this.#mark ??= { ...stored, token: Math.max(stored.token + 1, Math.floor(retrying.clock.wall() * 1000)) };
+    if (stored.token > this.#mark.token) this.lose('another consumer has had it meanwhile');
+    this.#requireValid();
+    this.#checkedJoin = joins;
+  }
+
+  async #commit(mark: Mark): Promise<void> {
+    const holder = this.#holder;
+    const { joins } = holder;
+    try {
+      await holder.commit(this.#partition, mark);
+    } catch (error) {
+      if (findKafkaError(error, /^(ILLEGAL_GENERATION|UNKNOWN_MEMBER_ID)/) === undefined) throw error;
+      if (!holder.isRebalancing && holder.joins === joins) this.lose('the group has a new generation');
+      this.#requireValid();
+      throw unavailableError('Kafka', 'the group is rebalancing', { cause: error });
+    }
+  }
+
+  /** Waits through an outage, and reports one that lasts. A rebalance is not one. */
+  #persist<Result>(signal: AbortSignal, attempt: () => Promise<Result>): Promise<Result> {
+    const { retrying, member } = this.#holder;
+    const report = whenLasting(retrying.clock, member.report);
+    return retryTemporary({ ...retrying, signal }, attempt, (error) => {
+      if (isTemporary(error) && !this.#holder.isRebalancing) report(error);
+      return isTemporary(error);
+    });
+  }
+}

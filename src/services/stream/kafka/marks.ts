@@ -1,0 +1,41 @@
+import type { Assignment, StreamInfo } from '../engine.js';
+import { entryOf, type Topics } from './topics.js';
+
+/** What a group has committed for a partition. All but the offset is in the metadata of the commit. */
+export interface Mark {
+  readonly offset: number | null;
+  readonly token: number;
+  readonly seek: Assignment['seek'];
+  /** Who wrote it: the id of the consumer, and the id that Kafka has given it. */
+  readonly owner?: string;
+  readonly member?: string;
+}
+
+/** Group names have no dot, so no two pairs of stream and group have one id. */
+export function groupIdOf(stream: StreamInfo, group: string): string {
+  return `${stream.name}.${group}`;
+}
+
+export function toMetadata({ token, seek, owner, member }: Mark): string {
+  return JSON.stringify({ quorate: 1, token, seek, owner, member });
+}
+
+/** Other programs and Kafka's tools write other metadata, or none. */
+function fromMetadata(metadata: string | null): Omit<Mark, 'offset'> {
+  return metadata?.startsWith('{"quorate":1,') === true ? (JSON.parse(metadata) as Mark) : { token: 0, seek: null };
+}
+
+/** By partition. */
+export async function readMarks(
+  topics: Topics,
+  stream: StreamInfo,
+  group: string,
+  signal?: AbortSignal,
+): Promise<readonly Mark[]> {
+  const request = { groupId: groupIdOf(stream, group), topics: [stream.name] };
+  const [topic] = await topics.ask(stream, signal, (admin) => admin.fetchOffsets(request));
+  return Array.from({ length: stream.partitions }, (_, partition) => {
+    const { offset, metadata } = entryOf(topic?.partitions ?? [], partition);
+    return { ...fromMetadata(metadata), offset: Number(offset) < 0 ? null : Number(offset) };
+  });
+}

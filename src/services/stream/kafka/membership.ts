@@ -1,0 +1,165 @@
+import { ClosedError } from '../../../base/core/errors.js';
+import { linkAbort, retryForever, waitAtMost, WakeablePause } from '../../../base/waiting/index.js';
+import type { RetryOptions } from '../../../base/waiting/index.js';
+import { unavailableError } from '../../coordination/errors.js';
+import type { GroupMember, StreamInfo } from '../engine.js';
+import { fromKafka, layoutChanged } from './errors.js';
+import { Holding, type Holder } from './holding.js';
+import { groupIdOf, readMarks, toMetadata, type Mark } from './marks.js';
+import { Reader } from './reader.js';
+import { Session } from './session.js';
+import { isUsedWhole, type Topics } from './topics.js';
+
+/** A group of a stream, as this process has it. */
+export interface Place {
+  readonly topics: Topics;
+  readonly stream: StreamInfo;
+  readonly group: string;
+  readonly retrying: RetryOptions;
+  readonly isPaused: () => boolean;
+}
+
+/** One consumer in a group of Kafka. It fetches nothing, so that neither a slow handler nor a moved leader disturbs its heartbeats. */
+export class Membership implements Holder {
+  readonly name: string;
+  readonly member: GroupMember;
+  readonly reader: Reader;
+  readonly retrying: RetryOptions;
+  readonly holdings = new Map<number, Holding>();
+  joins = 0;
+  isRebalancing = true;
+  /** What Kafka calls it. */
+  memberId = '';
+  readonly #place: Place;
+  readonly #closed = new AbortController();
+  readonly #renewed: WakeablePause;
+  readonly #staying: Promise<unknown>;
+  /** The partitions whose last commit the broker has taken. */
+  readonly #confirmed = new Set<number>();
+  #session: Session | undefined;
+  #assigned: readonly number[] = [];
+  #validUntil = -Infinity;
+  #marks: Promise<readonly Mark[]> | undefined;
+  #closing: Promise<void> | undefined;
+
+  constructor(place: Place, member: GroupMember) {
+    const { signal } = this.#closed;
+    this.name = `the group ${place.group} of the stream ${place.stream.name}`;
+    this.member = member;
+    this.reader = new Reader(place.topics, place.stream);
+    this.retrying = place.retrying;
+    this.#place = place;
+    this.#renewed = new WakeablePause(place.retrying.clock);
+    // It rejects only when this or the engine is closed.
+    this.#staying = retryForever({ ...place.retrying, signal }, () => this.#stay(), member.report).catch(() => null);
+  }
+
+  get isWorking(): boolean {
+    return !this.isRebalancing && !this.#place.isPaused() && this.#closing === undefined;
+  }
+
+  /** Whether it holds all that Kafka has given it. */
+  get isSettled(): boolean {
+    return !this.isRebalancing && this.#assigned.every((partition) => this.holdings.get(partition)?.isOver === false);
+  }
+
+  /** Starts or winds down the runs, after a change of `isWorking`. */
+  steer(): void {
+    for (const holding of this.holdings.values()) void (this.isWorking ? holding.wake() : holding.release());
+  }
+
+  checkSession(): void {
+    if (this.retrying.clock.now() >= this.#validUntil) this.#keep([], 'Kafka has not confirmed the session in time');
+  }
+
+  /** Partitions that begin together share one request. */
+  marks(): Promise<readonly Mark[]> {
+    const { topics, stream, group } = this.#place;
+    return (this.#marks ??= readMarks(topics, stream, group).finally(() => (this.#marks = undefined)));
+  }
+
+  async commit(partition: number, mark: Mark): Promise<void> {
+    const metadata = toMetadata({ ...mark, owner: this.member.id, member: this.memberId });
+    const offsets = [{ topic: this.#place.stream.name, partition, offset: String(mark.offset), metadata }];
+    this.#confirmed.delete(partition);
+    await this.#session?.consumer.commitOffsets(offsets).catch((error: unknown) => Promise.reject(fromKafka(error)));
+    // A consumer of kafkajs that is crashing resolves without a request.
+    if (!this.#confirmed.has(partition)) throw unavailableError('Kafka', 'the consumer has stopped');
+  }
+
+  /** Waits up to `drainMs` for the runs, and leaves. */
+  close(): Promise<void> {
+    return (this.#closing ??= this.#close());
+  }
+
+  async #close(): Promise<void> {
+    const released = Promise.all(Array.from(this.holdings.values(), (holding) => holding.release()));
+    await waitAtMost({ clock: this.retrying.clock, timeoutMs: this.member.drainMs }, released);
+    this.#closed.abort(new ClosedError('the consumer'));
+    await Promise.all([this.#staying, this.reader.close()]);
+  }
+
+  /** One session. @throws what has ended it */
+  async #stay(): Promise<void> {
+    const { topics, stream, group } = this.#place;
+    const { clock } = this.retrying;
+    const session = (this.#session = new Session(topics, groupIdOf(stream, group), this.member.ttlMs));
+    const over = new AbortController();
+    const unlink = linkAbort(over, [session.signal, this.#closed.signal]);
+    this.#listen(session);
+    session.start(stream.name);
+    for (; !over.signal.aborted; this.checkSession())
+      await this.#renewed.wait(this.holdings.size === 0 ? Infinity : this.#validUntil - clock.now(), over.signal);
+    unlink();
+    this.isRebalancing = true;
+    this.#keep([], 'the consumer has left the group');
+    await session.close();
+    throw over.signal.reason;
+  }
+
+  #listen(session: Session): void {
+    const { stream } = this.#place;
+    const { clock } = this.retrying;
+    let answeredAt = -Infinity;
+    /** @param since - before the request that Kafka has answered was sent */
+    const renew = (since: number): void => {
+      this.checkSession();
+      answeredAt = clock.now();
+      this.#validUntil = since + this.member.ttlMs;
+      if (answeredAt < this.#validUntil) this.#keep(this.#assigned, 'Kafka has given it to another consumer');
+      this.#renewed.wake();
+    };
+    session.on('group_join', ({ memberId, memberAssignment }) => {
+      const partitions = memberAssignment[stream.name] ?? [];
+      session.consumer.pause([{ topic: stream.name, partitions }]);
+      this.#assigned = partitions.filter((partition) => partition < stream.partitions);
+      if (this.#assigned.length < partitions.length && isUsedWhole(stream.name))
+        this.member.report(layoutChanged(stream, 'more'));
+      this.#marks = undefined;
+      this.memberId = memberId;
+      this.joins++;
+      this.isRebalancing = false;
+      renew(clock.now());
+      this.steer();
+    });
+    session.on('heartbeat', () => renew(answeredAt));
+    // The client joins again without waiting. A run whose partition stays can finish, and commits under the new generation.
+    session.on('rebalancing', () => {
+      this.isRebalancing = true;
+      this.steer();
+    });
+    session.on('commit_offsets', ({ topics }) => {
+      for (const { partition } of topics.flatMap(({ partitions }) => partitions)) this.#confirmed.add(partition);
+    });
+  }
+
+  /** Holds these partitions, and no others. */
+  #keep(partitions: readonly number[], why: string): void {
+    for (const [partition, holding] of this.holdings) {
+      if (!partitions.includes(partition)) holding.lose(why);
+      if (holding.isOver) this.holdings.delete(partition);
+    }
+    for (const partition of partitions)
+      if (!this.holdings.has(partition)) this.holdings.set(partition, new Holding(this, partition));
+  }
+}

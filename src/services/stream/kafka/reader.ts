@@ -1,0 +1,205 @@
+import { ClosedError } from '../../../base/core/errors.js';
+import { systemLabel } from '../../../base/core/system.js';
+import { onAbort, WakeablePause, whileHeld, withAnySignal } from '../../../base/waiting/index.js';
+import { MAX_PAGE_BYTES, MAX_RECORDS, recordBytes, trimmed } from '../engine.js';
+import type { RecordPage, StoredRecord, StreamInfo } from '../engine.js';
+import { beyondEnd } from '../log.js';
+import type { KafkaMessage } from './client.js';
+import { InTurn } from './in-turn.js';
+import { toStored } from './record.js';
+import { MIN_TTL_MS, Session } from './session.js';
+import type { Topics } from './topics.js';
+
+/** After how long a reader that is behind and gets nothing asks whether its records are still there, in milliseconds. */
+const PATIENCE_MS = 2000;
+
+/** What was fetched of a partition: all records from `from` up to `next`. */
+class Window {
+  from: number;
+  next: number;
+  end = 0;
+  bytes = 0;
+  /** Whether offsets may be missing because of retention. The client jumps over those without a word, as over compacted ones. */
+  isInDoubt = true;
+  /** Whether the next batch may have been fetched before the last seek. */
+  maybeStale = true;
+  readonly changed: WakeablePause;
+  readonly #records: StoredRecord[] = [];
+
+  constructor(from: number, changed: WakeablePause) {
+    this.from = this.next = from;
+    this.changed = changed;
+  }
+
+  add(records: readonly StoredRecord[], next: number): void {
+    for (const record of records) {
+      if (record.offset < this.next) continue;
+      this.#records.push(record);
+      this.bytes += recordBytes(record);
+    }
+    this.next = next;
+    this.changed.wake();
+  }
+
+  dropBelow(from: number): void {
+    const kept = this.#records.findIndex(({ offset }) => offset >= from);
+    for (const record of this.#records.splice(0, kept === -1 ? Infinity : kept)) this.bytes -= recordBytes(record);
+    this.from = from;
+  }
+
+  page(): RecordPage {
+    const all = this.#records;
+    let count = 0;
+    for (let bytes = 0; count < Math.min(all.length, MAX_RECORDS) && bytes <= MAX_PAGE_BYTES; count++)
+      bytes += recordBytes(all[count]!);
+    return { records: all.slice(0, count), next: all[count]?.offset ?? this.next, end: Math.max(this.end, this.next) };
+  }
+}
+
+/**
+ * Reads any partition of a stream from any offset. The client fetches only within a group, so this is the only member of one that is made
+ * up for it. The members of real groups do not fetch: at an offset out of range, kafkajs would overwrite the position of their group.
+ */
+export class Reader {
+  readonly #topics: Topics;
+  readonly #stream: StreamInfo;
+  readonly #windows = new Map<number, Window>();
+  readonly #fetching = new Set<number>();
+  readonly #turns = new InTurn<number>();
+  readonly #ending = new Set<Promise<unknown>>();
+  #session: Session | undefined;
+  #hasJoined = false;
+  #isClosed = false;
+
+  constructor(topics: Topics, stream: StreamInfo) {
+    this.#topics = topics;
+    this.#stream = stream;
+  }
+
+  /** Begins to connect, unless it has. @throws ClosedError */
+  start(): Session {
+    if (this.#isClosed) throw new ClosedError('the reader');
+    return (this.#session ??= this.#newSession());
+  }
+
+  /**
+   * Waits for a page whose `next` is above `from`.
+   *
+   * @throws QuorateError with code `trimmed` or `foreign-position`; what made the consumer crash
+   */
+  read(partition: number, from: number, given?: AbortSignal): Promise<RecordPage> {
+    return this.#turns.run(partition, given, () =>
+      withAnySignal([given, this.start().signal], async (signal) => {
+        for (;;) {
+          signal.throwIfAborted();
+          const window = this.#windowAt(partition, from);
+          if (window.isInDoubt) await this.#check(partition, window, signal);
+          else if (window.next > from) return window.page();
+          else {
+            const isBehind = from < window.end;
+            await whileHeld(this.#topics.clock, window.changed.wait(isBehind ? PATIENCE_MS : Infinity, signal));
+            window.isInDoubt ||= isBehind && window.next === from;
+          }
+        }
+      }),
+    );
+  }
+
+  /** Fetches no more of a partition. */
+  forget(partition: number): void {
+    this.#windows.get(partition)?.changed.wake();
+    this.#windows.delete(partition);
+    this.#steer(partition);
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    await this.#session?.close();
+    await Promise.all(this.#ending);
+  }
+
+  #newSession(): Session {
+    const { name } = this.#stream;
+    const session = new Session(this.#topics, `${name}.reader:${systemLabel()}`, MIN_TTL_MS);
+    const batches = new Map<number, readonly KafkaMessage[]>();
+    // Each join takes the client back to the start of all partitions.
+    session.on('group_join', ({ memberAssignment }) => {
+      const partitions = memberAssignment[name] ?? [];
+      session.consumer.pause([{ topic: name, partitions }]);
+      this.#fetching.clear();
+      this.#hasJoined = true;
+      for (const [partition, window] of this.#windows) this.#seek(partition, window);
+    });
+    session.on('end_batch_process', ({ partition, firstOffset, lastOffset, highWatermark }) => {
+      const [first, last, end] = [Number(firstOffset ?? lastOffset), Number(lastOffset), Number(highWatermark)];
+      this.#take(partition, { first, last, end }, batches.get(partition) ?? []);
+      batches.delete(partition);
+    });
+    onAbort(session.signal, () => {
+      this.#session = undefined;
+      this.#hasJoined = false;
+      this.#windows.clear();
+      const ended: Promise<unknown> = session.close().then(() => this.#ending.delete(ended));
+      this.#ending.add(ended);
+    });
+    session.start(name, (messages, partition) => batches.set(partition, messages));
+    return session;
+  }
+
+  #windowAt(partition: number, from: number): Window {
+    let window = this.#windows.get(partition);
+    if (window === undefined || from < window.from || from > window.next) {
+      this.#windows.set(partition, (window = new Window(from, new WakeablePause(this.#topics.clock))));
+      this.#seek(partition, window);
+    }
+    window.dropBelow(from);
+    this.#steer(partition);
+    return window;
+  }
+
+  async #check(partition: number, window: Window, signal: AbortSignal): Promise<void> {
+    const { from } = window;
+    window.isInDoubt = false; // before the request, so that a gap that comes during it is checked too
+    try {
+      const { start, end } = (await this.#topics.bounds(this.#stream, signal))[partition]!;
+      if (from < start) throw trimmed(this.#stream, partition, from, start);
+      if (from > end) throw beyondEnd(this.#stream, partition, from);
+      window.end = end;
+    } catch (error) {
+      this.forget(partition);
+      throw error;
+    }
+  }
+
+  /** @param batch - the offsets that it covers, and the end of its partition */
+  #take(partition: number, batch: Record<'first' | 'last' | 'end', number>, messages: readonly KafkaMessage[]): void {
+    const window = this.#windows.get(partition);
+    if (window === undefined || batch.end < window.next) return this.forget(partition);
+    const followsGap = batch.first > window.next;
+    if (batch.last < window.next || (followsGap && window.maybeStale)) this.#seek(partition, window);
+    else {
+      window.isInDoubt ||= followsGap;
+      window.end = batch.end;
+      const records = messages.map((message) => toStored(this.#stream, partition, message));
+      window.add(records, batch.last + 1);
+      this.#steer(partition);
+    }
+    window.maybeStale = false;
+  }
+
+  #seek(partition: number, window: Window): void {
+    if (!this.#hasJoined) return;
+    window.maybeStale = true;
+    this.#session?.do((consumer) => consumer.seek({ topic: this.#stream.name, partition, offset: `${window.next}` }));
+    this.#steer(partition);
+  }
+
+  /** A partition is fetched while it has a window with room. */
+  #steer(partition: number): void {
+    const hasRoom = (this.#windows.get(partition)?.bytes ?? Infinity) < 2 * MAX_PAGE_BYTES;
+    if (!this.#hasJoined || hasRoom === this.#fetching.has(partition)) return;
+    this.#fetching[hasRoom ? 'add' : 'delete'](partition);
+    const partitions = [{ topic: this.#stream.name, partitions: [partition] }];
+    this.#session?.do((consumer) => (hasRoom ? consumer.resume(partitions) : consumer.pause(partitions)));
+  }
+}

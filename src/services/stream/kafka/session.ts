@@ -1,0 +1,95 @@
+import type { Clock } from '../../../base/core/clock.js';
+import { ClosedError } from '../../../base/core/errors.js';
+import type { KafkaConsumer, KafkaMessage } from './client.js';
+import { disconnectAfter } from './connection.js';
+import { fromKafka } from './errors.js';
+import type { Topics } from './topics.js';
+
+/** The shortest session that a broker allows by default, in milliseconds. */
+export const MIN_TTL_MS = 6000;
+
+/** How long a fetch waits. The client obeys a seek, a resume and a stop only between two fetches. */
+const FETCH_MS = 100;
+
+/** The events of a consumer of kafkajs, with what is used of them. */
+interface Events {
+  readonly group_join: { readonly memberId: string; readonly memberAssignment: Readonly<Record<string, number[]>> };
+  readonly rebalancing: unknown;
+  readonly heartbeat: unknown;
+  readonly commit_offsets: { readonly topics: readonly { readonly partitions: readonly { partition: number }[] }[] };
+  /** Also for a batch that has only markers of transactions or aborted records, which `eachBatch` does not get. */
+  readonly end_batch_process: {
+    readonly partition: number;
+    readonly firstOffset: string | null;
+    readonly lastOffset: string;
+    readonly highWatermark: string;
+  };
+  readonly crash: { readonly error: unknown };
+}
+
+/** One consumer of the client, from its start until it crashes or is closed. It never starts again by itself. */
+export class Session {
+  readonly consumer: KafkaConsumer;
+  readonly heartbeatMs: number;
+  readonly #clock: Clock;
+  readonly #over = new AbortController();
+  #starting: Promise<void> = Promise.resolve();
+  #closing: Promise<void> | undefined;
+
+  constructor({ kafka, clock }: Topics, groupId: string, ttlMs: number) {
+    this.#clock = clock;
+    this.heartbeatMs = Math.floor(Math.min(ttlMs / 6, 1000));
+    this.consumer = kafka.consumer({
+      groupId,
+      allowAutoTopicCreation: false,
+      sessionTimeout: Math.ceil(ttlMs),
+      rebalanceTimeout: Math.ceil(ttlMs),
+      heartbeatInterval: this.heartbeatMs,
+      maxWaitTimeInMs: FETCH_MS,
+      // A join needs retries. They come at once, since the client would repeat a commit under a later generation.
+      retry: { retries: 5, initialRetryTime: 1, restartOnFailure: async () => false },
+    });
+    this.on('crash', ({ error }) => this.fail(error));
+  }
+
+  /** Aborts with what has ended it. */
+  get signal(): AbortSignal {
+    return this.#over.signal;
+  }
+
+  /** Listens until the session is over. A listener that throws ends it. */
+  on<Name extends keyof Events>(name: Name, listener: (payload: Events[Name]) => void): void {
+    this.consumer.on(`consumer.${name}`, ({ payload }: { payload: Events[Name] }) => this.do(() => listener(payload)));
+  }
+
+  /** Calls the consumer unless the session is over. An error ends it. */
+  do(action: (consumer: KafkaConsumer) => void): void {
+    try {
+      if (!this.signal.aborted) action(this.consumer);
+    } catch (error) {
+      this.fail(error);
+    }
+  }
+
+  /** Joins in the background. @param take - gets each batch before its event */
+  start(topic: string, take: (messages: readonly KafkaMessage[], partition: number) => void = () => {}): void {
+    const { consumer, signal } = this;
+    const start = async (): Promise<void> => {
+      await consumer.connect();
+      await consumer.subscribe({ topics: [topic], fromBeginning: true });
+      if (signal.aborted) return;
+      await consumer.run({ autoCommit: false, eachBatch: async ({ batch }) => take(batch.messages, batch.partition) });
+    };
+    this.#starting = start().catch((error: unknown) => this.fail(error));
+  }
+
+  fail(error: unknown): void {
+    this.#over.abort(fromKafka(error));
+  }
+
+  /** Leaves the group. A join that is under way ends first: kafkajs cannot stop it. */
+  close(): Promise<void> {
+    this.fail(new ClosedError('the consumer'));
+    return (this.#closing ??= disconnectAfter(this.#clock, [this.#starting], this.consumer));
+  }
+}

@@ -1,0 +1,85 @@
+import { isTemporary } from '../../../base/core/error-meaning.js';
+import { warn, type LogOptions } from '../../../base/core/report.js';
+import { unavailableError } from '../../coordination/errors.js';
+import { withUnknownOutcome } from '../../link/link.js';
+import { MAX_APPEND_BYTES, recordBytes, type Append, type Appended, type StreamInfo } from '../engine.js';
+import type { KafkaProducer } from './client.js';
+import { connected, Connection } from './connection.js';
+import { unlessKafka } from './errors.js';
+import { InTurn } from './in-turn.js';
+import { toMessage } from './record.js';
+import type { Topics } from './topics.js';
+
+/** Why a cluster gives out no producer id: it names no controller, is too old, or the user lacks `IdempotentWrite`. */
+const NO_PRODUCER_ID = /BrokerNotFound|DoesNotSupportApiKey|^CLUSTER_AUTHORIZATION_FAILED/;
+
+/** Appends. A topic has one request under way, also after its caller has given up, so that a late one overtakes nothing. */
+export class Writer {
+  readonly #topics: Topics;
+  readonly #producer: Connection<KafkaProducer>;
+  readonly #turns = new InTurn<string>();
+
+  constructor(topics: Topics, logging: LogOptions) {
+    // Both kinds wait for all replicas that are in sync. Without a partitioner kafkajs prints a warning.
+    const connect = (idempotent: boolean): Promise<KafkaProducer> =>
+      connected(topics.kafka.producer({ idempotent, allowAutoTopicCreation: false, createPartitioner }));
+    this.#topics = topics;
+    this.#producer = new Connection(topics.clock, async () => {
+      const producer = await unlessKafka(NO_PRODUCER_ID, connect(true));
+      if (producer !== null) return producer;
+      const risk = 'Kafka gives no producer id, so each retry may double records; check the right IdempotentWrite';
+      warn(logging, 'unsafe-setting', risk);
+      return connect(false);
+    });
+  }
+
+  append(stream: StreamInfo, appends: readonly Append[], signal?: AbortSignal): Promise<Appended[]> {
+    return this.#turns.run(stream.name, signal, () =>
+      this.#topics.checked(stream, signal, async () => {
+        const answers = new Map<Append, Appended>();
+        for (let left = appends; left.length > 0; left = left.filter((append) => !answers.has(append))) {
+          signal?.throwIfAborted();
+          await this.#send(stream.name, nextRequest(left), answers).catch((error: unknown) => {
+            throw appends.length === 1 || isTemporary(error) ? error : withUnknownOutcome(error);
+          });
+        }
+        return appends.map((append) => answers.get(append)!);
+      }),
+    );
+  }
+
+  close(): Promise<void> {
+    return this.#producer.close();
+  }
+
+  /** Some appends may stay without an answer: kafkajs leaves out a partition that moves to a broker which has answered already. */
+  #send(topic: string, appends: readonly Append[], answers: Map<Append, Appended>): Promise<void> {
+    const messages = appends.flatMap(({ partition, records }) => records.map((one) => toMessage(partition, one)));
+    return this.#producer.use(async (producer) => {
+      const written = await producer.send({ topic, messages });
+      const offsets = new Map(written.map(({ partition, baseOffset }) => [partition, Number(baseOffset)]));
+      const answered = appends.filter(({ partition }) => offsets.get(partition)! >= 0);
+      if (answered.length === 0) throw unavailableError('Kafka', `no leader of the topic ${topic} took the records`);
+      for (const append of answered) {
+        const next = offsets.get(append.partition)! + append.records.length;
+        offsets.set(append.partition, next);
+        answers.set(append, { added: append.records.length, next, version: null });
+      }
+    });
+  }
+}
+
+function createPartitioner(): (args: { message: { partition?: number } }) => number {
+  return ({ message }) => message.partition!;
+}
+
+/** The first appends of each partition that fit into one batch. A broker takes 1 MiB by default. */
+function nextRequest(appends: readonly Append[]): Append[] {
+  const sizes = new Map<number, number>();
+  return appends.filter(({ partition, records }) => {
+    const before = sizes.get(partition) ?? 0;
+    const bytes = records.reduce((sum, record) => sum + recordBytes(record), before);
+    sizes.set(partition, bytes);
+    return before === 0 || bytes <= MAX_APPEND_BYTES;
+  });
+}

@@ -1,0 +1,24 @@
+import { afterAll, beforeAll, describe, it, vi } from 'vitest';
+import { kafkaStreams } from '../../../../src/entries/stream/kafka.js';
+import { streamEngineCases } from '../../../../src/entries/testing.js';
+import { isInstalled } from '../../../engines/installed.js';
+import { buildKafkaMock, type KafkaMock } from '../../../engines/kafka.js';
+
+// The mock lets each new group wait for three seconds, and a rebalance for most of a session.
+vi.setConfig({ maxConcurrency: 9 });
+
+if (isInstalled('kafka'))
+  describe('streams on the mock of Kafka', () => {
+    let mock: KafkaMock;
+    beforeAll(async () => {
+      const program = await buildKafkaMock();
+      mock = await program.start();
+      await program.remove();
+    });
+    afterAll(() => mock.stop());
+
+    const place = () => ({ open: () => kafkaStreams({ kafka: mock.client(), log: () => {} }).engine });
+    for (const { name, run } of streamEngineCases({ place, partitions: 4, timeoutMs: 110_000 }))
+      // The mock cannot find an offset by time.
+      if (!name.startsWith('a time leads')) it.concurrent(name, run);
+  });

@@ -1,0 +1,329 @@
+import { describe, expect, it } from 'vitest';
+import { deferred, pause } from '../../../../src/base/waiting/index.js';
+import type { Assignment, Stream, StreamRecord } from '../../../../src/entries/stream.js';
+import { kafkaStreams } from '../../../../src/entries/stream/kafka.js';
+import { VirtualClock } from '../../../../src/entries/testing.js';
+import { drive } from '../../jobs/drive.js';
+import { FakeKafka, refusal } from './fake-kafka.js';
+
+class World {
+  readonly clock = new VirtualClock(0, 1.8e12);
+  readonly kafka = new FakeKafka(this.clock);
+  readonly errors: unknown[] = [];
+  readonly opened: AsyncDisposable[] = [];
+  readonly streams = this.open();
+  readonly orders = this.streams.stream<unknown>('orders');
+
+  /** Another process. */
+  open() {
+    const { kafka, clock } = this;
+    const streams = kafkaStreams({ kafka, clock, onError: (error) => void this.errors.push(error), log: () => {} });
+    this.opened.push(streams);
+    return streams;
+  }
+
+  wait(ms = 1000): Promise<void> {
+    return pause(this.clock, ms);
+  }
+
+  append(...all: readonly unknown[]) {
+    return this.orders.append(all.map((data) => ({ data })));
+  }
+
+  failOnce(call: string, error: Error): void {
+    this.kafka.instead.set(call, () => Promise.reject(error));
+  }
+
+  /** A member that keeps each assignment until it is told to finish. */
+  async member() {
+    const { engine } = this.streams;
+    await this.append(1, 2, 3);
+    const runs: (Assignment & { finish(): void })[] = [];
+    const run = (assignment: Assignment): Promise<void> => {
+      const { promise, resolve } = deferred();
+      runs.push({ ...assignment, finish: resolve });
+      return promise;
+    };
+    const report = (error: unknown): void => void this.errors.push(error);
+    await engine.groups.join(await this.orders.status(), 'g', { id: 'me', ttlMs: 6000, drainMs: 100, report, run });
+    await this.wait();
+    return { runs, first: runs[0]!, consumer: this.kafka.membersOf('orders.g')[0]! };
+  }
+}
+
+function test(name: string, run: (world: World) => Promise<void>): void {
+  it(name, async () => {
+    const world = new World();
+    const closed = run(world).finally(() => Promise.all(world.opened.map(async (one) => one[Symbol.asyncDispose]())));
+    await drive(world.clock, closed, 50);
+    expect(world.kafka.connections).toBe(0);
+  });
+}
+
+async function dataOf(records: AsyncIterable<StreamRecord>): Promise<unknown[]> {
+  const all = [];
+  for await (const { data } of records) all.push(data);
+  return all;
+}
+
+function consume(stream: Stream, options = {}) {
+  const seen: unknown[] = [];
+  return Object.assign(
+    stream.consume('g', ({ data }) => seen.push(data), options),
+    { seen },
+  );
+}
+
+const withCode = (code: string, words = /./): unknown =>
+  expect.objectContaining({ code, message: expect.stringMatching(words) as unknown });
+
+describe('topics', () => {
+  it('need a client', () => {
+    expect(() => kafkaStreams({ kafka: 'localhost:9092' as never })).toThrow(/kafka.*new Kafka/);
+  });
+
+  test('are created with their partitions and without a limit of age', async ({ streams, kafka }) => {
+    await streams.stream('a', { partitions: 3 }).status();
+    const configEntries = [{ name: 'retention.ms', value: '-1' }];
+    expect(kafka.callsOf('createTopics')).toEqual([{ topics: [{ topic: 'a', numPartitions: 3, configEntries }] }]);
+  });
+
+  test('say which right is missing', async (world) => {
+    const errors = [refusal('TOPIC_AUTHORIZATION_FAILED')];
+    world.failOnce('createTopics', Object.assign(new Error('Topic creation errors'), { errors }));
+    await expect(world.append(1)).rejects.toEqual(withCode('unauthorized', /TOPIC_AUTH/));
+  });
+
+  test('are not left to the broker while it elects a controller', async (world) => {
+    world.failOnce('createTopics', Object.assign(new Error('no broker'), { name: 'KafkaJSBrokerNotFound' }));
+    await world.append(1);
+    expect([world.kafka.callsOf('createTopics').length, world.kafka.callsOf('consumer')]).toEqual([2, []]);
+  });
+
+  test('may have 256 partitions', async ({ streams, kafka }) => {
+    kafka.add('a', 256);
+    kafka.add('b', 257);
+    expect((await streams.stream('a').status()).partitions).toBe(256);
+    await expect(streams.stream('b').status()).rejects.toEqual(withCode('layout-differs'));
+  });
+
+  test('that have grown are refused', async (world) => {
+    await world.append(1);
+    consume(world.orders);
+    await world.wait();
+    world.kafka.add('orders', 1);
+    world.kafka.membersOf('orders.g')[0]!.assign([0, 1]);
+    expect(world.errors).toEqual([withCode('layout-differs')]);
+    await world.wait(5000);
+    await expect(world.append(2)).rejects.toEqual(withCode('layout-differs'));
+    await expect(dataOf(world.orders.read())).rejects.toEqual(withCode('layout-differs'));
+    expect(await dataOf(world.streams.stream('orders', { partitions: 2 }).read())).toEqual([1]);
+  });
+
+  test('are trimmed, and read from a time', async (world) => {
+    const { position } = await world.append(1);
+    await world.wait();
+    const from = new Date(world.clock.wall());
+    await world.append(2, 3);
+    expect(await dataOf(world.orders.read({ from }))).toEqual([2, 3]);
+    await world.orders.trim('end');
+    await expect(dataOf(world.orders.read({ from: position }))).rejects.toEqual(withCode('trimmed'));
+  });
+
+  test('are deleted with their groups, and other processes notice', async (world) => {
+    const other = world.open().stream('orders');
+    await other.append({ data: 1 });
+    const consumer = consume(other);
+    await consumer.group.untilCaughtUp();
+    await expect(world.orders.delete()).rejects.toEqual(withCode('conflict'));
+    await consumer.close();
+    await world.orders.delete();
+    expect([world.kafka.topics.size, world.kafka.offsets.size]).toEqual([0, 0]);
+    await expect(other.append({ data: 2 })).rejects.toEqual(withCode('stream-deleted'));
+  });
+});
+
+describe('appends', () => {
+  test('have a new idempotent producer after a failure', async (world) => {
+    await world.append(1);
+    world.failOnce('send', refusal('NOT_ENOUGH_REPLICAS'));
+    await world.append(2);
+    expect(world.kafka.callsOf('producer')).toMatchObject([{ idempotent: true }, { idempotent: true }]);
+    expect(await dataOf(world.orders.read())).toEqual([1, 2]);
+  });
+
+  test('wait for a request that was given up, which so overtakes none', async (world) => {
+    world.kafka.instead.set('send', (send) => world.wait(15_000).then(send));
+    await world.append(1);
+    await world.append(2);
+    await world.wait(15_000);
+    expect(await dataOf(world.orders.read())).toEqual([1, 1, 2]);
+  });
+
+  test('are sent again if the client leaves out their partition', async (world) => {
+    world.kafka.instead.set('send', async () => [{ partition: 0, baseOffset: '0' }]);
+    const stream = world.streams.stream('two', { partitions: 2 });
+    await stream.append([...'abcd'].map((key) => ({ key, data: key })));
+    expect(await dataOf(stream.read({ partition: 1 }))).toEqual(['d']);
+  });
+
+  test('are one request, unless a partition gets more than a broker takes', async (world) => {
+    await Promise.all([world.append(1), world.append(2)]);
+    await world.append('a'.repeat(400_000), 'b'.repeat(400_000));
+    const sent = world.kafka.callsOf('send') as { messages: unknown[] }[];
+    expect(sent.map(({ messages }) => messages.length)).toEqual([2, 1, 1]);
+  });
+});
+
+describe('reading', () => {
+  test('passes markers and compacted records, also at the end', async (world) => {
+    await world.append(1, 2, 3);
+    const partition = world.kafka.partitionsOf('orders')[0]!;
+    partition.messages.shift();
+    const consumer = consume(world.orders);
+    await consumer.group.untilCaughtUp();
+    partition.end += 3;
+    await consumer.group.untilCaughtUp();
+    expect([consumer.seen, await dataOf(world.orders.read()), world.errors]).toEqual([[2, 3], [2, 3], []]);
+  });
+
+  for (const [what, start] of [['some', 2] as const, ['all', 3] as const])
+    test(`is told when retention removes ${what} records between two fetches`, async (world) => {
+      await world.append(1, 2, 3);
+      const reading = dataOf(world.orders.read());
+      world.kafka.instead.set('run', async (run) => {
+        await world.wait();
+        world.kafka.partitionsOf('orders')[0]!.start = start;
+        return run();
+      });
+      await expect(reading).rejects.toEqual(withCode('trimmed'));
+    });
+
+  test('does not take a batch from before a seek for a gap', async (world) => {
+    const { first } = await world.member();
+    await first.read!(2, first.signal);
+    const reading = first.read!(0, first.signal);
+    const reader = [...world.kafka.consumers].find(({ config }) => config.groupId.includes('reader'))!;
+    reader.isCut = true;
+    await world.wait();
+    reader.deliver(0, 2);
+    reader.isCut = false;
+    expect((await reading).records).toHaveLength(3);
+  });
+
+  test('is told when the broker has lost records', async (world) => {
+    const { first } = await world.member();
+    const reading = first.read!(3, first.signal);
+    await world.wait();
+    world.kafka.partitionsOf('orders')[0]!.end = 1;
+    await expect(reading).rejects.toEqual(withCode('foreign-position'));
+  });
+
+  test('fetches 2 MiB ahead, and disconnects after a minute without a call', async (world) => {
+    for (let count = 0; count < 4; count++) await world.append(...Array<string>(500).fill('x'.repeat(2500)));
+    await world.orders.read().next();
+    await world.wait();
+    expect(world.kafka.callsOf('pause')).toHaveLength(2); // the first is that of the join
+    await world.wait(60_000);
+    expect(world.kafka.consumers.size).toBe(0);
+  });
+});
+
+describe('a member', () => {
+  test('may finish and commit in a rebalance, and goes on where its partition stays', async (world) => {
+    const { runs, first, consumer } = await world.member();
+    consumer.emit('rebalancing');
+    expect([first.releasing.aborted, first.signal.aborted]).toEqual([true, false]);
+    await first.commit(1);
+    world.failOnce('commitOffsets', refusal('ILLEGAL_GENERATION'));
+    const committing = first.commit(2);
+    await world.wait(10);
+    consumer.assign([0]);
+    await committing;
+    expect(runs).toHaveLength(1);
+    first.finish();
+    await world.wait();
+    expect([runs[1]!.offset, world.errors]).toEqual([2, []]);
+  });
+
+  test('commits nothing for a partition that has moved', async (world) => {
+    const { first, consumer } = await world.member();
+    consumer.assign([]);
+    await expect(first.commit(1)).rejects.toEqual(withCode('not-held'));
+    expect(world.kafka.callsOf('commitOffsets')).toEqual([]);
+  });
+
+  test('commits nothing for a partition that another has had in a generation that it missed', async (world) => {
+    const { runs, first, consumer } = await world.member();
+    const metadata = JSON.stringify({ quorate: 1, token: 2e15, seek: null });
+    world.kafka.offsets.set('orders.g', new Map([[0, { offset: '3', metadata }]]));
+    consumer.assign([0]);
+    await expect(first.commit(1)).rejects.toEqual(withCode('not-held'));
+    await world.wait();
+    expect(runs[1]).toMatchObject({ offset: 3, token: BigInt(2e15 + 1) });
+  });
+
+  test('loses its partitions without heartbeats, and has higher tokens even if Kafka has none', async (world) => {
+    const { runs, first, consumer } = await world.member();
+    consumer.isCut = true;
+    await world.wait(6000);
+    expect(first.signal.reason).toEqual(withCode('not-held'));
+    consumer.isCut = false;
+    await world.wait();
+    expect(runs[1]!.token).toBeGreaterThan(first.token);
+  });
+
+  test('does not believe a commit that the client has dropped', async (world) => {
+    const { first } = await world.member();
+    world.kafka.instead.set('commitOffsets', async () => {});
+    await first.commit(2);
+    expect((await world.orders.group('g').status()).lag).toBe(1);
+  });
+
+  test('does not take an answer without its partition for a new group', async (world) => {
+    world.kafka.offsets.set('orders.g', new Map([[0, { offset: '2', metadata: 'of another program' }]]));
+    world.kafka.instead.set('fetchOffsets', async () => [{ partitions: [] }]);
+    expect((await world.member()).first.offset).toBe(2);
+  });
+});
+
+describe('a group', () => {
+  test('is apart from one with its name on another stream', async (world) => {
+    const other = world.streams.stream('orders.eu');
+    await world.append(1);
+    await other.append([{ data: 2 }, { data: 3 }]);
+    const consumers = [consume(world.orders), consume(other)];
+    for (const { group } of consumers) await group.untilCaughtUp();
+    expect(consumers.map(({ seen }) => seen)).toEqual([[1], [2, 3]]);
+    expect(await world.open().stream('orders').groups()).toEqual(['g']);
+  });
+
+  test('shows the members of other processes, which cannot pause or move it', async (world) => {
+    await world.append(1);
+    const consumer = consume(world.orders, { id: 'first' });
+    await consumer.group.untilCaughtUp();
+    const group = world.open().stream('orders').group('g');
+    expect(await group.status()).toMatchObject({ members: ['first'], partitions: [{ owner: 'first', offset: 1 }] });
+    await expect(group.pause()).rejects.toEqual(withCode('not-supported', /in each process/));
+    await expect(group.seek('start')).rejects.toEqual(withCode('conflict', /close them/));
+    await consumer.close();
+    await group.seek('start');
+    expect(await group.status()).toMatchObject({ members: [], partitions: [{ owner: null, offset: 0 }] });
+  });
+
+  test('says so if a pause reaches only some of its members', async (world) => {
+    const [{ group }] = [consume(world.orders), consume(world.open().stream('orders'))];
+    await world.wait();
+    await expect(group.pause()).rejects.toEqual(withCode('not-supported', /1 others/));
+    expect((await group.status()).isPaused).toBe(true);
+    await group.resume();
+  });
+
+  test('can be paused at once', async (world) => {
+    const consumer = consume(world.orders);
+    await consumer.group.pause();
+    await world.append(1);
+    await world.wait();
+    expect(consumer.seen).toEqual([]);
+  });
+});

@@ -1,0 +1,196 @@
+import { EventEmitter } from 'node:events';
+import type { Clock } from '../../../../src/entries/core.js';
+import type * as Kafka from '../../../../src/entries/stream/kafka.js';
+
+/** An error as kafkajs makes it of an error code. */
+export function refusal(type: string): Error {
+  return Object.assign(new Error(`the broker says ${type}`), { name: 'KafkaJSProtocolError', type });
+}
+
+interface Partition {
+  start: number;
+  end: number;
+  /** Offsets without one are markers of transactions, or were compacted. */
+  messages: Kafka.KafkaMessage[];
+}
+
+type Config = Parameters<Kafka.KafkaClient['consumer']>[0];
+
+/** For what the mock cluster lacks: admin calls, compaction, and events at a chosen moment. A new member gets all partitions. */
+export class FakeKafka implements Kafka.KafkaClient {
+  readonly topics = new Map<string, Partition[]>();
+  /** By group, then by partition. */
+  readonly offsets = new Map<string, Map<number, { offset: string; metadata: string | null }>>();
+  readonly consumers = new Set<FakeConsumer>();
+  /** Each call by its name, with its first argument. */
+  readonly calls: (readonly [string, unknown])[] = [];
+  /** Each replaces the next call of its name, and may make that call. */
+  readonly instead = new Map<string, (call: () => Promise<never>) => Promise<unknown>>();
+  connections = 0;
+
+  constructor(readonly clock: Clock) {}
+
+  callsOf(name: string): unknown[] {
+    return this.calls.filter(([called]) => called === name).map(([, argument]) => argument);
+  }
+
+  membersOf(groupId: string): FakeConsumer[] {
+    return [...this.consumers].filter(({ config }) => config.groupId === groupId);
+  }
+
+  partitionsOf(topic: string): Partition[] {
+    const partitions = this.topics.get(topic);
+    if (partitions === undefined) throw refusal('UNKNOWN_TOPIC_OR_PARTITION');
+    return partitions;
+  }
+
+  add(topic: string, count: number): void {
+    const added = Array.from({ length: count }, () => ({ start: 0, end: 0, messages: [] }));
+    this.topics.set(topic, [...(this.topics.get(topic) ?? []), ...added]);
+  }
+
+  admin(): Kafka.KafkaAdmin {
+    const each = <Result>(topic: string, answer: (of: Partition, partition: number) => Result) =>
+      this.partitionsOf(topic).map((of, partition) => ({ partition, ...answer(of, partition) }));
+    return this.connection<Kafka.KafkaAdmin>({
+      fetchTopicMetadata: async (options) => ({
+        topics: (options?.topics ?? [...this.topics.keys()]).map((name) => ({ name, partitions: each(name, () => 0) })),
+      }),
+      fetchTopicOffsets: async (topic) => each(topic, ({ start, end }) => ({ low: `${start}`, high: `${end}` })),
+      fetchTopicOffsetsByTimestamp: async (topic, time) =>
+        each(topic, (of) => ({ offset: of.messages.find((one) => +one.timestamp >= time)?.offset ?? `${of.end}` })),
+      fetchOffsets: async ({ groupId, topics }) => [
+        {
+          partitions: each(topics[0]!, (_, at) => this.offsets.get(groupId)?.get(at) ?? { offset: '-1', metadata: '' }),
+        },
+      ],
+      createTopics: async ({ topics: [one] }) =>
+        !this.topics.has(one!.topic) && this.add(one!.topic, one!.numPartitions),
+      deleteTopics: async ({ topics }) => this.topics.delete(topics[0]!),
+      deleteTopicRecords: async ({ topic, partitions: [one] }) =>
+        (this.partitionsOf(topic)[one!.partition]!.start = Number(one!.offset)),
+      listGroups: async () => ({ groups: Array.from(this.offsets.keys(), (groupId) => ({ groupId })) }),
+      describeGroups: async ([id]) => ({ groups: [{ members: this.membersOf(id!) }] }),
+      deleteGroups: async ([id]) => {
+        const type = this.membersOf(id!).length > 0 ? 'NON_EMPTY_GROUP' : 'GROUP_ID_NOT_FOUND';
+        if (type === 'GROUP_ID_NOT_FOUND' && this.offsets.delete(id!)) return;
+        throw Object.assign(new Error('Error in DeleteGroups'), { groups: [{ error: refusal(type) }] });
+      },
+    });
+  }
+
+  producer(config: unknown): Kafka.KafkaProducer {
+    this.calls.push(['producer', config]);
+    const send: Kafka.KafkaProducer['send'] = async ({ topic, messages }) => {
+      const partitions = this.partitionsOf(topic);
+      const used = [...new Set(messages.map(({ partition }) => partition))];
+      const answers = used.map((partition) => ({ partition, baseOffset: `${partitions[partition]!.end}` }));
+      for (const { partition, key, value, headers } of messages) {
+        const [offset, timestamp] = [`${partitions[partition]!.end++}`, `${Math.floor(this.clock.wall())}`];
+        const bytes = { key: key === null ? null : Buffer.from(key), value: Buffer.from(value) };
+        partitions[partition]!.messages.push({ offset, timestamp, headers, ...bytes });
+      }
+      return answers;
+    };
+    return this.connection<Kafka.KafkaProducer>({ send });
+  }
+
+  consumer(config: Config): Kafka.KafkaConsumer {
+    return new FakeConsumer(this, config, `member-${this.calls.push(['consumer', config])}`).client;
+  }
+
+  connection<Client extends Kafka.KafkaConnection>(methods: Partial<Client>, onEnd = (): void => {}): Client {
+    let isConnected = false;
+    const set = async (to: boolean): Promise<void> => {
+      this.connections += Number(to) - Number(isConnected);
+      if (!(isConnected = to)) onEnd();
+    };
+    const all = { connect: () => set(true), disconnect: () => set(false), ...methods };
+    const noted = Object.entries(all as Record<string, (...values: unknown[]) => Promise<never>>).map(
+      ([name, call]) => [
+        name,
+        (...values: unknown[]) => {
+          this.calls.push([name, values[0]]);
+          const instead = this.instead.get(name);
+          this.instead.delete(name);
+          return instead === undefined ? call(...values) : instead(() => call(...values));
+        },
+      ],
+    );
+    return Object.fromEntries(noted) as Client;
+  }
+}
+
+export class FakeConsumer {
+  readonly client: Kafka.KafkaConsumer;
+  /** Whether its heartbeats and fetches get no answer. */
+  isCut = false;
+  readonly #events = new EventEmitter();
+  readonly #paused = new Set<number>();
+  readonly #positions = new Map<number, number>();
+  #topic = '';
+  #eachBatch!: Parameters<Kafka.KafkaConsumer['run']>[0]['eachBatch'];
+  #isRebalancing = false;
+
+  constructor(
+    readonly kafka: FakeKafka,
+    readonly config: Config,
+    readonly memberId: string,
+  ) {
+    const methods: Partial<Kafka.KafkaConsumer> = {
+      on: (event: string, listener) => this.#events.on(event, listener),
+      subscribe: async ({ topics }) => void (this.#topic = topics[0]!),
+      run: async ({ eachBatch }) => {
+        this.#eachBatch = eachBatch;
+        kafka.consumers.add(this);
+        this.assign([...kafka.partitionsOf(this.#topic).keys()]);
+        this.#tick();
+      },
+      seek: ({ partition, offset }) => void this.#positions.set(partition, Number(offset)),
+      pause: ([one]) => one!.partitions.forEach((partition) => this.#paused.add(partition)),
+      resume: ([one]) => one!.partitions.forEach((partition) => this.#paused.delete(partition)),
+      commitOffsets: async (partitions) => {
+        const offsets = kafka.offsets.get(config.groupId) ?? new Map<number, (typeof partitions)[0]>();
+        kafka.offsets.set(config.groupId, offsets.set(partitions[0]!.partition, partitions[0]!));
+        this.emit('commit_offsets', { topics: [{ partitions }] });
+      },
+    };
+    this.client = kafka.connection(methods, () => kafka.consumers.delete(this));
+  }
+
+  emit(event: string, payload: unknown = {}): void {
+    this.#isRebalancing = event === 'rebalancing' || (this.#isRebalancing && event !== 'group_join');
+    this.#events.emit(`consumer.${event}`, { payload });
+  }
+
+  assign(partitions: readonly number[]): void {
+    this.#positions.clear();
+    this.emit('group_join', { memberId: this.memberId, memberAssignment: { [this.#topic]: partitions } });
+  }
+
+  /** One batch of up to 500 offsets. As kafkajs, it goes to the start from an offset out of range. */
+  deliver(partition: number, position: number): void {
+    const { start, end, messages: all } = this.kafka.partitionsOf(this.#topic)[partition]!;
+    const from = position < start || position > end ? start : position;
+    const next = Math.min(end, from + 500);
+    if (from === next) return;
+    const messages = all.filter(({ offset }) => from <= +offset && +offset < next);
+    if (messages.length > 0) void this.#eachBatch({ batch: { partition, messages } });
+    const [firstOffset, lastOffset] = [messages[0]?.offset ?? `${next - 1}`, `${next - 1}`];
+    this.#positions.set(partition, this.#positions.get(partition) === position ? next : this.#at(partition));
+    this.emit('end_batch_process', { partition, firstOffset, lastOffset, highWatermark: `${end}` });
+  }
+
+  #at(partition: number): number {
+    return this.#positions.get(partition) ?? 0;
+  }
+
+  #tick(): void {
+    if (!this.kafka.consumers.has(this)) return;
+    this.kafka.clock.after(100, () => this.#tick());
+    if (this.isCut || this.#isRebalancing) return;
+    this.emit('heartbeat');
+    for (const partition of this.kafka.topics.get(this.#topic)?.keys() ?? [])
+      if (!this.#paused.has(partition)) this.deliver(partition, this.#at(partition));
+  }
+}

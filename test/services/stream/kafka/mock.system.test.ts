@@ -1,0 +1,202 @@
+import Sqlite from 'libsql';
+import { afterAll, beforeAll, describe, it, vi, type ExpectStatic } from 'vitest';
+import { pause } from '../../../../src/base/waiting/index.js';
+import { systemClock } from '../../../../src/entries/core.js';
+import { sqliteDatabase } from '../../../../src/entries/sql.js';
+import type {
+  ConsumeOptions,
+  Delivery,
+  DeliveryIn,
+  Stream,
+  StreamRecord,
+  Streams,
+} from '../../../../src/entries/stream.js';
+import { kafkaStreams } from '../../../../src/entries/stream/kafka.js';
+import { isInstalled } from '../../../engines/installed.js';
+import { buildKafkaMock, type KafkaMock } from '../../../engines/kafka.js';
+import { until } from '../../../engines/until.js';
+
+// The mock lets each new group wait for three seconds, and a rebalance for most of a session.
+vi.setConfig({ maxConcurrency: 9 });
+
+interface World {
+  readonly mock: KafkaMock;
+  /** Its two partitions are on the brokers 1 and 2. Broker 3 coordinates its group `g`. */
+  readonly orders: Stream;
+  readonly errors: unknown[];
+  readonly expect: ExpectStatic;
+  /** Another process. */
+  readonly open: () => Streams;
+}
+
+let program: Awaited<ReturnType<typeof buildKafkaMock>>;
+
+function test(name: string, run: (world: World) => Promise<void>): void {
+  it.concurrent(name, async ({ expect }) => {
+    const mock = await program.start();
+    const [opened, errors]: [Streams[], unknown[]] = [[], []];
+    const open = (): Streams => {
+      opened.push(kafkaStreams({ kafka: mock.client(), onError: (error) => void errors.push(error), log: () => {} }));
+      return opened.at(-1)!;
+    };
+    try {
+      await mock.topic('orders', [1, 2]);
+      await mock.coordinate('orders.g', 3);
+      await run({ mock, errors, expect, open, orders: open().stream('orders') });
+    } finally {
+      await Promise.all(opened.map((streams) => streams.close()));
+      await mock.stop();
+    }
+  });
+}
+
+/** The key `a` is in partition 0, and `d` in partition 1. */
+const recordsOf = (...all: readonly number[]) => all.map((data) => ({ key: data % 2 === 0 ? 'a' : 'd', data }));
+const ttlMs = 6000;
+
+async function all(records: AsyncIterable<StreamRecord>): Promise<StreamRecord[]> {
+  const read = [];
+  for await (const record of records) read.push(record);
+  return read;
+}
+
+function consume(stream: Stream, options: ConsumeOptions = {}) {
+  const seen: unknown[] = [];
+  return Object.assign(
+    stream.consume('g', ({ data }) => seen.push(data), { ttlMs, ...options }),
+    { seen },
+  );
+}
+
+if (isInstalled('kafka'))
+  describe('streams on the mock of Kafka', () => {
+    beforeAll(async () => void (program = await buildKafkaMock()));
+    afterAll(() => program.remove());
+
+    test('keep the order of each key through errors, a moved leader and a broker that is down', async (world) => {
+      const { mock, orders, expect } = world;
+      const consumer = consume(orders);
+      const faults = [
+        () => mock.fail(1, 'Produce', 'NOT_ENOUGH_REPLICAS'),
+        () => mock.fail(2, 'Produce', 'DISCONNECT'),
+        () => mock.lead('orders', 0, 2),
+        () => mock.fail(2, 'Fetch', 'DISCONNECT'),
+        () => Promise.all([mock.lead('orders', 0, 1), mock.lead('orders', 1, 1), mock.setUp(2, false)]),
+      ];
+      for (const [at, fault] of faults.entries()) {
+        await fault();
+        await Promise.all(recordsOf(4 * at, 4 * at + 1, 4 * at + 2, 4 * at + 3).map((one) => orders.append(one)));
+        if (at === 1) await consumer.group.untilCaughtUp();
+      }
+      await consumer.group.untilCaughtUp();
+      const seen = [...new Set(consumer.seen as number[])];
+      for (const rest of [0, 1])
+        expect(seen.filter((n) => n % 2 === rest)).toEqual(Array.from({ length: 10 }, (_, at) => 2 * at + rest));
+    });
+
+    test('name what the broker refuses', async ({ mock, orders, open, expect }) => {
+      await mock.fail(1, 'Produce', 'MESSAGE_TOO_LARGE');
+      await expect(orders.append(recordsOf(0))).rejects.toMatchObject({ code: 'too-large', outcome: 'failed' });
+      await mock.fail(1, 'Produce', 'TOPIC_AUTHORIZATION_FAILED');
+      await expect(orders.append(recordsOf(0))).rejects.toMatchObject({ code: 'unauthorized' });
+      const other = open().stream('orders', { partitions: 3 });
+      await expect(other.append(recordsOf(0))).rejects.toMatchObject({ code: 'layout-differs' });
+      await expect(orders.delete()).rejects.toMatchObject({ code: 'not-supported' });
+      expect(await all(orders.read())).toEqual([]);
+    });
+
+    test('share a topic with other programs, and follow it', async ({ mock, orders, expect }) => {
+      const producer = mock.client().producer({ createPartitioner: () => () => 0 });
+      const reading = orders.read({ follow: true });
+      await orders.append({ key: 'a', id: 'mine', data: { n: 1 }, headers: { type: 'placed' } });
+      expect((await reading.next()).value).toMatchObject({ id: 'mine', data: { n: 1 }, headers: { type: 'placed' } });
+      await producer.connect();
+      await producer.send({ topic: 'orders', messages: [{ key: Buffer.from([0xff]), value: null }] });
+      await producer.disconnect();
+      expect((await reading.next()).value).toMatchObject({ offset: 1, key: 'base64:/w==', data: null });
+      await reading.return?.();
+    });
+
+    test('stay in their group while a handler takes longer than the session', async (world) => {
+      const { mock, orders, errors, expect } = world;
+      const signals: AbortSignal[] = [];
+      const handle = (_: unknown, { signal }: Delivery) => (signals.push(signal), pause(systemClock, 1.5 * ttlMs));
+      await orders.append(recordsOf(0));
+      await orders.consume('g', handle, { ttlMs }).group.untilCaughtUp();
+      expect([signals.map(({ aborted }) => aborted), errors]).toEqual([[false], []]);
+      const admin = mock.client().admin();
+      await admin.connect();
+      const [topic] = await admin.fetchOffsets({ groupId: 'orders.g', topics: ['orders'] });
+      await admin.disconnect();
+      expect(topic!.partitions[0]).toMatchObject({ offset: '1' });
+    });
+
+    test('report a consumer that crashes, and start it again', async ({ mock, orders, errors, expect }) => {
+      const consumer = consume(orders);
+      await consumer.group.untilCaughtUp();
+      await mock.fail(3, 'Heartbeat', 'GROUP_AUTHORIZATION_FAILED');
+      await until(async () => errors.length > 0);
+      await orders.append(recordsOf(0));
+      await consumer.group.untilCaughtUp();
+      expect([errors[0], consumer.seen]).toMatchObject([{ code: 'unauthorized' }, [0]]);
+    });
+
+    test('refuse a commit of an old generation, and go on with a higher token', async ({ mock, orders, expect }) => {
+      const deliveries: Delivery[] = [];
+      await orders.consume('g', (_, delivery) => deliveries.push(delivery), { ttlMs }).group.untilCaughtUp();
+      await mock.fail(3, 'OffsetCommit', 'ILLEGAL_GENERATION');
+      await orders.append(recordsOf(0));
+      await orders.group('g').untilCaughtUp();
+      expect(deliveries[0]!.signal.reason).toMatchObject({ code: 'not-held' });
+      expect(deliveries[1]!.token).toBeGreaterThan(deliveries[0]!.token);
+    });
+
+    test('stop a group behind the trim, whose position stays until a seek', async ({ orders, errors, expect }) => {
+      const consumer = consume(orders);
+      await consumer.group.untilCaughtUp();
+      await consumer.group.pause();
+      // More than the mock keeps and a consumer fetches ahead.
+      for (let count = 0; count < 24; count++) await orders.append({ key: 'a', data: 'x'.repeat(400_000) });
+      await consumer.group.resume();
+      await until(async () => errors.length > 0);
+      expect(errors[0]).toMatchObject({ code: 'trimmed' });
+      const offset = consumer.seen.splice(0).length;
+      expect((await consumer.group.status()).partitions[0]).toMatchObject({ offset, isTrimmed: true });
+      await consumer.group.seek('end');
+      await orders.append(recordsOf(0));
+      await consumer.group.untilCaughtUp();
+      expect(consumer.seen).toEqual([0]);
+    });
+
+    test('keep dead letters, replay and drop them', async ({ orders, expect }) => {
+      const failing = new Set([0, 1, 2]);
+      const handle = ({ data }: StreamRecord): void => {
+        if (failing.has(data as number)) throw new Error('no');
+      };
+      await orders.append(recordsOf(0, 1, 2, 3));
+      const consumer = orders.consume('g', handle, { ttlMs, maxAttempts: 1 });
+      await consumer.group.untilCaughtUp();
+      expect((await consumer.group.deadLetters()).map(({ data }) => data).sort()).toEqual([0, 1, 2]);
+      failing.delete(0);
+      failing.delete(1);
+      expect(await consumer.replayDead()).toBe(3);
+      expect(await consumer.group.dropDead()).toBe(1);
+      expect(await consumer.group.status()).toMatchObject({ lag: 0, dead: 0 });
+    });
+
+    test('handle each record once with a database, while partitions move', async ({ orders, open, expect }) => {
+      const database = sqliteDatabase(new Sqlite(':memory:'));
+      await database.transaction((query) => query('CREATE TABLE seen (n integer)'));
+      const handle = ({ data }: StreamRecord, { query }: DeliveryIn) => query('INSERT INTO seen VALUES (?)', [data]);
+      const first = orders.consume('g', handle, { database, ttlMs });
+      await first.group.untilCaughtUp();
+      const second = open().stream('orders').consume('g', handle, { database, ttlMs });
+      let count = 0;
+      await until(async () => (await orders.append(recordsOf(count++)), second.status().handled > 0));
+      await first.group.untilCaughtUp();
+      await expect(first.group.seek('start')).rejects.toMatchObject({ code: 'conflict' });
+      await Promise.all([first.close(), second.close()]);
+      const rows = await database.transaction((query) => query('SELECT n FROM seen ORDER BY n'));
+      expect(rows.map(({ n }) => Number(n))).toEqual([...Array(count).keys()]);
+    });
+  });

@@ -1,0 +1,48 @@
+import kafkajs from 'kafkajs';
+import { describe, expect, it } from 'vitest';
+import type { StreamInfo } from '../../../../src/entries/stream.js';
+import type { KafkaMessage } from '../../../../src/entries/stream/kafka.js';
+import { murmur2, partitionOf, toStored } from '../../../../src/services/stream/kafka/record.js';
+
+describe('the partition of a key on Kafka', () => {
+  // From the tests of Kafka's Java client.
+  it.each([
+    ['21', -973932308],
+    ['foobar', -790332482],
+    ['a-little-bit-long-string', -985981536],
+    ['a-little-bit-longer-string', -1486304829],
+    ['lkjh234lh9fiuh90y23oiuhsafujhadof229phr9h19h89h8', -58897971],
+    ['abc', 479470107],
+  ])('comes from the hash of Java for %s', (key, hash) => expect(murmur2(Buffer.from(key))).toBe(hash));
+
+  it('is that of kafkajs, also beyond ASCII', () => {
+    const theirs = kafkajs.Partitioners.DefaultPartitioner();
+    const partitionMetadata = Array.from({ length: 97 }, () => ({}) as kafkajs.PartitionMetadata);
+    for (let length = 0; length < 40; length++) {
+      const key = `${'ké😀'.repeat(length)}${length}`;
+      expect(partitionOf(key, 97)).toBe(theirs({ topic: 't', partitionMetadata, message: { key, value: '' } }));
+    }
+  });
+});
+
+describe('a record of another producer', () => {
+  const read = (more: Partial<KafkaMessage>) =>
+    toStored({ id: 's' } as StreamInfo, 2, { offset: '7', timestamp: '5', key: null, value: null, ...more });
+
+  it('needs no id, key, value or headers', () => {
+    const headers = {};
+    expect(read({})).toEqual({ id: 's:2.7', key: null, data: 'null', headers, offset: 7, time: 5, version: null });
+  });
+
+  it('has the last value of a repeated header', () => {
+    const headers = { twice: [Buffer.from('1'), Buffer.from('2')], none: undefined };
+    expect(read({ headers }).headers).toEqual({ twice: '2', none: '' });
+  });
+
+  it('has a text of up to 255 bytes for each key', () => {
+    const keyOf = (key: string | number[]): string | null => read({ key: Buffer.from(key as string) }).key;
+    expect([keyOf([0xff]), keyOf([0xfe]), keyOf([0, 1])]).toEqual(['base64:/w==', 'base64:/g==', 'base64:AAE=']);
+    for (const text of ['\ufffd', '\ufeffa', 'k'.repeat(255)]) expect(keyOf(text)).toBe(text);
+    expect(keyOf('k'.repeat(256))).toMatch(/^hash:[\da-f]{32}$/);
+  });
+});
