@@ -3,7 +3,8 @@ import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/o
 import { backOffMs, checkSignal, pause, withAnySignal, withLimit } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import { signalOf } from '../../coordination/waits.js';
-import { groupInUse, MAX_RECORDS, type GroupEngine, type StreamInfo } from '../engine.js';
+import { groupInUse, MAX_PAGE_BYTES, MAX_RECORDS, recordBytes } from '../engine.js';
+import type { GroupEngine, StoredRecord, StreamInfo } from '../engine.js';
 import { checkFrom, type From, type Log } from '../log.js';
 import { checkPosition, type Offsets, type Position } from '../position.js';
 import type { StreamParts } from '../stream.js';
@@ -120,8 +121,15 @@ export class Group<Data = unknown> {
     const dead = await deadLogOf(this.#dead, this.name, options.signal);
     if (dead === undefined || dead.count === 0) return [];
     const { engine } = this.#dead.link;
-    const page = await this.#dead.call(options.signal, (info, signal) => engine.read(info, 0, dead.from, { signal }));
-    return page.records.slice(0, limit).map(toDeadLetter) as DeadLetter<Data>[];
+    const letters: StoredRecord[] = [];
+    // An engine may end a page early, as Kafka does with what it has fetched.
+    for (let from = dead.from, bytes = 0; from < dead.until && letters.length < limit && bytes <= MAX_PAGE_BYTES;) {
+      const page = await this.#dead.call(options.signal, (info, signal) => engine.read(info, 0, from, { signal }));
+      letters.push(...page.records);
+      bytes = page.records.reduce((sum, record) => sum + recordBytes(record), bytes);
+      from = page.next > from ? page.next : dead.until;
+    }
+    return letters.slice(0, limit).map(toDeadLetter) as DeadLetter<Data>[];
   }
 
   /** Forgets its dead letters, and says how many there were. */
