@@ -11,7 +11,7 @@ import { Session } from './session.js';
 import { isUsedWhole, type Topics } from './topics.js';
 
 /** A group of a stream, as this process has it. */
-export interface Place {
+interface Place {
   readonly topics: Topics;
   readonly stream: StreamInfo;
   readonly group: string;

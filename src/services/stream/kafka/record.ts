@@ -3,7 +3,7 @@ import { toBase64 } from '../../coordination/binary-text.js';
 import type { NewRecord, StoredRecord, StreamInfo } from '../engine.js';
 import type { KafkaMessage, KafkaProducer } from './client.js';
 
-export type OutgoingMessage = Parameters<KafkaProducer['send']>[0]['messages'][number];
+type OutgoingMessage = Parameters<KafkaProducer['send']>[0]['messages'][number];
 
 const ID_HEADER = 'quorate-id';
 const MAX_LABEL_BYTES = 255;

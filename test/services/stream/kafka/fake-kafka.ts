@@ -121,7 +121,7 @@ export class FakeKafka implements Kafka.KafkaClient {
   }
 }
 
-export class FakeConsumer {
+class FakeConsumer {
   readonly client: Kafka.KafkaConsumer;
   /** Whether its heartbeats and fetches get no answer. */
   isCut = false;
