@@ -42,6 +42,7 @@ import { rpcMutants } from './traffic/rpc/mutants.js';
 import { embeddedJobsMutants } from './services/jobs/embedded/mutants.js';
 import { scheduleMutants } from './services/jobs/schedules/mutants.js';
 import { sqlJobsMutants } from './services/jobs/sql/mutants.js';
+import { sqlStreamMutants } from './services/stream/sql/mutants.js';
 import { sessionTokenMutants } from './replication/session-token/mutants.js';
 import { shardsMutants } from './services/shards/mutants.js';
 import { stateMutants } from './replication/state/mutants.js';
@@ -106,6 +107,7 @@ export const allMutants: Readonly<Record<string, readonly Mutant[]>> = {
   codec: codecMutants,
   sql: sqlMutants,
   'jobs-sql': sqlJobsMutants,
+  'stream-sql': sqlStreamMutants,
   storage: storageMutants,
   testing: testingMutants,
   messages: messagesMutants,

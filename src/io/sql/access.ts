@@ -11,6 +11,9 @@ import { rowsOf, type DriverQuery, type Query } from './query.js';
 /** The server ends a transaction whose process says nothing for this long, and so frees its locks. */
 const MAX_SILENCE_S = 3;
 
+/** An expression of PostgreSQL that sets this for the rest of its transaction. */
+export const END_IF_SILENT = `set_config('idle_in_transaction_session_timeout', '${MAX_SILENCE_S}s', true)`;
+
 /** How long a transaction of the user waits for a second connection, which creates the tables. */
 const CREATE_MS = 10_000;
 
@@ -32,7 +35,7 @@ const postgresBounds = ({ isDurable = false }): TransactionBounds => ({
   begin: inTurn(
     'BEGIN ISOLATION LEVEL READ COMMITTED',
     // To compile a statement takes far longer than any of ours runs.
-    `SELECT set_config('idle_in_transaction_session_timeout', '${MAX_SILENCE_S}s', true), set_config('jit', 'off', true),
+    `SELECT ${END_IF_SILENT}, set_config('jit', 'off', true),
       CASE WHEN ${isDurable} AND ${IS_HASTY} THEN set_config('synchronous_commit', 'on', true) END`,
   ),
   end: inTurn('COMMIT'),

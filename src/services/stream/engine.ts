@@ -109,7 +109,7 @@ export interface StreamCapabilities {
 
 /** Options of engine calls that may be a part of the user's transaction. */
 export interface InTransaction extends CallOptions {
-  /** The user's transaction. The call uses no other connection then. */
+  /** The user's transaction. The call needs no other connection then. */
   readonly query?: DriverQuery | undefined;
 }
 

@@ -6,9 +6,11 @@ import { connectNats } from '../../../src/entries/coordination/nats.js';
 import { connectStore, openStore } from '../../../src/entries/coordination/node.js';
 import { connectPostgres, type PostgresRow } from '../../../src/entries/coordination/postgres.js';
 import { connectRedis } from '../../../src/entries/coordination/redis.js';
+import { sqlStore } from '../../../src/entries/coordination/sql.js';
 import { connectZooKeeper } from '../../../src/entries/coordination/zookeeper.js';
 import { isQuorateError, type ReportOptions } from '../../../src/entries/core.js';
 import { RaftNode } from '../../../src/entries/raft.js';
+import { Database } from '../../../src/entries/sql.js';
 import { MemoryJournal } from '../../../src/entries/storage/memory.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
 import { MemoryEngine } from '../../../src/services/coordination/memory-engine.js';
@@ -55,6 +57,9 @@ const onPostgres: Open = (more, { clock }, isSilent) => {
   const query = async (): Promise<PostgresRow[]> => (isSilent?.() === true ? never() : [{ is_there: true, format: 1 }]);
   return connectPostgres({ query, clock, ...more });
 };
+
+const inTables: Open = (more, { clock }) =>
+  sqlStore({ database: new Database({ dialect: 'postgres', connect: () => never() }), clock, ...more });
 
 const parts = ({ clock }: Scene) => ({ transport: new MemoryNetwork({ clock }).transport('a'), clock });
 const members = { a: null, b: null };
@@ -384,5 +389,9 @@ export default {
         fails: AS_CREATED,
       },
     },
+  },
+  'quorate/coordination/sql': {
+    plain: ``,
+    rows: { sqlStore: { make: inTables, waits: waitsOf(storeCalls, inTables), fails: AS_CREATED } },
   },
 } satisfies Tables;

@@ -17,13 +17,13 @@ const OF_THE_DATABASE = ['not-held', 'commit-unknown', 'database-unavailable', '
 /** Handles each record exactly once: one after another, in transactions that also move the position. */
 export async function handleInTransactions(run: PartitionRun, table: PositionTable): Promise<void> {
   const { assignment, source, handling } = run;
-  const { partition, seek } = assignment;
+  const { partition } = assignment;
   const claim = {
     name: `${source.opened.info.id}/${handling.parts.group}/${partition}`,
     owner: source.log.link.newId(),
   };
   assignment.requireValid();
-  const { offset, death } = await table.claim(claim, seek, () => source.first(partition, run.releasing));
+  const { offset, death } = await table.claim(claim, assignment, () => source.first(partition, run.releasing));
   run.advance(offset);
   const transactions = new Transactions(run, table, claim);
   if (death !== null) transactions.failure = { offset, attempts: 0, verdict: { death: JSON.parse(death) as Death } };

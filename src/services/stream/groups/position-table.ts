@@ -1,9 +1,12 @@
 import { QuorateError } from '../../../base/core/errors.js';
+import { END_IF_SILENT } from '../../../io/sql/access.js';
 import { writeAlone } from '../../../io/sql/autocommit.js';
-import type { Database } from '../../../io/sql/database.js';
+import { createMissing } from '../../../io/sql/create.js';
+import type { Database, SqlDialect } from '../../../io/sql/database.js';
 import type { Query, Row } from '../../../io/sql/query.js';
+import { creationOf } from '../../../io/sql/schema.js';
 import { statement } from '../../../io/sql/statement.js';
-import { SqlTable } from '../../../io/sql/table.js';
+import { checkDatabase, checkTable, columnTypes } from '../../../io/sql/table.js';
 import type { Assignment } from '../engine.js';
 
 /** Who writes which row. `owner` is new for each claim. */
@@ -19,27 +22,24 @@ export interface StoredOffset {
   readonly death: string | null;
 }
 
+/** The statements that create a table of positions. */
+export function positionSchemaOf(dialect: SqlDialect, table: string): readonly string[] {
+  const { name, text } = columnTypes[dialect];
+  return creationOf(dialect, table, {
+    columns: `name ${name} NOT NULL PRIMARY KEY, owner ${name} NOT NULL, place bigint NOT NULL, seek ${name} NOT NULL, death ${text}`,
+  });
+}
+
 /** The positions of groups in the database that their handlers write to. */
 export class PositionTable {
   readonly database: Database;
-  readonly #table: SqlTable;
+  readonly #table: string;
   #isThere = false;
 
   /** @throws InvalidOptionError */
   constructor(database: Database, name: string) {
-    this.database = database;
-    this.#table = new SqlTable(
-      database,
-      name,
-      (types) => [
-        `name ${types.name} NOT NULL PRIMARY KEY`,
-        `owner ${types.name} NOT NULL`,
-        'place bigint NOT NULL',
-        `seek ${types.name} NOT NULL`,
-        `death ${types.text}`,
-      ],
-      null,
-    );
+    this.database = checkDatabase(database);
+    this.#table = checkTable('table', name);
   }
 
   /**
@@ -47,13 +47,19 @@ export class PositionTable {
    *
    * @param first - where a new row begins
    */
-  async claim(claim: Claim, seek: Assignment['seek'], first: () => Promise<number>): Promise<StoredOffset> {
+  async claim(
+    claim: Claim,
+    assignment: Pick<Assignment, 'seek' | 'requireValid'>,
+    first: () => Promise<number>,
+  ): Promise<StoredOffset> {
     const { database } = this;
-    const { name: table } = this.#table;
-    if (!this.#isThere) await this.#table.create();
+    const { seek } = assignment;
+    const table = this.#table;
+    if (!this.#isThere) await createMissing(database, positionSchemaOf(database.dialect, table));
     this.#isThere = false; // until the statements show it
     const take = async (query: Query): Promise<Row | undefined> => {
       await this.#run(query, `UPDATE ${table} SET owner = $2 WHERE name = $1`, claim);
+      assignment.requireValid(); // a claim that comes late would apply a seek that is long over
       const move = `UPDATE ${table} SET place = $4, seek = $3, death = NULL WHERE name = $1 AND owner = $2 AND seek <> $3`;
       if (seek !== null) await this.#run(query, move, claim, seek.id, seek.offset);
       return (await this.#run(query, `SELECT place, death FROM ${table} WHERE name = $1 AND owner = $2`, claim))[0];
@@ -72,11 +78,13 @@ export class PositionTable {
 
   /** Changes a row, as the last step of a transaction. @throws QuorateError with code `not-held` */
   async write(query: Query, claim: Claim, { offset, death }: StoredOffset): Promise<void> {
-    const { name: table } = this.#table;
+    const table = this.#table;
     const where = 'WHERE name = $1 AND owner = $2';
     const update = `UPDATE ${table} SET place = $3, death = $4 ${where}`;
     const isMysql = this.database.dialect === 'mysql';
-    let rows = await this.#run(query, isMysql ? update : `${update} RETURNING 1 AS held`, claim, offset, death);
+    // A process that freezes from here on would keep the row from the next owner.
+    const held = this.database.dialect === 'postgres' ? END_IF_SILENT : '1';
+    let rows = await this.#run(query, isMysql ? update : `${update} RETURNING ${held} AS held`, claim, offset, death);
     if (isMysql) rows = await this.#run(query, `SELECT 1 AS held FROM ${table} ${where} FOR UPDATE`, claim);
     if (rows.length === 0) throw taken(claim);
   }

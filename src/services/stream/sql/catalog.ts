@@ -46,10 +46,22 @@ async function insert(session: Session, stream: StreamDefinition): Promise<Strea
 }
 
 /** A stream with the limits of a definition. */
-export function limited(stream: StreamInfo, definition: StreamDefinition): StreamInfo {
+function limited(stream: StreamInfo, definition: StreamDefinition): StreamInfo {
   const { maxBytes = stream.maxBytes, maxAgeMs = stream.maxAgeMs } = definition;
   const limits = { maxBytes, maxAgeMs: stream.versioned ? null : maxAgeMs };
   return limits.maxBytes === stream.maxBytes && limits.maxAgeMs === stream.maxAgeMs ? stream : { ...stream, ...limits };
+}
+
+/** The stream, if `open` would change nothing. */
+export async function findAsDefined(session: Session, definition: StreamDefinition): Promise<StreamInfo | undefined> {
+  const found = await find(session, definition.name);
+  return found !== undefined && limited(found, definition) === found ? found : undefined;
+}
+
+/** Whether `open` in a transaction can use a stream that another connection creates meanwhile. */
+export async function seesLaterCommits(session: Session): Promise<boolean> {
+  if (session.dialect !== 'postgres') return session.dialect === 'mysql';
+  return (await session.run`SELECT 1 WHERE current_setting('transaction_isolation') = 'read committed'`).length > 0;
 }
 
 export async function open(session: Session, definition: StreamDefinition): Promise<StreamInfo> {

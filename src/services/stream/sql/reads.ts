@@ -8,7 +8,7 @@ import { readVersions } from './versions.js';
 type KeyPlace = Parameters<Seam.StreamEngine['readKey']>[1];
 
 /** Whether the partition `p` has committed records without offsets. */
-const hasPending = (session: Session): Sql =>
+export const hasPending = (session: Session): Sql =>
   sql`(SELECT min(seq) FROM ${session.table('pending', 'by_order')} WHERE part = p.part) AS pending`;
 
 /** The values of a column `turn` that make a page, of a query that gives them with `bytes`. */

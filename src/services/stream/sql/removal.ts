@@ -1,8 +1,9 @@
 import type { Row } from '../../../io/sql/query.js';
-import { sql, type Sql } from '../../../io/sql/template.js';
+import { raw, sql, textOf, type Sql } from '../../../io/sql/template.js';
 import { KNOWN_MS, type StreamInfo } from '../engine.js';
 import { Locked } from './partitions.js';
-import { ERASED, lineOf, type Session } from './tables.js';
+import { hasPending } from './reads.js';
+import { ERASED, lineOf, partsOf, type Session } from './tables.js';
 import { lockVersions, saveVersions } from './versions.js';
 
 /** How many records one transaction drops. */
@@ -18,6 +19,18 @@ export type Rule = (
 export function beyondRetention({ maxBytes, maxAgeMs, partitions }: StreamInfo): Rule {
   return ({ time, bytesAfter }, now) =>
     bytesAfter >= (maxBytes ?? Infinity) / partitions || time < now - (maxAgeMs ?? Infinity);
+}
+
+/** The partitions where a sweep may have something to do. */
+export async function dueParts(session: Session, stream: StreamInfo): Promise<string[]> {
+  const share = stream.maxBytes === null ? null : Math.floor(stream.maxBytes / stream.partitions);
+  const oldest = (column: string): Sql =>
+    sql`(SELECT ${raw(column)} FROM ${session.table('records', 'PRIMARY')} WHERE part = p.part ORDER BY place LIMIT 1)`;
+  const rows = await session.run`SELECT part FROM (
+      SELECT part, bytes, start_at, ${oldest('place')} AS place, ${session.now} - ${oldest('appended_at')} AS age, ${hasPending(session)}
+      FROM ${session.table('partitions')} p WHERE part IN (${partsOf(stream)})) heads
+    WHERE pending IS NOT NULL OR bytes > ${share} OR age > ${stream.maxAgeMs} OR place < start_at AND age > ${KNOWN_MS}`;
+  return rows.map((row) => textOf(row['part']));
 }
 
 export async function removeBelow(session: Session, part: string, offset: number): Promise<void> {

@@ -8,17 +8,21 @@ import { Wakes } from '../../../io/sql/wakes.js';
 import { storeSchemaOf } from '../../coordination/sql/tables.js';
 import type { CoordinationStore } from '../../coordination/store.js';
 import * as Seam from '../engine.js';
+import { positionSchemaOf } from '../groups/position-table.js';
 import { storeGroups } from '../groups/store-groups.js';
 import { appendDirectly, appendInOneStatement, appendPending, pathsOf } from './append.js';
 import * as catalog from './catalog.js';
 import { Backlog, Locked } from './partitions.js';
 import * as reads from './reads.js';
-import { beyondRetention, drop, erase, type Rule } from './removal.js';
+import { beyondRetention, drop, dueParts, erase, type Rule } from './removal.js';
 import { partOf, partsOf, schemaOf, type Session } from './tables.js';
 import { Held, lockVersions, type Patience } from './versions.js';
 
 /** How long `close` waits for the last wakes to be sent. */
 const CLOSE_MS = 1000;
+
+/** How long a transaction of the user waits for another connection to create its stream. It may have the only one. */
+const SECOND_CONNECTION_MS = 1000;
 
 type Answer<Method extends 'append' | 'bounds' | 'readKey'> = ReturnType<Seam.StreamEngine[Method]>;
 type Signal = AbortSignal | undefined;
@@ -43,7 +47,11 @@ export class SqlStreamEngine implements Seam.StreamEngine {
     this.groups = storeGroups(store);
     this.access = new Access<Session>(connections, {
       what: 'streams',
-      schema: [...(isOwn ? storeSchemaOf(dialect, prefix) : []), ...schemaOf(dialect, prefix)],
+      schema: [
+        ...(isOwn ? storeSchemaOf(dialect, prefix) : []),
+        ...positionSchemaOf(dialect, `${prefix}_positions`),
+        ...schemaOf(dialect, prefix),
+      ],
       lastTable: `${prefix}_records`,
       isDurable: true,
       sessionOf: (query) => new SqlSession(dialect, prefix, query),
@@ -54,12 +62,23 @@ export class SqlStreamEngine implements Seam.StreamEngine {
   }
 
   async open(definition: Seam.StreamDefinition, { signal, query }: Seam.InTransaction = {}): Promise<Seam.StreamInfo> {
+    const { access } = this;
+    const find = (session: Session): Promise<Seam.StreamInfo | undefined> => catalog.findAsDefined(session, definition);
     const open = (session: Session): Promise<Seam.StreamInfo> => catalog.open(session, definition);
-    if (query !== undefined) return this.access.within(query, signal, open);
-    const found = await this.access.read(signal, (session) => catalog.find(session, definition.name));
-    return found !== undefined && catalog.limited(found, definition) === found
-      ? found
-      : this.access.transaction(signal, open);
+    if (query === undefined) return (await access.read(signal, find)) ?? access.transaction(signal, open);
+    return access.within(query, signal, async (session) => {
+      const found = await find(session);
+      if (found !== undefined) return found;
+      if (!(await catalog.seesLaterCommits(session))) return open(session);
+      // All others would wait for a stream that the user's transaction has made. So that is the last resort, and it meets any error again.
+      let made: Seam.StreamInfo | undefined;
+      const outside = access.transaction(signal, open).then(
+        (stream) => (made = stream),
+        () => null,
+      );
+      await waitAtMost({ clock: access.database.clock, signal, timeoutMs: SECOND_CONNECTION_MS }, outside);
+      return made ?? catalog.open(session, { ...definition, id: `${definition.id.slice(-63)}_` }); // the id says who has won
+    });
   }
 
   list({ signal }: CallOptions = {}): Promise<readonly Seam.StreamInfo[]> {
@@ -144,7 +163,7 @@ export class SqlStreamEngine implements Seam.StreamEngine {
     if (stream?.id !== given.id) throw Seam.streamDeleted(given);
     if (stream.versioned) return false;
     let hasMore = false;
-    for (const part of partsOf(stream))
+    for (const part of await this.access.read(signal, (session) => dueParts(session, stream)))
       hasMore = (await this.#drop(stream, part, signal, beyondRetention(stream))) || hasMore;
     return hasMore;
   }

@@ -1,0 +1,130 @@
+import { expect, it } from 'vitest';
+import { deferred } from '../../../../src/base/waiting/index.js';
+import type { Database, Query } from '../../../../src/entries/sql.js';
+import { PositionTable } from '../../../../src/services/stream/groups/position-table.js';
+import { until } from '../../../engines/until.js';
+import { onEachDatabase } from '../../transaction/databases.js';
+import { intercepted, newName, streamOn } from './bench.js';
+
+onEachDatabase('exactly once', (here) => {
+  /** A stream with three records, and a table for what handlers do. */
+  async function setUp() {
+    const name = newName();
+    const stream = await streamOn(here.database, name);
+    await here.database.connection((query) => query(`CREATE TABLE done_${name} (data varchar(9))`));
+    await stream.append(['a', 'b', 'c'].map((data) => ({ data })));
+    const write = ({ data }: { data: string }, { query }: { query: Query }) =>
+      query(`INSERT INTO done_${name} VALUES ('${data}')`);
+    const done = async (): Promise<string> => {
+      await stream.group('g').untilCaughtUp();
+      const rows = await here.database.connection((query) => query(`SELECT data FROM done_${name} ORDER BY data`));
+      return rows.map((row) => row['data']).join('');
+    };
+    return { name, stream, write, done };
+  }
+
+  /** The same database, with a function in place of the first COMMIT of a handler. */
+  function atCommit(instead: (send: () => Promise<unknown>) => Promise<unknown>): Database {
+    let state = 'waiting';
+    return intercepted(here.open(), (text, send) => {
+      if (state === 'waiting' && text.startsWith('INSERT INTO done_')) state = 'armed';
+      return state === 'armed' && text === 'COMMIT' ? ((state = 'over'), instead(send)) : send();
+    });
+  }
+
+  it.each(['answer', 'request'])('holds when the %s of COMMIT is lost', async (lost) => {
+    const { stream, write, done } = await setUp();
+    const database = atCommit(async (send) => {
+      if (lost === 'answer') await send();
+      throw Object.assign(new Error('reset'), { code: 'ECONNRESET' });
+    });
+    stream.consume('g', write, { database });
+    expect(await done()).toBe('abc');
+  });
+
+  it('handles records again after a seek, and only once after a restart', async () => {
+    const { stream, write, done } = await setUp();
+    const consumer = stream.consume('g', write, { database: here.database });
+    expect(await done()).toBe('abc');
+    await stream.group('g').seek('start');
+    expect(await done()).toBe('aabbcc');
+    await consumer.close();
+    await stream.append({ data: 'd' });
+    stream.consume('g', write, { database: here.database });
+    expect(await done()).toBe('aabbccd');
+  });
+
+  it('takes back what a dead letter wrote, and handles it once in a replay', async () => {
+    const { stream, write, done } = await setUp();
+    let isBroken = true;
+    const options = { database: here.database, maxAttempts: 2, backoffMs: 1 };
+    const consumer = stream.consume(
+      'g',
+      async (record, delivery) => {
+        await write(record, delivery);
+        if (isBroken && record.data === 'b') await delivery.query('SELECT nothing FROM nowhere');
+      },
+      options,
+    );
+    expect(await done()).toBe('ac');
+    expect(await consumer.replayDead()).toBe(1); // and it dies again
+    expect(await stream.group('g').deadLetters()).toMatchObject([{ data: 'b', attempts: 2 }]);
+    isBroken = false;
+    expect([await consumer.replayDead(), await consumer.replayDead()]).toEqual([1, 0]);
+    expect(await done()).toBe('abc');
+  });
+
+  it('lets an old owner neither commit nor apply an old seek', async () => {
+    const table = new PositionTable(here.database, 'quorate_stream_positions');
+    const name = newName();
+    const lost = new Error('lost');
+    const claim = (owner: string, seek: { id: string; offset: number } | null, requireValid = (): void => {}) =>
+      table.claim({ name, owner }, { seek, requireValid }, async () => 0);
+    const write = (owner: string, offset: number) =>
+      here.database.transaction((query) => table.write(query, { name, owner }, { offset, death: null }));
+    await claim('old', null);
+    await claim('new', { id: 'second', offset: 2 });
+    await expect(write('old', 1)).rejects.toMatchObject({ code: 'not-held' });
+    await write('new', 5);
+    await expect(
+      claim('late', { id: 'first', offset: 1 }, () => {
+        throw lost;
+      }),
+    ).rejects.toBe(lost);
+    expect(await claim('again', { id: 'second', offset: 2 })).toMatchObject({ offset: 5 });
+  });
+
+  // In SQLite it would hold up all writers.
+  it.runIf(here.dialect !== 'sqlite')('holds when an old owner goes on inside its open transaction', async () => {
+    const { name, stream, write, done } = await setUp();
+    const [inside, thawed, ended] = [deferred(), deferred(), deferred<string>()];
+    let isCut = false;
+    const cut = intercepted(here.open(), (_, send) => (isCut ? thawed.promise.then(send) : send()));
+    const database = intercepted(here.open(), async (text, send) => {
+      // It has passed all checks of its own.
+      if (text.includes('SET place')) await ((isCut = true), inside.resolve(), thawed.promise);
+      const rows = await send();
+      if (isCut && /^(COMMIT|ROLLBACK)/.test(text)) ended.resolve(text);
+      return rows;
+    });
+    (await streamOn(cut, name)).consume('g', write, { database, ttlMs: 2000 });
+    await inside.promise;
+    stream.consume('g', write, { database: here.database });
+    expect(await done()).toBe('abc');
+    thawed.resolve();
+    expect(await ended.promise).toBe('ROLLBACK');
+    expect(await done()).toBe('abc');
+  });
+
+  it.runIf(here.dialect === 'postgres')('goes on when an old owner freezes just before its COMMIT', async () => {
+    const { stream, write, done } = await setUp();
+    const thawed = deferred();
+    let isFrozen = false;
+    const database = atCommit((send) => ((isFrozen = true), thawed.promise.then(send)));
+    stream.consume('g', write, { database });
+    await until(async () => isFrozen);
+    await here.database.connection((query) => query('UPDATE quorate_stream_positions SET owner = owner'));
+    thawed.resolve();
+    expect(await done()).toBe('abc');
+  });
+});

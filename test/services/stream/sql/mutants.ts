@@ -1,0 +1,22 @@
+import type { Mutant } from '../../../mutants.js';
+
+const suite = 'test/services/stream/sql/sqlite.test.ts';
+const folder = 'services/stream/sql';
+
+/** Bugs of streams in tables. */
+export const sqlStreamMutants: readonly Mutant[] = [
+  {
+    name: 'an append passes records that were committed before it',
+    suite,
+    file: `${folder}/append.ts`,
+    find: 'await locked.placeAll();',
+    replace: 'await locked.placePending();',
+  },
+  {
+    name: 'a trim forgets ids at once',
+    suite,
+    file: `${folder}/removal.ts`,
+    find: '< locked.now - KNOWN_MS;',
+    replace: '<= locked.now;',
+  },
+];

@@ -1,0 +1,78 @@
+import pg from 'pg';
+import postgres from 'postgres';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { postgresDatabase } from '../../../../src/entries/sql.js';
+import { connectPostgresStreams, sqlStreams } from '../../../../src/entries/stream/sql.js';
+import { isInstalled } from '../../../engines/installed.js';
+import { administer, postgresUrl, startPostgres, type PostgresServer } from '../../../engines/postgres.js';
+import { begin, dataOf, newName, streamOn } from './bench.js';
+
+describe.runIf(isInstalled('postgres'))('streams on PostgreSQL', () => {
+  let server: PostgresServer;
+  beforeAll(async () => {
+    server = await startPostgres(false, { settings: ['synchronous_commit = off', 'wal_writer_delay = 10s'] });
+  });
+  afterAll(() => server.stop());
+
+  function open(driver: string, max: number, user?: string) {
+    const url = postgresUrl(server.port, user);
+    const pool =
+      driver === 'pg' ? new pg.Pool({ connectionString: url, max }) : postgres(url, { max, onnotice: () => {} });
+    onTestFinished(() => pool.end());
+    return postgresDatabase(pool);
+  }
+
+  it.each(['pg', 'postgres'])('works with a pool of one of %s, and wakes another process', async (driver) => {
+    const [database, name] = [open(driver, 1), newName()];
+    const stream = await streamOn(database, name, { versioned: true });
+    await database.transaction((query) => stream.append({ key: 'k', data: 'a' }, { query }));
+    const others = sqlStreams({ database: open(driver, 1), pollMs: 3_600_000 });
+    onTestFinished(() => others.close());
+    const consumer = others.stream(name).consume('g', () => {}, { database });
+    await stream.group('g').untilCaughtUp();
+    await database.transaction((query) => stream.append({ key: 'k', data: 'b' }, { query }));
+    await stream.group('g').untilCaughtUp();
+    await consumer.close();
+    expect(await dataOf(stream)).toEqual(['a', 'b']);
+  });
+
+  it('gives way to a transaction that takes the same keys in another order', async () => {
+    const database = open('pg', 4);
+    const stream = await streamOn(database, newName(), { versioned: true });
+    const { query, commit } = await begin(database);
+    await stream.append({ key: 'b', data: 'b' }, { query });
+    const direct = stream.append(['a', 'b'].map((key) => ({ key, data: 'direct' }))).catch((error: unknown) => error);
+    await stream.append({ key: 'a', data: 'a' }, { query });
+    expect(await direct).toMatchObject({ code: 'conflict' });
+    await commit();
+    expect(await dataOf(stream)).toEqual(['b', 'a']);
+  });
+
+  it('works in a schema with the rights to rows alone', async () => {
+    const prefix = 'work.log';
+    const { schema } = sqlStreams({ database: open('pg', 1), prefix });
+    const grants = [
+      'GRANT USAGE ON SCHEMA work TO few',
+      'GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA work TO few',
+    ];
+    await administer(server.port, 'CREATE USER few', 'CREATE SCHEMA work', ...schema, ...grants);
+    const database = open('pg', 2, 'few');
+    const streams = sqlStreams({ database, prefix });
+    onTestFinished(() => streams.close());
+    const stream = streams.stream<string>('few');
+    await database.transaction((query) => stream.append({ data: 'a' }, { query }));
+    stream.consume('g', () => {}, { database, table: `${prefix}_positions` });
+    await stream.group('g').untilCaughtUp();
+    expect(await dataOf(stream)).toEqual(['a']);
+  });
+
+  it('keeps what it has acknowledged through a crash, although synchronous_commit is off', async () => {
+    const streams = await connectPostgresStreams({ url: postgresUrl(server.port), onError: () => {} });
+    onTestFinished(() => streams.close());
+    const stream = streams.stream<string>('crash');
+    await stream.append({ data: 'before' });
+    await server.restart();
+    await stream.append({ data: 'after' });
+    expect(await dataOf(stream)).toEqual(['before', 'after']);
+  });
+});
