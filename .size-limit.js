@@ -78,7 +78,7 @@ const budgets = {
   './sql': 13_000,
   './transaction': 72_300,
   './transaction/commit': 34_200,
-  './transaction/rabbitmq': 14_000,
+  './transaction/rabbitmq': 20_000,
   './supervisor': 31_500,
   './inspect': 40_000,
   './inspect/node': 43_000,

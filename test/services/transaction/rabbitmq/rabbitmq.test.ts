@@ -103,7 +103,7 @@ describe('a RabbitMQ target', () => {
     [{ exchange: 'a'.repeat(255), routingKey: 7 }, 'routingKey'],
     [{ queue: 'a', timeoutMs: 0 }, 'timeoutMs'],
   ])('refuses wrong options: %#', (options, option) => {
-    expect(() => toRabbitMq(connect, options)).toThrow(expect.objectContaining({ option }));
+    expect(() => toRabbitMq(connect, options as never)).toThrow(expect.objectContaining({ option }));
   });
 });
 
