@@ -10,6 +10,7 @@ import { CLUSTER } from '../jobs/contenders.js';
 import type { Figures, Trial } from '../jobs/trial.js';
 import { peer } from '../peers.js';
 import { freePorts } from '../ports.js';
+import { Trials } from '../trials.js';
 
 /*
  * Jobs of 128 bytes with empty handlers, 64 at a time. Each write waits for the disk. Each contender adds and works in one process, which is a
@@ -81,37 +82,19 @@ async function startServers() {
   };
 }
 
-/** A contender has one trial in each round, which gives all its figures. */
-class Trials {
-  readonly #child = new Child<Trial, Figures>(programOf('trial'));
-  readonly #rounds: Promise<Figures>[] = [];
-
-  constructor(
-    readonly name: Trial['name'],
-    readonly url: string,
-  ) {}
-
-  measuring(figure: keyof Figures): Pick<MeasuredCase, 'measure' | 'close'> {
-    const { name, url } = this;
-    let round = 0;
-    return {
-      measure: async (seconds) => (await (this.#rounds[round++] ??= this.#child.ask({ name, url, seconds })))[figure],
-      close: () => this.#child.close(),
-    };
-  }
-}
+const trials = (name: Trial['name'], url: string) => new Trials<Trial, Figures>(programOf('trial'), { name, url });
 
 const suite: Suite = async () => {
   if (!(JOBS >= 2000)) throw new Error('JOBS must be a number of at least 2000');
   const backlog = await backlogCases();
   const { urls, stop } = await startServers();
   const peers = {
-    bullmq: new Trials('bullmq', urls.Redis),
-    'pg-boss': new Trials('pg-boss', urls.PostgreSQL),
-    'graphile-worker': new Trials('graphile-worker', urls.PostgreSQL),
+    bullmq: trials('bullmq', urls.Redis),
+    'pg-boss': trials('pg-boss', urls.PostgreSQL),
+    'graphile-worker': trials('graphile-worker', urls.PostgreSQL),
   };
   const cases = ENGINES.flatMap((engine) => {
-    const ours = new Trials(engine, urls[engine]);
+    const ours = trials(engine, urls[engine]);
     return FIGURES.flatMap(([figure, what, unit]): MeasuredCase[] => {
       const name = `${engine}: ${what}`;
       const others = PEERS[engine].map((other) => ({

@@ -4,7 +4,8 @@
 import { appendFileSync } from 'node:fs';
 import { pause } from '../../../src/base/waiting/index.js';
 import { systemClock } from '../../../src/entries/core.js';
-import { openReplica, QUEUE, SLOT_MS, type KillSetup } from './kill-setup.js';
+import type { KillSetup } from '../../process/replicas.js';
+import { openReplica, QUEUE, SLOT_MS } from './kill-setup.js';
 
 const [id, setup] = [process.argv[2]!, JSON.parse(process.argv[3]!) as KillSetup];
 const note = (...words: unknown[]): void => appendFileSync(setup.history, `${words.join(' ')}\n`);

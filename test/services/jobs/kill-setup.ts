@@ -5,13 +5,7 @@ import { connectJobs, openJobs } from '../../../src/entries/jobs/node.js';
 import { connectRedisJobs } from '../../../src/entries/jobs/redis.js';
 import { connectPostgresJobs, sqlJobs } from '../../../src/entries/jobs/sql.js';
 import { mysqlDatabase } from '../../../src/entries/sql.js';
-
-/** Where the replicas of a kill test keep their jobs: among themselves, or on a server. */
-export interface KillSetup {
-  readonly history: string;
-  readonly folder: string;
-  readonly engine: { readonly members: Record<string, string> } | { readonly url: string };
-}
+import type { KillSetup } from '../../process/replicas.js';
 
 export const SLOT_MS = 2000;
 export const QUEUE = {
