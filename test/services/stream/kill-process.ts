@@ -1,0 +1,33 @@
+/*
+ * A replica that appends and consumes until it is killed: `kill-process.ts ID SETUP`. What it does goes to one file for all replicas.
+ */
+import { appendFileSync } from 'node:fs';
+import { pause } from '../../../src/base/waiting/index.js';
+import { systemClock } from '../../../src/entries/core.js';
+import type { KillSetup } from '../../process/replicas.js';
+import { GROUPS, LAYOUT, openReplica } from './kill-setup.js';
+
+const [id, setup] = [process.argv[2]!, JSON.parse(process.argv[3]!) as KillSetup];
+const note = (...words: unknown[]): void => appendFileSync(setup.history, `${words.join(' ')}\n`);
+const stream = (await openReplica(setup, id)).stream('orders', LAYOUT);
+
+for (const group of GROUPS) {
+  stream.consume(
+    group,
+    async (record) => {
+      note('started', record.id, group);
+      await pause(systemClock, 40 * Math.random());
+      if (Math.random() < 0.05) throw new Error('by chance');
+      note('finished', record.id, group);
+    },
+    { ttlMs: 1000, drainMs: 500, maxAttempts: Infinity, backoffMs: 10, maxBackoffMs: 50 },
+  );
+}
+
+const name = crypto.randomUUID().slice(0, 8);
+for (let n = 0; n < 60; n++) {
+  const key = `${name}-${n % 3}`;
+  note('appended', `${key}/${n}`, (await stream.append({ id: `${key}/${n}`, key, data: n })).position);
+  if (n === 0) console.log('ready');
+  await pause(systemClock, 20);
+}
