@@ -1,0 +1,30 @@
+// A member that is alone, and gets a large stream or opens one.
+import { openStreams, type OpenStreamsOptions } from 'quorate/stream/node';
+import { answer } from '../child.js';
+
+export interface Question {
+  readonly options: OpenStreamsOptions;
+  readonly appendBytes: number;
+}
+
+export interface Answer {
+  /** Until it has read its first record. */
+  readonly startMs: number;
+  /** The most resident memory that the process has had. */
+  readonly peakBytes: number;
+}
+
+const RECORD_BYTES = 4096;
+const BATCH = Array.from({ length: 100 }, () => ({ data: 'x'.repeat(RECORD_BYTES - 2) }));
+
+answer(async ({ options, appendBytes }: Question): Promise<Answer> => {
+  const start = performance.now();
+  const stream = (await openStreams(options)).stream('large', { partitions: 4 });
+  await stream.read().next();
+  const startMs = performance.now() - start;
+  const caller = async (): Promise<void> => {
+    while ((appendBytes -= BATCH.length * RECORD_BYTES) > 0) await stream.append(BATCH);
+  };
+  await Promise.all([caller(), caller()]);
+  return { startMs, peakBytes: process.resourceUsage().maxRSS * 1024 };
+});
