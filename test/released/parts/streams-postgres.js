@@ -1,0 +1,18 @@
+// A dump of PostgreSQL with the tables of streams.
+import { join } from 'node:path';
+import { connectPostgresStreams } from 'quorate/stream/sql';
+import { checkStreams, makeStreams } from './support/streams.js';
+import { startPostgres } from './support/postgres.js';
+
+export async function make(folder) {
+  const { url, dump } = await startPostgres();
+  const expected = await makeStreams(await connectPostgresStreams({ url }));
+  dump(join(folder, 'dump.sql'));
+  return expected;
+}
+
+export async function check(folder, expected) {
+  const { url, load } = await startPostgres();
+  await load(join(folder, 'dump.sql'));
+  await checkStreams(await connectPostgresStreams({ url }), expected);
+}
