@@ -1,5 +1,5 @@
-import type { StoredMsg, StreamConfig, StreamInfo } from '@nats-io/jetstream';
-import type { MsgHdrs } from '@nats-io/transport-node';
+import type { PubAck, StoredMsg, StreamConfig, StreamInfo } from '@nats-io/jetstream';
+import type { MsgHdrs, ServerInfo } from '@nats-io/transport-node';
 import { compactBytes } from '../../../base/core/bytes.js';
 import { isQuorateError, QuorateError, type Outcome } from '../../../base/core/errors.js';
 import type { JetStream, NatsLink } from './connection.js';
@@ -41,6 +41,11 @@ export interface BucketOptions {
 }
 
 const NANOS_PER_MS = 1_000_000;
+
+/** Whether it is a cluster before 2.9.21, which takes several writes that expect one sequence at the same moment, but not two with one id. */
+function missesRaces(server: ServerInfo | undefined): boolean {
+  return server?.cluster !== undefined && /^2\.9\.(1?\d|20)\b/.test(server.version);
+}
 
 /** A warning for each setting by which a bucket may lose data. @param replicas - how many it should have */
 export function risksOf({ name, num_replicas, storage }: StreamConfig, replicas: number): readonly string[] {
@@ -156,10 +161,13 @@ export class Bucket {
   ): Promise<number | null> {
     const { expected, headers } = options;
     const expect = expected === undefined ? {} : { expect: { lastSubjectSequence: expected } };
-    const publish = { ...expect, ...(headers && { headers }) };
+    const publish = ({ client, connection }: JetStream): Promise<PubAck> => {
+      const id = expected && missesRaces(connection.info) ? { msgID: `after ${expected}` } : {};
+      return client.publish(this.subjectOf(key), data, { ...expect, ...id, ...(headers && { headers }) });
+    };
     try {
-      return (await this.#run(signal, 'unknown', ({ client }) => client.publish(this.subjectOf(key), data, publish)))
-        .seq;
+      const { seq, duplicate } = await this.#run(signal, 'unknown', publish);
+      return duplicate ? null : seq;
     } catch (error) {
       if (isAnswer(error, 'conflict')) return null;
       throw error;

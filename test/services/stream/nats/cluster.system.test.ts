@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { retryTemporary } from '../../../../src/base/waiting/index.js';
+import { connectNats } from '../../../../src/entries/coordination/nats.js';
 import { systemClock } from '../../../../src/entries/core.js';
 import type { Stream } from '../../../../src/entries/stream.js';
 import { connectNatsStreams } from '../../../../src/entries/stream/nats.js';
@@ -47,6 +48,15 @@ describe.runIf(isInstalled('nats'))('streams on a cluster of NATS', () => {
       await expect(one.append({ key, data: 3 })).rejects.toMatchObject({ code: 'erased' });
     }
     expect((await collect(two.read())).map(({ id }) => id)).toEqual(['a', 'b']);
+  });
+
+  it('keeps groups in a store that takes one of the writes which race for a revision', async () => {
+    await using store = await connectNats({ ...options(), bucket: 'quorate_streams' });
+    for (const key of numbered(3)) {
+      const ifRevision = await store.put(key, '');
+      const results = await Promise.allSettled(numbered(3).map((value) => store.put(key, value, { ifRevision })));
+      expect(results.filter(({ status }) => status === 'fulfilled')).toHaveLength(1);
+    }
   });
 
   it('loses, doubles and reorders nothing when the leader is killed', async () => {
