@@ -27,12 +27,23 @@ async function ownServer(config = ''): Promise<NatsServer> {
   return own;
 }
 
-it.each([{ prefix: 'a.b' }, { prefix: 'p'.repeat(33) }, { replicas: 6 }, { servers: 'nats://u:p@127.0.0.1:1' }])(
-  'refuses %o before it connects',
-  async (given) => {
-    await expect(connectNatsStreams({ servers: [], ...given })).rejects.toMatchObject({ code: 'invalid-option' });
-  },
-);
+it.runIf(hasNats).each([
+  ['prefix', 'a.b'],
+  ['prefix', 'p'.repeat(33)],
+  ['replicas', 6],
+  ['timeoutMs', 0],
+])('refuses %s: %s', async (option, value) => {
+  const error = { code: 'invalid-option', message: expect.stringContaining(option) as string };
+  await expect(connectNatsStreams({ servers: urlOf(server), [option]: value })).rejects.toMatchObject(error);
+});
+
+it.runIf(hasNats)('holds the longest prefix, name and id, apart from other prefixes', async () => {
+  const given = { name: 'n'.repeat(128), id: 'i'.repeat(64) };
+  for (const prefix of ['p'.repeat(32), 'q']) {
+    const bench = await benchOf({ servers: urlOf(server), prefix });
+    expect(await bench.append(await bench.open(given), ['a'])).toMatchObject({ added: 1 });
+  }
+});
 
 describe.runIf(hasNats)('messages', () => {
   it('can be read by other clients, and those of other clients are records', async () => {
