@@ -13,10 +13,6 @@ export const families = {
     ['sessions', 'raft', 'paxos', 'membership'],
     ['state', 'merge', 'session-token', 'broadcast'],
   ],
-  services: [
-    ['coordination', 'link'],
-    ['transaction', 'shards'],
-    ['jobs', 'stream'],
-  ],
+  services: [['coordination'], ['link'], ['transaction', 'shards'], ['jobs', 'stream']],
   tools: [['metrics'], ['inspect'], ['supervisor'], ['cli', 'testing']],
 };

@@ -7,6 +7,7 @@ import type { Query, Row } from '../../../io/sql/query.js';
 import { creationOf } from '../../../io/sql/schema.js';
 import { statement } from '../../../io/sql/statement.js';
 import { checkDatabase, checkTable, columnTypes } from '../../../io/sql/table.js';
+import { textOrNull } from '../../../io/sql/template.js';
 import type { Assignment } from '../engine.js';
 
 /** Who writes which row. `owner` is new for each claim. */
@@ -73,7 +74,7 @@ export class PositionTable {
     }
     if (row === undefined) throw taken(claim);
     this.#isThere = true;
-    return { offset: Number(row['place']), death: row['death'] === null ? null : String(row['death']) };
+    return { offset: Number(row['place']), death: textOrNull(row['death']) };
   }
 
   /** Changes a row, as the last step of a transaction. @throws QuorateError with code `not-held` */

@@ -3,7 +3,7 @@ import { MAX_RECORDS, streamDeleted, type StreamInfo } from '../engine.js';
 import { CONTENT, type Addition, type Session } from './tables.js';
 
 /** The row of a partition. */
-export interface Head {
+interface Head {
   start: number;
   end: number;
   bytes: number;
