@@ -26,6 +26,11 @@ export class ChildProgram {
     return first;
   }
 
+  /** The id of its process; `undefined` while it does not run. */
+  get pid(): number | undefined {
+    return this.#child?.exitCode === null && this.#child.signalCode === null ? this.#child.pid : undefined;
+  }
+
   /** Sends it one more message; none when it does not run. */
   tell(message: Serializable): void {
     this.#child?.send(message, () => {});

@@ -66,7 +66,8 @@ export function parseFaultOptions(example: FaultyExample, args: readonly string[
   return { kills: 0, ...parseArguments(strict(program), args).opts<Omit<FaultOptions, 'kills'>>() };
 }
 
-function upTo(max: number): (text: string) => number {
+/** Parses an option that is a number from 1. */
+export function upTo(max: number): (text: string) => number {
   return (text) => {
     const value = Number(text);
     if (value >= 1 && value <= max) return value;

@@ -34,13 +34,19 @@ export class Processes implements AsyncDisposable {
    *
    * @param file - the program that each of them runs: it calls `serveProcess`
    * @param onMessage - gets what they tell
+   * @param settings - what each gets beside its `ServiceStart`, as it is at that time
    */
-  static async open(file: URL, names: readonly string[], onMessage: (message: unknown) => void): Promise<Processes> {
+  static async open(
+    file: URL,
+    names: readonly string[],
+    onMessage: (message: unknown) => void,
+    settings?: object,
+  ): Promise<Processes> {
     const free = await freeAddresses(names.length);
     const addresses = Object.fromEntries(names.map((name, at) => [name, free[at]!]));
     const directory = mkdtempSync(join(tmpdir(), 'quorate-example-'));
     const transport = await openTcpTransport({ id: 'main', cluster: CLUSTER, listen: null, addresses });
-    const processes = new Processes(names, file, { addresses, directory }, transport, onMessage);
+    const processes = new Processes(names, file, { addresses, directory, settings }, transport, onMessage);
     try {
       await Promise.all(names.map((name) => processes.start(name)));
       return processes;
@@ -57,6 +63,11 @@ export class Processes implements AsyncDisposable {
   /** Starts a process, with the data that it had. */
   async start(name: string): Promise<void> {
     await this.#programs.get(name)!.start({ ...this.#start, name });
+  }
+
+  /** The id of a process; `undefined` while it does not run. */
+  pidOf(name: string): number | undefined {
+    return this.#programs.get(name)!.pid;
   }
 
   /** Kills a process, without a warning. */

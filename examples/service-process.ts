@@ -13,6 +13,8 @@ export interface ServiceStart {
   readonly addresses: Readonly<Record<string, string>>;
   /** Where databases are. */
   readonly directory: string;
+  /** What else the example tells its processes. */
+  readonly settings?: unknown;
 }
 
 /** Serves what `implement` returns, as a process that `Processes` started. */

@@ -1,0 +1,66 @@
+import { Crowd } from '../crowd.js';
+import type { Books, Shop } from './contracts.js';
+import type { OrderCommand } from './order.js';
+
+interface Purchase {
+  readonly order: string;
+  readonly customer: string;
+  readonly cents: number;
+  readonly count: number;
+}
+
+/** People who buy, and keep their own books. Each repeats a purchase until it has an answer, with the same ids of commands. */
+export class Customers {
+  /** How often one has looked at its total after paying, and how often that was wrong. */
+  readonly looks = { all: 0, wrong: 0 };
+  readonly #anyShop: () => Shop;
+  readonly #crowd: Crowd<Purchase, { readonly isPaid: boolean }>;
+
+  constructor(anyShop: () => Shop) {
+    this.#anyShop = anyShop;
+    const next = (person: number, count: number): Purchase => {
+      const cents = 100 + Math.floor(Math.random() * 9900);
+      return { order: `order-${person}-${count}`, customer: `customer-${person}`, cents, count };
+    };
+    this.#crowd = new Crowd({ people: 12, next, ask: (purchase) => this.#buy(purchase) });
+  }
+
+  get orders(): number {
+    return this.#crowd.answered.length;
+  }
+
+  stop(): Promise<void> {
+    return this.#crowd.stop();
+  }
+
+  /** The purchases that were paid, of one customer or of all. */
+  paid(customer?: string): { readonly cents: number; readonly orders: number } {
+    const paid = this.#crowd.answered.filter(
+      ({ order, answer }) => answer.isPaid && order.customer === (customer ?? order.customer),
+    );
+    return { cents: paid.reduce((sum, { order }) => sum + order.cents, 0), orders: paid.length };
+  }
+
+  /** How many customers have another total in the projection. */
+  wrongIn({ totals }: Books): number {
+    const all = new Set([...totals, ...this.#crowd.answered.map(({ order }) => order)].map(({ customer }) => customer));
+    return [...all].filter((customer) => {
+      const { cents = 0, orders = 0 } = totals.find((row) => row.customer === customer) ?? {};
+      return cents !== this.paid(customer).cents || orders !== this.paid(customer).orders;
+    }).length;
+  }
+
+  async #buy({ order, customer, cents, count }: Purchase): Promise<{ readonly isPaid: boolean }> {
+    const send = (command: OrderCommand): Promise<string | null> =>
+      this.#anyShop().execute({ order, command, id: command.type });
+    await send({ type: 'place', customer, cents });
+    // Now and then a cancellation races the payment, as a rule in another process. Only one of them may win.
+    const [position] = await Promise.all([send({ type: 'pay' }), count % 4 === 0 && send({ type: 'cancel' })]);
+    if (position !== null && Math.random() < 0.1) {
+      const seen = await this.#anyShop().paidBy({ customer, position });
+      this.looks.all++;
+      if (seen.cents !== this.paid(customer).cents + cents) this.looks.wrong++;
+    }
+    return { isPaid: position !== null };
+  }
+}

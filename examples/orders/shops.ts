@@ -1,0 +1,78 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Say } from '../faults.js';
+import type { Processes } from '../processes.js';
+import { shop, type Shop } from './contracts.js';
+
+/** How long a step may take before the example gives up, in milliseconds. */
+const PATIENCE_MS = 60_000;
+
+/** The processes of the shop. One that ends is started again, whoever has killed it. */
+export class Shops implements Disposable {
+  readonly #processes: Processes;
+  readonly #say: Say;
+  readonly #clients: readonly Shop[];
+  /** The last start of each. */
+  readonly #starts = new Map<string, Promise<void>>();
+  readonly #watch: NodeJS.Timeout;
+  #lastError: unknown;
+  #isOver = false;
+
+  constructor(processes: Processes, say: Say) {
+    this.#processes = processes;
+    this.#say = say;
+    this.#clients = processes.names.map((name) => processes.client(name, shop));
+    for (const name of processes.names) this.#announce(name);
+    this.#watch = setInterval(() => processes.names.forEach((name) => this.#revive(name)), 200);
+  }
+
+  any(): Shop {
+    return this.#clients[Math.floor(Math.random() * this.#clients.length)]!;
+  }
+
+  all(call: (shop: Shop) => Promise<unknown>): Promise<unknown> {
+    return Promise.all(this.#clients.map(call));
+  }
+
+  /** Repeats a call until some process answers. */
+  insist<Result>(call: (shop: Shop) => Promise<Result>): Promise<Result> {
+    const attempt = (): Promise<Result> =>
+      call(this.any()).catch((error: unknown) => ((this.#lastError = error), sleep(100).then(attempt)));
+    return this.within(attempt());
+  }
+
+  /** @throws if the work takes too long */
+  within<Result>(work: Promise<Result>): Promise<Result> {
+    const late = sleep(PATIENCE_MS, undefined, { ref: false }).then(() => {
+      throw new Error(`the shop has not answered for ${PATIENCE_MS} ms; the last error: ${String(this.#lastError)}`);
+    });
+    return Promise.race([work, late]);
+  }
+
+  /** Kills a process without a warning, and waits until it has worked again for a moment. */
+  async kill(name: string): Promise<void> {
+    this.#say({ event: 'kill', name }, `SIGKILL for ${name}.`);
+    await this.#processes.kill(name);
+    this.#revive(name);
+    await this.#starts.get(name);
+    await sleep(200 + 400 * Math.random());
+  }
+
+  [Symbol.dispose](): void {
+    clearInterval(this.#watch);
+    this.#isOver = true;
+  }
+
+  #revive(name: string): void {
+    if (this.#isOver || this.#processes.pidOf(name) !== undefined) return;
+    this.#starts.set(
+      name,
+      this.#processes.start(name).catch(() => {}),
+    ); // it may be killed as it starts
+    this.#announce(name);
+  }
+
+  #announce(name: string): void {
+    const pid = this.#processes.pidOf(name);
+    this.#say({ event: 'start', name, pid }, `  ${name} runs as process ${pid}.`);
+  }
+}

@@ -1,0 +1,51 @@
+/** What is made of the events, in one SQLite file that all processes share. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import Sqlite from 'libsql';
+import { sqliteDatabase, type Database } from 'quorate/sql';
+import type { DeliveryIn, StreamRecord } from 'quorate/stream';
+import type { OrderEvent } from './order.js';
+
+type Handler = (record: StreamRecord<OrderEvent>, delivery: Pick<DeliveryIn, 'query'>) => Promise<void>;
+
+export async function openTables(file: string, versions: readonly number[]): Promise<Database> {
+  const database = sqliteDatabase(new Sqlite(file), { maxRetries: 100 });
+  const share = (): Promise<unknown> => database.connection((query) => query('PRAGMA journal_mode = WAL'));
+  for (let left = 100; (await share().catch((error: unknown) => (left-- > 0 ? null : Promise.reject(error)))) === null;)
+    await sleep(50 * Math.random()); // another process has the file
+  await database.connection((query) => query('PRAGMA synchronous = NORMAL'));
+  await database.transaction(async (query) => {
+    await query('CREATE TABLE IF NOT EXISTS invoices (cents integer)');
+    await query('CREATE TABLE IF NOT EXISTS parcels (id text PRIMARY KEY)');
+    for (const version of versions) await query(TOTALS[version]!.table);
+  });
+  return database;
+}
+
+/** A second run would bill twice, so it needs exactly once. */
+export const bill: Handler = async ({ data }, { query }) => {
+  if (data.type === 'paid') await query('INSERT INTO invoices VALUES (?)', [data.cents]);
+};
+
+/** A second run does no harm, so at least once is enough. */
+export const ship: Handler = async ({ key, data }, { query }) => {
+  if (data.type === 'paid') await query('INSERT INTO parcels VALUES (?) ON CONFLICT DO NOTHING', [key]);
+};
+
+/** The versions of the projection: what each customer has paid. The second also counts the orders, so it must begin again. */
+export const TOTALS: Readonly<Record<number, { readonly table: string; readonly handler: Handler }>> = {
+  1: {
+    table: 'CREATE TABLE IF NOT EXISTS totals_1 (customer text PRIMARY KEY, cents integer)',
+    async handler({ data }, { query }) {
+      const add = 'INSERT INTO totals_1 VALUES (?, ?) ON CONFLICT DO UPDATE SET cents = cents + excluded.cents';
+      if (data.type === 'paid') await query(add, [data.customer, data.cents]);
+    },
+  },
+  2: {
+    table: 'CREATE TABLE IF NOT EXISTS totals_2 (customer text PRIMARY KEY, cents integer, orders integer)',
+    async handler({ data }, { query }) {
+      const add = `INSERT INTO totals_2 VALUES (?, ?, 1)
+        ON CONFLICT DO UPDATE SET cents = cents + excluded.cents, orders = orders + 1`;
+      if (data.type === 'paid') await query(add, [data.customer, data.cents]);
+    },
+  },
+};
