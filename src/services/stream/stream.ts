@@ -101,7 +101,7 @@ export class Stream<Input = unknown, Data = Input> {
     const expected = options?.expected === undefined ? null : checkNumber('expected', options.expected, { min: 0 });
     const other = expected === null ? undefined : records.find(({ key }) => key !== records[0]!.key);
     if (other !== undefined) throw new InvalidOptionError('key', other.key, 'the same for all records with expected');
-    const query = options !== undefined && 'query' in options ? checkFunction('query', options.query!) : undefined;
+    const query = options !== undefined && 'query' in options ? checkFunction('query', options.query) : undefined;
     const checked = schema && Promise.all(records.map(({ data }) => parseData(schema, JSON.parse(data), 'a record')));
     checked?.catch(() => null); // the append rejects with it, unless it fails earlier
     return traceAppend<AppendResult<Position | null>>(this.name, records, (records) => {

@@ -158,7 +158,7 @@ export class Aggregate<State, Command, Written, Event = Written> {
     if (!caps.transactions)
       throw new QuorateError('not-supported', `${name} cannot append in your transaction; leave out query`);
     // It takes no turn: the command that has the turn may be waiting for a lock of this transaction.
-    return this.#execute({ ...call, query: checkFunction('query', options.query!) });
+    return this.#execute({ ...call, query: checkFunction('query', options.query) });
   }
 
   /**

@@ -1,5 +1,6 @@
 import { NotEncodableError } from '../../../base/codec/encode-error.js';
 import { isPlain } from '../../../base/core/is-plain.js';
+import { dateAt } from '../../../base/core/system.js';
 import { typeOf } from '../../../traffic/rpc/json.js';
 
 /** What JSON holds exactly, or the name of a type and its parts. */
@@ -53,7 +54,7 @@ export function parseState(text: string): unknown {
     if (type === 'number') return Number(parts[0]);
     if (type === 'bigint') return BigInt(parts[0] as string);
     if (type === 'same') return seen[parts[0] as number];
-    if (type === 'Date') return note(new Date(unpack(parts[0]!) as number));
+    if (type === 'Date') return note(dateAt(unpack(parts[0]!) as number));
     if (type === 'Array') return parts.reduce((list, part) => (list.push(unpack(part)), list), note<unknown[]>([]));
     if (type === 'Set') return parts.reduce((set, part) => set.add(unpack(part)), note(new Set()));
     const whole = note<object>(type === 'Map' ? new Map() : type === 'bare' ? (Object.create(null) as object) : {});
