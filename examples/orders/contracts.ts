@@ -32,10 +32,10 @@ export const shop = defineService('shop', {
     output: type<string | null>(),
     ...quick,
   }),
-  /** What a customer has paid, as the projection has it once it has reached a position. */
-  paidBy: method({
-    input: type<{ readonly customer: string; readonly position: string }>(),
-    output: type<{ readonly cents: number; readonly version: number }>(),
+  /** Whether the projection has an order as paid, once it has reached a position. */
+  isPaid: method({
+    input: type<{ readonly order: string; readonly position: string }>(),
+    output: type<boolean>(),
     ...quick,
   }),
   untilReady: method({ input: type<number>(), ...quick }),

@@ -11,7 +11,7 @@ interface Purchase {
 
 /** People who buy, and keep their own books. Each repeats a purchase until it has an answer, with the same ids of commands. */
 export class Customers {
-  /** How often one has looked at its total after paying, and how often that was wrong. */
+  /** How often one has looked for its order after paying, and how often that was not there. */
   readonly looks = { all: 0, wrong: 0 };
   readonly #anyShop: () => Shop;
   readonly #crowd: Crowd<Purchase, { readonly isPaid: boolean }>;
@@ -57,9 +57,9 @@ export class Customers {
     // Now and then a cancellation races the payment, as a rule in another process. Only one of them may win.
     const [position] = await Promise.all([send({ type: 'pay' }), count % 4 === 0 && send({ type: 'cancel' })]);
     if (position !== null && Math.random() < 0.1) {
-      const seen = await this.#anyShop().paidBy({ customer, position });
+      const isSeen = await this.#anyShop().isPaid({ order, position });
       this.looks.all++;
-      if (seen.cents !== this.paid(customer).cents + cents) this.looks.wrong++;
+      if (!isSeen) this.looks.wrong++;
     }
     return { isPaid: position !== null };
   }

@@ -37,16 +37,15 @@ serveProcess(async ({ name, directory, settings }) => {
         throw error;
       }
     },
-    async paidBy({ customer, position }, { signal }) {
+    async isPaid({ order, position }, { signal }) {
       const version = await totals.waitFor(position, { signal });
-      const [row] = await select(`SELECT cents FROM totals_${version} WHERE customer = ?`, customer);
-      return { cents: Number(row?.['cents'] ?? 0), version };
+      return (await select(`SELECT id FROM paid_${version} WHERE id = ?`, order)).length > 0;
     },
     untilReady: (version, { signal }) => totals.untilReady(version, { signal }),
     retire: async (version) => projectors.get(version)?.close(),
     async drop(version, { signal }) {
       await totals.drop(version, { signal });
-      await select(`DROP TABLE IF EXISTS totals_${version}`);
+      for (const table of ['paid', 'totals']) await select(`DROP TABLE IF EXISTS ${table}_${version}`);
     },
     async books(_, { signal }) {
       await Promise.all(groups.map(({ group }) => group.untilCaughtUp({ signal })));

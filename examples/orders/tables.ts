@@ -16,7 +16,10 @@ export async function openTables(file: string, versions: readonly number[]): Pro
   await database.transaction(async (query) => {
     await query('CREATE TABLE IF NOT EXISTS invoices (cents integer)');
     await query('CREATE TABLE IF NOT EXISTS parcels (id text PRIMARY KEY)');
-    for (const version of versions) await query(TOTALS[version]!.table);
+    for (const version of versions) {
+      await query(`CREATE TABLE IF NOT EXISTS paid_${version} (id text)`);
+      await query(TOTALS[version]!.table);
+    }
   });
   return database;
 }
@@ -31,21 +34,25 @@ export const ship: Handler = async ({ key, data }, { query }) => {
   if (data.type === 'paid') await query('INSERT INTO parcels VALUES (?) ON CONFLICT DO NOTHING', [key]);
 };
 
-/** The versions of the projection: what each customer has paid. The second also counts the orders, so it must begin again. */
+/** The versions of the projection: which orders are paid, and the total of each customer. The second also counts a customer's orders. */
 export const TOTALS: Readonly<Record<number, { readonly table: string; readonly handler: Handler }>> = {
   1: {
     table: 'CREATE TABLE IF NOT EXISTS totals_1 (customer text PRIMARY KEY, cents integer)',
-    async handler({ data }, { query }) {
+    async handler({ key, data }, { query }) {
       const add = 'INSERT INTO totals_1 VALUES (?, ?) ON CONFLICT DO UPDATE SET cents = cents + excluded.cents';
-      if (data.type === 'paid') await query(add, [data.customer, data.cents]);
+      if (data.type !== 'paid') return;
+      await query('INSERT INTO paid_1 VALUES (?)', [key]);
+      await query(add, [data.customer, data.cents]);
     },
   },
   2: {
     table: 'CREATE TABLE IF NOT EXISTS totals_2 (customer text PRIMARY KEY, cents integer, orders integer)',
-    async handler({ data }, { query }) {
+    async handler({ key, data }, { query }) {
       const add = `INSERT INTO totals_2 VALUES (?, ?, 1)
         ON CONFLICT DO UPDATE SET cents = cents + excluded.cents, orders = orders + 1`;
-      if (data.type === 'paid') await query(add, [data.customer, data.cents]);
+      if (data.type !== 'paid') return;
+      await query('INSERT INTO paid_2 VALUES (?)', [key]);
+      await query(add, [data.customer, data.cents]);
     },
   },
 };
