@@ -158,3 +158,58 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} of {{ $labels.job }} cannot count its jobs.'
           description: Their engine does not answer, or is too slow. onError of jobMetrics gets the reason.
+
+  # Each process with streamMetrics reports the same groups, so these take the maximum.
+  - name: quorate-streams
+    rules:
+      - alert: QuorateStreamLagGrows
+        expr: |
+          max by (job, stream, group) (
+            quorate_stream_group_lag > 1000 and deriv(quorate_stream_group_lag[10m]) > 0 unless quorate_stream_group_paused == 1
+          )
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: The group {{ $labels.group }} of the stream {{ $labels.stream }} falls further behind.
+          description: Its consumers are too slow. Start more, or raise their concurrency.
+
+      - alert: QuorateStreamGroupStalled
+        expr: |
+          max by (job, stream, group) (
+            quorate_stream_group_lag > 0 and changes(quorate_stream_group_offset[5m]) == 0 unless quorate_stream_group_paused == 1
+          )
+            or max by (job, stream, group) (quorate_consumer_stalled_seconds > 300)
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The group {{ $labels.group }} of the stream {{ $labels.stream }} has records and does not move on.
+          description: No consumer runs, or a handler hangs or keeps failing. quorate stream groups STREAM GROUP shows where.
+
+      - alert: QuorateStreamGroupTrimmed
+        expr: max by (job, stream, group) (quorate_stream_group_trimmed) == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: The group {{ $labels.group }} of the stream {{ $labels.stream }} has lost records to retention.
+          description: Move it on with quorate stream seek STREAM GROUP start, and raise maxBytes or maxAgeMs.
+
+      - alert: QuorateStreamDeadLetters
+        expr: max by (job, stream, group) (quorate_stream_group_dead) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The group {{ $labels.group }} of the stream {{ $labels.stream }} has {{ $value }} dead letters.
+          description: quorate stream dead STREAM GROUP shows their errors. Replay or drop them.
+
+      - alert: QuorateStreamsNotCounted
+        expr: quorate_streams_up == 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.instance }} of {{ $labels.job }} cannot count its streams.'
+          description: Their engine does not answer, or is too slow. onError of streamMetrics gets the reason.

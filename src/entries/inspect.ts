@@ -7,7 +7,7 @@
 export { inspect, type Inspection } from '../tools/inspect/inspect.js';
 export type { InspectOptions, MetricsSource } from '../tools/inspect/options.js';
 export type { Token } from '../traffic/http/tokens.js';
-export type { Parts, PartsOrJobs } from '../tools/inspect/parts.js';
+export type { Parts, PartsOrEngines } from '../tools/inspect/parts.js';
 export type {
   CommandArguments,
   Part,
@@ -21,6 +21,8 @@ export type { CommandRecord } from '../tools/inspect/commands.js';
 export { balancerPart } from '../tools/inspect/kinds/balancer.js';
 export { coordinationPart } from '../tools/inspect/kinds/coordination.js';
 export type { DeadLetter, JobsView, QueueView } from '../tools/inspect/kinds/jobs.js';
+export type { GroupView, StreamsView } from '../tools/inspect/kinds/streams.js';
+export type { EngineView } from '../tools/inspect/kinds/survey.js';
 export type { ClusterView, MemberView, StoreView } from '../tools/inspect/cluster.js';
 export type { InspectedEvent, MemberEvent } from '../tools/inspect/events.js';
 export type { Json } from '../tools/inspect/to-json.js';

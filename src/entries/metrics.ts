@@ -8,7 +8,10 @@ export { consoleLog, countLines, logEvents, logMetrics, pinoLog, winstonLog } fr
 export type { CountedLog } from '../tools/metrics/logs.js';
 export { rpcMetrics, serverMetrics } from '../tools/metrics/collectors/calls.js';
 export { jobMetrics, workerMetrics } from '../tools/metrics/collectors/jobs.js';
-export type { JobMetricsOptions, JobsReading } from '../tools/metrics/collectors/jobs.js';
+export type { JobsReading } from '../tools/metrics/collectors/jobs.js';
+export { consumerMetrics, shardMetrics, streamMetrics } from '../tools/metrics/collectors/streams.js';
+export type { StreamsReading } from '../tools/metrics/collectors/streams.js';
+export type { CountingOptions } from '../tools/metrics/collectors/counting.js';
 export { membershipMetrics, type GroupReading } from '../tools/metrics/collectors/membership.js';
 export {
   breakerMetrics,

@@ -10,6 +10,7 @@ export { toStream } from '../services/stream/outbox.js';
 export type { AppendOptions, ReadKeyOptions, Stream, StreamStatus } from '../services/stream/stream.js';
 export type { AppendResult } from '../services/stream/appender.js';
 export type { From } from '../services/stream/log.js';
+export type { StreamCounts } from '../services/stream/operate.js';
 export type { Position } from '../services/stream/position.js';
 export type { ReadOptions } from '../services/stream/read.js';
 export type { RecordDraft, StreamRecord } from '../services/stream/record.js';

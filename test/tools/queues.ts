@@ -4,7 +4,7 @@ import { VirtualClock } from '../../src/entries/testing.js';
 import { ModelEngine } from '../services/jobs/model-engine.js';
 
 /** Lets long chains of promises come to rest, before the time passes and after. */
-class PatientClock extends VirtualClock {
+export class PatientClock extends VirtualClock {
   override async run(ms: number): Promise<void> {
     await new Promise(setImmediate);
     await super.run(ms);

@@ -1,5 +1,6 @@
 import { QuorateError } from '../../base/core/errors.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
+import { inRounds, notListed } from '../link/operate.js';
 import { MAX_BATCH, type JobCounts, type JobEngine, type JobPage } from './engine.js';
 import type { Jobs } from './jobs.js';
 import type { Queue } from './queue.js';
@@ -10,37 +11,25 @@ export interface QueueCounts extends JobCounts {
   readonly name: string;
 }
 
-/** How many queues are counted at once: workers need connections too. */
-const AT_ONCE = 4;
-
-/** How many names of queues an error lists. */
-const NAMED = 20;
-
 /** Counts the jobs of all queues that an engine lists. It does not try again. */
 export async function countQueues(engine: JobEngine, signal: AbortSignal): Promise<QueueCounts[]> {
   const names = await engine.queues({ signal });
   const count = async (name: string): Promise<QueueCounts> => ({ name, ...(await engine.counts(name, { signal })) });
-  const all: QueueCounts[] = [];
-  while (all.length < names.length) {
-    signal.throwIfAborted();
-    all.push(...(await Promise.all(names.slice(all.length, all.length + AT_ONCE).map(count))));
-  }
-  return all;
+  return inRounds(names, signal, count);
 }
 
 /** The queue that an operator names. A misspelt name must not look like an empty queue. @throws QuorateError with code `not-found` */
 export async function knownQueue(
   jobs: Jobs,
   name: string,
-  { remedy = 'check the name', ...options }: CallOptions & { readonly remedy?: string } = {},
+  { remedy, ...options }: CallOptions & { readonly remedy?: string } = {},
 ): Promise<Queue> {
   const queue = jobs.queue(name);
   const names = await jobs.queues(options);
   if (names.includes(name)) return queue;
   // The list may be cut.
   if (names.length === MAX_BATCH && Object.values(await queue.counts(options)).some(Boolean)) return queue;
-  const known = names.slice(0, NAMED).join(', ') + (names.length > NAMED ? ' and more' : '');
-  throw new QuorateError('not-found', `there is no queue ${name}; there are ${known || 'none'}; ${remedy}`);
+  throw notListed(`there is no queue ${name}`, names, remedy);
 }
 
 /** Retries or removes jobs, unless one is missing, or is to be retried and not dead. Says how many. @throws QuorateError with code `not-found` */

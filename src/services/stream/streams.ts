@@ -12,6 +12,7 @@ import { Link, LINK_KEYS, type LinkOptions } from '../link/link.js';
 import { checkName } from '../link/texts.js';
 import { Appender } from './appender.js';
 import { MAX_PARTITIONS, MAX_STREAMS, type StreamEngine, type StreamInfo } from './engine.js';
+import { deadName } from './groups/group.js';
 import { Log, type StreamLink, type Wanted } from './log.js';
 import { Stream } from './stream.js';
 
@@ -93,11 +94,6 @@ export class Streams implements AsyncDisposable {
     if (this.#appenders.size > 2 * MAX_STREAMS) this.#appenders.delete(this.#appenders.keys().next().value!);
     return appender;
   }
-}
-
-/** The stream with the dead letters of a group. Groups have no dot in their names. */
-function deadName(stream: string, group: string): string {
-  return `${stream}.${group}.dead`;
 }
 
 /** The longer names of dead letters pass too, so that operators can read them. */

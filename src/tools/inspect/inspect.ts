@@ -8,7 +8,7 @@ import { EventLog } from './events.js';
 import { Handler } from './handler.js';
 import { hasMethods } from './kinds/kind.js';
 import { checkInspectOptions, type InspectOptions } from './options.js';
-import { openParts, type NamedPart, type Parts, type PartsOrJobs } from './parts.js';
+import { openParts, type NamedPart, type Parts, type PartsOrEngines } from './parts.js';
 import { Peers } from './peers.js';
 import { Probes } from './probes.js';
 
@@ -30,7 +30,7 @@ export interface Inspection extends AsyncDisposable {
  * @throws InvalidOptionError
  * @throws QuorateError with code `channel-in-use` when there is another inspection on the transport
  */
-export function inspect(parts: Parts | PartsOrJobs, options: InspectOptions = {}): Inspection {
+export function inspect(parts: Parts | PartsOrEngines, options: InspectOptions = {}): Inspection {
   const settings = checkInspectOptions(options);
   const { clock, tokens, onCommand } = settings;
   const failed = reporter<[part: string]>(options, 'a part of the inspection could not be opened', (part) => ({

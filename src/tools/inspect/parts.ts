@@ -4,12 +4,14 @@ import { checkRecord } from '../../base/core/options.js';
 import { reasonOf } from '../../base/core/reason.js';
 import type { Report } from '../../base/core/report.js';
 import type { Jobs } from '../../services/jobs/jobs.js';
+import type { Streams } from '../../services/stream/streams.js';
 import type { EventLog } from './events.js';
 import { serversKind } from './kinds/balancer.js';
-import { isJobs, jobsPart, memberOfJobs } from './kinds/jobs.js';
+import { isJobs, jobsPart } from './kinds/jobs.js';
 import { hasMethods, type Additions, type Kind } from './kinds/kind.js';
 import { logKind } from './kinds/log.js';
 import { membershipKind } from './kinds/membership.js';
+import { consumerKind, isStreams, shardsKind, streamsPart } from './kinds/streams.js';
 import { supervisorKind } from './kinds/supervisor.js';
 import { commitKind, transactionsKind } from './kinds/transactions.js';
 import type { Part } from './part.js';
@@ -20,8 +22,8 @@ import type { Part } from './part.js';
  */
 export type Parts = Readonly<Record<string, Part | Promise<Part>>>;
 
-/** As {@link Parts}, and also the `Jobs` of `quorate/jobs`. */
-export type PartsOrJobs = Readonly<Record<string, Part | Jobs | Promise<Part | Jobs>>>;
+/** As {@link Parts}, and also the `Jobs` of `quorate/jobs` and the `Streams` of `quorate/stream`. */
+export type PartsOrEngines = Readonly<Record<string, Part | Jobs | Streams | Promise<Part | Jobs | Streams>>>;
 
 /** A {@link Part} with all that the library has for its kind. */
 export interface CompletePart extends Part, Pick<Additions, 'details'> {
@@ -30,11 +32,21 @@ export interface CompletePart extends Part, Pick<Additions, 'details'> {
   readonly checks: NonNullable<Part['checks']>;
 }
 
-const kinds: readonly Kind[] = [logKind, membershipKind, serversKind, transactionsKind, commitKind, supervisorKind];
+const kinds: readonly Kind[] = [
+  logKind,
+  membershipKind,
+  serversKind,
+  transactionsKind,
+  commitKind,
+  supervisorKind,
+  consumerKind,
+  shardsKind,
+];
 
 /** Adds to a part what the library has for its kind, where it has nothing of its own. @throws InvalidOptionError */
-function complete(name: string, part: Part | Jobs, clock: Clock): CompletePart {
+function complete(name: string, part: Part | Jobs | Streams, clock: Clock): CompletePart {
   if (isJobs(part)) return completed(jobsPart(part, clock), {});
+  if (isStreams(part)) return completed(streamsPart(part, clock), {});
   if (!hasMethods<Part>(part, 'status')) {
     throw new InvalidOptionError(`parts.${name}`, part, 'something that has status(), or a promise of that');
   }
@@ -83,15 +95,15 @@ export class NamedPart {
   #unfollow = (): void => {};
   #isClosed = false;
 
-  constructor(name: string, given: PartsOrJobs[string], { clock, events, opened, failed }: PartListeners) {
+  constructor(name: string, given: PartsOrEngines[string], { clock, events, opened, failed }: PartListeners) {
     this.name = name;
-    const open = (part: Part | Jobs): void => {
+    const open = (part: Part | Jobs | Streams): void => {
       if (this.#isClosed) return;
       this.part = complete(name, part, clock);
       this.#unfollow = this.part.events?.((event) => events.add(name, event)) ?? this.#unfollow;
       opened(part);
     };
-    if (!hasMethods<Promise<Part | Jobs>>(given, 'then')) {
+    if (!hasMethods<Promise<Part | Jobs | Streams>>(given, 'then')) {
       open(given);
       return;
     }
@@ -115,19 +127,25 @@ export class NamedPart {
   }
 }
 
+/** The member of an embedded engine that a part is, if it is one. */
+export function memberOf(part: unknown): Part | undefined {
+  const { member } = isJobs(part) || isStreams(part) ? (part as { readonly member?: unknown }) : {};
+  return hasMethods<Part>(member, 'status') ? member : undefined;
+}
+
 /** Names are parts of URLs. */
 const NAME = /^[\w.-]{1,64}$/;
 
-/** Adds all parts to `named`, in their order, and `NAME.member` for queues that this process keeps. @throws InvalidOptionError */
-export function openParts(parts: PartsOrJobs, named: Map<string, NamedPart>, listeners: PartListeners): void {
+/** Adds all parts to `named`, in their order, and `NAME.member` for queues and streams that this process keeps. @throws InvalidOptionError */
+export function openParts(parts: PartsOrEngines, named: Map<string, NamedPart>, listeners: PartListeners): void {
   const entries = checkRecord('parts', parts, 'an object with what is to be shown by name, such as { member }');
   for (const [name] of entries) {
     if (!NAME.test(name)) throw new InvalidOptionError('parts', name, 'names of letters, digits, _, . and -');
   }
-  const add = (name: string, given: PartsOrJobs[string]): void => {
+  const add = (name: string, given: PartsOrEngines[string]): void => {
     const opened = (part: object): void => {
       listeners.opened(part);
-      const member = memberOfJobs(part);
+      const member = memberOf(part);
       if (member !== undefined && !Object.values(parts).includes(member)) add(`${name}.member`, member);
     };
     named.set(name, new NamedPart(name, given, { ...listeners, opened }));

@@ -5,7 +5,9 @@ import {
   exportMetrics,
   jobMetrics,
   Metrics,
+  streamMetrics,
 } from '../../../src/entries/metrics.js';
+import { memoryStreams } from '../../../src/entries/stream.js';
 import { FakeOpenTelemetry } from '../../tools/metrics/fake-opentelemetry.js';
 import { ModelEngine } from '../../services/jobs/model-engine.js';
 import type { Tables } from '../table.js';
@@ -16,7 +18,8 @@ export default {
   'quorate/metrics': {
     plain: `breakerMetrics cacheMetrics collector commitMetrics consoleLog countLines counter gauge histogram
       limitMetrics logEvents logMetrics membershipMetrics pinoLog raftMetrics registerMetrics renderMetrics rpcMetrics
-      serverMetrics sessionMetrics storeMetrics transactionMetrics transportMetrics winstonLog workerMetrics`,
+      serverMetrics sessionMetrics storeMetrics transactionMetrics transportMetrics winstonLog workerMetrics
+      consumerMetrics shardMetrics`,
     rows: {
       Metrics: {
         make: (more) => new Metrics(more),
@@ -33,6 +36,15 @@ export default {
           const engine = new ModelEngine(clock);
           engine.queues = () => Promise.reject(new Error('the engine is away'));
           jobMetrics({ engine }, { clock, ...options });
+        },
+      },
+      streamMetrics: {
+        make: (more, { clock }) => streamMetrics(memoryStreams({ clock }), { clock, ...more }),
+        waits: { call: 'it returns at once; the signal ends its background work' },
+        fails(options, { clock }) {
+          const { engine } = memoryStreams({ clock });
+          engine.list = () => Promise.reject(new Error('the engine is away'));
+          streamMetrics({ engine }, { clock, ...options });
         },
       },
       channelSpans: { make: (more) => channelSpans(api, more)() },

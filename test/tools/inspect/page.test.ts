@@ -8,6 +8,7 @@ import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
 import { VERSION } from '../../../src/tools/inspect/version.js';
 import { findProgram, isInstalled } from '../../engines/installed.js';
 import { Queues } from '../queues.js';
+import { Logs } from '../streams.js';
 import { TOKEN } from './ask.js';
 import { serve } from './serve.js';
 
@@ -64,16 +65,33 @@ describe.runIf(isInstalled('chromium'))('the page', () => {
     const mail = await scene.kill('mail', [{ to: '<b>ann</b>' }], new Error('<i>no</i> such address'));
     const page = await visit(`${(await open({ jobs: scene.jobs }, { token: TOKEN })).url}#token=${TOKEN}`);
     await heading(page, 'The queue mail has dead jobs.');
-    await page.click('.jobs summary');
-    expect(await page.locator('.jobs pre').allTextContents()).toEqual([
+    await page.click('.counts summary');
+    expect(await page.locator('.counts pre').allTextContents()).toEqual([
       '{"to":"<b>ann</b>"}',
       expect.stringMatching(/^Error: <i>no<\/i> such address\n +at /),
     ]);
-    expect(await page.locator('.jobs :is(b, i)').count()).toBe(0);
+    expect(await page.locator('.counts :is(b, i)').count()).toBe(0);
     await page.click('[aria-label="Retry mail 0"]');
     await page.click('dialog .go');
     await heading(page, 'No job is dead, and no queue is paused.');
     expect([(await mail.counts()).waiting, mistakes]).toEqual([1, []]);
+  });
+
+  it('shows streams, groups and dead letters as text, and pauses a group', async () => {
+    const scene = new Logs();
+    const group = await scene.kill('orders', 'mail', [{ to: '<b>ann</b>' }], new Error('<i>no</i> such address'));
+    const page = await visit(`${(await open({ streams: scene.streams }, { token: TOKEN })).url}#token=${TOKEN}`);
+    await heading(page, 'The group mail of orders has dead letters.');
+    await page.click('.dead summary');
+    expect(await page.locator('.dead pre').allTextContents()).toEqual([
+      '{"to":"<b>ann</b>"}',
+      '<i>no</i> such address',
+    ]);
+    expect(await page.locator('.counts :is(b, i)').count()).toBe(0);
+    await page.click('[aria-label="Pause orders mail"]');
+    await page.click('dialog .go');
+    await page.waitForSelector('td:text-is("mail (paused)")');
+    expect([(await group.status()).isPaused, mistakes]).toEqual([true, []]);
   });
 
   it('shows what `status()` says, while members are killed', async () => {

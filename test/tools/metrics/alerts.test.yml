@@ -223,3 +223,30 @@ tests:
             exp_annotations:
               summary: b of shop cannot count its jobs.
               description: Their engine does not answer, or is too slow. onError of jobMetrics gets the reason.
+
+  - name: groups of a stream fall behind, stall and lose records, while others are paused or idle
+    interval: 1m
+    input_series:
+      - { series: 'quorate_stream_group_lag{job="shop", stream="s", group="slow"}', values: '1000+100x40' }
+      - { series: 'quorate_stream_group_offset{job="shop", stream="s", group="slow"}', values: '0+10x40' }
+      - { series: 'quorate_stream_group_lag{job="shop", stream="s", group="stuck"}', values: '5x40' }
+      - { series: 'quorate_stream_group_offset{job="shop", stream="s", group="stuck"}', values: '7x40' }
+      - { series: 'quorate_stream_group_lag{job="shop", stream="s", group="paused"}', values: '1000+100x40' }
+      - { series: 'quorate_stream_group_offset{job="shop", stream="s", group="paused"}', values: '7x40' }
+      - { series: 'quorate_stream_group_paused{job="shop", stream="s", group="paused"}', values: '1x40' }
+      - { series: 'quorate_stream_group_lag{job="shop", stream="s", group="idle"}', values: '0x40' }
+      - { series: 'quorate_stream_group_offset{job="shop", stream="s", group="idle"}', values: '7x40' }
+      - { series: 'quorate_stream_group_trimmed{job="shop", stream="s", group="stuck"}', values: '1x40' }
+      - { series: 'quorate_stream_group_dead{job="shop", stream="s", group="slow"}', values: '2x40' }
+      - { series: 'quorate_consumer_stalled_seconds{job="shop", stream="s", group="hung"}', values: '0+60x40' }
+      - { series: 'quorate_streams_up{job="shop", instance="a"}', values: '0x40' }
+    promql_expr_test:
+      - expr: count by (alertname, group) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples:
+          - { labels: '{alertname="QuorateStreamLagGrows", group="slow"}', value: 1 }
+          - { labels: '{alertname="QuorateStreamGroupStalled", group="stuck"}', value: 1 }
+          - { labels: '{alertname="QuorateStreamGroupStalled", group="hung"}', value: 1 }
+          - { labels: '{alertname="QuorateStreamGroupTrimmed", group="stuck"}', value: 1 }
+          - { labels: '{alertname="QuorateStreamDeadLetters", group="slow"}', value: 1 }
+          - { labels: '{alertname="QuorateStreamsNotCounted"}', value: 1 }

@@ -2,7 +2,7 @@ import * as api from '@opentelemetry/api';
 import { describe, expect, it } from 'vitest';
 import { pause } from '../../../src/base/waiting/index.js';
 import { QuorateError } from '../../../src/entries/core.js';
-import { jobMetrics, Metrics, workerMetrics, type JobMetricsOptions } from '../../../src/entries/metrics.js';
+import { jobMetrics, Metrics, workerMetrics, type CountingOptions } from '../../../src/entries/metrics.js';
 import { Queues } from '../queues.js';
 import { Traces } from './real-opentelemetry.js';
 
@@ -13,7 +13,7 @@ const linesOf = (metrics: Metrics): string[] =>
     .filter((line) => /^quorate_(jobs|worker)/.test(line));
 
 describe('jobMetrics', () => {
-  async function measured(scene: Queues, options?: JobMetricsOptions): Promise<[Metrics, errors: unknown[]]> {
+  async function measured(scene: Queues, options?: CountingOptions): Promise<[Metrics, errors: unknown[]]> {
     const [metrics, errors] = [new Metrics(), [] as unknown[]];
     metrics.add(jobMetrics(scene.jobs, { clock: scene.clock, onError: (error) => errors.push(error), ...options }));
     await scene.clock.run(0);

@@ -4,7 +4,7 @@ import { backOffMs, checkSignal, pause, withAnySignal, withLimit } from '../../.
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import { signalOf } from '../../coordination/waits.js';
 import { groupInUse, MAX_PAGE_BYTES, MAX_RECORDS, recordBytes } from '../engine.js';
-import type { GroupEngine, StoredRecord, StreamInfo } from '../engine.js';
+import type { Bounds, GroupEngine, StoredGroup, StoredRecord, StreamEngine, StreamInfo } from '../engine.js';
 import { checkFrom, type From, type Log } from '../log.js';
 import { checkPosition, type Offsets, type Position } from '../position.js';
 import type { StreamParts } from '../stream.js';
@@ -73,18 +73,12 @@ export class Group<Data = unknown> {
   /** Its members, its lag and its number of dead letters. */
   async status(options?: CallOptions): Promise<GroupStatus> {
     const given = signalOf('status', options);
-    const [{ isPaused, members, partitions: stored }, bounds] = await this.#log.call(given, async (info, signal) => [
+    const [stored, bounds] = await this.#log.call(given, async (info, signal) => [
       await this.#groups.get(info, this.name, { signal }),
       await this.#log.link.engine.bounds(info, { signal }),
     ]);
-    const partitions = stored.map(({ offset, owner }, partition) => {
-      const { start, end } = bounds[partition]!;
-      const lag = Math.max(0, end - (offset ?? start));
-      return { partition, offset, end, lag, owner, isTrimmed: (offset ?? start) < start };
-    });
-    const lag = partitions.reduce((sum, partition) => sum + partition.lag, 0);
     const dead = (await deadLogOf(this.#dead, this.name, given))?.count ?? 0;
-    return { stream: this.#log.name, group: this.name, isPaused, members, lag, dead, partitions };
+    return groupStatus({ stream: this.#log.name, group: this.name, dead }, stored, bounds);
   }
 
   /** Waits until the group has finished all records that the stream has now. A dead letter counts as finished. @throws TimeoutError */
@@ -187,6 +181,21 @@ export class Group<Data = unknown> {
   }
 }
 
+/** How far a group is, from what its engine says. */
+export function groupStatus(
+  { stream, group, dead }: Pick<GroupStatus, 'stream' | 'group' | 'dead'>,
+  { isPaused, members, partitions: stored }: StoredGroup,
+  bounds: readonly Bounds[],
+): GroupStatus {
+  const partitions = stored.map(({ offset, owner }, partition) => {
+    const { start, end } = bounds[partition]!;
+    const lag = Math.max(0, end - (offset ?? start));
+    return { partition, offset, end, lag, owner, isTrimmed: (offset ?? start) < start };
+  });
+  const lag = partitions.reduce((sum, partition) => sum + partition.lag, 0);
+  return { stream, group, isPaused, members, lag, dead, partitions };
+}
+
 /** Runs a wait within the limits of its options. @throws TimeoutError, InvalidOptionError */
 export function withinWait<Result>(
   log: Log,
@@ -228,19 +237,35 @@ export async function untilAt(log: Log, group: string, offsets: Offsets, given: 
   await untilFound(log, given, async (signal) => ((await isAt(log, group, offsets, signal)) ? true : undefined));
 }
 
-/** The dead letters that were neither replayed nor dropped; `undefined` if the group has no stream of them. Looking creates none. */
+/** The stream with the dead letters of a group. Groups have no dot in their names. */
+export function deadName(stream: string, group: string): string {
+  return `${stream}.${group}.dead`;
+}
+
+/** The dead letters that were neither replayed nor dropped. */
+type DeadRange = Readonly<Record<'from' | 'until' | 'count', number>>;
+
+/** `undefined` if the group has no stream of dead letters. Looking creates none. */
 export async function deadLogOf(
   dead: Log,
   group: string,
   given: AbortSignal | undefined,
-): Promise<{ readonly from: number; readonly until: number; readonly count: number } | undefined> {
+): Promise<DeadRange | undefined> {
   const { engine } = dead.link;
   const streams = await dead.link.call(given, (signal) => engine.list({ signal }));
   if (!streams.some(({ name }) => name === dead.name)) return undefined;
-  return dead.call(given, async (info, signal) => {
-    const { offset } = (await engine.groups.get(info, group, { signal })).partitions[0]!;
-    const { start, end } = (await engine.bounds(info, { signal }))[0]!;
-    const from = Math.max(start, offset ?? 0);
-    return { from, until: end, count: Math.max(0, end - from) };
-  });
+  return dead.call(given, (info, signal) => deadRange(engine, info, group, signal));
+}
+
+/** @param info - the stream of the dead letters */
+export async function deadRange(
+  engine: StreamEngine,
+  info: StreamInfo,
+  group: string,
+  signal: AbortSignal,
+): Promise<DeadRange> {
+  const { offset } = (await engine.groups.get(info, group, { signal })).partitions[0]!;
+  const { start, end } = (await engine.bounds(info, { signal }))[0]!;
+  const from = Math.max(start, offset ?? 0);
+  return { from, until: end, count: Math.max(0, end - from) };
 }

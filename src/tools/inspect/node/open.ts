@@ -8,7 +8,7 @@ import { reasonOf } from '../../../base/core/reason.js';
 import { fetchListener } from '../../../traffic/http/node/fetch-listener.js';
 import { inspect } from '../inspect.js';
 import { INSPECT_KEYS, type InspectOptions } from '../options.js';
-import type { Parts, PartsOrJobs } from '../parts.js';
+import type { Parts, PartsOrEngines } from '../parts.js';
 import { disksPart, processPart } from './parts.js';
 
 /** Options of {@link openInspection}. */
@@ -48,7 +48,7 @@ const MAX_CONNECTIONS = 128;
  * @throws QuorateError with code `unknown-option` for a misspelt `token`, `address-in-use` or `address-unavailable`
  */
 export async function openInspection(
-  parts: Parts | PartsOrJobs,
+  parts: Parts | PartsOrEngines,
   options: OpenInspectionOptions = {},
 ): Promise<OpenInspection> {
   checkOptionKeys('openInspection', checkOptions<OpenInspectionOptions & InspectOptions>('options', options), KEYS);

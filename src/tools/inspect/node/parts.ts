@@ -1,7 +1,6 @@
 import { statfs } from 'node:fs/promises';
 import { getHeapStatistics } from 'node:v8';
-import { memberOfJobs } from '../kinds/jobs.js';
-import type { Parts, PartsOrJobs } from '../parts.js';
+import { memberOf, type Parts, type PartsOrEngines } from '../parts.js';
 import type { Part } from '../part.js';
 
 /** This process: its version of Node.js, how long it runs, and what it uses. */
@@ -27,7 +26,7 @@ export function processPart(): Part {
 }
 
 /** The disks on which parts have their journals: how large they are, and how much is free for this process. */
-export function disksPart(parts: Parts | PartsOrJobs): Part {
+export function disksPart(parts: Parts | PartsOrEngines): Part {
   const opened: unknown[] = Object.values(parts);
   // The inspection reports a part that cannot be opened.
   for (const [i, given] of opened.entries()) {
@@ -38,7 +37,7 @@ export function disksPart(parts: Parts | PartsOrJobs): Part {
 }
 
 function directoryOf(part: unknown): string[] {
-  const { journal } = Object(memberOfJobs(part) ?? part) as { readonly journal?: { readonly directory?: unknown } };
+  const { journal } = Object(memberOf(part) ?? part) as { readonly journal?: { readonly directory?: unknown } };
   return typeof journal?.directory === 'string' ? [journal.directory] : [];
 }
 

@@ -12,6 +12,8 @@ const files: Readonly<Record<string, { readonly type: string; readonly text: str
   '/cluster.js': { type: SCRIPT, text: read('./cluster.js') },
   '/events.js': { type: SCRIPT, text: read('./events.js') },
   '/jobs.js': { type: SCRIPT, text: read('./jobs.js') },
+  '/streams.js': { type: SCRIPT, text: read('./streams.js') },
+  '/counts.js': { type: SCRIPT, text: read('./counts.js') },
   '/steer.js': { type: SCRIPT, text: read('./steer.js') },
   '/source.js': { type: SCRIPT, text: read('./source.js') },
   '/values.js': { type: SCRIPT, text: read('./values.js') },

@@ -1,12 +1,9 @@
 import { element } from './dom.js';
-import { commandButton } from './steer.js';
-import { duration, moment, round } from './words.js';
+import { countedOf, momentOf, moreOf, offerOf, tableOf } from './counts.js';
+import { duration, round } from './words.js';
 
 /** @typedef {import('../kinds/jobs.js').QueueView} QueueView */
-/** @typedef {(command: string, values: Record<string, string>) => HTMLElement | null} Offer */
-
-/** Counts that are older say so. */
-const FRESH_MS = 2000;
+/** @typedef {import('./counts.js').Offer} Offer */
 
 /**
  * The queues of a `Jobs`, their schedules and their dead letters.
@@ -14,34 +11,18 @@ const FRESH_MS = 2000;
  * @param {string} name
  * @param {{ status: import('../kinds/jobs.js').JobsView, commands?: object }} part
  */
-export function jobsOf(name, { status: { engine, problem, ageMs, queues, moreQueues }, commands }) {
-  if (problem !== null) return element('p', { class: 'error' }, `${engine}: ${problem}`);
-  if (queues.length === 0) return element('p', { class: 'none' }, `There are no queues on ${engine}.`);
-  /** @type {Offer} */
-  const offer = (command, values) => (commands === undefined ? null : commandButton(name, command, values));
-  return element(
-    'div',
-    { class: 'jobs' },
-    ageMs > FRESH_MS && element('p', { class: 'error' }, `Counted ${duration(ageMs)} ago.`),
+export function jobsOf(name, { status, commands }) {
+  const { queues, moreQueues } = status;
+  const offer = offerOf(name, commands);
+  return countedOf(status, 'queues', queues.length, [
     tableOf(
       ['queue', 'waiting', 'of these delayed', 'oldest', 'running', 'done', 'dead', ''],
       queues.map((queue) => rowOf(queue, offer)),
     ),
-    moreQueues > 0 && element('p', {}, `and ${round(moreQueues)} more`),
+    moreOf(moreQueues),
     schedulesOf(queues),
     queues.filter(({ deadLetters }) => deadLetters.length > 0).map((queue) => deadLettersOf(queue, offer)),
-  );
-}
-
-/**
- * @param {readonly string[]} names
- * @param {readonly (readonly import('./dom.js').Child[])[]} rows
- */
-function tableOf(names, rows) {
-  const head = names.map((name) => element('th', { scope: 'col' }, name));
-  const body = rows.map((row) => element('tr', {}, ...row.map((cell) => element('td', {}, cell))));
-  const table = element('table', {}, element('thead', {}, element('tr', {}, head)), element('tbody', {}, body));
-  return element('div', { class: 'wide' }, table);
+  ]);
 }
 
 /**
@@ -56,11 +37,6 @@ function rowOf({ name, isPaused, waiting, delayed, oldestMs, running, done, dead
     ...[running, done, dead].map(round),
     offer(isPaused ? 'resume' : 'pause', { queue: name }),
   ];
-}
-
-/** @param {number | null} at */
-function momentOf(at) {
-  return at === null ? '–' : moment(new Date(at).toISOString());
 }
 
 /** @param {readonly QueueView[]} queues */

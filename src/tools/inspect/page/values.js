@@ -1,5 +1,6 @@
 import { element } from './dom.js';
 import { jobsOf } from './jobs.js';
+import { streamsOf } from './streams.js';
 import { capital, inWords, named, round, time } from './words.js';
 
 /** How many rows of a list are shown: the others are at `/status`. */
@@ -30,6 +31,7 @@ export function headingOf(name, { kind }, all) {
 export function statusOf(name, part) {
   const { kind, status } = part;
   if (kind === 'jobs' && Array.isArray(status?.queues) && 'moreQueues' in status) return jobsOf(name, part);
+  if (kind === 'streams' && Array.isArray(status?.streams) && 'moreGroups' in status) return streamsOf(name, part);
   if (kind === 'coordination' && Array.isArray(status?.locks) && Array.isArray(status.services)) {
     const tables = [status.locks, status.services].filter((rows) => rows.length > 0).map(tableOf);
     return tables.length > 0 ? element('div', {}, tables) : element('p', { class: 'none' }, 'There are none.');

@@ -4,6 +4,7 @@ import { isError, reasonOf } from '../../../base/core/reason.js';
 import type { TracedProposal, TracedRequest, TracedService, TracedWork } from '../../../io/requests/traced.js';
 import type { TracedCall } from '../../../replication/state/caller.js';
 import type { TracedAdd, TracedAttempt } from '../../../services/jobs/traced.js';
+import type { TracedAppend, TracedHandling } from '../../../services/stream/traced.js';
 import type { TracedMessage } from '../../../services/transaction/messages/message.js';
 import {
   checkOpenTelemetry,
@@ -46,8 +47,8 @@ interface SpanPlan {
 const RPC = 'rpc';
 
 /**
- * Makes spans of OpenTelemetry for calls of states and stores, requests between processes, proposals, jobs, and messages of outboxes and inboxes.
- * Traces go on from client to leader, from `add` to each attempt of a job, and from an outbox with `traces` to the inbox. Call it once in each process, after the SDK has started.
+ * Makes spans of OpenTelemetry for calls of states and stores, requests between processes, proposals, jobs, records of streams, and messages of outboxes and inboxes.
+ * Traces go on from client to leader, from `add` to each attempt of a job, from `append` to each attempt at a record, and from an outbox with `traces` to the inbox. Call it once in each process, after the SDK has started.
  * For Node.js. Calls of `quorate/rpc` need {@link callSpans}.
  *
  * Requests and proposals get a span only inside a trace, so there are none for keep-alives and the like.
@@ -72,8 +73,10 @@ export function channelSpans(api: OpenTelemetryApi, options?: OpenTelemetryOptio
     on('outbox', (message: TracedMessage) => spans.message('create', message)),
     on('relay', (message: TracedMessage) => spans.message('send', message)),
     on('inbox', (message: TracedMessage) => spans.message('process', message)),
-    on('job-add', (added: TracedAdd) => spans.add(added)),
+    on('job-add', (added: TracedAdd) => spans.send(added.queue, added)),
     on('job-run', (attempt: TracedAttempt) => spans.attempt(attempt)),
+    on('stream-append', (appended: TracedAppend) => spans.send(appended.stream, appended)),
+    on('stream-handle', (handling: TracedHandling) => spans.handle(handling)),
   ];
   return () => {
     for (const end of ends) end();
@@ -146,16 +149,16 @@ class Spans {
     });
   }
 
-  add(added: TracedAdd): Around {
-    const { queue, ids } = added;
+  send(destination: string, added: TracedAdd | TracedAppend): Around {
+    const { ids } = added;
     const attributes = {
       ...messaging('send'),
-      'messaging.destination.name': queue,
+      'messaging.destination.name': destination,
       ...(ids.length === 1 ? { 'messaging.message.id': ids[0]! } : { 'messaging.batch.message_count': ids.length }),
     };
     const parent = this.#api.context.active();
     return this.#span({
-      name: `send ${queue}`,
+      name: `send ${destination}`,
       kind: 'producer',
       attributes,
       parent,
@@ -165,14 +168,23 @@ class Spans {
   }
 
   attempt({ queue, id, attempt, traceparent }: TracedAttempt): Around {
-    const attributes = {
-      ...messaging('process'),
-      'messaging.destination.name': queue,
-      'messaging.message.id': id,
-      'quorate.job.attempt': attempt,
-    };
+    return this.#process(queue, traceparent, { 'messaging.message.id': id, 'quorate.job.attempt': attempt });
+  }
+
+  handle({ stream, group, record, attempt }: TracedHandling): Around {
+    return this.#process(stream, record.headers['traceparent'], {
+      'messaging.message.id': record.id,
+      'messaging.consumer.group.name': group,
+      'messaging.destination.partition.id': String(record.partition),
+      'quorate.stream.offset': record.offset,
+      'quorate.stream.attempt': attempt,
+    });
+  }
+
+  #process(destination: string, traceparent: string | undefined, more: Attributes): Around {
+    const attributes = { ...messaging('process'), 'messaging.destination.name': destination, ...more };
     const parent = this.#from(traceparent);
-    return this.#span({ name: `process ${queue}`, kind: 'consumer', attributes, parent, tellsError: true });
+    return this.#span({ name: `process ${destination}`, kind: 'consumer', attributes, parent, tellsError: true });
   }
 
   /** Timers and sockets keep the context in which they were made: a span that has ended is not why they do something now. */

@@ -1,0 +1,27 @@
+import { QuorateError } from '../../base/core/errors.js';
+
+/** How many things are counted at once: workers and consumers need connections too. */
+const AT_ONCE = 4;
+
+/** How many names an error lists. */
+const NAMED = 20;
+
+/** Counts each of some queues or groups, a few at a time. */
+export async function inRounds<Counts>(
+  names: readonly string[],
+  signal: AbortSignal,
+  count: (name: string) => Promise<Counts>,
+): Promise<Counts[]> {
+  const all: Counts[] = [];
+  while (all.length < names.length) {
+    signal.throwIfAborted();
+    all.push(...(await Promise.all(names.slice(all.length, all.length + AT_ONCE).map(count))));
+  }
+  return all;
+}
+
+/** What an operator gets for a name that an engine does not list. */
+export function notListed(what: string, names: readonly string[], remedy = 'check the name'): QuorateError {
+  const known = names.slice(0, NAMED).join(', ') + (names.length > NAMED ? ' and more' : '');
+  return new QuorateError('not-found', `${what}; there are ${known || 'none'}; ${remedy}`);
+}

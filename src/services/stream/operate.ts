@@ -1,0 +1,93 @@
+import { isQuorateError } from '../../base/core/errors.js';
+import type { CallOptions } from '../../io/requests/call-options.js';
+import { inRounds, notListed } from '../link/operate.js';
+import type { StreamEngine, StreamInfo } from './engine.js';
+import { deadName, deadRange, groupStatus, type Group, type GroupStatus } from './groups/group.js';
+import type { From } from './log.js';
+import { checkPosition } from './position.js';
+import type { Stream, StreamStatus } from './stream.js';
+import type { Streams } from './streams.js';
+
+/** A stream with its groups. */
+export interface StreamCounts extends StreamInfo, Pick<StreamStatus, 'bounds'> {
+  /** How many offsets it keeps. That is the number of records, unless offsets have gaps. */
+  readonly records: number;
+  /** `null` where the engine does not know it. */
+  readonly bytes: number | null;
+  readonly groups: readonly GroupStatus[];
+}
+
+/**
+ * Counts all streams, or one. Streams of dead letters count as a part of their groups. It lists the streams once, creates nothing, and
+ * does not try again.
+ */
+export async function countStreams(engine: StreamEngine, signal: AbortSignal, only?: string): Promise<StreamCounts[]> {
+  const all = new Map((await engine.list({ signal })).map((info) => [info.name, info]));
+  const count = async (info: StreamInfo): Promise<StreamCounts> => {
+    const bounds = await engine.bounds(info, { signal });
+    const groups = await inRounds(await engine.groups.list(info, { signal }), signal, async (group) => {
+      const letters = all.get(deadName(info.name, group));
+      const dead = letters && (await unlessDeleted(deadRange(engine, letters, group, signal)));
+      const stored = await engine.groups.get(info, group, { signal });
+      return groupStatus({ stream: info.name, group, dead: dead?.count ?? 0 }, stored, bounds);
+    });
+    const records = bounds.reduce((sum, { start, end }) => sum + end - start, 0);
+    const bytes = bounds.some(({ bytes }) => bytes === null) ? null : bounds.reduce((sum, one) => sum + one.bytes!, 0);
+    return { ...info, bounds, records, bytes, groups };
+  };
+  const [counted, ofDead] = [[] as StreamCounts[], new Set<string>()];
+  // By name, a stream comes before its dead letters.
+  for (const info of all.values()) {
+    signal.throwIfAborted();
+    if (info.name !== (only ?? info.name) || ofDead.has(info.name)) continue;
+    const counts = await unlessDeleted(count(info));
+    for (const { group } of counts?.groups ?? []) ofDead.add(deadName(info.name, group));
+    if (counts !== undefined) counted.push(counts);
+  }
+  return counted;
+}
+
+function unlessDeleted<Result>(request: Promise<Result>): Promise<Result | undefined> {
+  return request.catch((error: unknown) => {
+    if (isQuorateError(error, 'stream-deleted')) return undefined;
+    throw error;
+  });
+}
+
+/** Whether retention has removed records that a group has not handled. */
+export function isTrimmed({ partitions }: GroupStatus): boolean {
+  return partitions.some((partition) => partition.isTrimmed);
+}
+
+/** The stream that an operator names. A misspelt name must not create one. @throws QuorateError with code `not-found` */
+export async function knownStream(streams: Streams, name: string, options?: CallOptions): Promise<Stream> {
+  const stream = streams.stream(name);
+  const names = (await streams.streams(options)).map((info) => info.name);
+  if (names.includes(name)) return stream;
+  throw notListed(`there is no stream ${name}`, names);
+}
+
+/** The group that an operator names. A misspelt name must not create one. @throws QuorateError with code `not-found` */
+export async function knownGroup(
+  stream: Stream,
+  name: string,
+  { remedy, ...options }: CallOptions & { readonly remedy?: string } = {},
+): Promise<Group> {
+  const group = stream.group(name);
+  const names = await stream.groups(options);
+  if (names.includes(name)) return group;
+  throw notListed(`the stream ${stream.name} has no group ${name}`, names, remedy);
+}
+
+/** A day, or a time with its zone: operator and server may be in different ones. */
+const TIME = /^(\d{4}-\d\d-\d\d)(T\d\d:\d\d(:\d\d(\.\d+)?)?(Z|[+-]\d\d:\d\d))?$/;
+
+/** The place in a stream that an operator writes. @throws InvalidOptionError */
+export function parseFrom(option: string, text: string): From {
+  if (text === 'start' || text === 'end') return text;
+  const day = TIME.exec(text)?.[1];
+  // `Date` takes 30 February for a day in March.
+  if (day !== undefined && !Number.isNaN(Date.parse(text)) && new Date(day).toISOString().startsWith(day))
+    return new Date(text);
+  return checkPosition(option, text, 'start, end, a time such as 2030-01-31T12:00Z, or ');
+}

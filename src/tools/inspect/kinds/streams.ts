@@ -1,0 +1,188 @@
+import type { Clock } from '../../../base/core/clock.js';
+import type { CallOptions } from '../../../io/requests/call-options.js';
+import type { Shards } from '../../../services/shards/shards.js';
+import type { Consumer } from '../../../services/stream/groups/consumer.js';
+import type { DeadLetter } from '../../../services/stream/groups/dead-letters.js';
+import type { Group, GroupStatus } from '../../../services/stream/groups/group.js';
+import {
+  countStreams,
+  isTrimmed,
+  knownGroup,
+  knownStream,
+  parseFrom,
+  type StreamCounts,
+} from '../../../services/stream/operate.js';
+import type { Streams } from '../../../services/stream/streams.js';
+import type { Part, PartArgument, PartCommand, Verdict } from '../part.js';
+import { hasMethods, type Kind } from './kind.js';
+import { cut, sentence, Survey, type EngineView } from './survey.js';
+
+/** How many streams are shown, how many groups, and how many dead letters in all. */
+const MAX_SHOWN = 50;
+
+/** How many dead letters, and how many partitions, are shown of one group. */
+const MAX_OF_GROUP = 10;
+
+/** From when on a partition that does not move is a warning, in milliseconds. */
+const STALLED_MS = 60_000;
+
+/** The status of a `Streams`. */
+export interface StreamsView extends EngineView {
+  readonly streams: readonly Omit<StreamCounts, 'groups'>[];
+  /** Those that were trimmed first, then those with dead letters, then paused ones, then by lag. */
+  readonly groups: readonly GroupView[];
+  /** How many streams are left out. */
+  readonly moreStreams: number;
+  /** How many groups are left out. */
+  readonly moreGroups: number;
+}
+
+/** A group, with its oldest dead letters. Of its partitions it has the trimmed ones and those that lag most. */
+export interface GroupView extends GroupStatus {
+  /** Whether retention has removed records that it has not handled. */
+  readonly isTrimmed: boolean;
+  /** Data and headers are JSON. Long texts are cut. */
+  readonly deadLetters: readonly (Omit<DeadLetter<string>, 'headers'> & { readonly headers: string })[];
+}
+
+type Found = Omit<StreamsView, keyof EngineView>;
+
+/** By what it can do: a program may have two copies of the package. */
+export function isStreams(part: unknown): part is Streams {
+  return hasMethods<Streams>(part, 'stream', 'streams') && hasMethods<Streams['engine']>(part.engine, 'bounds');
+}
+
+/** The streams and groups of a `Streams`. The engine is asked only while somebody looks. */
+export function streamsPart(streams: Streams, clock: Clock): Part {
+  const survey = new Survey<Found>(
+    {
+      what: 'streams',
+      engine: streams.engine.name,
+      nothing: { streams: [], groups: [], moreStreams: 0, moreGroups: 0 },
+      read: (signal) => readStreams(streams, signal),
+      warnings,
+      well: 'No group has dead letters, is paused or has lost records.',
+    },
+    clock,
+  );
+  return {
+    kind: 'streams',
+    status: () => survey.look(),
+    verdict: () => survey.verdict(),
+    checks: { ready: async (signal) => void (await streams.streams({ signal })) },
+    commands: commandsOf(streams, () => survey.endRest()),
+  };
+}
+
+async function readStreams(streams: Streams, signal: AbortSignal): Promise<Found> {
+  const all = await countStreams(streams.engine, signal);
+  const urgency = (one: GroupStatus): number => (isTrimmed(one) ? 3 : one.dead > 0 ? 2 : Number(one.isPaused));
+  const ranked = all.flatMap(({ groups }) => groups).sort((a, b) => urgency(b) - urgency(a) || b.lag - a.lag);
+  const shown = ranked.slice(0, MAX_SHOWN);
+  const limit = Math.min(MAX_OF_GROUP, Math.floor(MAX_SHOWN / shown.filter(({ dead }) => dead > 0).length));
+  const groups: GroupView[] = [];
+  for (const one of shown) {
+    const dead = one.dead === 0 ? [] : await streams.stream(one.stream).group(one.group).deadLetters({ limit, signal });
+    const partitions = [...one.partitions]
+      .sort((a, b) => Number(b.isTrimmed) - Number(a.isTrimmed) || b.lag - a.lag)
+      .slice(0, MAX_OF_GROUP);
+    groups.push({ ...one, partitions, isTrimmed: isTrimmed(one), deadLetters: dead.map(deadLetterOf) });
+  }
+  return {
+    streams: all.slice(0, MAX_SHOWN).map(({ groups: _, ...stream }) => stream),
+    groups,
+    moreStreams: Math.max(0, all.length - MAX_SHOWN),
+    moreGroups: ranked.length - groups.length,
+  };
+}
+
+function deadLetterOf({ data, headers, error, ...rest }: DeadLetter): GroupView['deadLetters'][number] {
+  return { ...rest, data: cut(JSON.stringify(data)), headers: cut(JSON.stringify(headers)), error: cut(error) };
+}
+
+function warnings({ groups }: Found): string[] {
+  const about = (is: (group: GroupView) => boolean, ofOne: string, ofMany: string): string[] => {
+    const names = groups.filter(is).map(({ group, stream }) => `${group} of ${stream}`);
+    return sentence('group', names, ofOne, ofMany);
+  };
+  const isAlone = ({ members, lag, isPaused }: GroupView): boolean => members.length === 0 && lag > 0 && !isPaused;
+  return [
+    ...about((group) => group.isTrimmed, 'has lost records to retention', 'have lost records to retention'),
+    ...about(({ dead }) => dead > 0, 'has dead letters', 'have dead letters'),
+    ...about(({ isPaused }) => isPaused, 'is paused', 'are paused'),
+    ...about(isAlone, 'is behind and has no consumer', 'are behind and have no consumer'),
+  ];
+}
+
+const STREAM: PartArgument = { type: 'text', description: 'the name of the stream' };
+const GROUP: PartArgument = { type: 'text', description: 'the name of the group' };
+const TO: PartArgument = { type: 'text', description: 'start, end, a time such as 2030-01-31T12:00Z, or a position' };
+
+function commandsOf(streams: Streams, changed: () => void): Readonly<Record<string, PartCommand>> {
+  const command = (
+    description: string,
+    args: PartCommand['args'],
+    run: (group: Group, options: CallOptions, to: string) => Promise<void>,
+  ): PartCommand => ({
+    description,
+    args: { stream: STREAM, group: GROUP, ...args },
+    async run({ stream, group, to }, signal) {
+      const options = { signal };
+      const known = await knownGroup(await knownStream(streams, stream as string, options), group as string, options);
+      await run(known, options, to as string).finally(changed);
+    },
+  });
+  return {
+    pause: command('Lets no consumer of the group start a record. Running handlers finish.', {}, (group, options) =>
+      group.pause(options),
+    ),
+    resume: command('Lets the consumers of the group go on.', {}, (group, options) => group.resume(options)),
+    seek: command(
+      'Moves the group. Back, it handles records again; ahead, it skips them.',
+      { to: TO },
+      (group, options, to) => group.seek(parseFrom('to', to), options),
+    ),
+  };
+}
+
+/** One process of a group. */
+export const consumerKind: Kind = {
+  kind: 'consumer',
+  complete(part) {
+    if (!hasMethods<Consumer>(part, 'status', 'replayDead')) return null;
+    const replay: PartCommand = {
+      description: 'Hands the dead letters of the group to this consumer again.',
+      run: async (_, signal) => ({ replayed: await part.replayDead({ signal }) }),
+    };
+    return { verdict: () => verdictOf(part), commands: { 'replay-dead': replay } };
+  },
+};
+
+function verdictOf(consumer: Consumer): Verdict | null {
+  const { stream, group, problems, partitions } = consumer.status();
+  const who = `The consumer of ${stream} in the group ${group}`;
+  if (problems.length > 0) return { level: 'warning', verdict: `${who} has trouble.` };
+  const stalled = partitions.find(({ stalledMs }) => stalledMs >= STALLED_MS);
+  return stalled ? { level: 'warning', verdict: `${who} is stalled in partition ${stalled.partition}.` } : null;
+}
+
+/** A set of shards, by member: a list of 1,024 owners tells people little. */
+export const shardsKind: Kind = {
+  kind: 'shards',
+  complete(part) {
+    if (!hasMethods<Shards>(part, 'status', 'shardOf', 'runOwned')) return null;
+    const status = (): { readonly free: number } & Record<string, unknown> => {
+      const { members, owners, owned } = part.status();
+      const countOf = (id?: string): number => owners.filter((owner) => owner?.id === id).length;
+      const shares = members.map((member) => ({ ...member, shards: countOf(member.id) }));
+      return { count: owners.length, free: countOf(), owned, members: shares };
+    };
+    const verdict = (): Verdict | null => {
+      const { free } = status();
+      return free === 0
+        ? null
+        : { level: 'warning', verdict: `${free} ${free === 1 ? 'shard has' : 'shards have'} no owner.` };
+    };
+    return { status, verdict };
+  },
+};

@@ -1,0 +1,56 @@
+import { element } from './dom.js';
+import { commandButton } from './steer.js';
+import { duration, moment, round } from './words.js';
+
+/** @typedef {import('./dom.js').Child} Child */
+/** @typedef {(command: string, values: Record<string, string>) => HTMLElement | null} Offer */
+
+/** Counts that are older say so. */
+const FRESH_MS = 2000;
+
+/**
+ * What was counted on an engine, or why nothing was.
+ *
+ * @param {import('../kinds/survey.js').EngineView} status
+ * @param {string} what - such as `queues`
+ * @param {number} count - how many of them there are
+ * @param {readonly (Child | readonly Child[])[]} content
+ */
+export function countedOf({ engine, problem, ageMs }, what, count, content) {
+  if (problem !== null) return element('p', { class: 'error' }, `${engine}: ${problem}`);
+  if (count === 0) return element('p', { class: 'none' }, `There are no ${what} on ${engine}.`);
+  const age = ageMs > FRESH_MS && element('p', { class: 'error' }, `Counted ${duration(ageMs)} ago.`);
+  return element('div', { class: 'counts' }, age, ...content);
+}
+
+/**
+ * Makes the buttons of a part; none without a token.
+ *
+ * @param {string} name
+ * @param {object | undefined} commands
+ * @returns {Offer}
+ */
+export function offerOf(name, commands) {
+  return (command, values) => (commands === undefined ? null : commandButton(name, command, values));
+}
+
+/**
+ * @param {readonly string[]} names
+ * @param {readonly (readonly Child[])[]} rows
+ */
+export function tableOf(names, rows) {
+  const head = names.map((name) => element('th', { scope: 'col' }, name));
+  const body = rows.map((row) => element('tr', {}, ...row.map((cell) => element('td', {}, cell))));
+  const table = element('table', {}, element('thead', {}, element('tr', {}, head)), element('tbody', {}, body));
+  return element('div', { class: 'wide' }, table);
+}
+
+/** @param {number} count - how many rows are left out */
+export function moreOf(count) {
+  return count > 0 && element('p', {}, `and ${round(count)} more`);
+}
+
+/** @param {number | null} at */
+export function momentOf(at) {
+  return at === null ? '–' : moment(new Date(at).toISOString());
+}

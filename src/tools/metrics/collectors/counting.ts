@@ -1,0 +1,77 @@
+import type { Clock } from '../../../base/core/clock.js';
+import { isQuorateError } from '../../../base/core/errors.js';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { reporter, type ReportOptions } from '../../../base/core/report.js';
+import { checkClock } from '../../../base/core/system.js';
+import { checkSignal, pauseInBackground, withLimit } from '../../../base/waiting/index.js';
+import { gauge, type Metric } from '../metric.js';
+
+/** Options of `jobMetrics` and `streamMetrics`. `onError` and `log` get the reason when a count fails. */
+export interface CountingOptions extends ReportOptions {
+  /** The pause between two counts, in milliseconds. @defaultValue 10000 */
+  readonly everyMs?: number;
+  /** Ends the counting. @defaultValue it ends when the engine is closed */
+  readonly signal?: AbortSignal;
+  /** @defaultValue `systemClock` */
+  readonly clock?: Clock;
+}
+
+/** What is counted. */
+interface Subject<Counts> {
+  /** The function that takes the options. */
+  readonly call: string;
+  /** Such as `jobs`. */
+  readonly what: string;
+  readonly engine: string;
+  readonly count: (signal: AbortSignal) => Promise<Counts>;
+}
+
+/** How long the engine has for one count. */
+const COUNT_WITHIN_MS = 20_000;
+
+/**
+ * Counts in the background, since a scrape cannot wait for an engine.
+ *
+ * @returns what reads the last counts; `null` while there are none that can be trusted
+ * @throws InvalidOptionError
+ */
+export function keepCounting<Counts>(
+  { call, what, engine, count }: Subject<Counts>,
+  options: CountingOptions,
+): () => (Counts & { readonly ageMs: number }) | null {
+  checkOptionKeys(call, checkOptions('options', options), 'everyMs signal clock onError log');
+  const everyMs = checkNumber('everyMs', options.everyMs ?? 10_000, { min: 1, integer: false });
+  const [clock, signal] = [checkClock(options.clock), checkSignal(options.signal)];
+  const report = reporter(options, `the ${what} on ${engine} cannot be counted, and their metrics are missing`);
+  const limit = { clock, signal, what: engine, timeoutMs: COUNT_WITHIN_MS, letsProcessEnd: true };
+  let last: { readonly counts: Counts; readonly at: number } | null = null;
+  const run = async (): Promise<void> => {
+    for (;;) {
+      try {
+        last = { at: clock.now(), counts: await withLimit(limit, count) };
+      } catch (error) {
+        if (signal?.aborted === true || isQuorateError(error, 'closed')) throw error;
+        last = null;
+        report(error);
+      }
+      await pauseInBackground(clock, everyMs, signal);
+    }
+  };
+  run().catch(() => (last = null));
+  return () => {
+    const ageMs = last === null ? Infinity : clock.now() - last.at;
+    return ageMs > everyMs + 2 * COUNT_WITHIN_MS ? null : { ...last!.counts, ageMs }; // older only after a freeze
+  };
+}
+
+/** Whether there are counts, and how old they are. */
+export function countingMetrics(what: string): Metric<{ readonly ageMs: number } | null>[] {
+  return [
+    gauge(`quorate_${what}_up`, `Whether the ${what} could be counted.`, (reading) => reading !== null),
+    gauge(
+      `quorate_${what}_counts_age_seconds`,
+      'How long ago they were counted.',
+      (reading) => reading && reading.ageMs / 1000,
+    ),
+  ];
+}

@@ -1,0 +1,95 @@
+import { checkOptions } from '../../../base/core/options.js';
+import type { Shards, ShardsStatus } from '../../../services/shards/shards.js';
+import type { Consumer, ConsumerStatus } from '../../../services/stream/groups/consumer.js';
+import type { GroupStatus } from '../../../services/stream/groups/group.js';
+import { countStreams, isTrimmed, type StreamCounts } from '../../../services/stream/operate.js';
+import type { Streams } from '../../../services/stream/streams.js';
+import { counter, gauge, type Metric, type MetricRow } from '../metric.js';
+import { collector, type Collector } from '../metrics.js';
+import { countingMetrics, keepCounting, type CountingOptions } from './counting.js';
+
+/** The last counts of all streams; `null` while there are none that can be trusted. */
+export type StreamsReading = { readonly streams: readonly StreamCounts[]; readonly ageMs: number } | null;
+
+const sum = (numbers: readonly number[]): number => numbers.reduce((all, one) => all + one, 0);
+
+/**
+ * The streams and groups of a `Streams`. It counts in the background, at once and then each `everyMs`. While that fails, the counts are
+ * left out and `quorate_streams_up` is 0. All processes see the same streams, so one or two of them are enough.
+ *
+ * @throws InvalidOptionError
+ */
+export function streamMetrics(
+  streams: Pick<Streams, 'engine'>,
+  options: CountingOptions = {},
+): Collector<StreamsReading> {
+  const { engine } = checkOptions('streams', streams, 'a Streams');
+  const { name } = checkOptions('streams.engine', engine, 'that of a Streams');
+  const count = async (signal: AbortSignal) => ({ streams: await countStreams(engine, signal) });
+  return collector<StreamsReading>(
+    keepCounting({ call: 'streamMetrics', what: 'streams', engine: name, count }, options),
+    [
+      ...countingMetrics('streams'),
+      ofStreams('bytes', 'The size of its records, where the engine knows it.', ({ bytes }) => bytes),
+      ofStreams('max_bytes', 'Its maxBytes, if it has one.', ({ maxBytes }) => maxBytes),
+      ofStreams('records', 'Offsets that it keeps.', ({ records }) => records),
+      ofStreams('end', 'The sum of the ends of its partitions.', ({ bounds }) => sum(bounds.map(({ end }) => end))),
+      ofGroups('offset', 'The sum of its offsets.', ({ partitions }) =>
+        sum(partitions.map(({ offset }) => offset ?? 0)),
+      ),
+      ofGroups('lag', 'Offsets that it is behind.', ({ lag }) => lag),
+      ofGroups('dead', 'Its dead letters.', ({ dead }) => dead),
+      ofGroups('members', 'Its consumers.', ({ members }) => members.length),
+      ofGroups('paused', 'Whether it is paused.', ({ isPaused }) => isPaused),
+      ofGroups('trimmed', 'Whether records were removed before it handled them.', isTrimmed),
+    ],
+  );
+}
+
+function ofStreams(name: string, help: string, read: (stream: StreamCounts) => number | null): Metric<StreamsReading> {
+  return gauge(`quorate_stream_${name}`, help, ['stream'], (reading: StreamsReading) =>
+    (reading?.streams ?? []).map((stream): MetricRow => [stream.name, read(stream)]),
+  );
+}
+
+function ofGroups(name: string, help: string, read: (group: GroupStatus) => number | boolean): Metric<StreamsReading> {
+  return gauge(`quorate_stream_group_${name}`, help, ['stream', 'group'], (reading: StreamsReading) =>
+    (reading?.streams ?? []).flatMap(({ groups }) =>
+      groups.map((one): MetricRow => [one.stream, one.group, read(one)]),
+    ),
+  );
+}
+
+const OUTCOMES = ['handled', 'retried', 'dead'] as const;
+
+/** A consumer of `quorate/stream`. Add it with its names: `metrics.add(consumerMetrics(consumer), { stream: 'orders', group: 'mail' })`. */
+export function consumerMetrics(consumer: Pick<Consumer, 'status'>): Collector<ConsumerStatus> {
+  return collector(
+    () => consumer.status(),
+    [
+      gauge('quorate_consumer_running', 'Handlers that have not returned.', ({ running }) => running),
+      counter('quorate_consumer_attempts_total', 'Attempts that ended: handled, retried or dead.', ['outcome'], (all) =>
+        OUTCOMES.map((outcome): MetricRow => [outcome, all[outcome]]),
+      ),
+      gauge('quorate_consumer_partitions', 'Partitions that it works on.', ({ partitions }) => partitions.length),
+      gauge(
+        'quorate_consumer_stalled_seconds',
+        'The longest time for which one of them has had records and finished none.',
+        ({ partitions }) => Math.max(0, ...partitions.map(({ stalledMs }) => stalledMs)) / 1000,
+      ),
+      gauge('quorate_consumer_problems', 'Reasons why it cannot work.', ({ problems }) => problems.length),
+    ],
+  );
+}
+
+/** What `openShards` returns. Add it with its name: `metrics.add(shardMetrics(rooms), { shards: 'rooms' })`. */
+export function shardMetrics(shards: Pick<Shards, 'status'>): Collector<ShardsStatus> {
+  return collector(
+    () => shards.status(),
+    [
+      gauge('quorate_shards_owned', 'Shards of this process.', ({ owned }) => owned.length),
+      gauge('quorate_shards_free', 'Shards without an owner.', ({ owners }) => owners.filter((one) => !one).length),
+      gauge('quorate_shards_members', 'Processes that take shards.', ({ members }) => members.length),
+    ],
+  );
+}

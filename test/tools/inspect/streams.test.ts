@@ -1,0 +1,119 @@
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { memoryStore } from '../../../src/entries/coordination.js';
+import {
+  inspect,
+  type Inspection,
+  type InspectOptions,
+  type PartsOrEngines,
+  type StreamsView,
+} from '../../../src/entries/inspect.js';
+import { openShards } from '../../../src/entries/shards.js';
+import { Logs } from '../streams.js';
+import { ask, command, TOKEN } from './ask.js';
+
+class Inspected extends Logs {
+  open(parts: PartsOrEngines = { part: this.streams }, options: InspectOptions = {}): Inspection {
+    const inspection = inspect(parts, { clock: this.clock, ...options });
+    onTestFinished(() => inspection.close());
+    return inspection;
+  }
+
+  async look(inspection = this.open()): Promise<{ readonly status: StreamsView; readonly verdict?: object }> {
+    return (await this.within(450, ask(inspection, '/status'))).json.parts.part as never;
+  }
+}
+
+describe('a Streams', () => {
+  it('shows streams, groups, lag and dead letters, and says what is wrong', async () => {
+    const scene = new Inspected();
+    expect(await scene.look()).toMatchObject({ kind: 'streams', status: { streams: [] }, verdict: { level: 'well' } });
+    const orders = scene.streams.stream('orders');
+    await orders.group('late').seek('start');
+    await (await scene.kill('orders', 'mail', [{ to: 'ann' }])).pause();
+    await scene.append('orders', [2, 3]);
+    await scene.streams.engine.trim(await orders.status(), 0, 1);
+    const { status, verdict } = await scene.look();
+    expect(status.streams).toMatchObject([{ name: 'orders', records: 2, bounds: [{ start: 1, end: 3 }] }]);
+    const letter = { data: '{"to":"ann"}', offset: 0, attempts: 1, error: 'no such address' };
+    expect(status.groups).toMatchObject([
+      { group: 'late', lag: 3, isTrimmed: true, deadLetters: [] },
+      { group: 'mail', lag: 2, dead: 1, isPaused: true, isTrimmed: false, deadLetters: [letter] },
+    ]);
+    const sentences = [
+      'The group late of orders has lost records to retention.',
+      'The group mail of orders has dead letters.',
+      'The group mail of orders is paused.',
+      'The group late of orders is behind and has no consumer.',
+    ];
+    expect(verdict).toEqual({ level: 'warning', verdict: sentences.join(' ') });
+  });
+
+  it('shows 50 streams and groups, and of a group 10 partitions and 10 dead letters of 2,000 characters', async () => {
+    const scene = new Inspected();
+    await scene.streams.stream('z', { partitions: 11 }).status();
+    await scene.kill('z', 'mail', Array<string>(11).fill('x'.repeat(3000)));
+    for (let at = 0; at < 50; at++) await scene.streams.stream(`s${at}`).group('g').pause();
+    const { streams, groups, moreStreams, moreGroups } = (await scene.look()).status;
+    expect([streams.length, moreStreams, groups.length, moreGroups]).toEqual([50, 1, 50, 1]);
+    const { dead, partitions, deadLetters } = groups[0]!;
+    expect([dead, partitions.length, deadLetters.length, deadLetters[0]!.data.length]).toEqual([11, 10, 10, 2001]);
+  });
+
+  it('answers while the engine hangs, and is not ready', async () => {
+    const scene = new Inspected();
+    const inspection = scene.open();
+    scene.before = () => new Promise(() => {});
+    expect((await scene.look(inspection)).status.problem).toBe('it has not answered yet');
+    expect((await scene.within(10_000, ask(inspection, '/readyz'))).status).toBe(503);
+    expect(await scene.look(inspection)).toMatchObject({ verdict: { level: 'down' } });
+  });
+
+  it('pauses, resumes and moves a group for a token, and creates nothing for a misspelt name', async () => {
+    const scene = new Inspected();
+    const [inspection, group] = [
+      scene.open({ part: scene.streams }, { token: TOKEN }),
+      await scene.kill('orders', 'mail', [1, 2]),
+    ];
+    const give = async (name: string, args: object = {}, headers?: object): Promise<number> =>
+      (await command(inspection, `part/${name}`, { stream: 'orders', group: 'mail', ...args }, headers)).status;
+    expect(await give('pause', {}, { authorization: '' })).toBe(401);
+    expect([await give('pause'), await give('seek', { to: 'start' })]).toEqual([200, 200]);
+    expect(await group.status()).toMatchObject({ isPaused: true, lag: 2 });
+    expect([await give('resume'), await give('seek', { to: '2099-01-01T00:00Z' })]).toEqual([200, 200]);
+    expect(await group.status()).toMatchObject({ isPaused: false, lag: 0 });
+    const wrong = [give('pause', { stream: 'order' }), give('pause', { group: 'mial' }), give('seek', { to: '5' })];
+    expect(await Promise.all(wrong)).toEqual([409, 409, 409]);
+    expect((await scene.streams.streams()).map(({ name }) => name)).toEqual(['orders', 'orders.mail.dead']);
+    expect(await scene.streams.stream('orders').groups()).toEqual(['mail']);
+  });
+});
+
+it('a consumer replays dead letters, and warns when it has stalled for a minute', async () => {
+  const scene = new Inspected();
+  await scene.kill('orders', 'mail', [1]);
+  const part = scene.streams.stream('orders').consume('mail', ({ data }) => data === 1 || new Promise(() => {}));
+  const inspection = scene.open({ part });
+  const replay = command(scene.open({ part }, { token: TOKEN }), 'part/replay-dead');
+  while ((await part.group.status()).dead > 0) await scene.clock.run(100);
+  expect((await scene.within(2000, replay)).text).toMatch(/"replayed": ?1/);
+  await scene.append('orders', [2]);
+  await scene.clock.run(59_000);
+  expect((await scene.look(inspection)).verdict ?? null).toBeNull();
+  await scene.clock.run(1000);
+  const verdict = 'The consumer of orders in the group mail is stalled in partition 0.';
+  expect(await scene.look(inspection)).toMatchObject({ kind: 'consumer', verdict: { verdict } });
+});
+
+it('shards are shown by member, with a warning for those without an owner', async () => {
+  const scene = new Inspected();
+  const store = memoryStore({ clock: scene.clock });
+  const part = await openShards(store, { name: 'rooms', count: 4, owns: false });
+  await scene.clock.run(1000);
+  expect(await scene.look(scene.open({ part }))).toMatchObject({ verdict: { verdict: '4 shards have no owner.' } });
+  const owner = await openShards(store, { name: 'rooms', count: 4, id: 'a' });
+  await scene.clock.run(5000);
+  const status = { count: 4, free: 0, members: [{ id: 'a', shards: 4 }] };
+  expect(await scene.look(scene.open({ part }))).toMatchObject({ kind: 'shards', status });
+  await scene.within(1000, Promise.all([part.close(), owner.close()]));
+  await store.close();
+});

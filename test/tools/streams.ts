@@ -1,0 +1,46 @@
+import { onTestFinished } from 'vitest';
+import { memoryStreams, type Group } from '../../src/entries/stream.js';
+import { PatientClock } from './queues.js';
+
+/** Streams in virtual time, on an engine whose list can be held up. */
+export class Logs {
+  readonly clock = new PatientClock(0, 1_800_000_000_000);
+  readonly streams = memoryStreams({ clock: this.clock, onError: () => {} });
+  /** Awaited before `list` of the engine answers. */
+  before = async (): Promise<unknown> => undefined;
+  /** How often the engine was asked for its streams. */
+  lists = 0;
+
+  constructor() {
+    const { engine } = this.streams;
+    const list = engine.list.bind(engine);
+    engine.list = async () => (this.lists++, await this.before(), list());
+    onTestFinished(() => this.within(20_000, this.streams.close()));
+  }
+
+  /** Lets so much time pass, and gives the result. */
+  async within<Result>(ms: number, promise: Promise<Result>): Promise<Result> {
+    promise.catch(() => {});
+    await this.clock.run(ms);
+    return promise;
+  }
+
+  /** Appends a record for each value. */
+  async append(name: string, values: readonly unknown[]): Promise<void> {
+    await this.within(1, this.streams.stream(name).append(values.map((data) => ({ data }))));
+  }
+
+  /** Appends records, and lets a group give up all that the stream has. */
+  async kill(
+    name: string,
+    group: string,
+    values: readonly unknown[],
+    error = new Error('no such address'),
+  ): Promise<Group> {
+    await this.append(name, values);
+    const consumer = this.streams.stream(name).consume(group, () => Promise.reject(error), { maxAttempts: 1 });
+    await this.within(2000, consumer.group.untilCaughtUp());
+    await this.within(1000, consumer.close());
+    return consumer.group;
+  }
+}
