@@ -24,7 +24,7 @@ const CLUSTER = `  quorate cluster start --id ID --directory DIRECTORY --member 
       Copies the journal of the leader to a new directory on this machine, and verifies the copy.
 
   --group NAME                with these five: the members replicate a state of yours, whose group is raft by default
-  --group jobs                with all six: the members keep queues of jobs in place of a store
+  --group jobs|streams        with all six: the members keep queues of jobs, or streams, in place of a store
 `;
 
 const KEYS = `  quorate kv get KEY | put KEY VALUE | delete KEY | list [PREFIX] | watch [PREFIX]
@@ -87,6 +87,20 @@ const TRANSACTIONS = `  quorate transactions [--stuck] [--limit NUMBER]
   --secret-file FILE          the secret that members, or nodes, and clients share
 `;
 
+/** How a call names an engine of jobs or streams. */
+const engineHelp = (
+  group: string,
+  prefix: string,
+  stores: string,
+): string => `  --member ID=HOST:PORT       a member of the embedded engine; repeated. Or QUORATE_MEMBERS. To run one: cluster start --group ${group}
+  --cluster NAME              the name of their cluster; default quorate. Or QUORATE_CLUSTER
+  --secret-file FILE          the secret that members and clients share
+  --database URL              postgres://USER:PASSWORD@HOST/DATABASE, mysql://USER:PASSWORD@HOST/DATABASE or sqlite:FILE. Or
+                              QUORATE_DATABASE
+  --prefix TEXT               how the names of its tables begin; default ${prefix}
+  --store URL                 ${stores}, with ?prefix= and TLS as for kv. Or QUORATE_STORE
+`;
+
 const JOBS = `  quorate jobs [queues [QUEUE]]
       Lists the queues with their counts. "delayed" is a part of "waiting", and "oldest" is how long a job that could start has waited.
   quorate jobs list QUEUE [--state dead|running|waiting|done] [--limit NUMBER]
@@ -105,14 +119,24 @@ const JOBS = `  quorate jobs [queues [QUEUE]]
       Lists schedules with their last and next runs.
 
   --create                    accepts a queue that the engine does not list: one that is new, or empty
-  --member ID=HOST:PORT       a member of the embedded engine; repeated. Or QUORATE_MEMBERS. To run one: cluster start --group jobs
-  --cluster NAME              the name of their cluster; default quorate. Or QUORATE_CLUSTER
-  --secret-file FILE          the secret that members and clients share
-  --database URL              postgres://USER:PASSWORD@HOST/DATABASE, mysql://USER:PASSWORD@HOST/DATABASE or sqlite:FILE. Or
-                              QUORATE_DATABASE
-  --prefix TEXT               how the names of its tables begin; default quorate_jobs
-  --store URL                 redis://, redis+cluster:// or redis+sentinel://, with ?prefix= and TLS as for kv. Or QUORATE_STORE
-`;
+${engineHelp('jobs', 'quorate_jobs', 'redis://, redis+cluster:// or redis+sentinel://')}`;
+
+const STREAM = `  quorate stream [list [STREAM]]
+      Lists the streams with their sizes, or one with its partitions.
+  quorate stream tail STREAM [--last NUMBER | --from PLACE] [--follow] [--partition NUMBER]
+      Prints the last 10 records, or all from a place: time, partition.offset, key and data. --follow goes on until Ctrl-C.
+  quorate stream groups [STREAM [GROUP]]
+      Lists groups with their consumers, lag and dead letters, or one with its partitions.
+  quorate stream seek STREAM GROUP PLACE [--create]
+      Moves a group, also while it runs. Back, it handles records again; ahead, it skips them.
+  quorate stream pause STREAM GROUP [--create] | resume STREAM GROUP
+      Lets no consumer of a group start a record, or ends that. Handlers that run will finish.
+  quorate stream dead STREAM GROUP [--limit NUMBER | --drop]
+      Lists the oldest dead letters of a group, by default 100, or forgets them all.
+
+  PLACE                       start, end, a day in UTC, a time such as 2030-01-31T12:00Z, or a position that tail --json prints
+  --create                    accepts a group that has had no consumer yet
+${engineHelp('streams', 'quorate_stream', 'nats://, redis://, redis+cluster:// or redis+sentinel://')}`;
 
 const SUPERVISOR = `  quorate supervise [CONFIG]
       Runs the programs of a configuration, and starts them again when they end. SIGTERM stops them, SIGHUP reads the programs
@@ -154,7 +178,7 @@ const GENERAL = `  --json                      JSON on standard output, one obje
 Exit codes: 0 as wished, 1 what was asked for is not so or could not be done, 2 the call or its input is wrong.
 `;
 
-const TITLE = `quorate: a store that several processes share, locks on it, transactions, jobs, programs that run on, and the journals of servers
+const TITLE = `quorate: a store that several processes share, locks on it, transactions, jobs, streams, programs that run on, and the journals of servers
 `;
 
 /** What explains a command. */
@@ -165,6 +189,7 @@ const TOPICS = new Map([
   ['elect', [LOCKS, STORE, GENERAL]],
   ['transactions', [TRANSACTIONS, GENERAL]],
   ['jobs', [JOBS, GENERAL]],
+  ['stream', [STREAM, GENERAL]],
   ['supervise', [SUPERVISOR, GENERAL]],
   ['deploy', [SUPERVISOR, GENERAL]],
   ['journal', [JOURNAL, GENERAL]],
@@ -173,6 +198,18 @@ const TOPICS = new Map([
 /** What `--help` prints: all, or what is about one command. */
 export function helpOf(command = ''): string {
   return (
-    TOPICS.get(command) ?? [TITLE, CLUSTER, KEYS, LOCKS, STORE, TRANSACTIONS, JOBS, SUPERVISOR, JOURNAL, GENERAL]
+    TOPICS.get(command) ?? [
+      TITLE,
+      CLUSTER,
+      KEYS,
+      LOCKS,
+      STORE,
+      TRANSACTIONS,
+      JOBS,
+      STREAM,
+      SUPERVISOR,
+      JOURNAL,
+      GENERAL,
+    ]
   ).join('\n');
 }

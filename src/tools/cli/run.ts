@@ -15,6 +15,8 @@ import { connectTo } from './store/connect.js';
 import { runKeyCommand } from './store/keys.js';
 import { runLocked } from './store/locked-command.js';
 import { runMember } from './store/member.js';
+import { parseStreamCommand, STREAM_OPTIONS } from './stream/arguments.js';
+import { runStreamCommand } from './stream/run.js';
 import { isSuperviseCommand, parseSuperviseCommand, SUPERVISE_OPTIONS } from './supervise/arguments.js';
 import { runSuperviseCommand } from './supervise/run.js';
 import { withoutControlCodes } from './terminal.js';
@@ -33,6 +35,7 @@ export async function runCommand(args: readonly string[], given: Streams): Promi
     if (call[0] === 'transactions')
       return await runTransactionCommand(parseTransactionCommand(call, process.env), streams);
     if (call[0] === 'jobs') return await runJobsCommand(parseJobsCommand(call.slice(1), process.env), streams);
+    if (call[0] === 'stream') return await runStreamCommand(parseStreamCommand(call.slice(1), process.env), streams);
     if (isSuperviseCommand(call)) return await runSuperviseCommand(parseSuperviseCommand(call), streams);
     const command = parseCommand(args);
     if (command.type === 'help') streams.out(helpOf(command.topic));
@@ -51,6 +54,7 @@ function commandFirst(args: readonly string[]): readonly string[] {
     ...LOCK_OPTIONS,
     ...TRANSACTION_OPTIONS,
     ...JOBS_OPTIONS,
+    ...STREAM_OPTIONS,
     ...SUPERVISE_OPTIONS,
     'as-new-cluster': { type: 'string' },
   } as const;

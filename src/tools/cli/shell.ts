@@ -1,5 +1,6 @@
 import { parseArgs, type ParseArgsConfig } from 'node:util';
 import { linkAbort } from '../../base/waiting/index.js';
+import { asText } from './terminal.js';
 
 /** Where a command writes. */
 export interface Streams {
@@ -9,6 +10,14 @@ export interface Streams {
   readonly isTerminal?: boolean;
   /** Aborts when `out` takes nothing more. Only a command that has no other purpose than to print ends then. */
   readonly closed?: AbortSignal | undefined;
+}
+
+/** Prints a result: as data, an object a line, or for people. */
+export type Tell = (data: readonly object[], text: string) => void;
+
+/** @param json - whether the call has `--json` */
+export function teller(json: boolean, { out }: Pick<Streams, 'out'>): Tell {
+  return (data, text) => out(json ? data.map((one) => `${asText(JSON.stringify(one))}\n`).join('') : text);
 }
 
 /** The arguments are wrong. The message says which, and what is right. */

@@ -57,3 +57,16 @@ export function table(cells: readonly (readonly string[])[]): string {
   const line = (row: readonly string[]): string => row.map((cell, i) => cell.padEnd(widths[i] ?? 0)).join('  ');
   return rows.map((row) => `${line(row).trimEnd()}\n`).join('');
 }
+
+/** How many characters of a user's text a list shows. */
+const CELL = 60;
+
+/** As much of a text as fits into a list. */
+export function cell(text = ''): string {
+  return text.length > CELL ? `${text.slice(0, CELL - 1)}…` : text;
+}
+
+/** A time as in ISO 8601. */
+export function timeText(at: number | null): string {
+  return at === null ? '' : new Date(at).toISOString();
+}

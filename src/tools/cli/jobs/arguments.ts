@@ -1,13 +1,12 @@
 import type { JobOptions } from '../../../services/jobs/draft.js';
 import type { JobState } from '../../../services/jobs/engine.js';
 import { MAX_MS } from '../../../services/jobs/rules.js';
+import { ENGINE_OPTIONS, placeOf, type EnginePlace } from '../engines.js';
 import { numberOf, parseOptions, shown, wrong } from '../shell.js';
-import { STORE_OPTIONS, storeChoice, type StoreChoice } from '../store/choice.js';
+import { verbOf, wrongOperands, type Grammar } from '../verbs.js';
 
 export const JOBS_OPTIONS = {
-  ...STORE_OPTIONS,
-  database: { type: 'string' },
-  prefix: { type: 'string' },
+  ...ENGINE_OPTIONS,
   state: { type: 'string' },
   limit: { type: 'string' },
   id: { type: 'string' },
@@ -18,9 +17,6 @@ export const JOBS_OPTIONS = {
   all: { type: 'boolean' },
 } as const;
 
-/** Where the queues are: in a database, or on Redis or members. */
-export type JobsPlace = { readonly database: string; readonly prefix: string | undefined } | StoreChoice;
-
 /** What is done with one queue. */
 export type QueueAction =
   | { readonly type: 'list'; readonly states: readonly JobState[]; readonly limit: number }
@@ -30,50 +26,44 @@ export type QueueAction =
   | { readonly type: 'retry' | 'remove'; readonly ids: readonly string[] };
 
 /** What `quorate jobs` was asked for. */
-export type JobsCommand = { readonly json: boolean; readonly at: JobsPlace } & (
+export type JobsCommand = { readonly json: boolean; readonly at: EnginePlace } & (
   | { readonly type: 'queues' | 'schedules'; readonly queue: string | undefined }
   | { readonly type: 'queue'; readonly queue: string; readonly mayBeNew: boolean; readonly action: QueueAction }
 );
 
 type Values = ReturnType<typeof parseOptions<typeof JOBS_OPTIONS>>['values'];
 
-/** What follows each command: in words, and how many arguments that is. */
-const VERBS = {
-  queues: ['one QUEUE at most', 0, 1],
-  list: ['QUEUE', 1, 1],
-  show: ['QUEUE and ID', 2, 2],
-  add: ['QUEUE and the input as JSON', 1, 2],
-  pause: ['QUEUE', 1, 1],
-  resume: ['QUEUE', 1, 1],
-  retry: ['QUEUE, and either ids or --all', 1, Infinity],
-  remove: ['QUEUE and ids', 2, Infinity],
-  schedules: ['one QUEUE at most', 0, 1],
-} as const;
-type Verb = keyof typeof VERBS;
+type Verb = 'queues' | 'list' | 'show' | 'add' | 'pause' | 'resume' | 'retry' | 'remove' | 'schedules';
 
-/** Which commands take an option. */
-const TAKEN_BY: Readonly<Record<string, readonly Verb[] | undefined>> = {
-  ...{ state: ['list'], limit: ['list'], all: ['retry'], create: ['add', 'pause'] },
-  ...{ id: ['add'], key: ['add'], priority: ['add'], delay: ['add'] },
+const GRAMMAR: Grammar<Verb> = {
+  command: 'jobs',
+  verbs: {
+    queues: ['one QUEUE at most', 0, 1],
+    list: ['QUEUE', 1, 1],
+    show: ['QUEUE and ID', 2, 2],
+    add: ['QUEUE and the input as JSON', 1, 2],
+    pause: ['QUEUE', 1, 1],
+    resume: ['QUEUE', 1, 1],
+    retry: ['QUEUE, and either ids or --all', 1, Infinity],
+    remove: ['QUEUE and ids', 2, Infinity],
+    schedules: ['one QUEUE at most', 0, 1],
+  },
+  takenBy: {
+    ...{ state: ['list'], limit: ['list'], all: ['retry'], create: ['add', 'pause'] },
+    ...{ id: ['add'], key: ['add'], priority: ['add'], delay: ['add'] },
+  },
 };
 
 const STATES: readonly JobState[] = ['dead', 'running', 'waiting', 'done'];
 
 /** Understands what follows `jobs`. `null` for `--help`. @throws UsageError */
 export function parseJobsCommand(args: readonly string[], environment: NodeJS.ProcessEnv): JobsCommand | null {
-  const { values, positionals } = parseOptions(args, JOBS_OPTIONS);
+  const parsed = parseOptions(args, JOBS_OPTIONS);
+  const { values } = parsed;
   if (values.help === true) return null;
-  const [given = 'queues', ...operands] = positionals;
-  if (!Object.hasOwn(VERBS, given))
-    throw wrong(`jobs needs one of ${Object.keys(VERBS).join(', ')}, found ${shown(given)}`);
-  const verb = given as Verb;
-  const stray = Object.keys(values).find((name) => TAKEN_BY[name]?.includes(verb) === false);
-  if (stray !== undefined) throw wrong(`--${stray} is not an option of jobs ${verb}`);
-  const [takes, least, most] = VERBS[verb];
+  const [verb, operands] = verbOf(GRAMMAR, parsed);
   const [queue, ...rest] = operands;
-  const isUnclear = verb === 'retry' && rest.length > 0 === (values.all === true);
-  if (operands.length < least || operands.length > most || isUnclear)
-    throw wrong(`jobs ${verb} takes ${takes}, found ${operands.map(shown).join(' ') || 'nothing'}`);
+  if (verb === 'retry' && rest.length > 0 === (values.all === true)) throw wrongOperands(GRAMMAR, verb, operands);
   const common = { json: values.json ?? false, at: placeOf(values, environment) };
   if (verb === 'queues' || verb === 'schedules') return { ...common, type: verb, queue };
   const action = actionOf(verb, rest, values);
@@ -109,22 +99,4 @@ function inputOf(text: string | undefined): unknown {
   } catch {
     throw wrong(`the input must be JSON, such as '{"to":"ann"}' or '"a text"', found ${shown(text!.slice(0, 100))}`);
   }
-}
-
-/** Options come before the environment. */
-function placeOf(values: Values, environment: NodeJS.ProcessEnv): JobsPlace {
-  const options = (['member', 'database', 'store'] as const).filter((name) => values[name] !== undefined);
-  const variables = ['QUORATE_MEMBERS', 'QUORATE_DATABASE', 'QUORATE_STORE'].filter((name) => environment[name]);
-  const [first, second] = options.length > 0 ? options.map((name) => `--${name}`) : variables;
-  if (first === undefined)
-    throw wrong(
-      'no engine is given: use --member ID=HOST:PORT for each member, --database URL or --store redis://HOST',
-    );
-  if (second !== undefined) throw wrong(`${first} and ${second} name two engines; give one of them as an option`);
-  if (!/database/i.test(first)) {
-    if (values.prefix !== undefined) throw wrong('--prefix belongs to --database; Redis takes ?prefix= in --store');
-    return storeChoice(values, environment);
-  }
-  if (values.cluster !== undefined) throw wrong('--cluster belongs to --member');
-  return { database: values.database ?? environment['QUORATE_DATABASE']!, prefix: values.prefix };
 }

@@ -2,15 +2,13 @@ import { MAX_BATCH } from '../../../services/jobs/engine.js';
 import type { Jobs } from '../../../services/jobs/jobs.js';
 import { changeJobs, knownQueue, missingJob, retryDead } from '../../../services/jobs/operate.js';
 import type { Queue } from '../../../services/jobs/queue.js';
+import { withEngine } from '../engines.js';
 import { helpOf } from '../help.js';
-import type { Streams } from '../shell.js';
+import { teller, type Streams, type Tell } from '../shell.js';
 import { asText } from '../terminal.js';
 import type { JobsCommand, QueueAction } from './arguments.js';
-import { withJobs } from './connect.js';
+import { JOB_ENGINES } from './connect.js';
 import { jobRow, jobsText, jobText, queuesText, schedulesText } from './text.js';
-
-/** Prints a result: as data, an object a line, or for people. */
-type Tell = (data: readonly object[], text: string) => void;
 
 /** Runs a command of `quorate jobs`, or prints its help for `null`. Returns the exit code. */
 export async function runJobsCommand(command: JobsCommand | null, { out, error }: Streams): Promise<number> {
@@ -18,9 +16,8 @@ export async function runJobsCommand(command: JobsCommand | null, { out, error }
     out(helpOf('jobs'));
     return 0;
   }
-  const tell: Tell = (data, text) =>
-    out(command.json ? data.map((one) => `${asText(JSON.stringify(one))}\n`).join('') : text);
-  await withJobs(command.at, async (jobs) => {
+  const tell = teller(command.json, { out });
+  await withEngine(command.at, JOB_ENGINES, async (jobs) => {
     if (command.type !== 'queue') return overview(jobs, command, tell);
     const { queue: name, mayBeNew, action } = command;
     const queue = mayBeNew ? jobs.queue(name) : await knownQueue(jobs, name, hintFor(action));

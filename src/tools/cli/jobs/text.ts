@@ -2,14 +2,7 @@ import { whenText, type QueueCounts } from '../../../services/jobs/operate.js';
 import type { ScheduleInfo } from '../../../services/jobs/schedules/record.js';
 import type { JobInfo } from '../../../services/jobs/values.js';
 import { asText } from '../terminal.js';
-import { table } from '../text.js';
-
-/** How many characters of an input or an error a list shows. */
-const CELL = 60;
-
-const cut = (text = ''): string => (text.length > CELL ? `${text.slice(0, CELL - 1)}…` : text);
-
-const timeText = (at: number | null): string => (at === null ? '' : new Date(at).toISOString());
+import { cell, table, timeText } from '../text.js';
 
 /** Queues with their counts, for people. */
 export function queuesText(queues: readonly QueueCounts[]): string {
@@ -35,7 +28,7 @@ export function schedulesText(schedules: readonly (ScheduleInfo & { readonly que
 
 /** A job as a row of {@link jobsText}. */
 export function jobRow({ id, state, key, attempts, addedAt, input, error }: JobInfo): string[] {
-  return [id, state, key ?? '', String(attempts), timeText(addedAt), cut(JSON.stringify(input)), cut(error?.message)];
+  return [id, state, key ?? '', String(attempts), timeText(addedAt), cell(JSON.stringify(input)), cell(error?.message)];
 }
 
 /** A list of jobs, for people. */

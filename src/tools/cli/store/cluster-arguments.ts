@@ -1,4 +1,5 @@
 import { GROUP as JOBS } from '../../../services/jobs/embedded/replica.js';
+import { GROUP as STREAMS } from '../../../services/stream/embedded/replica.js';
 import { journalKeysOf, KEY_OPTIONS, type JournalKeys } from '../journal-keys.js';
 import { numberOf, parseOptions, shown, wrong } from '../shell.js';
 import { memberOf, STORE_OPTIONS, storeChoice, type StoreChoice } from './choice.js';
@@ -28,13 +29,15 @@ export const CLUSTER_OPTIONS = {
   force: { type: 'boolean' },
 } as const;
 
+/** What a member can keep in place of a store, by the names of their groups. */
+export const KEPT = [JOBS, STREAMS] as const;
+
 /** What `cluster start` was asked for. */
 export interface StartCommand {
   readonly type: 'start';
   readonly json: boolean;
   readonly store: StoreChoice;
-  /** Whether the member keeps queues in place of a store. */
-  readonly keepsJobs: boolean;
+  readonly keeps: 'store' | (typeof KEPT)[number];
   readonly id: string;
   readonly directory: string;
   readonly keys: JournalKeys | null;
@@ -136,10 +139,7 @@ function operationOf(verb: Exclude<Verb, 'start'>, operands: readonly string[], 
 
 function startCommand(values: Values, store: StoreChoice): StartCommand {
   const keys = journalKeysOf(values);
-  const keepsJobs = values.group === JOBS;
-  if (values.group !== undefined && !keepsJobs)
-    throw wrong(`--group is not an option of cluster start, except as --group ${JOBS}`);
-  if (keepsJobs && values['etcd-port'] !== undefined) throw wrong(`--etcd-port needs a store, not --group ${JOBS}`);
+  const keeps = keptBy(values);
   const { id, directory, listen = null, join = false, rejoin = false, moved = false, json = false } = values;
   if (id === undefined) throw wrong('--id must name this member');
   if (directory === undefined) throw wrong('--directory must say where this member keeps its journal');
@@ -154,8 +154,19 @@ function startCommand(values: Values, store: StoreChoice): StartCommand {
   const http = httpOf(values);
   if (http === null && limits.etcdPort === null && (guards.hosts.length > 0 || guards.tokenFile !== null))
     throw wrong('--token-file and --allow-host need --http-port or --etcd-port');
-  const member = { keepsJobs, id, directory, keys, listen, join, rejoin, moved };
+  const member = { keeps, id, directory, keys, listen, join, rejoin, moved };
   return { type: 'start', json, store, ...member, http, ...limits, ...guards };
+}
+
+function keptBy(values: Values): StartCommand['keeps'] {
+  if (values.group === undefined) return 'store';
+  const group = KEPT.find((name) => name === values.group);
+  if (group === undefined)
+    throw wrong(`--group is not an option of cluster start, except as --group ${KEPT.join(' or --group ')}`);
+  if (values['etcd-port'] !== undefined) throw wrong(`--etcd-port needs a store, not --group ${group}`);
+  if (group === STREAMS && values['max-bytes'] !== undefined)
+    throw wrong(`--max-bytes is not for --group ${group}; give each stream its maxBytes`);
+  return group;
 }
 
 function httpOf({ 'http-port': port, 'http-host': host, 'token-file': tokenFile }: Values): StartCommand['http'] {

@@ -53,7 +53,7 @@ export async function operate({ store, group, operation, json }: OperateCommand,
 async function statusOfStore(store: ConnectedStore): Promise<StoreStatus> {
   await store.clusterStatus().catch((error: unknown) => {
     if (isQuorateError(error, 'timeout')) {
-      const message = `${error.message}. If the members keep jobs, add --group jobs`;
+      const message = `${error.message}. If the members keep jobs, add --group jobs; for streams, --group streams`;
       throw new QuorateError('timeout', message, { cause: error, outcome: error.outcome });
     }
     if (!isQuorateError(error, 'malformed')) throw error; // it says why no leader answers; members of version 0.1 do not know it

@@ -3,7 +3,7 @@ import { warn } from '../../../base/core/report.js';
 import { readText } from '../../../base/core/text.js';
 import { connectConsul } from '../../../services/coordination/consul/connect.js';
 import { connectEtcd } from '../../../services/coordination/etcd/connect.js';
-import { connectNats } from '../../../services/coordination/nats/connect.js';
+import { connectNats, type NatsOptions } from '../../../services/coordination/nats/connect.js';
 import { connectStore, type ConnectStoreOptions } from '../../../services/coordination/node/member.js';
 import { connectPostgres } from '../../../services/coordination/postgres/connect.js';
 import { connectRedis } from '../../../services/coordination/redis/connect.js';
@@ -57,11 +57,7 @@ const engines: Readonly<Record<string, Engine>> = {
   },
   nats: {
     takes: ['token', 'credentials', 'nkey', 'replicas'],
-    connect({ hosts, username, password, tls, parameters: { prefix: bucket, token, credentials, nkey, replicas } }) {
-      const login = password === undefined ? { token: token ?? username } : { username, password, token }; // as in NATS's own tools
-      const count = replicas === undefined ? undefined : numberOf('replicas in --store', replicas, 5, 1);
-      return connectNats({ servers: hosts, ...given({ ...login, credentials, nkey, tls, bucket, replicas: count }) });
-    },
+    connect: (url) => connectNats({ ...natsOptions(url), ...given({ bucket: url.parameters['prefix'] }) }),
   },
   postgres,
   postgresql: postgres,
@@ -79,12 +75,26 @@ export async function connectTo(choice: StoreChoice): Promise<CoordinationStore>
     const found = /^[\w+.-]{1,32}:\/\//.exec(choice.url)?.[0] ?? 'none of them'; // the rest may have a password
     throw wrong(`--store must begin with ${known.join(', ')}, found ${found}`);
   }
-  const { takes = [], hasOthers = false, connect } = engines[scheme]!;
-  const url = await readStoreUrl(choice.url, ['prefix', ...takes]);
+  return engines[scheme]!.connect(await urlOf(scheme, choice.url));
+}
+
+/** Reads an address with the parameters of its engine. @throws UsageError */
+export async function urlOf(scheme: string, address: string): Promise<StoreUrl> {
+  const { takes = [], hasOthers = false } = engines[scheme]!;
+  const url = await readStoreUrl(address, ['prefix', ...takes]);
   const [unknown] = url.others;
-  if (hasOthers || unknown === undefined) return connect(url);
+  if (hasOthers || unknown === undefined) return url;
   const known = ['prefix', ...takes, 'password-file', 'tls', 'ca-file', 'cert-file', 'key-file', 'servername'];
   throw wrong(`--store for ${scheme} takes ${known.join(', ')}, each once; found ${unknown.split('=')[0]}`);
+}
+
+/** How NATS is reached. @throws UsageError */
+export function natsOptions(url: StoreUrl): Pick<NatsOptions, 'servers' | 'replicas'> {
+  const { hosts, username, password, tls } = url;
+  const { token, credentials, nkey, replicas } = url.parameters;
+  const login = password === undefined ? { token: token ?? username } : { username, password, token }; // as in NATS's own tools
+  const count = replicas === undefined ? undefined : numberOf('replicas in --store', replicas, 5, 1);
+  return { servers: hosts, ...given({ ...login, credentials, nkey, tls, replicas: count }) };
 }
 
 /** How members of an embedded store are reached, by each other and by clients. */

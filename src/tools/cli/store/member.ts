@@ -11,23 +11,27 @@ import type { StoreMember } from '../../../services/coordination/embedded/replic
 import { openStore } from '../../../services/coordination/node/member.js';
 import { GROUP as JOBS, type MemberJobs } from '../../../services/jobs/embedded/replica.js';
 import { openJobs } from '../../../services/jobs/node/member.js';
+import { GROUP as STREAMS, type MemberStreams } from '../../../services/stream/embedded/replica.js';
+import { openStreams } from '../../../services/stream/node/member.js';
 import { openInspection, type OpenInspection, type OpenInspectionOptions } from '../../inspect/node/open.js';
 import { jobMetrics } from '../../metrics/collectors/jobs.js';
 import { raftMetrics, sessionMetrics, storeMetrics } from '../../metrics/collectors/raft.js';
+import { streamMetrics } from '../../metrics/collectors/streams.js';
 import { Metrics } from '../../metrics/metrics.js';
 import { readJournalKeys } from '../journal-keys.js';
 import { untilSignal, type Streams } from '../shell.js';
 import { asText } from '../terminal.js';
-import type { StartCommand } from './cluster-arguments.js';
+import { KEPT, type StartCommand } from './cluster-arguments.js';
 import { connectionOf } from './connect.js';
 import { serveGateway } from './gateway.js';
 
 /** Prints what happens: as data, or for people. */
 type Tell = (data: object, text: string) => void;
 
+type Kept = StoreMember | MemberJobs | MemberStreams;
 type Member = StoreMember | MemberJobs['member'];
 
-const memberOf = (kept: StoreMember | MemberJobs): Member => ('member' in kept ? kept.member : kept);
+const memberOf = (kept: Kept): Member => ('member' in kept ? kept.member : kept);
 
 /** A problem is printed when two looks in a row find it, so an election is none. In milliseconds. */
 const LOOK_MS = 3000;
@@ -50,8 +54,10 @@ export async function runMember(call: StartCommand, { out, error }: Streams): Pr
   );
   const opened: { close(): unknown }[] = [kept];
   try {
-    if (!call.keepsJobs && (await hasHistory(member.journal, JOBS)))
-      error(`quorate: PROBLEM ${id} runs a store, but its directory has jobs; start it with --group ${JOBS}\n`);
+    const runs = call.keeps === 'store' ? 'a store' : call.keeps;
+    for (const group of KEPT)
+      if (group !== call.keeps && (await hasHistory(member.journal, group)))
+        error(`quorate: PROBLEM ${id} runs ${runs}, but its directory has ${group}; start it with --group ${group}\n`);
     if (call.etcdPort !== null && !('member' in kept))
       opened.push(closing(await serveGateway(kept, call.etcdPort, guards)));
     const page = call.http && (await openPage(kept, { ...call.http, ...guards }, tell));
@@ -68,8 +74,8 @@ export async function runMember(call: StartCommand, { out, error }: Streams): Pr
   tell({ state: 'stopped' }, `${id} has stopped`);
 }
 
-async function open(call: StartCommand): Promise<StoreMember | MemberJobs> {
-  const { keepsJobs, id, directory, keys, join, rejoin, moved, store, listen, maxBytes } = call;
+async function open(call: StartCommand): Promise<Kept> {
+  const { keeps, id, directory, keys, join, rejoin, moved, store, listen, maxBytes } = call;
   const options = {
     ...{ id, directory, join, rejoin, moved },
     ...(await connectionOf(store)),
@@ -77,25 +83,30 @@ async function open(call: StartCommand): Promise<StoreMember | MemberJobs> {
     ...(listen !== null && { listen: parseAddress('--listen', listen) }),
     ...(maxBytes !== null && { maxBytes }),
   };
-  return keepsJobs ? openJobs(options) : openStore(options);
+  return { store: openStore, [JOBS]: openJobs, [STREAMS]: openStreams }[keeps](options);
 }
 
 function closing(server: Awaited<ReturnType<typeof serveGateway>>): { close(): Promise<unknown> } {
   return { close: () => (server.close().closeAllConnections(), once(server, 'close')) };
 }
 
-function openPage(kept: StoreMember | MemberJobs, options: OpenInspectionOptions, tell: Tell): Promise<OpenInspection> {
+function openPage(kept: Kept, options: OpenInspectionOptions, tell: Tell): Promise<OpenInspection> {
   const metrics = new Metrics();
   metrics.add(raftMetrics(memberOf(kept)));
-  if ('member' in kept)
-    metrics.add(jobMetrics(kept, { onError: () => {} })); // its problems are printed
-  else metrics.add(storeMetrics(kept));
+  const quiet = { onError: () => {} }; // its problems are printed
+  if (!('member' in kept)) metrics.add(storeMetrics(kept));
+  else if ('queue' in kept) metrics.add(jobMetrics(kept, quiet));
+  else metrics.add(streamMetrics(kept, quiet));
   metrics.add(sessionMetrics(memberOf(kept)));
-  return openInspection('member' in kept ? { jobs: kept } : { store: kept }, {
-    ...options,
-    metrics,
-    onCommand: (command) => tell({ command }, `command ${JSON.stringify(command)}`),
-  });
+  const name = 'member' in kept ? ('queue' in kept ? JOBS : STREAMS) : 'store';
+  return openInspection(
+    { [name]: kept },
+    {
+      ...options,
+      metrics,
+      onCommand: (command) => tell({ command }, `command ${JSON.stringify(command)}`),
+    },
+  );
 }
 
 /** Prints who leads, and what this member is after a change of members. */

@@ -1,0 +1,97 @@
+import { QuorateError } from '../../base/core/errors.js';
+import { withLimit } from '../../base/waiting/index.js';
+import { hasTable } from '../../io/sql/create.js';
+import type { Database } from '../../io/sql/database.js';
+import type { Query } from '../../io/sql/query.js';
+import type { ConnectStoreOptions } from '../../services/coordination/node/member.js';
+import type { EngineTlsOptions } from '../../services/coordination/tls.js';
+import { wrong, type parseOptions } from './shell.js';
+import { STORE_OPTIONS, storeChoice, type StoreChoice } from './store/choice.js';
+import { connectionOf, given } from './store/connect.js';
+import { driverUrl, readStoreUrl } from './store/url.js';
+import { openDatabase } from './transactions/load.js';
+
+/** How a call names an engine of jobs or streams. */
+export const ENGINE_OPTIONS = { ...STORE_OPTIONS, database: { type: 'string' }, prefix: { type: 'string' } } as const;
+
+/** Where an engine is: in a database, or on a server or members. */
+export type EnginePlace = { readonly database: string; readonly prefix: string | undefined } | StoreChoice;
+
+type Values = ReturnType<typeof parseOptions<typeof ENGINE_OPTIONS>>['values'];
+
+/** Options come before the environment. @throws UsageError */
+export function placeOf(values: Values, environment: NodeJS.ProcessEnv): EnginePlace {
+  const options = (['member', 'database', 'store'] as const).filter((name) => values[name] !== undefined);
+  const variables = ['QUORATE_MEMBERS', 'QUORATE_DATABASE', 'QUORATE_STORE'].filter((name) => environment[name]);
+  const [first, second] = options.length > 0 ? options.map((name) => `--${name}`) : variables;
+  if (first === undefined)
+    throw wrong(
+      'no engine is given: use --member ID=HOST:PORT for each member, --database URL or --store redis://HOST',
+    );
+  if (second !== undefined) throw wrong(`${first} and ${second} name two engines; give one of them as an option`);
+  if (!/database/i.test(first)) {
+    if (values.prefix !== undefined)
+      throw wrong('--prefix belongs to --database; other engines take ?prefix= in --store');
+    return storeChoice(values, environment);
+  }
+  if (values.cluster !== undefined) throw wrong('--cluster belongs to --member');
+  return { database: values.database ?? environment['QUORATE_DATABASE']!, prefix: values.prefix };
+}
+
+/** Several elections, and less than the patience of a person. */
+const LIMIT = { timeoutMs: 10_000 };
+
+/** Shorter, so that the error says why the members do not answer. */
+const CALL_MS = 4000;
+
+type Limited<Options> = Options & typeof LIMIT;
+
+/** How to open jobs, or streams, on each engine. */
+export interface Engines<Opened> {
+  /** What they keep, such as `queues`. */
+  readonly kept: string;
+  /** The usual prefix in a database, and what follows it in the name of one table. */
+  readonly tables: readonly [prefix: string, table: string];
+  readonly sql: (options: Limited<{ database: Database; prefix: string }>) => Opened;
+  readonly members: (options: Limited<ConnectStoreOptions>) => Promise<Opened>;
+  readonly redis: (options: Limited<{ url: string; prefix?: string; tls?: EngineTlsOptions }>) => Promise<Opened>;
+  /** For any other `--store`. @throws UsageError */
+  readonly other: (url: string, limit: typeof LIMIT) => Promise<Opened>;
+}
+
+/** Opens the engine that a call names, for one command. @throws UsageError */
+export async function withEngine<Opened extends AsyncDisposable>(
+  at: EnginePlace,
+  engines: Engines<Opened>,
+  use: (opened: Opened) => Promise<void>,
+): Promise<void> {
+  if (!('database' in at)) {
+    await using opened = await connect(at, engines);
+    return await use(opened);
+  }
+  const { database, close } = await openDatabase(at.database);
+  try {
+    const { prefix = engines.tables[0] } = at;
+    await using opened = engines.sql({ database, prefix, ...LIMIT });
+    await requireTable(database, `${prefix}_${engines.tables[1]}`, engines.kept);
+    await use(opened);
+  } finally {
+    await close();
+  }
+}
+
+/** The engine would create it, also for a misspelt prefix. */
+async function requireTable(database: Database, table: string, kept: string): Promise<void> {
+  const limit = { clock: database.clock, what: 'the database', ...LIMIT };
+  const look = (query: Query): Promise<boolean> => hasTable(database.dialect, query, table);
+  if (await withLimit(limit, () => database.connection(look))) return;
+  const remedy = `name the prefix of your ${kept} with --prefix, or start your program once`;
+  throw new QuorateError('missing-table', `the database has no table ${table}; ${remedy}`);
+}
+
+async function connect<Opened>(choice: StoreChoice, { members, redis, other }: Engines<Opened>): Promise<Opened> {
+  if (choice.url === null) return members({ ...(await connectionOf(choice)), ...LIMIT, callTimeoutMs: CALL_MS });
+  if (!/^rediss?(\+sentinel|\+cluster)?:/.test(choice.url)) return other(choice.url, LIMIT);
+  const url = await readStoreUrl(choice.url, ['prefix']);
+  return redis({ url: driverUrl(url), ...given({ tls: url.tls, prefix: url.parameters['prefix'] }), ...LIMIT });
+}

@@ -1,0 +1,110 @@
+import { MAX_PARTITIONS, MAX_RECORDS } from '../../../services/stream/engine.js';
+import type { From } from '../../../services/stream/log.js';
+import { parseFrom } from '../../../services/stream/operate.js';
+import { ENGINE_OPTIONS, placeOf, type EnginePlace } from '../engines.js';
+import { numberOf, parseOptions, shown, wrong } from '../shell.js';
+import { verbOf, type Grammar } from '../verbs.js';
+
+export const STREAM_OPTIONS = {
+  ...ENGINE_OPTIONS,
+  last: { type: 'string', short: 'n' },
+  from: { type: 'string' },
+  follow: { type: 'boolean', short: 'f' },
+  partition: { type: 'string' },
+  limit: { type: 'string' },
+  drop: { type: 'boolean' },
+  create: { type: 'boolean' },
+} as const;
+
+/** Which records `tail` prints. */
+export interface TailAction {
+  readonly type: 'tail';
+  readonly stream: string;
+  /** A place, or how many of the last records. */
+  readonly from: From | number;
+  readonly follow: boolean;
+  readonly partition: number | undefined;
+}
+
+/** What is done with one group. */
+export type GroupAction = { readonly stream: string; readonly group: string; readonly mayBeNew: boolean } & (
+  | { readonly type: 'show' | 'pause' | 'resume' | 'drop' }
+  | { readonly type: 'seek'; readonly to: From }
+  | { readonly type: 'dead'; readonly limit: number }
+);
+
+type Action =
+  | { readonly type: 'list'; readonly stream: string | undefined }
+  | { readonly type: 'groups'; readonly stream: string | undefined }
+  | TailAction
+  | GroupAction;
+
+/** What `quorate stream` was asked for. */
+export interface StreamCommand {
+  readonly json: boolean;
+  readonly at: EnginePlace;
+  readonly action: Action;
+}
+
+type Values = ReturnType<typeof parseOptions<typeof STREAM_OPTIONS>>['values'];
+type Verb = 'list' | 'tail' | 'groups' | 'seek' | 'pause' | 'resume' | 'dead';
+
+const GRAMMAR: Grammar<Verb> = {
+  command: 'stream',
+  verbs: {
+    list: ['one STREAM at most', 0, 1],
+    tail: ['STREAM', 1, 1],
+    groups: ['STREAM and GROUP at most', 0, 2],
+    seek: ['STREAM, GROUP and PLACE', 3, 3],
+    pause: ['STREAM and GROUP', 2, 2],
+    resume: ['STREAM and GROUP', 2, 2],
+    dead: ['STREAM and GROUP', 2, 2],
+  },
+  takenBy: {
+    ...{ last: ['tail'], from: ['tail'], follow: ['tail'], partition: ['tail'] },
+    ...{ limit: ['dead'], drop: ['dead'], create: ['seek', 'pause'] },
+  },
+};
+
+/** Understands what follows `stream`. `null` for `--help`. @throws UsageError, InvalidOptionError */
+export function parseStreamCommand(args: readonly string[], environment: NodeJS.ProcessEnv): StreamCommand | null {
+  const parsed = parseOptions(args, STREAM_OPTIONS);
+  const { values } = parsed;
+  if (values.help === true) return null;
+  const action = actionOf(...verbOf(GRAMMAR, parsed), values);
+  return { json: values.json ?? false, at: placeOf(values, environment), action };
+}
+
+function actionOf(type: Verb, [stream, group, place]: readonly string[], values: Values): Action {
+  const names = { stream: stream!, group: group!, mayBeNew: values.create ?? false };
+  switch (type) {
+    case 'list':
+      return { type, stream };
+    case 'groups':
+      return group === undefined ? { type, stream } : { type: 'show', ...names };
+    case 'tail': {
+      const { last, from, follow = false, partition } = values;
+      if (last !== undefined && from !== undefined) throw wrong('--last and --from both say where to begin; give one');
+      return {
+        ...{ type, stream: stream!, follow },
+        from: from === undefined ? countOf('--last', last ?? '10', MAX_RECORDS) : parseFrom('--from', from),
+        partition: partition === undefined ? undefined : countOf('--partition', partition, MAX_PARTITIONS - 1),
+      };
+    }
+    case 'seek':
+      return { type, ...names, to: parseFrom('PLACE', place!) };
+    case 'dead':
+      if (values.drop !== true)
+        return { type, ...names, limit: countOf('--limit', values.limit ?? '100', MAX_RECORDS, 1) };
+      if (values.limit !== undefined) throw wrong('--drop forgets all dead letters; leave out --limit');
+      return { type: 'drop', ...names };
+    default:
+      return { type, ...names };
+  }
+}
+
+function countOf(option: string, text: string, max: number, min = 0): number {
+  const count = numberOf(option, text, max, min);
+  if (Number.isInteger(count)) return count;
+  throw wrong(`${option} must be a whole number, found ${shown(text)}`);
+}

@@ -1,0 +1,98 @@
+import { isTemporary } from '../../../base/core/error-meaning.js';
+import { systemClock } from '../../../base/core/system.js';
+import { retryTemporary, withLimit } from '../../../base/waiting/index.js';
+import { BACK_OFF } from '../../../services/link/link.js';
+import { countStreams, knownGroup, knownStream } from '../../../services/stream/operate.js';
+import type { Streams } from '../../../services/stream/streams.js';
+import { withEngine } from '../engines.js';
+import { helpOf } from '../help.js';
+import { teller, untilSignal, type Streams as Shell, type Tell } from '../shell.js';
+import type { GroupAction, StreamCommand, TailAction } from './arguments.js';
+import { STREAM_ENGINES } from './connect.js';
+import { tail } from './tail.js';
+import { boundsText, deadText, groupsText, groupText, recordText, streamsText } from './text.js';
+
+/** How long counting may take, with thousands of groups, in milliseconds. */
+const COUNT_WITHIN_MS = 60_000;
+
+/** Runs a command of `quorate stream`, or prints its help for `null`. Returns the exit code. */
+export async function runStreamCommand(command: StreamCommand | null, shell: Shell): Promise<number> {
+  if (command === null) {
+    shell.out(helpOf('stream'));
+    return 0;
+  }
+  const { action, at, json } = command;
+  const tell = teller(json, shell);
+  await withEngine(at, STREAM_ENGINES, (streams) => {
+    if (action.type === 'list' || action.type === 'groups') return overview(streams, action.type, action.stream, tell);
+    return action.type === 'tail' ? print(streams, action, tell, shell) : act(streams, action, tell, shell);
+  });
+  return 0;
+}
+
+async function overview(
+  streams: Streams,
+  type: 'list' | 'groups',
+  only: string | undefined,
+  tell: Tell,
+): Promise<void> {
+  await (only === undefined ? streams.streams() : knownStream(streams, only)); // gives up sooner on an engine that is away
+  const { engine } = streams;
+  const all = await withLimit({ clock: systemClock, what: engine.name, timeoutMs: COUNT_WITHIN_MS }, (signal) =>
+    retryTemporary({ ...BACK_OFF, clock: systemClock, signal }, () => countStreams(engine, signal, only), isTemporary),
+  );
+  const groups = all.flatMap((stream) => stream.groups);
+  if (type === 'groups') return tell(groups, groupsText(groups));
+  const details = only === undefined ? [] : all.map(boundsText);
+  tell(
+    all.map((stream) => ({ ...stream, groups: stream.groups.map(({ group }) => group) })),
+    [streamsText(all), ...details].join('\n'),
+  );
+}
+
+/** Ends without an error when nobody reads on, and when a signal ends the following. */
+async function print(streams: Streams, action: TailAction, tell: Tell, { closed }: Shell): Promise<void> {
+  const signal = action.follow ? untilSignal(closed) : closed;
+  try {
+    const stream = await knownStream(streams, action.stream, { signal });
+    for await (const records of tail(stream, action, signal)) tell(records, records.map(recordText).join(''));
+  } catch (error) {
+    if (signal?.aborted !== true) throw error;
+  }
+}
+
+async function act(streams: Streams, action: GroupAction, tell: Tell, { error }: Shell): Promise<void> {
+  const stream = await knownStream(streams, action.stream);
+  const hint = ['seek', 'pause'].includes(action.type) ? { remedy: 'if the name is right, add --create' } : {};
+  const group = action.mayBeNew ? stream.group(action.group) : await knownGroup(stream, action.group, hint);
+  const done = (data: object, text: string): void =>
+    tell([{ ok: true, stream: stream.name, group: group.name, ...data }], `${group.name} of ${stream.name} ${text}\n`);
+  switch (action.type) {
+    case 'show': {
+      const status = await group.status();
+      return tell([status], groupText(status));
+    }
+    case 'pause':
+      await group.pause();
+      return done({ isPaused: true }, 'is paused; handlers that run will finish');
+    case 'resume':
+      await group.resume();
+      return done({ isPaused: false }, 'is resumed');
+    case 'seek': {
+      await group.seek(action.to);
+      const { lag } = await group.status();
+      return done({ lag }, `has moved; its lag is ${lag}`);
+    }
+    case 'drop': {
+      const dropped = await group.dropDead();
+      return done({ dropped }, `has dropped ${dropped} dead ${dropped === 1 ? 'letter' : 'letters'}`);
+    }
+    case 'dead': {
+      const [letters, { dead }] = [await group.deadLetters({ limit: action.limit }), await group.status()];
+      tell(letters, deadText(letters));
+      const all = `quorate stream tail ${stream.name}.${group.name}.dead --from start`;
+      if (dead > letters.length)
+        error(`quorate: these are the oldest ${letters.length} of ${dead}; for all, run ${all}\n`);
+    }
+  }
+}

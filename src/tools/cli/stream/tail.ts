@@ -1,0 +1,50 @@
+import { checkNumber } from '../../../base/core/options.js';
+import { toPosition, type Position } from '../../../services/stream/position.js';
+import type { StreamRecord } from '../../../services/stream/record.js';
+import type { Stream, StreamStatus } from '../../../services/stream/stream.js';
+import type { TailAction } from './arguments.js';
+
+/** The records that `tail` prints, in batches. */
+export async function* tail(
+  stream: Stream,
+  { from, follow, partition }: TailAction,
+  signal: AbortSignal | undefined,
+): AsyncGenerator<readonly StreamRecord[], void> {
+  const options = { follow, signal, ...(partition !== undefined && { partition }) };
+  if (typeof from !== 'number') return yield* stream.readBatches({ ...options, from });
+  const status = await stream.status({ signal });
+  if (partition !== undefined) checkNumber('--partition', partition, { min: 0, max: status.partitions - 1 });
+  const ends = new Map(status.bounds.flatMap(({ end }, at) => (at === (partition ?? at) ? [[at, end] as const] : [])));
+  let last: StreamRecord[] = [];
+  for (const one of from === 0 ? [] : ends.keys())
+    last = [...last, ...(await lastOf(stream, status, one, from, signal))].sort((a, b) => a.time - b.time).slice(-from);
+  // Each gets the position from which exactly the later ones are read.
+  const offsets = new Map(ends);
+  const placed = last.reverse().map((record) => {
+    const position: Position = toPosition(status, offsets);
+    offsets.set(record.partition, record.offset);
+    return { ...record, position };
+  });
+  yield placed.reverse();
+  if (follow) yield* stream.readBatches({ ...options, from: toPosition(status, ends) });
+}
+
+/** The last records that a partition had. Offsets may have gaps, so it looks further back until it has enough. */
+async function lastOf(
+  stream: Stream,
+  status: StreamStatus,
+  partition: number,
+  count: number,
+  signal: AbortSignal | undefined,
+): Promise<StreamRecord[]> {
+  const { start, end } = status.bounds[partition]!;
+  let records: StreamRecord[] = [];
+  for (let first = end; first > start && records.length < count;) {
+    first = Math.max(start, first - Math.max(count, end - first));
+    records = [];
+    const from = toPosition(status, new Map([[partition, first]]));
+    for await (const batch of stream.readBatches({ from, partition, signal }))
+      records = [...records, ...batch.filter(({ offset }) => offset < end)].slice(-count);
+  }
+  return records;
+}

@@ -1,0 +1,80 @@
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { memoryStreams, type Stream, type StreamRecord } from '../../../src/entries/stream.js';
+import { VirtualClock } from '../../../src/entries/testing.js';
+import { runCommand } from '../../../src/tools/cli/run.js';
+import { parseStreamCommand, type TailAction } from '../../../src/tools/cli/stream/arguments.js';
+import { tail } from '../../../src/tools/cli/stream/tail.js';
+
+async function quorate(call: string): Promise<[code: number, text: string]> {
+  let text = '';
+  const print = (more: string): void => void (text += more);
+  return [await runCommand(call.split(' '), { out: print, error: print }), text];
+}
+
+const actionOf = (call: string): unknown => parseStreamCommand(call.split(' '), { QUORATE_STORE: 'redis://x' })!.action;
+
+it.each([
+  ['stream head', 'stream needs one of list, tail, groups, seek, pause, resume, dead, found head'],
+  ['stream seek a b', 'stream seek takes STREAM, GROUP and PLACE, found a b'],
+  ['stream seek a b 5', 'PLACE is "5"; it must be start, end, a time such as'],
+  ['stream seek a b 2030-02-30', 'PLACE is "2030-02-30"'],
+  ['stream seek a b 2030-01-31T12:00', 'PLACE is "2030-01-31T12:00"'],
+  ['stream tail a --last 1001', '--last must be a number from 0 to 1000'],
+  ['stream tail a --partition 0.5', '--partition must be a whole number'],
+  ['stream tail a --last 1 --from end', 'give one'],
+  ['stream list --follow', '--follow is not an option of stream list'],
+  ['stream dead a b --drop --limit 1', 'leave out --limit'],
+  ['stream list --store etcd://x', 'must be redis://HOST or nats://HOST'],
+  ['cluster start --group streams --max-bytes 1 --member a=x:1', 'give each stream its maxBytes'],
+])('quorate %s is a wrong call', async (call, message) => {
+  expect(await quorate(call)).toEqual([2, expect.stringContaining(message)]);
+});
+
+it('has help, and understands places', async () => {
+  expect(await quorate('stream --help')).toEqual([0, expect.stringContaining('quorate stream seek')]);
+  expect(actionOf('seek a b 2030-01-31T12:00+01:00')).toMatchObject({ to: new Date('2030-01-31T11:00Z') });
+  expect(actionOf('tail a --from x-1:0.5,1.7 -f')).toMatchObject({ from: 'x-1:0.5,1.7', follow: true });
+});
+
+describe('tail', () => {
+  /** A record for each key, one each millisecond. Its data is its number. */
+  async function filled(keys: string): Promise<Stream> {
+    const clock = new VirtualClock();
+    const streams = memoryStreams({ clock });
+    onTestFinished(() => streams.close());
+    const stream = streams.stream('orders', { partitions: 3, versioned: true });
+    for (const [data, key] of [...keys].entries()) await Promise.all([stream.append({ key, data }), clock.run(1)]);
+    return stream;
+  }
+
+  async function read(stream: Stream, call: string): Promise<StreamRecord[]> {
+    const records = [];
+    for await (const batch of tail(stream, actionOf(`tail a ${call}`) as TailAction, undefined)) records.push(...batch);
+    return records;
+  }
+
+  const dataOf = (records: readonly StreamRecord[]): unknown[] => records.map(({ data }) => data);
+
+  it('has the last records of all partitions by time, each with the position of the rest', async () => {
+    const stream = await filled('abcdefghijkl');
+    const last = await read(stream, '--last 5');
+    expect(dataOf(last)).toEqual([7, 8, 9, 10, 11]);
+    expect(new Set(dataOf(await read(stream, `--from ${last[1]!.position}`)))).toEqual(new Set([9, 10, 11]));
+    expect([await read(stream, '--last 0'), (await read(stream, '--last 1000')).length]).toEqual([[], 12]);
+  });
+
+  it('looks behind a gap in the offsets', async () => {
+    const stream = await filled(`abcdefghijkl${'z'.repeat(20)}`);
+    await stream.erase('z');
+    expect(dataOf(await read(stream, '--last 12'))).toEqual([...Array(12).keys()]);
+  });
+
+  it('follows from the last record that it has printed', async () => {
+    const stream = await filled('abc');
+    const batches = tail(stream, actionOf('tail a -n 1 -f') as TailAction, undefined);
+    expect((await batches.next()).value).toMatchObject([{ data: 2 }]);
+    await stream.append({ key: 'a', data: 3 });
+    expect((await batches.next()).value).toMatchObject([{ data: 3 }]);
+    await batches.return();
+  });
+});
