@@ -9,6 +9,7 @@ import { codecMutants } from './base/codec/mutants.js';
 import { configMutants } from './base/config/mutants.js';
 import { coordinationMutants } from './services/coordination/mutants.js';
 import { redisJobsMutants } from './services/jobs/redis/mutants.js';
+import { embeddedStreamMutants } from './services/stream/embedded/mutants.js';
 import { kafkaStreamMutants } from './services/stream/kafka/mutants.js';
 import { redisStreamMutants } from './services/stream/redis/mutants.js';
 import { heartbeatMutants } from './traffic/detector/heartbeats/mutants.js';
@@ -81,6 +82,7 @@ export const allMutants: Readonly<Record<string, readonly Mutant[]>> = {
   schedules: scheduleMutants,
   jobs: jobsMutants,
   stream: streamMutants,
+  'stream-embedded': embeddedStreamMutants,
   'stream-events': eventMutants,
   'jobs-redis': redisJobsMutants,
   'stream-redis': redisStreamMutants,

@@ -5,7 +5,12 @@ import { checkNodeId } from '../../base/core/node-id.js';
 import { decryptReplay } from '../../io/storage/encrypted/decrypt.js';
 import { EncryptedJournal } from '../../io/storage/encrypted/encrypted-journal.js';
 import type { EncryptionOptions } from '../../io/storage/encrypted/keyring.js';
-import { backupFileJournal, openJournalBackup, type JournalBackup } from '../../io/storage/file/backup.js';
+import {
+  backupFileJournal,
+  copyAttached,
+  openJournalBackup,
+  type JournalBackup,
+} from '../../io/storage/file/backup.js';
 import { inspectFileJournal, type JournalReport } from '../../io/storage/file/inspect.js';
 import type { FileLayer } from '../../io/storage/file/file-layer.js';
 import { nodeFileLayer } from '../../io/storage/file/node-file-layer.js';
@@ -65,6 +70,7 @@ async function restore(command: RestoreCommand, tell: Tell, layer: FileLayer): P
     for (const node of Object.keys(command.members)) {
       const directory = join(target, directoryOf(node));
       groups = await seed(backup, `${directory}.unfinished`, node, command, { encryption, layer });
+      await copyAttached(command.backup, `${directory}.unfinished`, layer);
       directories.push(directory);
     }
     // All or none: members from two runs must not be mixed.

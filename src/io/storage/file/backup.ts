@@ -8,6 +8,7 @@ import { inspectFileJournal, openFrozenJournal, report, withFrozenJournal, type 
 import { BACKUP_NAME, writeMetadata, type Metadata } from './metadata.js';
 import { nodeFileLayer } from './node-file-layer.js';
 import { checkDirectory } from './options.js';
+import { isAttached } from './recovery.js';
 import { replay } from './replay.js';
 import type { Store } from './store.js';
 import { copyFailure } from './system-failure.js';
@@ -69,7 +70,24 @@ export async function sourceOf(store: Store): Promise<BackupSource> {
   for (const { checkpoint } of store.groups.values()) {
     if (checkpoint !== undefined) files.push(fileOf(checkpoint.path, checkpoint.file, await checkpoint.file.size()));
   }
-  return { metadata: store.currentMetadata(), files };
+  return { metadata: store.currentMetadata(), files: [...files, ...(await attachedTo(store))] };
+}
+
+async function attachedTo({ layer, directory }: Store): Promise<SourceFile[]> {
+  const fileOf = async (name: string): Promise<SourceFile> => {
+    const file = await layer.open(join(directory, name), 'read');
+    return { name, bytes: await file.size(), read: (target, position) => file.read(target, position) };
+  };
+  return Promise.all((await layer.list(directory)).filter(isAttached).map(fileOf));
+}
+
+/** Copies the files that are attached to a backup into the directory of a journal that is founded on it. */
+export function copyAttached(backup: string, to: string, layer: FileLayer): Promise<void> {
+  return withFrozenJournal(checkDirectory('directory', backup), async (store) => {
+    const files = await attachedTo(store);
+    for (const file of files) await copyFile(layer, file, join(to, file.name));
+    if (files.length > 0) await layer.syncDirectory(to, 'segment-directory');
+  });
 }
 
 /** Writes a backup, and compares it with what the source holds. Leaves nothing behind when it fails. */

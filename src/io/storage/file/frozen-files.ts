@@ -5,7 +5,7 @@ import { JournalError, missingFile, unusableDirectory } from './errors.js';
 import type { FileLayer, OpenFile } from './file-layer.js';
 import { BACKUP_NAME, METADATA_NAME } from './metadata.js';
 import { readFully } from './node-file-layer.js';
-import { isOfJournal } from './recovery.js';
+import { isAttached, isOfJournal } from './recovery.js';
 import { ZEROS_BYTES } from './segment.js';
 
 /** Checkpoints are rare, so that a second attempt nearly always succeeds. */
@@ -39,7 +39,7 @@ interface FrozenFile {
  * What recovery wants to change is taken note of and not done.
  */
 export interface FrozenFiles {
-  /** The names of the files of a journal, the one that says whose it is included. */
+  /** The names of the files of a journal, with the one that says whose it is, and those that are attached. */
   readonly names: readonly string[];
   readonly layer: FileLayer;
   /** Bytes at the end of a file that recovery would cut off: what a crash, or a write under way, left. */
@@ -58,7 +58,8 @@ export interface FrozenFiles {
  */
 export async function freeze(directory: string, access: DirectoryAccess = system): Promise<FrozenFiles> {
   for (let attempt = 0; attempt < ATTEMPTS; attempt += 1) {
-    const names = (await access.list(directory)).filter((name) => name === BACKUP_NAME || isOfJournal(name));
+    const isWanted = (name: string): boolean => name === BACKUP_NAME || isOfJournal(name) || isAttached(name);
+    const names = (await access.list(directory)).filter(isWanted);
     const files = await openAll(directory, names, access);
     if (files === undefined) continue;
     const frozen = await takeStock(directory, files, access);
@@ -102,7 +103,7 @@ async function takeStock(
   for (const [name, handle] of files) {
     const { ino, size } = await handle.stat();
     if (ino !== (await access.inode(join(directory, name)))) return undefined;
-    frozen.set(name, { handle, size, tail: await readTail(handle, size) });
+    frozen.set(name, { handle, size, tail: await readTail(handle, isAttached(name) ? 0 : size) });
   }
   return frozenFiles(frozen);
 }

@@ -49,6 +49,11 @@ export function isOfJournal(name: string): boolean {
   return name === METADATA_NAME || segmentBase(name) !== undefined || parseCheckpointName(name) !== undefined;
 }
 
+/** Whether a file is one that checkpoints refer to: the records of streams. The journal leaves it alone, and backups take it along. */
+export function isAttached(name: string): boolean {
+  return name.endsWith('.records');
+}
+
 /** The newest checkpoint of each group counts; returns the names of the others, which were about to be removed. */
 async function loadCheckpoints(store: Store, names: readonly string[]): Promise<string[]> {
   const newest = new Map<string, { readonly name: string; readonly sequence: number }>();

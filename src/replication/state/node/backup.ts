@@ -8,7 +8,7 @@ import type { JournalReport } from '../../../io/storage/file/inspect.js';
 import { METADATA_NAME } from '../../../io/storage/file/metadata.js';
 import { nodeFileLayer } from '../../../io/storage/file/node-file-layer.js';
 import { checkDirectory } from '../../../io/storage/file/options.js';
-import { isOfJournal } from '../../../io/storage/file/recovery.js';
+import { isAttached, isOfJournal } from '../../../io/storage/file/recovery.js';
 import { askLeader, type OperatorRoute } from '../cluster/calls.js';
 import type { BackupOffer, BackupStep } from './backup-server.js';
 
@@ -79,6 +79,7 @@ function parseOffer(answer: unknown): BackupOffer {
 
 function isFileOfJournal(file: unknown): boolean {
   const { name, bytes } = Object(file) as Readonly<Record<string, unknown>>;
-  const isName = typeof name === 'string' && name === basename(name) && name !== METADATA_NAME && isOfJournal(name);
+  if (typeof name !== 'string' || name !== basename(name)) return false;
+  const isName = isAttached(name) || (name !== METADATA_NAME && isOfJournal(name));
   return isName && typeof bytes === 'number' && Number.isSafeInteger(bytes) && bytes >= 0;
 }

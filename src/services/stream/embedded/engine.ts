@@ -30,6 +30,8 @@ export interface StreamsAccess {
   close(): Promise<void>;
 }
 
+const CHANGES: readonly Request['$stream'][] = ['open', 'append', 'erase', 'trim', 'sweep', 'delete'];
+
 /** As between the attempts of a session. */
 const BACK_OFF = { backoffMs: 20, maxBackoffMs: 1000 };
 
@@ -167,11 +169,12 @@ export class EmbeddedEngine implements Seam.StreamEngine {
     const attempt = (): Promise<unknown> => {
       if (this.#closing !== undefined) throw new ClosedError(this.name);
       signal?.throwIfAborted();
-      return this.#access.ask(request, { signal, timeoutMs: ATTEMPT_MS });
+      return this.#access.ask(request, { signal, timeoutMs: ATTEMPT_MS, idempotent: true });
     };
     const mayRetry = (error: unknown): boolean => {
-      mayHaveHappened ||= isQuorateError(error) && error.outcome === 'unknown';
-      return isWorthRepeating(error) && clock.now() < deadline;
+      const passes = isWorthRepeating(error);
+      mayHaveHappened ||= passes && CHANGES.includes(request.$stream); // the route may have left an attempt at a former leader
+      return passes && clock.now() < deadline;
     };
     try {
       return (await retryTemporary({ ...this.#retries, signal }, attempt, mayRetry)) as Result;

@@ -149,7 +149,8 @@ export class Partition {
   /** Visits the frames between two positions, whose heads it checks. @throws as {@link damaged} */
   async scan(from: number, to: number, visit: Visit): Promise<void> {
     for (let position = from, needed = STRIDE_BYTES; position < to;) {
-      const frame = await this.#read(position, Math.min(needed, to - position));
+      const asked = needed;
+      const frame = await this.#read(position, Math.min(asked, to - position));
       for (needed = STRIDE_BYTES; frame.at + frame.headBytes <= frame.bytes.length; frame.at = frame.end) {
         if (!frame.hasHead(this.#seedAt(position))) throw this.damaged(position);
         if (frame.end > frame.bytes.length) {
@@ -159,9 +160,7 @@ export class Partition {
         if (!visit(frame, position)) return;
         position += frame.end - frame.at;
       }
-      // The file ends early, unless the frame is just larger than what was read.
-      if (frame.at === 0 && (needed === STRIDE_BYTES || frame.bytes.length !== STRIDE_BYTES))
-        throw this.damaged(position);
+      if (frame.at === 0 && needed <= asked) throw this.damaged(position); // the file ends within it
     }
   }
 

@@ -190,11 +190,11 @@ class Records {
     const requests = new ChannelRequests(transport.channel(`${group}/files`), pickOptions(parts, 'clock onError log'));
     const machine = new StreamsMachine(store, this.#files, {
       ...{ clock, random, report },
-      // Followers first, so that the leader is spared.
+      // Followers first, so that the leader is spared. A new member knows only the leader until it has the files.
       others: () => {
         const { id, leader, addresses } = node.status();
-        const others = Object.keys(addresses).filter((member) => member !== id);
-        return others.sort((a, b) => Number(a === leader) - Number(b === leader));
+        const followers = Object.keys(addresses).filter((member) => member !== id && member !== leader);
+        return leader === null || leader === id ? followers : [...followers, leader];
       },
       ask: (member, request) => requests.request(member, request),
     });

@@ -12,6 +12,8 @@ type Call = keyof Embedded.SegmentFiles;
 export class Volume {
   /** Is told of each call before it is made. It may throw, or wait. */
   before: (call: Call, name: string) => unknown = () => {};
+  /** How long each call takes. */
+  delay: () => unknown = () => {};
   files = Embedded.memorySegmentFiles();
   readonly #durable = new Map<string, Uint8Array>();
   #run = 0;
@@ -20,6 +22,7 @@ export class Volume {
   open(): Embedded.SegmentFiles {
     const run = this.#run;
     const made = async <Result>(call: Call, name: string, work: () => Promise<Result>): Promise<Result> => {
+      await this.delay();
       if (run === this.#run) await this.before(call, name);
       if (run !== this.#run) throw new Error('the machine has crashed');
       return work();
@@ -43,6 +46,7 @@ export class Volume {
   /** Cuts the member off from its files. */
   halt(): void {
     this.#run++;
+    this.before = () => {};
   }
 
   /** Each file is then as it was synced, as it was written, or has its new size with a mix of both and of zeros. */
@@ -135,9 +139,9 @@ export class World {
     if (random !== undefined) await this.volume(id).losePower(random);
   }
 
-  client(): Embedded.ClientStreams {
+  client(more: Partial<Embedded.StreamsClientOptions> = {}): Embedded.ClientStreams {
     const transport = this.network.transport(`client${this.#clients.length}`);
-    this.#clients.push(Embedded.openStreamsClient({ transport, members: this.ids, ...this.#common() }));
+    this.#clients.push(Embedded.openStreamsClient({ transport, members: this.ids, ...this.#common(), ...more }));
     return this.#clients.at(-1)!;
   }
 

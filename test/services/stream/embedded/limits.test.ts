@@ -1,0 +1,83 @@
+import { expect, it } from 'vitest';
+import { KNOWN_MS } from '../../../../src/services/stream/engine.js';
+import { encodeRecords } from '../../../../src/services/stream/embedded/frames.js';
+import { parseRequest } from '../../../../src/services/stream/embedded/protocol.js';
+import { KNOWN_IDS, KnownIds, type Digest } from '../../../../src/services/stream/embedded/tables.js';
+import { append, definition, record, World } from './world.js';
+
+const digest = (n: number): Digest => [Math.imul(n, 0x9e37_79b1) >>> 0, n, 0];
+
+it('knows an id for two minutes', () => {
+  const known = new KnownIds();
+  known.add(digest(1), 7, 0);
+  known.expire(KNOWN_MS);
+  expect(known.versionOf(digest(1))).toBe(7);
+  known.expire(KNOWN_MS + 1);
+  expect(known.versionOf(digest(1))).toBeUndefined();
+});
+
+it('knows an id until so many others have come, and not much longer', () => {
+  const known = new KnownIds();
+  const most = 1.25 * KNOWN_IDS;
+  for (let n = 0; n <= most; n++) known.add(digest(n), 0, 0);
+  expect(known.versionOf(digest(most - KNOWN_IDS))).toBe(0);
+  expect(known.versionOf(digest(most - KNOWN_IDS - 1))).toBeUndefined();
+});
+
+it('refuses a new key beyond maxKeys, also after a restart, until a stream is deleted', async () => {
+  await using world = await World.open(['a'], { maxKeys: 2 });
+  const { engine } = world.client();
+  const open = (name: string) => world.run(engine.open(definition(name, { versioned: true })));
+  const [one, two] = [await open('one'), await open('two')];
+  const full = { code: 'stream-full', message: expect.stringContaining('maxKeys') as string };
+  await world.run(append(engine, one, [record('1', 'a'), record('2', 'a'), record('3', 'b')]));
+  await world.snapshot('a');
+  await world.crash('a');
+  await world.start('a');
+  expect(await world.run(append(engine, two, [record('4', 'a')]))).toMatchObject({ refused: full });
+  await expect(world.run(engine.erase(two, 0, 'a'))).rejects.toMatchObject(full);
+  expect(await world.run(append(engine, one, [record('5', 'a')]))).toMatchObject({ version: 3 });
+  await world.run(engine.delete(one));
+  expect(await world.run(append(engine, two, [record('4', 'a')]))).toMatchObject({ version: 1 });
+});
+
+it('has 1,000 streams at most', async () => {
+  await using world = await World.open(['a']);
+  const { engine } = world.running.get('a')!;
+  await world.run(Promise.all(Array.from({ length: 1000 }, (_, n) => engine.open(definition(`s${n}`)))));
+  await expect(world.run(engine.open(definition('more')))).rejects.toMatchObject({ code: 'stream-full' });
+});
+
+it('reads a page of a long key without walking through all of it', async () => {
+  await using world = await World.open(['a']);
+  const { engine } = world.running.get('a')!;
+  const stream = await world.run(engine.open(definition('s', { versioned: true })));
+  for (let batch = 0; batch < 5; batch++)
+    await world.run(
+      append(
+        engine,
+        stream,
+        Array.from({ length: 1000 }, (_, n) => record(`${batch}-${n}`, 'k')),
+      ),
+    );
+  let reads = 0;
+  world.volume('a').before = (call) => call === 'read' && reads++;
+  const { records } = await world.run(engine.readKey(stream, { partition: 0, key: 'k', afterVersion: 24 }));
+  expect(records.map(({ version }) => version)).toEqual(Array.from({ length: 1000 }, (_, n) => 25 + n));
+  expect(reads).toBeLessThan(1300);
+});
+
+const records = encodeRecords([record('a')]);
+
+it.each([
+  { $stream: 'cut' },
+  { $stream: 'open', partitions: 257, hash: 'h', versioned: false },
+  { $stream: 'read', partition: -1, from: 0 },
+  { $stream: 'append', appends: [0, -1, 2], records },
+  { $stream: 'append', appends: [0, -1, 1], records: records.subarray(0, -1) },
+  { $stream: 'append', appends: [0, -1, 1], records: records.map((byte, at) => (at === 20 ? byte + 1 : byte)) },
+])('keeps a malformed request out of the log: %#', (request) => {
+  expect(() => parseRequest({ name: 's', id: 's', ...request })).toThrow(
+    expect.objectContaining({ code: 'malformed' }),
+  );
+});

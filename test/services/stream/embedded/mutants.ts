@@ -1,0 +1,42 @@
+import type { Mutant } from '../../../mutants.js';
+
+const suite = 'test/services/stream/embedded/files.test.ts';
+
+/** Bugs by which the embedded engine loses records in a crash, gives wrong ones, or keeps erased ones. */
+export const embeddedStreamMutants: readonly Mutant[] = [
+  {
+    name: 'stores a snapshot before its files are synced',
+    suite,
+    file: 'services/stream/embedded/disk.ts',
+    find: 'this.#files.sync(names)',
+    replace: 'this.#files.sync([])',
+  },
+  {
+    name: 'deletes a file that the last snapshot has',
+    suite,
+    file: 'services/stream/embedded/machine.ts',
+    find: 'dropped.splice(0, this.#unneeded)',
+    replace: 'dropped.splice(0)',
+  },
+  {
+    name: 'trusts files that were being fetched at a crash',
+    suite,
+    file: 'services/stream/embedded/machine.ts',
+    find: '(isSynced ? to : from)',
+    replace: 'to',
+  },
+  {
+    name: 'keeps records that were erased while it was away',
+    suite,
+    file: 'services/stream/embedded/machine.ts',
+    find: 'erasedAfter(this.#erasedUpTo)',
+    replace: 'erasedAfter(index)',
+  },
+  {
+    name: 'gives a record whose body is damaged',
+    suite,
+    file: 'services/stream/embedded/read.ts',
+    find: 'frame.offset !== next || !frame.hasBody()',
+    replace: 'frame.offset !== next',
+  },
+];
