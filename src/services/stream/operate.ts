@@ -3,8 +3,6 @@ import type { CallOptions } from '../../io/requests/call-options.js';
 import { inRounds, notListed } from '../link/operate.js';
 import type { StreamEngine, StreamInfo } from './engine.js';
 import { deadName, deadRange, groupStatus, type Group, type GroupStatus } from './groups/group.js';
-import type { From } from './log.js';
-import { checkPosition } from './position.js';
 import type { Stream, StreamStatus } from './stream.js';
 import type { Streams } from './streams.js';
 
@@ -77,17 +75,4 @@ export async function knownGroup(
   const names = await stream.groups(options);
   if (names.includes(name)) return group;
   throw notListed(`the stream ${stream.name} has no group ${name}`, names, remedy);
-}
-
-/** A day, or a time with its zone: operator and server may be in different ones. */
-const TIME = /^(\d{4}-\d\d-\d\d)(T\d\d:\d\d(:\d\d(\.\d+)?)?(Z|[+-]\d\d:\d\d))?$/;
-
-/** The place in a stream that an operator writes. @throws InvalidOptionError */
-export function parseFrom(option: string, text: string): From {
-  if (text === 'start' || text === 'end') return text;
-  const day = TIME.exec(text)?.[1];
-  // `Date` takes 30 February for a day in March.
-  if (day !== undefined && !Number.isNaN(Date.parse(text)) && new Date(day).toISOString().startsWith(day))
-    return new Date(text);
-  return checkPosition(option, text, 'start, end, a time such as 2030-01-31T12:00Z, or ');
 }

@@ -1,6 +1,6 @@
 import { MAX_PARTITIONS, MAX_RECORDS } from '../../../services/stream/engine.js';
 import type { From } from '../../../services/stream/log.js';
-import { parseFrom } from '../../../services/stream/operate.js';
+import { parseFrom } from '../../inspect/stream-place.js';
 import { ENGINE_OPTIONS, placeOf, type EnginePlace } from '../engines.js';
 import { numberOf, parseOptions, shown, wrong } from '../shell.js';
 import { verbOf, type Grammar } from '../verbs.js';

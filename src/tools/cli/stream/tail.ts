@@ -11,7 +11,10 @@ export async function* tail(
   signal: AbortSignal | undefined,
 ): AsyncGenerator<readonly StreamRecord[], void> {
   const options = { follow, signal, ...(partition !== undefined && { partition }) };
-  if (typeof from !== 'number') return yield* stream.readBatches({ ...options, from });
+  if (typeof from !== 'number') {
+    yield* stream.readBatches({ ...options, from });
+    return;
+  }
   const status = await stream.status({ signal });
   if (partition !== undefined) checkNumber('--partition', partition, { min: 0, max: status.partitions - 1 });
   const ends = new Map(status.bounds.flatMap(({ end }, at) => (at === (partition ?? at) ? [[at, end] as const] : [])));

@@ -9,11 +9,11 @@ import {
   isTrimmed,
   knownGroup,
   knownStream,
-  parseFrom,
   type StreamCounts,
 } from '../../../services/stream/operate.js';
 import type { Streams } from '../../../services/stream/streams.js';
 import type { Part, PartArgument, PartCommand, Verdict } from '../part.js';
+import { parseFrom } from '../stream-place.js';
 import { hasMethods, type Kind } from './kind.js';
 import { cut, sentence, Survey, type EngineView } from './survey.js';
 
