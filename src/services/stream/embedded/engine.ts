@@ -24,7 +24,7 @@ export interface StreamsAccess {
   readonly store: CoordinationStore;
   ask(request: Request, options: AskOptions): Promise<unknown>;
   /** Aborts when another member leads. */
-  news(): AbortSignal;
+  readonly news: () => AbortSignal;
   /** Of a member, which knows the changes itself. */
   follow?(stream: OfStream, tell: (news: News) => void): Cancel;
   close(): Promise<void>;

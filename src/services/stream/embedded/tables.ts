@@ -21,6 +21,10 @@ export function digestOf(bytes: Uint8Array, from: number, to: number, seed: numb
   return [a, b, mix32(c ^ b)];
 }
 
+function powerOfTwoFrom(count: number): number {
+  return 1 << (32 - Math.clz32(count - 1));
+}
+
 /** Rows of 32-bit words by digest, outside the heap. Rows are only added. */
 class Table {
   size: number;
@@ -58,7 +62,7 @@ class Table {
     const row = this.size++ * this.#width;
     if (row === this.words.length) {
       const old = this.words;
-      (this.words = new Uint32Array(2 ** Math.ceil(Math.log2(this.size)) * this.#width)).set(old);
+      (this.words = new Uint32Array(powerOfTwoFrom(this.size) * this.#width)).set(old);
     }
     for (let word = 0; word < DIGEST_WORDS; word++) this.words[row + word] = digest[word]!;
     if (2 * this.size > this.#slots.length) this.#index();
@@ -67,7 +71,7 @@ class Table {
   }
 
   #index(): void {
-    this.#slots = new Uint32Array(2 ** Math.ceil(Math.log2(2 * Math.max(this.size, 1))));
+    this.#slots = new Uint32Array(2 * powerOfTwoFrom(Math.max(this.size, 1)));
     for (let row = 0; row < this.size; row++) this.#place(row * this.#width);
   }
 

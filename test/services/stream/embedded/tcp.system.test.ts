@@ -90,7 +90,7 @@ it('loses nothing when its process is killed during and after snapshots', async 
 
 it('refuses encryption, which would leave the records plain', async () => {
   const options = { id: 'a', members: await addresses('a'), directory: join(folder, 'encrypted') };
-  await expect(openStreams({ ...options, encryption: { keys: [] } as never })).rejects.toThrow(/encryption.*records/);
+  await expect(openStreams({ ...options, encryption: { keys: [] } })).rejects.toThrow(/encryption.*records/);
 });
 
 it.skipIf(process.platform !== 'linux')('keeps only so many files open', async () => {
