@@ -13,6 +13,9 @@ export interface PartitionPage extends RecordPage {
   readonly partition: number;
 }
 
+/** Makes a request for a page when there is room for it. */
+type InTurn = (signal: AbortSignal, read: () => Promise<RecordPage>) => Promise<RecordPage>;
+
 /** Follows some partitions, which take turns. Catching up and following are the same reads, so there is no seam between them. */
 export class Cursor {
   readonly offsets: Map<number, number>;
@@ -45,7 +48,7 @@ export class Cursor {
    *
    * @throws QuorateError with code `trimmed`, `stream-deleted` or `foreign-position`; ClosedError; the reason of the signal
    */
-  next(given: AbortSignal): Promise<PartitionPage> {
+  next(given: AbortSignal, inTurn: InTurn = (_, read) => read()): Promise<PartitionPage> {
     const { clock, closed } = this.#log.link;
     return withAnySignal([given, closed], async (signal) => {
       for (;;) {
@@ -54,25 +57,23 @@ export class Cursor {
         if (partition === undefined) await whileHeld(clock, this.#pause.wait(Infinity, signal));
         else {
           const from = this.offsets.get(partition)!;
-          const page = await this.#read(partition, from, signal);
+          const page = await this.#read(partition, from, signal, inTurn);
           if (page.next > from) return { ...page, partition };
         }
       }
     });
   }
 
-  async #read(partition: number, from: number, signal: AbortSignal): Promise<RecordPage> {
+  async #read(partition: number, from: number, signal: AbortSignal, inTurn: InTurn): Promise<RecordPage> {
     const { link } = this.#log;
-    const { clock, random, engine } = link;
+    const { clock, random } = link;
     const { info } = this.#opened;
     this.#due.delete(partition); // before the request, so that an append during it is not missed
+    const attempt = (): Promise<RecordPage> =>
+      link.attempt(signal, (signal) => this.#log.read(info, partition, from, signal));
     const read = retryTemporary(
       { ...BACK_OFF, clock, random, signal },
-      () =>
-        whileHeld(
-          clock,
-          link.attempt(signal, (signal) => engine.read(info, partition, from, { signal })),
-        ),
+      () => whileHeld(clock, inTurn(signal, attempt)),
       (error) => isTemporary(error) && (this.#report(error), true),
     );
     const page = await this.#log.noticing(this.#opened, read);

@@ -2,8 +2,9 @@ import { InvalidOptionError, isQuorateError, QuorateError } from '../../base/cor
 import type { DriverQuery } from '../../io/sql/query.js';
 import type { Link } from '../link/link.js';
 import { HASH, shardOf } from '../shards/layout.js';
-import type { StreamEngine, StreamInfo, StreamLayout, StreamRetention } from './engine.js';
+import type { RecordPage, StreamEngine, StreamInfo, StreamLayout, StreamRetention } from './engine.js';
 import { checkPosition, foreignPosition, parsePosition, toPosition, type Offsets, type Position } from './position.js';
+import { SharedRequests } from './shared-requests.js';
 import { Sweeper } from './sweeper.js';
 import { Tail } from './tail.js';
 
@@ -33,6 +34,8 @@ export function checkFrom(option: string, from: From): From {
 export class Log {
   readonly link: StreamLink;
   readonly name: string;
+  /** So that a thousand readers in a process cost the engine about as much as one. */
+  readonly shared = new SharedRequests();
   readonly #wanted: Wanted;
   #opened: Opened | undefined;
 
@@ -88,6 +91,18 @@ export class Log {
     this.#opened = undefined;
   }
 
+  /** One attempt, shared with other callers. */
+  bounds(info: StreamInfo, given: AbortSignal): ReturnType<StreamEngine['bounds']> {
+    return this.shared.ask(`bounds ${info.id}`, given, (signal) => this.link.engine.bounds(info, { signal }));
+  }
+
+  /** One attempt, shared with other callers. */
+  read(info: StreamInfo, partition: number, from: number, given: AbortSignal): Promise<RecordPage> {
+    return this.shared.ask(`read ${info.id} ${partition} ${from}`, given, (signal) =>
+      this.link.engine.read(info, partition, from, { signal }),
+    );
+  }
+
   partitionOf({ partitions }: StreamInfo, key: string): number {
     return this.link.engine.partitionOf?.(key, partitions) ?? shardOf(key, partitions);
   }
@@ -105,7 +120,7 @@ export class Log {
       const offsets = await Promise.all(all.map((one) => engine.offsetAt(info, one, from.getTime(), { signal })));
       return new Map(all.map((partition, at) => [partition, offsets[at]!]));
     }
-    const bounds = await engine.bounds(info, { signal });
+    const bounds = await this.bounds(info, signal);
     if (from === 'start' || from === 'end')
       return new Map(all.map((partition) => [partition, bounds[partition]![from as 'start' | 'end']]));
     const offsets = parsePosition(info, from);

@@ -70,17 +70,24 @@ async function* untilEnd(log: Log, opened: Opened, from: Offsets, signal: AbortS
   const { info } = opened;
   const call = <Result>(request: (signal: AbortSignal) => Promise<Result>): Promise<Result> =>
     log.noticing(opened, link.call(signal, request));
-  const bounds = await call((signal) => link.engine.bounds(info, { signal }));
-  const open = new Map(from);
-  // A partition that has more goes to the end of the map, where the loop meets it again.
-  for (const [partition, offset] of open) {
+  const bounds = await call((signal) => log.bounds(info, signal));
+  const open = [...from].filter(([partition, offset]) => offset < bounds[partition]!.end);
+  const nextPage = async (): Promise<PartitionPage | undefined> => {
+    if (open.length === 0) return undefined;
+    const [partition, offset] = open.shift()!;
     const { end } = bounds[partition]!;
-    open.delete(partition);
-    if (offset >= end) continue;
-    const page = await call((signal) => link.engine.read(info, partition, offset, { signal }));
+    const page = await call((signal) => log.read(info, partition, offset, signal));
+    if (page.next > offset && page.next < end) open.push([partition, page.next]);
     const records = page.next > end ? page.records.filter((record) => record.offset < end) : page.records;
-    yield { partition, records, next: Math.min(page.next, end), end };
-    if (page.next > offset) open.set(partition, page.next);
+    return { partition, records, next: Math.min(page.next, end), end };
+  };
+  // The engine works on the next page while the reader works on this one.
+  for (let page = await nextPage(); page !== undefined;) {
+    const ahead = nextPage();
+    ahead.catch(() => null); // the reader gets the error, unless it stops before
+    yield page;
+    signal.throwIfAborted();
+    page = await ahead;
   }
 }
 

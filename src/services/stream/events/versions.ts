@@ -38,7 +38,7 @@ export class Versions {
       const marks = { ready: new Set(known?.marks.ready), dropped: new Set(known?.marks.dropped) };
       let next = known?.next ?? (await log.offsetsOf(info, 'start', signal, [partition])).get(partition)!;
       for (let hasMore = true; hasMore;) {
-        const page = await log.link.engine.read(info, partition, next, { signal });
+        const page = await log.read(info, partition, next, signal);
         for (const { data } of page.records.filter((record) => record.key === key)) {
           const { mark, version } = JSON.parse(data) as { readonly mark: string; readonly version: number };
           if (mark === 'ready' || mark === 'dropped') marks[mark].add(version);

@@ -1,6 +1,7 @@
 import { pauseInBackground, WakeablePause } from '../../../base/waiting/index.js';
 import { MAX_PAGE_BYTES, MAX_RECORDS, type StoredRecord } from '../engine.js';
 import type { Verdict } from './handling.js';
+import { lengthOf } from './intake.js';
 import type { PartitionRun } from './partition-run.js';
 
 /** A partition reads on while no more than this is unfinished. So other keys pass one that fails, by this much. */
@@ -124,8 +125,4 @@ class Lanes {
     this.#run.advance(this.#oldest?.record.offset ?? this.#readUntil);
     this.#room.wake();
   }
-}
-
-function lengthOf({ data, headers }: StoredRecord): number {
-  return Object.values(headers).reduce((sum, value) => sum + value.length, data.length);
 }

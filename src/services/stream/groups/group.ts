@@ -1,6 +1,6 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { backOffMs, checkSignal, pause, withAnySignal, withLimit } from '../../../base/waiting/index.js';
+import { checkSignal, doubled, pause, withAnySignal, withLimit } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import { signalOf } from '../../coordination/waits.js';
 import { groupInUse, MAX_PAGE_BYTES, MAX_RECORDS, recordBytes } from '../engine.js';
@@ -46,8 +46,8 @@ export interface DeadLettersOptions extends CallOptions {
   readonly limit?: number;
 }
 
-/** The pauses between two looks at the position of a group. */
-const LOOKS = { backoffMs: 10, maxBackoffMs: 250 };
+/** The shortest and the longest time between two looks at the position of a group, in milliseconds. */
+const [MIN_LOOK_MS, MAX_LOOK_MS] = [8, 256];
 
 /** @throws InvalidOptionError */
 export function checkGroupName(name: string): string {
@@ -210,25 +210,28 @@ export function withinWait<Result>(
   return withLimit({ clock: log.link.clock, timeoutMs, signal, what, outcome: 'failed' }, action);
 }
 
-/** Looks again and again, until it finds something. */
+/** Looks again and again, until it finds something. All who wait in a process look at the same moments, and so share requests. */
 export function untilFound<Found>(
   log: Log,
   given: AbortSignal,
   look: (signal: AbortSignal) => Promise<Found | undefined>,
 ): Promise<Found> {
-  const { clock, random, closed } = log.link;
+  const { clock, closed } = log.link;
   return withAnySignal([given, closed], async (either) => {
-    for (let looks = 1; ; looks++) {
+    for (let looks = 0; ; looks++) {
       const found = await look(either);
       if (found !== undefined) return found;
-      await pause(clock, backOffMs(LOOKS, looks, random), either);
+      const everyMs = doubled(MIN_LOOK_MS, looks, MAX_LOOK_MS);
+      await pause(clock, everyMs - (clock.now() % everyMs), either);
     }
   });
 }
 
 /** Whether a group has committed some offsets. */
 export async function isAt(log: Log, group: string, offsets: Offsets, given: AbortSignal): Promise<boolean> {
-  const { partitions } = await log.call(given, (info, signal) => log.link.engine.groups.get(info, group, { signal }));
+  const { partitions } = await log.shared.ask(`group ${group}`, given, (signal) =>
+    log.call(signal, (info, signal) => log.link.engine.groups.get(info, group, { signal })),
+  );
   return [...offsets].every(([partition, offset]) => (partitions[partition]!.offset ?? -1) >= offset);
 }
 

@@ -1,3 +1,4 @@
+import { LinkedMap } from '../../../base/collections/linked-map.js';
 import { isQuorateError } from '../../../base/core/errors.js';
 import { causesOf, retryAfterOf } from '../../../base/core/reason.js';
 import type { Report } from '../../../base/core/report.js';
@@ -12,6 +13,7 @@ import { positionHead } from '../position.js';
 import { parseRecord, toRecord, type StreamRecord } from '../record.js';
 import { handlings } from '../traced.js';
 import { deathOf, toLetter, type Death, type Original } from './dead-letters.js';
+import { Intake } from './intake.js';
 import type { ConsumerRules, Delivery, FailedRecord } from './rules.js';
 
 /** What a {@link Handling} is made with. */
@@ -33,8 +35,9 @@ export type Verdict = { readonly death: Death } | { readonly pauseMs: number };
 export class Handling {
   readonly counts = { running: 0, handled: 0, retried: 0, dead: 0 };
   readonly parts: HandlingParts;
+  readonly intake = new Intake(() => this.#line.size > 0);
   /** Those who wait for a place, the first one first. */
-  readonly #line = new Set<() => void>();
+  readonly #line = new LinkedMap<() => void, () => void>();
 
   constructor(parts: HandlingParts) {
     this.parts = parts;
@@ -43,13 +46,14 @@ export class Handling {
   /** Runs some work in one of `concurrency` places. */
   async inPlace<Result>(work: () => Promise<Result>): Promise<Result> {
     if (this.counts.running < this.parts.rules.concurrency) this.counts.running++;
-    else await new Promise<void>((resolve) => this.#line.add(resolve));
+    else await new Promise<void>((resolve) => this.#line.set(resolve, resolve));
     try {
       return await work();
     } finally {
-      const [next] = this.#line;
+      const next = this.#line.first;
       if (next === undefined) this.counts.running--;
       else if (this.#line.delete(next)) next();
+      this.intake.admit();
     }
   }
 

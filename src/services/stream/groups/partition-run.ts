@@ -39,6 +39,8 @@ export class PartitionRun {
   readonly #releasing = new AbortController();
   readonly #over = new AbortController();
   readonly #moved: WakeablePause;
+  /** The pages that are not finished, the oldest first. */
+  readonly #held: { readonly next: number; readonly release: () => void }[] = [];
   #cursor: Cursor | undefined;
 
   constructor(assignment: Assignment, source: Source, handling: Handling, report: Report) {
@@ -76,6 +78,7 @@ export class PartitionRun {
       if (error !== this.releasing.reason) throw error;
     } finally {
       this.#cursor?.close();
+      this.#release(Infinity);
       finished.abort();
       await committing;
       for (const end of unlink) end();
@@ -94,6 +97,7 @@ export class PartitionRun {
     this.offset = offset;
     this.progressAt = this.source.log.link.clock.now();
     this.#moved.wake();
+    this.#release(offset);
   }
 
   /** Waits for the next page. @throws the reason of `releasing`; what the engine throws */
@@ -106,6 +110,7 @@ export class PartitionRun {
       const page = await (this.assignment.read?.(from, this.releasing) ?? this.#follow(from));
       if (this.offset === from) this.progressAt = log.link.clock.now();
       this.end = page.end;
+      this.#held.push({ next: page.next, release: this.handling.intake.hold(page.records) });
       if (page.next <= until) return page;
       return { records: page.records.filter(({ offset }) => offset < until), next: until, end: until };
     } catch (error) {
@@ -132,7 +137,11 @@ export class PartitionRun {
   #follow(from: number): Promise<RecordPage> {
     const { log, opened } = this.source;
     this.#cursor ??= new Cursor(log, opened, new Map([[this.assignment.partition, from]]), this.#report);
-    return this.#cursor.next(this.releasing);
+    return this.#cursor.next(this.releasing, (signal, read) => this.handling.intake.inTurn(signal, read));
+  }
+
+  #release(offset: number): void {
+    while (this.#held.length > 0 && this.#held[0]!.next <= offset) this.#held.shift()!.release();
   }
 
   async #commit(finished: AbortSignal): Promise<void> {

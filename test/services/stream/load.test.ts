@@ -1,0 +1,112 @@
+import { describe, expect, it, vi } from 'vitest';
+import { range } from '../jobs/world.js';
+import { overlay, World } from './world.js';
+
+/** A process whose requests are counted, and whose answers take 5 ms. */
+function counted(partitions: number) {
+  const world = new World();
+  const { engine } = world;
+  const slow = <Values extends unknown[], Result>(request: (...values: Values) => Promise<Result>) =>
+    vi.fn(async (...values: Values) => (await Promise.all([request(...values), world.sleep(5)]))[0]);
+  const [read, bounds] = [slow(engine.read.bind(engine)), slow(engine.bounds.bind(engine))];
+  const get = slow(engine.groups.get.bind(engine.groups));
+  const stream = world.open({ read, bounds, groups: overlay(engine.groups, { get }) }).stream('s', { partitions });
+  return { world, stream, read, bounds, get };
+}
+
+describe('many in one process', () => {
+  it('lets followers share their requests', async () => {
+    const { world, stream, read, bounds } = counted(2);
+    await world.end(stream.status());
+    const readers = range(100).map(() => stream.read({ follow: true }));
+    const firsts = Promise.all(readers.map((reader) => reader.next()));
+    await world.run(100);
+    await world.end(stream.append({ data: 1 }));
+    expect((await world.end(firsts)).map(({ value }) => value.data)).toEqual(range(100).map(() => 1));
+    expect(read.mock.calls.length + bounds.mock.calls.length).toBeLessThan(15);
+  });
+
+  it('gives no reader an answer from before its call', async () => {
+    const { world, stream } = counted(1);
+    await world.end(stream.status());
+    const early = stream.read().next();
+    await world.run(1);
+    await world.end(world.open().stream('s').append({ data: 1 }), 0.1);
+    expect((await world.end(stream.read().next())).value).toMatchObject({ data: 1 });
+    await world.end(early);
+  });
+
+  it('goes on with a request when one of its callers leaves', async () => {
+    const { world, stream } = counted(1);
+    await world.end(stream.append({ data: 1 }));
+    const leaving = new AbortController();
+    const [left, stayed] = [stream.read({ signal: leaving.signal }).next(), stream.read().next()];
+    await world.run(1);
+    leaving.abort(new Error('left'));
+    await expect(left).rejects.toThrow('left');
+    expect((await world.end(stayed)).value).toMatchObject({ data: 1 });
+  });
+
+  it('lets those who wait for a group share their looks', async () => {
+    const { world, stream, get } = counted(1);
+    const { position } = await world.end(stream.append({ data: 1 }));
+    const waits = [];
+    while (waits.length < 30) {
+      waits.push(stream.group('g').waitFor(position));
+      await world.run(7);
+    }
+    await world.run(1000);
+    get.mockClear();
+    await world.run(1000);
+    expect(get.mock.calls.length).toBeLessThanOrEqual(10);
+    stream.consume('g', () => {});
+    await world.end(Promise.all(waits));
+  });
+
+  it('does not ask for the bounds of all partitions once for each', async () => {
+    const { world, stream, bounds } = counted(32);
+    await world.end(stream.consume('g', () => {}).group.untilCaughtUp());
+    expect(bounds.mock.calls.length).toBeLessThan(10);
+  });
+});
+
+describe('a backlog', () => {
+  it('has its next page fetched while a reader works on the last', async () => {
+    const { world, stream, read } = counted(1);
+    for (let pages = 0; pages < 3; pages++) await world.end(stream.append(range(1000).map((data) => ({ data }))));
+    const batches = stream.readBatches();
+    await world.end(batches.next());
+    await world.run(100);
+    expect(read.mock.calls.map(([, , from]) => from)).toEqual([0, 1000]);
+    await batches.return!();
+  });
+
+  /** 64 partitions, each with a page of 1 MiB. */
+  async function large() {
+    const counts = counted(64);
+    const { world, stream } = counts;
+    const [{ engine }, data] = [world, JSON.stringify('x'.repeat(2 ** 19 - 100))];
+    const info = await world.end(stream.status());
+    for (const partition of range(64)) {
+      const records = ['a', 'b'].map((id) => ({ id, key: null, data, headers: {} }));
+      await engine.append(info, [{ partition, records, expected: null }]);
+    }
+    return counts;
+  }
+
+  it('is not read into memory by a slow consumer of many partitions', async () => {
+    const { world, stream, read } = await large();
+    const { group } = stream.consume('g', () => world.sleep(2000), { concurrency: 4 });
+    await world.run(1000);
+    expect(read.mock.calls.length).toBeLessThanOrEqual(32);
+    await world.end(group.untilCaughtUp(), 500);
+  });
+
+  it('holds up no partition because others retry', async () => {
+    const { world, stream } = await large();
+    const tried = new Set<number>();
+    stream.consume('g', ({ partition }) => (tried.add(partition), Promise.reject(new Error('a bug'))));
+    await world.run(500);
+    expect(tried.size).toBe(64);
+  });
+});
