@@ -190,6 +190,8 @@ export interface Assignment {
   readonly token: bigint;
   /** Where the group goes on; `null` if it has no position yet. */
   readonly offset: number | null;
+  /** As it was given with the last commit; `false` before the first. */
+  readonly isCopy: boolean;
   /** The last seek of this partition, for those who keep positions elsewhere. `offset` has it already. */
   readonly seek: { readonly id: string; readonly offset: number } | null;
   /** Aborts when work must wind down: the partition moves, or the group was paused or told to seek. */
@@ -201,9 +203,10 @@ export interface Assignment {
   /**
    * Stores where the group goes on. Waits through an outage. One call at a time.
    *
+   * @param isCopy - whether the true position is in the handler's database; by default it is not
    * @throws QuorateError with code `not-held` once a later owner has begun; the reason of `signal`
    */
-  commit(offset: number): Promise<void>;
+  commit(offset: number, isCopy?: boolean): Promise<void>;
   /** As `read` of the engine, but it waits for a page whose `next` is above `from`. @defaultValue `read` and `watch` of the engine */
   read?(from: number, signal: AbortSignal): Promise<RecordPage>;
 }

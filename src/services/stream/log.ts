@@ -139,8 +139,16 @@ export class Log {
 
   async #define(options: { readonly signal?: AbortSignal; readonly query?: DriverQuery }): Promise<StreamInfo> {
     const { name, link } = this;
-    const definition = { name, id: link.newId(), hash: HASH, partitions: 1, versioned: false, ...this.#wanted };
-    const info = await link.engine.open(definition, options);
+    const { partitions = 1, versioned = false, ...limits } = this.#wanted;
+    const layout = { name, id: link.newId(), hash: HASH, partitions, versioned };
+    // The limits come second, since those of a program that is refused must remove no record.
+    const info = this.#requireLayout(await link.engine.open(layout, options));
+    const hasLimits = Object.entries(limits).every(([limit, value]) => info[limit as keyof StreamRetention] === value);
+    return hasLimits ? info : this.#requireLayout(await link.engine.open({ ...layout, ...limits }, options));
+  }
+
+  #requireLayout(info: StreamInfo): StreamInfo {
+    const { name, link } = this;
     for (const option of ['partitions', 'versioned'] as const) {
       const wanted = this.#wanted[option];
       if (wanted === undefined || wanted === info[option]) continue;

@@ -1,8 +1,8 @@
 import type { Mutant } from '../../mutants.js';
 
-const [log, groups, simulation] = ['log', 'groups', 'simulation'].map(
+const [log, groups, simulation, releases] = ['log', 'groups', 'simulation', 'releases'].map(
   (name) => `test/services/stream/${name}.test.ts`,
-) as [string, string, string];
+) as [string, string, string, string];
 
 const bug = (name: string, suite: string, file: string, find: string, replace: string): Mutant => ({
   ...{ name, suite, find, replace },
@@ -20,6 +20,21 @@ export const streamMutants: readonly Mutant[] = [
     'this.offsets.set(partition, page.next);',
     'this.offsets.set(partition, page.next); this.#due.delete(partition);',
   ),
+  bug(
+    'a program that is refused sets its limits',
+    releases,
+    'log',
+    'engine.open(layout, ',
+    'engine.open({ ...layout, ...limits }, ',
+  ),
+  bug(
+    'a group that regains its database repeats records',
+    releases,
+    'groups/position-table',
+    'handled !== null',
+    'false',
+  ),
+  bug('the copy of a position is believed', releases, 'groups/position-table', 'assignment.isCopy ?', 'false ?'),
   bug('a position forgets the other partitions', log, 'read', 'offsets.set(page.partition, page.next);', ''),
   bug(
     'a batch that was written in part has failed',

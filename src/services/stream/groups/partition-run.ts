@@ -148,7 +148,7 @@ export class PartitionRun {
     const { assignment } = this;
     for (let committed = assignment.offset; !assignment.signal.aborted;) {
       if (this.offset !== null && this.offset !== committed) {
-        await assignment.commit((committed = this.offset));
+        await assignment.commit((committed = this.offset), this.handling.parts.rules.table !== undefined);
         await pauseInBackground(this.source.log.link.clock, COMMIT_MS, finished);
       } else if (finished.aborted) return;
       else await this.#moved.wait(Infinity, finished);

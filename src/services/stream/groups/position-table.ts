@@ -44,17 +44,19 @@ export class PositionTable {
   }
 
   /**
-   * Takes a row over, so that its earlier owner can commit nothing more. Applies a seek that the row has not seen.
+   * Takes a row over, so that its earlier owner can commit nothing more. Applies a seek that the row has not seen, and passes what
+   * consumers without a database have handled.
    *
-   * @param first - where a new row begins
+   * @param first - where a new group begins
    */
   async claim(
     claim: Claim,
-    assignment: Pick<Assignment, 'seek' | 'requireValid'>,
+    assignment: Pick<Assignment, 'offset' | 'isCopy' | 'seek' | 'requireValid'>,
     first: () => Promise<number>,
   ): Promise<StoredOffset> {
     const { database } = this;
     const { seek } = assignment;
+    const handled = assignment.isCopy ? null : assignment.offset;
     const table = this.#table;
     if (!this.#isThere) await createMissing(database, positionSchemaOf(database.dialect, table));
     this.#isThere = false; // until the statements show it
@@ -63,13 +65,15 @@ export class PositionTable {
       assignment.requireValid(); // a claim that comes late would apply a seek that is long over
       const move = `UPDATE ${table} SET place = $4, seek = $3, death = NULL WHERE name = $1 AND owner = $2 AND seek <> $3`;
       if (seek !== null) await this.#run(query, move, claim, seek.id, seek.offset);
+      const pass = `UPDATE ${table} SET place = $3, death = NULL WHERE name = $1 AND owner = $2 AND place < $3`;
+      if (handled !== null) await this.#run(query, pass, claim, handled);
       return (await this.#run(query, `SELECT place, death FROM ${table} WHERE name = $1 AND owner = $2`, claim))[0];
     };
     let row = await writeAlone(database, take);
     if (row === undefined) {
       const [ignore, unlessThere] = database.dialect === 'mysql' ? [' IGNORE', ''] : ['', ' ON CONFLICT DO NOTHING'];
       const insert = `INSERT${ignore} INTO ${table} (name, owner, place, seek) VALUES ($1, $2, $3, '')${unlessThere}`;
-      const offset = seek?.offset ?? (await first());
+      const offset = handled ?? seek?.offset ?? Math.min(await first(), assignment.offset ?? Infinity);
       row = await writeAlone(database, async (query) => (await this.#run(query, insert, claim, offset), take(query)));
     }
     if (row === undefined) throw taken(claim);

@@ -24,10 +24,11 @@ interface Control {
   readonly seeks: Readonly<Record<number, Assignment['seek']>>;
 }
 
+type Committed = Pick<Assignment, 'offset' | 'isCopy'>;
+
 /** What the owner of a partition writes. */
-interface Progress {
+interface Progress extends Committed {
   readonly token: string;
-  readonly offset: number | null;
   /** The id of the seek that `offset` has seen. */
   readonly seek: string | null;
 }
@@ -208,8 +209,8 @@ class Membership {
       const { token, signal, requireValid } = shard;
       await this.#member.run({
         ...{ partition, token, signal, requireValid, releasing: releasing.signal, seek: position.seek },
-        offset: await position.claim(),
-        commit: async (offset) => void (await position.write(() => offset)),
+        ...(await position.claim()),
+        commit: async (offset, isCopy = false) => void (await position.write(() => ({ offset, isCopy }))),
       });
     } finally {
       this.#listeners.delete(listener);
@@ -241,25 +242,26 @@ class StoredPosition {
   }
 
   /** Writes the token, so that earlier owners are refused from now on, and says where they stopped. */
-  claim(): Promise<number | null> {
-    return this.write((progress) => offsetOf(progress, this.seek));
+  claim(): Promise<Committed> {
+    return this.write((progress) => ({ offset: offsetOf(progress, this.seek), isCopy: progress?.isCopy ?? false }));
   }
 
   /** @throws QuorateError with code `not-held` */
-  async write(offsetAfter: (progress: Progress | undefined) => number | null): Promise<number | null> {
+  async write(after: (progress: Progress | undefined) => Committed): Promise<Committed> {
     const [store, shard] = [this.#store, this.#shard];
     const { signal } = shard;
     for (;;) {
       const { progress, revision } = this.#known ?? (await this.#read());
       if (BigInt(progress?.token ?? 0) > shard.token) throw notHeldError(shard);
-      const next = { token: String(shard.token), offset: offsetAfter(progress), seek: this.seek?.id ?? null };
+      const committed = after(progress);
+      const next = { token: String(shard.token), ...committed, seek: this.seek?.id ?? null };
       const conditions = { signal, ifRevision: revision, ...(store.caps.guards && { guard: shard }) };
       const put = (): Promise<bigint> => (shard.requireValid(), store.put(this.#key, JSON.stringify(next), conditions));
       this.#known = undefined;
       const written = await unlessConflict(retryCall(store, signal, put));
       if (written === null) continue; // by the earlier owner, or by an attempt whose answer was lost
       this.#known = { progress: next, revision: written };
-      return next.offset;
+      return committed;
     }
   }
 

@@ -4,6 +4,7 @@ import { entryOf, type Topics } from './topics.js';
 /** What a group has committed for a partition. All but the offset is in the metadata of the commit. */
 export interface Mark {
   readonly offset: number | null;
+  readonly isCopy?: boolean;
   readonly token: number;
   readonly seek: Assignment['seek'];
   /** Who wrote it: the id of the consumer, and the id that Kafka has given it. */
@@ -16,8 +17,8 @@ export function groupIdOf(stream: StreamInfo, group: string): string {
   return `${stream.name}.${group}`;
 }
 
-export function toMetadata({ token, seek, owner, member }: Mark): string {
-  return JSON.stringify({ quorate: 1, token, seek, owner, member });
+export function toMetadata({ token, seek, isCopy, owner, member }: Mark): string {
+  return JSON.stringify({ quorate: 1, token, seek, isCopy, owner, member });
 }
 
 /** Other programs and Kafka's tools write other metadata, or none. */

@@ -79,7 +79,7 @@ onEachDatabase('exactly once', (here) => {
     const name = newName();
     const lost = new Error('lost');
     const claim = (owner: string, seek: { id: string; offset: number } | null, requireValid = (): void => {}) =>
-      table.claim({ name, owner }, { seek, requireValid }, async () => 0);
+      table.claim({ name, owner }, { offset: null, isCopy: false, seek, requireValid }, async () => 0);
     const write = (owner: string, offset: number) =>
       here.database.transaction((query) => table.write(query, { name, owner }, { offset, death: null }));
     await claim('old', null);

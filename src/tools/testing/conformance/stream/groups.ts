@@ -69,12 +69,12 @@ export function groupCases(given: StreamTest): ConformanceCase[] {
       await members.until('one');
       const first = held.get(0)!;
       same('the offset of a new group', first.offset, null);
-      await first.commit(offsets[1]!);
+      await first.commit(offsets[1]!, true);
       await members.join('two', bench.other);
       await members.until('one', 'two');
       await members.leave('one');
       await members.until('two');
-      same('the offset for the next owner', held.get(0)!.offset, offsets[1]);
+      same('offset and isCopy for the next owner', [held.get(0)!.offset, held.get(0)!.isCopy], [offsets[1], true]);
       holds(first.signal.aborted, 'the signal of the first owner to have aborted');
       holds(
         await first.commit(offsets[2]!).then(

@@ -1,0 +1,51 @@
+import Sqlite from 'libsql';
+import { describe, expect, it } from 'vitest';
+import { sqliteDatabase } from '../../../src/entries/sql.js';
+import type { ConsumeInOptions, From } from '../../../src/entries/stream.js';
+import { range } from '../jobs/world.js';
+import { World } from './world.js';
+
+const newDatabase = () => sqliteDatabase(new Sqlite(':memory:'));
+
+describe('a group whose database changes', () => {
+  /** Each release finds two records waiting, and handles two more. The first begins on an empty stream. */
+  async function handledBy(from: From, releases: readonly Partial<ConsumeInOptions>[]): Promise<number[]> {
+    const world = new World();
+    const stream = world.open().stream<number>('s');
+    const seen: number[] = [];
+    let next = 0;
+    const append = () => world.end(stream.append([{ data: next++ }, { data: next++ }]));
+    for (const options of releases) {
+      const consumer = stream.consume('g', ({ data }) => seen.push(data), { from, ...options });
+      await world.end(consumer.group.untilCaughtUp());
+      await append();
+      await world.end(consumer.group.untilCaughtUp());
+      await world.end(consumer.close());
+      await append();
+    }
+    return seen;
+  }
+
+  it.each(['start', 'end'])('goes on where it was when it gains, loses and regains it, from %s', async (from) => {
+    const database = newDatabase();
+    expect(await handledBy(from, [{}, { database }, {}, { database }])).toEqual(range(14));
+  });
+
+  it('fills another database from the start', async () => {
+    const releases = [{ database: newDatabase() }, { database: newDatabase() }];
+    expect(await handledBy('start', releases)).toEqual([0, 1, ...range(6)]);
+  });
+
+  it('skips nothing for another database, if it began at the end', async () => {
+    expect(await handledBy('end', [{ database: newDatabase() }, { database: newDatabase() }])).toEqual(range(6));
+  });
+});
+
+it('a release with another layout does not set its limits', async () => {
+  const world = new World();
+  const stream = world.open().stream('s', { partitions: 2, maxAgeMs: 1e9 });
+  await world.end(stream.status());
+  const next = world.open().stream('s', { partitions: 4, maxAgeMs: 1, maxBytes: 1 });
+  await expect(world.end(next.status())).rejects.toMatchObject({ code: 'layout-differs' });
+  expect(await world.end(world.open().streams())).toMatchObject([{ maxAgeMs: 1e9, maxBytes: null }]);
+});
