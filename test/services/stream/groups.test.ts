@@ -2,7 +2,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { FinalError, storeGroups, type ConsumeOptions, type StreamEngine } from '../../../src/entries/stream.js';
 import { Owners } from '../coordination/owners.js';
 import { away, never, range } from '../jobs/world.js';
-import { World } from './world.js';
+import { overlay, World } from './world.js';
 
 /** A stream of numbers, which have keys by their remainder. */
 async function filled(count: number, keys: number, partitions = 1) {
@@ -216,6 +216,16 @@ describe('owners', () => {
     await world.end(first.close());
     await caughtUp();
     expect([...seen].sort((a, b) => a - b)).toEqual(range(400));
+  });
+
+  it('stores its position again when the store gives no answer', async () => {
+    const { world, consume, offset } = await filled(3, 1);
+    let isLost = true;
+    const put: typeof world.store.put = (key, text, options) =>
+      isLost && String(text).includes('"offset":3') ? ((isLost = false), never()) : world.store.put(key, text, options);
+    consume(undefined, {}, { groups: storeGroups(overlay(world.store, { put })) });
+    await world.run(12_000);
+    expect([isLost, await offset()]).toEqual([false, 3]);
   });
 
   it('keeps its partition while a handler runs for minutes', async () => {

@@ -1,10 +1,11 @@
 import { ClosedError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
-import { deferred, linkAbort, onAbort, retryForever } from '../../../base/waiting/index.js';
+import { deferred, linkAbort, onAbort, retryForever, withLimit } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import { notHeldError } from '../../coordination/errors.js';
 import type { Entry } from '../../coordination/entry.js';
 import type { CoordinationStore } from '../../coordination/store.js';
 import { inBackground, retryCall } from '../../coordination/waits.js';
+import { ATTEMPT_MS } from '../../link/link.js';
 import type { OwnedShard } from '../../shards/holding.js';
 import { prefixOf, ShardView } from '../../shards/layout.js';
 import { labelOf, openShards } from '../../shards/shards.js';
@@ -126,6 +127,16 @@ function unlessConflict(write: Promise<bigint>): Promise<bigint | null> {
   });
 }
 
+/** A request of an owner. One without an answer is repeated too, since the session would keep the partition meanwhile. */
+function ask<Result>(
+  store: CoordinationStore,
+  signal: AbortSignal,
+  request: (signal: AbortSignal) => Promise<Result>,
+): Promise<Result> {
+  const limit = { clock: store.clock, signal, what: store.engine, timeoutMs: ATTEMPT_MS, letsProcessEnd: true };
+  return retryCall(store, signal, () => withLimit(limit, request));
+}
+
 type Place = ReturnType<typeof keysOf> & { readonly count: number };
 
 /** One process in one group. */
@@ -200,8 +211,8 @@ class Membership {
     this.#listeners.add(listener);
     try {
       // The watch may be behind what an earlier owner has seen.
-      const read = (): Promise<Entry | null> => store.get(this.#place.control, { signal: shard.releasing });
-      const control = parse<Control>(await retryCall(store, shard.releasing, read)) ?? UNTOUCHED;
+      const read = (signal: AbortSignal): Promise<Entry | null> => store.get(this.#place.control, { signal });
+      const control = parse<Control>(await ask(store, shard.releasing, read)) ?? UNTOUCHED;
       obeyed = gistOf(control);
       if (heard !== undefined && heard !== obeyed) return;
       if (control.isPaused) return await untilAborted(releasing.signal);
@@ -249,16 +260,18 @@ class StoredPosition {
   /** @throws QuorateError with code `not-held` */
   async write(after: (progress: Progress | undefined) => Committed): Promise<Committed> {
     const [store, shard] = [this.#store, this.#shard];
-    const { signal } = shard;
     for (;;) {
       const { progress, revision } = this.#known ?? (await this.#read());
       if (BigInt(progress?.token ?? 0) > shard.token) throw notHeldError(shard);
       const committed = after(progress);
       const next = { token: String(shard.token), ...committed, seek: this.seek?.id ?? null };
-      const conditions = { signal, ifRevision: revision, ...(store.caps.guards && { guard: shard }) };
-      const put = (): Promise<bigint> => (shard.requireValid(), store.put(this.#key, JSON.stringify(next), conditions));
+      const conditions = { ifRevision: revision, ...(store.caps.guards && { guard: shard }) };
+      const put = (signal: AbortSignal): Promise<bigint> => (
+        shard.requireValid(),
+        store.put(this.#key, JSON.stringify(next), { ...conditions, signal })
+      );
       this.#known = undefined;
-      const written = await unlessConflict(retryCall(store, signal, put));
+      const written = await unlessConflict(ask(store, shard.signal, put));
       if (written === null) continue; // by the earlier owner, or by an attempt whose answer was lost
       this.#known = { progress: next, revision: written };
       return committed;
@@ -266,8 +279,7 @@ class StoredPosition {
   }
 
   async #read(): Promise<{ readonly progress: Progress | undefined; readonly revision: bigint }> {
-    const { signal } = this.#shard;
-    const entry = await retryCall(this.#store, signal, () => this.#store.get(this.#key, { signal }));
+    const entry = await ask(this.#store, this.#shard.signal, (signal) => this.#store.get(this.#key, { signal }));
     return { progress: parse<Progress>(entry), revision: entry?.revision ?? 0n };
   }
 }
