@@ -11,7 +11,7 @@ import { USUAL_CAPS, type Enqueued, type Listing, type StoreCapabilities } from 
 import type { RedisAddress } from './address.js';
 import type { RedisClient } from './connection.js';
 import { RedisConnections } from './connections.js';
-import { KEYS, SCRIPT } from './script.js';
+import { KEYS, SCRIPT, SCRIPT_WITH_ROOM } from './script.js';
 
 /** What an operation of the script gives. */
 type RedisReply = readonly (Uint8Array | null)[];
@@ -23,6 +23,8 @@ export interface RedisEngineOptions extends ServerSettings {
   readonly pollMs: number;
   /** Whether the process may end while connections are open. */
   readonly letsProcessEnd?: boolean;
+  /** Whether it writes to a full server too. Only for a store whose size has a limit. */
+  readonly passesMaxmemory?: boolean;
 }
 
 /** More entries than there are. */
@@ -47,7 +49,7 @@ export class RedisEngine implements StoreEngine {
     this.clock = clock;
     this.#connections = new RedisConnections(Redis, {
       ...options,
-      lua: SCRIPT,
+      lua: options.passesMaxmemory ? SCRIPT_WITH_ROOM : SCRIPT,
       keys: KEYS.map((key) => keyPrefix + key),
       hint: (message) => this.#lookout.hint(message),
     });

@@ -142,3 +142,7 @@ end
 for _, id in ipairs(redis.call('ZRANGEBYSCORE', SESSIONS, '-inf', now)) do end_session(id) end
 return operations[ARGV[1]](unpack(ARGV, 2))
 `;
+
+/** The {@link SCRIPT} for a small store that must go on when the server is full. That lets a script write on once it has tried to remove something. */
+export const SCRIPT_WITH_ROOM = `
+if ARGV[1] == 'put' or ARGV[1] == 'open_session' then redis.call('ZREM', KEYS[4], ' ') end${SCRIPT}`;

@@ -173,6 +173,13 @@ describe.runIf(isInstalled('redis'))('streams on Redis', () => {
     expect(await server.call('KEYS', '*')).toEqual([]);
   });
 
+  it('are consumed on a full server, also by a new group', async () => {
+    const { server, stream } = await start();
+    await stream.append(drafts(3));
+    await server.call('CONFIG', 'SET', 'maxmemory', '1');
+    await stream.consume('g', () => {}).group.untilCaughtUp({ timeoutMs: 3000 });
+  });
+
   it.each(['xadd', 'hset', 'hmget', 'publish'])('write nothing for a user without %s', async (command) => {
     const { server, url, stream } = await start({}, 'user app on >secret ~* &* +@all -info');
     const limited = (await open(url, { username: 'app', password: 'secret' })).stream('s');
