@@ -5,8 +5,9 @@ import { retryTemporary, WakeablePause, whileHeld, withAnySignal } from '../../b
 import { whenLasting } from '../coordination/background.js';
 import { BACK_OFF } from '../link/link.js';
 import type { RecordPage } from './engine.js';
-import { beyondEnd, type Log, type Opened } from './log.js';
+import type { Log, Opened } from './log.js';
 import type { Offsets } from './position.js';
+import { Trail } from './trail.js';
 
 /** A page, and whose it is. */
 export interface PartitionPage extends RecordPage {
@@ -23,14 +24,25 @@ export class Cursor {
   readonly #log: Log;
   readonly #opened: Opened;
   readonly #report: Report;
+  readonly #trail: Trail;
   readonly #pause: WakeablePause;
   /** The partitions that may have records, in their turn. */
   readonly #due: Set<number>;
 
-  /** @param report - gets an outage that lasts */
-  constructor(log: Log, opened: Opened, offsets: Offsets, report: Report) {
+  /**
+   * @param report - gets an outage that lasts
+   * @param trail - of an earlier cursor, for one that may go on where that stopped
+   */
+  constructor(
+    log: Log,
+    opened: Opened,
+    offsets: Offsets,
+    report: Report,
+    trail = new Trail(log.link.engine, opened.info),
+  ) {
     this.#log = log;
     this.#opened = opened;
+    this.#trail = trail;
     this.#report = whenLasting(log.link.clock, report);
     this.#pause = new WakeablePause(log.link.clock);
     this.offsets = new Map(offsets);
@@ -69,15 +81,19 @@ export class Cursor {
     const { clock, random } = link;
     const { info } = this.#opened;
     this.#due.delete(partition); // before the request, so that an append during it is not missed
-    const attempt = (): Promise<RecordPage> =>
+    const attempt = (from: number): Promise<RecordPage> =>
       link.attempt(signal, (signal) => this.#log.read(info, partition, from, signal));
-    const read = retryTemporary(
-      { ...BACK_OFF, clock, random, signal },
-      () => whileHeld(clock, inTurn(signal, attempt)),
-      (error) => isTemporary(error) && (this.#report(error), true),
-    );
-    const page = await this.#log.noticing(this.#opened, read);
-    if (page.end < from) throw beyondEnd(info, partition, from);
+    const read = (from: number): Promise<RecordPage> =>
+      retryTemporary(
+        { ...BACK_OFF, clock, random, signal },
+        () =>
+          whileHeld(
+            clock,
+            inTurn(signal, () => attempt(from)),
+          ),
+        (error) => isTemporary(error) && (this.#report(error), true),
+      );
+    const page = await this.#log.noticing(this.#opened, this.#trail.read(partition, from, read));
     this.offsets.set(partition, page.next);
     if (page.next < page.end) this.#due.add(partition);
     return page;

@@ -105,6 +105,8 @@ export interface StreamCapabilities {
   readonly deduplicates: boolean;
   /** Whether it creates, trims and deletes streams, and sets their retention. Otherwise the tools of the server do. */
   readonly administers: boolean;
+  /** Whether a failover can lose records and give their offsets to others. Readers then read their last record again, to notice it. */
+  readonly reusesOffsets?: boolean;
 }
 
 /** Options of engine calls that may be a part of the user's transaction. */
@@ -131,6 +133,8 @@ export interface StreamEngine {
   readonly groups: GroupEngine;
   /** The partition of a key, for an engine with a hash of its own. @defaultValue by the hash `murmur3` */
   partitionOf?(key: string, partitions: number): number;
+  /** How many offsets count as one in the lag and the size of a stream, for an engine that leaves wide gaps. @defaultValue 1 */
+  strideOf?(stream: StreamInfo): number;
   /**
    * The stream with this name, which is created as defined unless it is there. Then its limits are set to those that the definition has,
    * except for `maxAgeMs` of a versioned stream. The caller compares the layouts.
@@ -268,6 +272,11 @@ export function recordBytes({ id, key, data, headers }: NewRecord): number {
   let bytes = 32 + byteLength(id) + byteLength(key ?? '') + byteLength(data);
   for (const name in headers) bytes += 8 + name.length + byteLength(headers[name]!);
   return bytes;
+}
+
+/** About how many records lie between two offsets. */
+export function countBetween(engine: StreamEngine, stream: StreamInfo, from: number, end: number): number {
+  return Math.ceil(Math.max(0, end - from) / (engine.strideOf?.(stream) ?? 1));
 }
 
 /** What engines throw for a stream that they do not have under its id. */

@@ -1,14 +1,14 @@
 import { isQuorateError } from '../../base/core/errors.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
 import { inRounds, notListed } from '../link/operate.js';
-import type { StreamEngine, StreamInfo } from './engine.js';
+import { countBetween, type StreamEngine, type StreamInfo } from './engine.js';
 import { deadName, deadRange, groupStatus, type Group, type GroupStatus } from './groups/group.js';
 import type { Stream, StreamStatus } from './stream.js';
 import type { Streams } from './streams.js';
 
 /** A stream with its groups. */
 export interface StreamCounts extends StreamInfo, Pick<StreamStatus, 'bounds'> {
-  /** How many offsets it keeps. That is the number of records, unless offsets have gaps. */
+  /** How many records it keeps. Erased ones and other gaps between offsets may count. */
   readonly records: number;
   /** `null` where the engine does not know it. */
   readonly bytes: number | null;
@@ -27,9 +27,9 @@ export async function countStreams(engine: StreamEngine, signal: AbortSignal, on
       const letters = all.get(deadName(info.name, group));
       const dead = letters && (await unlessDeleted(deadRange(engine, letters, group, signal)));
       const stored = await engine.groups.get(info, group, { signal });
-      return groupStatus({ stream: info.name, group, dead: dead?.count ?? 0 }, stored, bounds);
+      return groupStatus(engine, info, { group, dead: dead?.count ?? 0, ...stored }, bounds);
     });
-    const records = bounds.reduce((sum, { start, end }) => sum + end - start, 0);
+    const records = bounds.reduce((sum, { start, end }) => sum + countBetween(engine, info, start, end), 0);
     const bytes = bounds.some(({ bytes }) => bytes === null) ? null : bounds.reduce((sum, one) => sum + one.bytes!, 0);
     return { ...info, bounds, records, bytes, groups };
   };

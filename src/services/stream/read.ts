@@ -8,6 +8,7 @@ import type { InTransaction, StoredRecord, StreamInfo } from './engine.js';
 import { checkFrom, requireVersioned, type From, type Log, type Opened } from './log.js';
 import { positionHead, type Offsets } from './position.js';
 import { parseRecord, toRecord, type StreamRecord } from './record.js';
+import { Trail } from './trail.js';
 
 /** Options of `read` and `readBatches`. */
 export interface ReadOptions extends CallOptions {
@@ -72,11 +73,14 @@ async function* untilEnd(log: Log, opened: Opened, from: Offsets, signal: AbortS
     log.noticing(opened, link.call(signal, request));
   const bounds = await call((signal) => log.bounds(info, signal));
   const open = [...from].filter(([partition, offset]) => offset < bounds[partition]!.end);
+  const trail = new Trail(link.engine, info);
   const nextPage = async (): Promise<PartitionPage | undefined> => {
     if (open.length === 0) return undefined;
     const [partition, offset] = open.shift()!;
     const { end } = bounds[partition]!;
-    const page = await call((signal) => log.read(info, partition, offset, signal));
+    const page = await trail.read(partition, offset, (from) =>
+      call((signal) => log.read(info, partition, from, signal)),
+    );
     if (page.next > offset && page.next < end) open.push([partition, page.next]);
     const records = page.next > end ? page.records.filter((record) => record.offset < end) : page.records;
     return { partition, records, next: Math.min(page.next, end), end };

@@ -1,8 +1,8 @@
 import type { Mutant } from '../../mutants.js';
 
-const [log, groups, simulation, releases] = ['log', 'groups', 'simulation', 'releases'].map(
+const [log, groups, simulation, releases, failover] = ['log', 'groups', 'simulation', 'releases', 'failover'].map(
   (name) => `test/services/stream/${name}.test.ts`,
-) as [string, string, string, string];
+) as [string, string, string, string, string];
 
 const bug = (name: string, suite: string, file: string, find: string, replace: string): Mutant => ({
   ...{ name, suite, find, replace },
@@ -35,6 +35,13 @@ export const streamMutants: readonly Mutant[] = [
     'false',
   ),
   bug('the copy of a position is believed', releases, 'groups/position-table', 'assignment.isCopy ?', 'false ?'),
+  bug(
+    'a reader goes on after a record that was replaced',
+    failover,
+    'trail',
+    ' && printOf(before) !== seen.print',
+    ' && false',
+  ),
   bug('a position forgets the other partitions', log, 'read', 'offsets.set(page.partition, page.next);', ''),
   bug(
     'a batch that was written in part has failed',

@@ -1,3 +1,4 @@
+import { isQuorateError } from '../../../base/core/errors.js';
 import { pauseInBackground, WakeablePause } from '../../../base/waiting/index.js';
 import { MAX_PAGE_BYTES, MAX_RECORDS, type StoredRecord } from '../engine.js';
 import type { Verdict } from './handling.js';
@@ -18,7 +19,13 @@ interface Open {
 /** Handles each record at least once: those of a key in order, several keys at once. Only the finished prefix is committed. */
 export async function handleByKey(run: PartitionRun): Promise<void> {
   const { assignment, source } = run;
-  await new Lanes(run, assignment.offset ?? (await source.first(assignment.partition, run.releasing))).work();
+  const lanes = new Lanes(run, assignment.offset ?? (await source.first(assignment.partition, run.releasing)));
+  try {
+    await lanes.work();
+  } catch (error) {
+    if (isQuorateError(error, 'foreign-position')) await run.goBack();
+    throw error;
+  }
 }
 
 class Lanes {

@@ -5,9 +5,10 @@ import { holdProcess, linkAbort, pauseInBackground, retryForever, withAnySignal 
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import { signalOf } from '../../coordination/waits.js';
 import { BACK_OFF } from '../../link/link.js';
-import type { Assignment } from '../engine.js';
+import { countBetween, type Assignment } from '../engine.js';
 import type { From, Log, Opened } from '../log.js';
 import type { StreamParts } from '../stream.js';
+import { Trail } from '../trail.js';
 import { handleByKey } from './by-key.js';
 import { openLetter } from './dead-letters.js';
 import { deadLogOf, Group, untilAt } from './group.js';
@@ -32,7 +33,7 @@ export interface ConsumerStatus {
     readonly partition: number;
     /** All before it is handled; `null` while that is being read. */
     readonly offset: number | null;
-    /** How far it is behind the end that it saw last, in offsets. */
+    /** How far it is behind the end that it saw last, counted as the lag of its group. */
     readonly lag: number;
     /** For how long it has had records and finished none, in milliseconds. */
     readonly stalledMs: number;
@@ -76,8 +77,8 @@ export class Consumer implements AsyncDisposable {
   /** What it is doing now. This makes no request. */
   status(): ConsumerStatus {
     const { link, stream, group } = this.#handling.parts;
-    const partitions = Array.from(this.#runs, ({ assignment: { partition }, offset, end, progressAt }) => {
-      const lag = Math.max(0, end - (offset ?? end));
+    const partitions = Array.from(this.#runs, ({ assignment: { partition }, source, offset, end, progressAt }) => {
+      const lag = countBetween(link.engine, source.opened.info, offset ?? end, end);
       return { partition, offset, lag, stalledMs: lag === 0 ? 0 : link.clock.now() - progressAt };
     });
     return {
@@ -195,10 +196,15 @@ export class Consumer implements AsyncDisposable {
   }
 }
 
-function sourceOf(log: Log, opened: Opened, from: From): Pick<Source, 'log' | 'opened' | 'originalOf' | 'first'> {
+function sourceOf(
+  log: Log,
+  opened: Opened,
+  from: From,
+): Pick<Source, 'log' | 'opened' | 'trail' | 'originalOf' | 'first'> {
   const first = async (partition: number, signal: AbortSignal): Promise<number> => {
     const offsets = log.link.call(signal, (signal) => log.offsetsOf(opened.info, from, signal, [partition]));
     return (await log.noticing(opened, offsets)).get(partition)!;
   };
-  return { log, opened, first, originalOf: (record, partition) => ({ record, partition }) };
+  const trail = new Trail(log.link.engine, opened.info);
+  return { log, opened, trail, first, originalOf: (record, partition) => ({ record, partition }) };
 }

@@ -3,7 +3,7 @@ import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/o
 import { checkSignal, doubled, pause, withAnySignal, withLimit } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import { signalOf } from '../../coordination/waits.js';
-import { groupInUse, MAX_PAGE_BYTES, MAX_RECORDS, recordBytes } from '../engine.js';
+import { countBetween, groupInUse, MAX_PAGE_BYTES, MAX_RECORDS, recordBytes } from '../engine.js';
 import type { Bounds, GroupEngine, StoredGroup, StoredRecord, StreamEngine, StreamInfo } from '../engine.js';
 import { checkFrom, type From, type Log } from '../log.js';
 import { checkPosition, type Offsets, type Position } from '../position.js';
@@ -26,7 +26,7 @@ export interface GroupStatus {
     /** Where it goes on; `null` before its first consumer. */
     readonly offset: number | null;
     readonly end: number;
-    /** How many offsets it is behind. That is the number of records, unless offsets have gaps. */
+    /** How many records it is behind. Erased ones and other gaps between offsets may count. */
     readonly lag: number;
     readonly owner: string | null;
     /** Whether retention has removed records that it has not handled. */
@@ -73,12 +73,13 @@ export class Group<Data = unknown> {
   /** Its members, its lag and its number of dead letters. */
   async status(options?: CallOptions): Promise<GroupStatus> {
     const given = signalOf('status', options);
-    const [stored, bounds] = await this.#log.call(given, async (info, signal) => [
+    const [info, stored, bounds] = await this.#log.call(given, async (info, signal) => [
+      info,
       await this.#groups.get(info, this.name, { signal }),
       await this.#log.link.engine.bounds(info, { signal }),
     ]);
     const dead = (await deadLogOf(this.#dead, this.name, given))?.count ?? 0;
-    return groupStatus({ stream: this.#log.name, group: this.name, dead }, stored, bounds);
+    return groupStatus(this.#log.link.engine, info, { group: this.name, dead, ...stored }, bounds);
   }
 
   /** Waits until the group has finished all records that the stream has now. A dead letter counts as finished. @throws TimeoutError */
@@ -183,17 +184,18 @@ export class Group<Data = unknown> {
 
 /** How far a group is, from what its engine says. */
 export function groupStatus(
-  { stream, group, dead }: Pick<GroupStatus, 'stream' | 'group' | 'dead'>,
-  { isPaused, members, partitions: stored }: StoredGroup,
+  engine: StreamEngine,
+  info: StreamInfo,
+  { group, dead, isPaused, members, partitions: stored }: StoredGroup & Pick<GroupStatus, 'group' | 'dead'>,
   bounds: readonly Bounds[],
 ): GroupStatus {
   const partitions = stored.map(({ offset, owner }, partition) => {
     const { start, end } = bounds[partition]!;
-    const lag = Math.max(0, end - (offset ?? start));
+    const lag = countBetween(engine, info, offset ?? start, end);
     return { partition, offset, end, lag, owner, isTrimmed: (offset ?? start) < start };
   });
   const lag = partitions.reduce((sum, partition) => sum + partition.lag, 0);
-  return { stream, group, isPaused, members, lag, dead, partitions };
+  return { stream: info.name, group, isPaused, members, lag, dead, partitions };
 }
 
 /** Runs a wait within the limits of its options. @throws TimeoutError, InvalidOptionError */

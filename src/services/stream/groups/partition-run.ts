@@ -4,6 +4,7 @@ import { linkAbort, pauseInBackground, WakeablePause } from '../../../base/waiti
 import { Cursor } from '../cursor.js';
 import type { Assignment, RecordPage, StoredRecord, StreamInfo } from '../engine.js';
 import type { Log, Opened } from '../log.js';
+import type { Trail } from '../trail.js';
 import type { Death, Original } from './dead-letters.js';
 import type { Handling } from './handling.js';
 
@@ -11,6 +12,8 @@ import type { Handling } from './handling.js';
 export interface Source {
   readonly log: Log;
   readonly opened: Opened;
+  /** It outlives a run, so that the next one cannot go on after a record that was lost. */
+  readonly trail: Trail;
   /** The stream that the records were appended to. */
   readonly origin: StreamInfo;
   readonly originalOf: (record: StoredRecord, partition: number) => Original;
@@ -123,6 +126,17 @@ export class PartitionRun {
     }
   }
 
+  /** After the server has lost records: moves the position back to a record that it still has, if one is known. */
+  async goBack(): Promise<void> {
+    const { log, opened, trail } = this.source;
+    const [{ link }, { info }, { partition }] = [log, opened, this.assignment];
+    const { start } = (await link.call(this.signal, (signal) => log.bounds(info, signal)))[partition]!;
+    const intact = await trail.intactUntil(partition, start, (from) =>
+      link.call(this.signal, (signal) => log.read(info, partition, from, signal)),
+    );
+    if (intact !== undefined && intact < this.offset!) this.advance(intact);
+  }
+
   originalOf(record: StoredRecord): Original {
     return this.source.originalOf(record, this.assignment.partition);
   }
@@ -135,8 +149,8 @@ export class PartitionRun {
   }
 
   #follow(from: number): Promise<RecordPage> {
-    const { log, opened } = this.source;
-    this.#cursor ??= new Cursor(log, opened, new Map([[this.assignment.partition, from]]), this.#report);
+    const { log, opened, trail } = this.source;
+    this.#cursor ??= new Cursor(log, opened, new Map([[this.assignment.partition, from]]), this.#report, trail);
     return this.#cursor.next(this.releasing, (signal, read) => this.handling.intake.inTurn(signal, read));
   }
 

@@ -33,7 +33,14 @@ const MOST_STREAMS = 2000;
 /** Streams in JetStream, with one of its streams for each partition, so that sequences count the records of a partition. */
 export class NatsStreamEngine implements StreamEngine {
   readonly name = 'nats';
-  readonly caps = { wakes: true, versions: true, transactions: false, deduplicates: true, administers: true };
+  readonly caps = {
+    wakes: true,
+    versions: true,
+    transactions: false,
+    deduplicates: true,
+    administers: true,
+    reusesOffsets: true,
+  };
   readonly groups: GroupEngine;
   readonly #options: NatsStreamEngineOptions;
   readonly #catalog: Catalog;
@@ -45,6 +52,10 @@ export class NatsStreamEngine implements StreamEngine {
     this.#options = options;
     this.#catalog = new Catalog({ ...options, partitionsOf: (stream) => this.#all(stream) });
     this.groups = storeGroups(options.store);
+  }
+
+  strideOf(stream: StreamInfo): number {
+    return offsetOf(stream, 2);
   }
 
   open(definition: StreamDefinition, options?: CallOptions): Promise<StreamInfo> {

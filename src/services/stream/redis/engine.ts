@@ -37,7 +37,14 @@ const MAXMEMORY = 'Redis has reached maxmemory; lower maxBytes or maxAgeMs, trim
 /** Streams in Redis: see `layout.ts`. */
 export class RedisStreamEngine implements Seam.StreamEngine {
   readonly name = 'Redis';
-  readonly caps = { wakes: true, versions: true, transactions: false, deduplicates: true, administers: true };
+  readonly caps = {
+    wakes: true,
+    versions: true,
+    transactions: false,
+    deduplicates: true,
+    administers: true,
+    reusesOffsets: true,
+  };
   readonly groups: Seam.GroupEngine;
   readonly #prefix: string;
   readonly #client: ScriptClient;

@@ -43,7 +43,14 @@ export class SqlStreamEngine implements Seam.StreamEngine {
     const { dialect } = connections.database;
     const wakes = connections.listen !== undefined;
     this.name = dialect;
-    this.caps = { wakes, versions: true, transactions: true, deduplicates: true, administers: true };
+    this.caps = {
+      wakes,
+      versions: true,
+      transactions: true,
+      deduplicates: true,
+      administers: true,
+      reusesOffsets: true,
+    };
     this.groups = storeGroups(store);
     this.access = new Access<Session>(connections, {
       what: 'streams',

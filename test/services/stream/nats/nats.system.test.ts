@@ -2,9 +2,11 @@ import { headers } from '@nats-io/transport-node';
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { deferred } from '../../../../src/base/waiting/index.js';
 import { connectNatsStreams } from '../../../../src/entries/stream/nats.js';
 import { recordBytes } from '../../../../src/services/stream/engine.js';
 import { Partition } from '../../../../src/services/stream/nats/partition.js';
+import { countStreams } from '../../../../src/services/stream/operate.js';
 import { dataOf, idsOf, numbered } from '../../../../src/tools/testing/conformance/stream/bench.js';
 import { isInstalled } from '../../../engines/installed.js';
 import { startNats, startNatsWith, type NatsServer } from '../../../engines/nats.js';
@@ -271,4 +273,21 @@ describe.runIf(hasNats)('the streams of JetStream', () => {
     await expect(collect(stream.read({ from: position }))).rejects.toMatchObject({ code: 'foreign-position' });
     expect((await collect(stream.read())).map(({ data }) => data)).toEqual([3, 4]);
   });
+});
+
+it.runIf(hasNats)('counts the lag and the size of a versioned stream in messages', async () => {
+  const streams = await open({ servers: urlOf(server), prefix: 'lag' });
+  const stream = streams.stream('s', { versioned: true });
+  for (const key of 'abc') await stream.append({ key, data: key });
+  const [begun, done] = [deferred(), deferred()];
+  const consumer = stream.consume('g', () => (begun.resolve(), done.promise));
+  await begun.promise;
+  const [own, ofGroup] = [consumer.status(), await consumer.group.status()];
+  const counts = await countStreams(streams.engine, new AbortController().signal);
+  done.resolve();
+  expect([own.partitions, ofGroup, counts]).toMatchObject([
+    [{ lag: 3 }],
+    { lag: 3 },
+    [{ records: 3, groups: [{ lag: 3 }] }],
+  ]);
 });

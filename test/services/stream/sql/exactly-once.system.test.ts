@@ -54,6 +54,23 @@ onEachDatabase('exactly once', (here) => {
     expect(await done()).toBe('aabbccd');
   });
 
+  it('stops at a position that has not gone back with the records', async () => {
+    const { stream, write, done } = await setUp();
+    const { id } = await stream.status();
+    const codes: unknown[] = [];
+    const onError = (error: unknown) => void codes.push((error as { code?: string }).code);
+    stream.consume('g', write, { database: here.database, onError });
+    expect(await done()).toBe('abc');
+    await here.database.connection((query) =>
+      query(`UPDATE quorate_stream_records SET id = 'other' WHERE place = 2 AND part = '${id}/0'`),
+    );
+    await stream.append({ data: 'd' });
+    await until(async () => codes.length >= 2);
+    expect(codes.slice(0, 2)).toEqual(['foreign-position', 'foreign-position']);
+    await stream.group('g').seek('start');
+    expect(await done()).toBe('aabbccd');
+  });
+
   it('takes back what a dead letter wrote, and handles it once in a replay', async () => {
     const { stream, write, done } = await setUp();
     let isBroken = true;

@@ -1,0 +1,90 @@
+import { isQuorateError } from '../../base/core/errors.js';
+import type { RecordPage, StoredRecord, StreamEngine, StreamInfo } from './engine.js';
+import { beyondEnd } from './log.js';
+import { foreignPosition, toPosition } from './position.js';
+
+/** Reads the partition from an offset. */
+type Read = (from: number) => Promise<RecordPage>;
+
+interface Mark {
+  readonly offset: number;
+  readonly print: string;
+}
+
+/** Reads of a partition that followed each other. */
+interface Path {
+  readonly first: number;
+  next: number;
+  /** The last records of some pages, the oldest first. */
+  marks: Mark[];
+}
+
+/** Beyond this many, each second mark of a partition is forgotten. */
+const MAX_MARKS = 64;
+
+/**
+ * What a reader has seen. A server that loses its newest records gives their offsets to others, which a reader that was ahead would skip.
+ * So each read begins with the last record of the one before, and checks that it is the same.
+ */
+export class Trail {
+  readonly #info: StreamInfo;
+  readonly #isChecked: boolean;
+  readonly #paths = new Map<number, Path>();
+
+  constructor({ caps }: StreamEngine, info: StreamInfo) {
+    this.#info = info;
+    this.#isChecked = caps.reusesOffsets === true;
+  }
+
+  /** The page from an offset. @throws QuorateError with code `foreign-position`; what `read` throws */
+  async read(partition: number, from: number, read: Read): Promise<RecordPage> {
+    const known = this.#paths.get(partition);
+    const path = known?.next === from ? known : { first: from, next: from, marks: [] };
+    this.#paths.set(partition, path);
+    const page = (this.#isChecked && from > 0 && (await this.#overlap(partition, path, read))) || (await read(from));
+    if (page.end < from) throw beyondEnd(this.#info, partition, from);
+    path.next = page.next;
+    mark(path, page.records.at(-1));
+    return page;
+  }
+
+  /** An offset below which the partition still is as it was read; `undefined` if none is known. */
+  async intactUntil(partition: number, start: number, read: Read): Promise<number | undefined> {
+    const { first, marks } = this.#paths.get(partition) ?? { first: Infinity, marks: [] };
+    for (const seen of [...marks].reverse()) {
+      if (seen.offset < start) return start;
+      const [record] = (await read(seen.offset)).records;
+      if (record !== undefined && printOf(record) === seen.print) return seen.offset + 1;
+    }
+    return first <= start ? start : undefined;
+  }
+
+  /** `undefined` if the record before was trimmed, or the page does not get past it. An erased one cannot be checked either. */
+  async #overlap(partition: number, path: Path, read: Read): Promise<RecordPage | undefined> {
+    const [from, seen] = [path.next, path.marks.at(-1)];
+    const page = await read(seen?.offset ?? from - 1).catch((error: unknown) => {
+      if (!isQuorateError(error, 'trimmed')) throw error;
+    });
+    if (page === undefined) return undefined;
+    const before = page.records[0] !== undefined && page.records[0].offset < from ? page.records[0] : undefined;
+    if (seen === undefined) mark(path, before);
+    else if (before !== undefined && printOf(before) !== seen.print) {
+      const why =
+        'comes after a record that another has replaced, so the server has lost records in a failover or a restore';
+      throw foreignPosition(this.#info, toPosition(this.#info, new Map([[partition, from]])), why);
+    }
+    if (page.next <= from && page.next < page.end) return undefined;
+    return { ...page, records: page.records.filter(({ offset }) => offset >= from) };
+  }
+}
+
+/** Tells a record from another one that got its offset. It is a copy, since an id may be a slice that keeps all the record in memory. */
+function printOf({ offset, id, time }: StoredRecord): string {
+  return JSON.stringify([offset, id, time]);
+}
+
+function mark(path: Path, record: StoredRecord | undefined): void {
+  if (record === undefined) return;
+  path.marks.push({ offset: record.offset, print: printOf(record) });
+  if (path.marks.length > MAX_MARKS) path.marks = path.marks.filter((_, at) => at % 2 === 0);
+}
