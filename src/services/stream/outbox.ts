@@ -1,6 +1,6 @@
-import { InvalidOptionError } from '../../base/core/errors.js';
 import type { SendMessage } from '../transaction/messages/outbox.js';
 import { asAdapter } from '../transaction/messages/target.js';
+import { partsOf } from './events/checks.js';
 import type { Stream } from './stream.js';
 
 /**
@@ -10,12 +10,11 @@ import type { Stream } from './stream.js';
  * @throws InvalidOptionError
  */
 export function toStream<Body>(stream: Stream<Body, unknown>): SendMessage<Body> {
-  if (typeof (stream as Partial<Stream> | undefined)?.append !== 'function')
-    throw new InvalidOptionError('stream', stream, 'a Stream, as streams.stream(name) returns');
+  const { engine } = partsOf(stream).appender.log.link;
   const send: SendMessage<Body> = ({ id, key, body, traceparent }, { signal }) =>
     stream.append(
       { id, key, data: body, headers: traceparent === undefined ? undefined : { traceparent } },
       { signal },
     );
-  return asAdapter(send, { target: `stream ${stream.name}` });
+  return asAdapter(send, { target: `stream ${stream.name} on ${engine.name}` });
 }

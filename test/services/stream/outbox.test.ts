@@ -1,7 +1,8 @@
 import Sqlite from 'libsql';
 import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
-import { memoryStreams, toStream, type Stream, type StreamRecord, type Streams } from '../../../src/entries/stream.js';
+import { memoryStreams, Streams, toStream, type Stream, type StreamRecord } from '../../../src/entries/stream.js';
 import { Outbox, sqliteDatabase, type OutboxMessage } from '../../../src/entries/transaction.js';
+import { overlay } from './world.js';
 
 let outbox: Outbox;
 let streams: Streams;
@@ -69,6 +70,12 @@ it('relays to one stream work together, and one to another stream is refused, al
     expect(() => outbox.relay(toStream(stream))).toThrow(expect.objectContaining({ code: 'relay-conflict' }));
 });
 
+it('a relay to a stream with the same name on another engine is refused', async () => {
+  const other = new Streams(overlay(streams.engine, { name: 'Redis' })).stream('orders');
+  await using _ = outbox.relay(toStream(orders));
+  expect(() => outbox.relay(toStream(other))).toThrow(expect.objectContaining({ code: 'relay-conflict' }));
+});
+
 it('refuses what is not a stream', () => {
-  expect(() => toStream(streams as never)).toThrow('must be a Stream');
+  expect(() => toStream(streams as never)).toThrow('what streams.stream(name) returns');
 });

@@ -1,7 +1,7 @@
 import Sqlite from 'libsql';
 import { describe, expect, it } from 'vitest';
 import { sqliteDatabase } from '../../../src/entries/sql.js';
-import type { ConsumeInOptions, From } from '../../../src/entries/stream.js';
+import { FinalError, Projection, upcasting, type ConsumeInOptions, type From } from '../../../src/entries/stream.js';
 import { range } from '../jobs/world.js';
 import { World } from './world.js';
 
@@ -48,4 +48,28 @@ it('a release with another layout does not set its limits', async () => {
   const next = world.open().stream('s', { partitions: 4, maxAgeMs: 1, maxBytes: 1 });
   await expect(world.end(next.status())).rejects.toMatchObject({ code: 'layout-differs' });
   expect(await world.end(world.open().streams())).toMatchObject([{ maxAgeMs: 1e9, maxBytes: null }]);
+});
+
+it('a projection waits for a release whose upcaster does not give up', async () => {
+  const world = new World();
+  await world.end(
+    world
+      .open()
+      .stream('s')
+      .append({ data: { type: 'placed' } }),
+  );
+  const seen: unknown[] = [];
+  for (const upcaster of [
+    (): object => {
+      throw new FinalError('no price');
+    },
+    () => ({}),
+  ]) {
+    const schema = upcasting<{ type: 'placed'; schemaVersion: 2 }>({ placed: [upcaster] });
+    const projection = new Projection(world.open().stream('s', { schema }), 'p');
+    const projector = await world.end(projection.run(1, ({ data }) => seen.push(data)));
+    await world.run(1000);
+    await world.end(projector.close());
+  }
+  expect(seen).toEqual([{ type: 'placed', schemaVersion: 2 }]);
 });

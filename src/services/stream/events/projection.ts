@@ -1,6 +1,5 @@
-import { ClosedError, InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
+import { ClosedError, InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { causesOf, reasonOf } from '../../../base/core/reason.js';
 import { reporter } from '../../../base/core/report.js';
 import { checkSignal, retryForever } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
@@ -8,7 +7,7 @@ import type { Database } from '../../../io/sql/database.js';
 import { signalOf } from '../../coordination/waits.js';
 import { BACK_OFF } from '../../link/link.js';
 import type { StreamInfo } from '../engine.js';
-import type { Consumer } from '../groups/consumer.js';
+import { Consumer } from '../groups/consumer.js';
 import { isAt, untilFound, withinWait, type GroupStatus, type GroupWaitOptions } from '../groups/group.js';
 import type { ConsumeOptions, Delivery, DeliveryIn } from '../groups/rules.js';
 import type { Log } from '../log.js';
@@ -104,14 +103,14 @@ export class Projection<Written = unknown, Event = Written> {
       'concurrency backoffMs maxBackoffMs timeoutMs ttlMs drainMs id database table maxLagMs signal onError log';
     const { maxLagMs = 5000, signal, ...rest } = checkOptionKeys('run', checkOptions('options', options), keys);
     checkNumber('maxLagMs', maxLagMs, { min: 500, max: Infinity, integer: false });
-    const handle = neverFinal(checkFunction('handler', handler));
+    checkFunction('handler', handler);
     const { link } = this.#log;
     const { clock, random } = link;
     const reporting = { clock, ...((options.onError ?? options.log) === undefined ? link.reporting : options) };
     const report = reporter(reporting, `the projection ${group} cannot say that it is ready, and goes on trying`);
     this.#requireUsable(await this.#marks(checkSignal(signal)), version);
-    const rules = { ...rest, from: 'start', maxAttempts: Infinity, whenTrimmed: 'stop' } as const;
-    const consumer = this.#stream.consume(group, handle as never, rules);
+    const rules = { ...rest, from: 'start', whenTrimmed: 'stop' } as const;
+    const consumer = new Consumer(this.#stream.parts, group, handler, rules, { mayGiveUp: false });
     const closing = new AbortController();
     const announce = (): Promise<void> => this.#announce(version, maxLagMs, closing.signal);
     // It rejects only when this or the engine is closed.
@@ -220,16 +219,4 @@ export class Projection<Written = unknown, Event = Written> {
   #groupOf(version: number): string {
     return `${this.name}-v${checkNumber('version', version, { min: 1, max: 999_999 })}`;
   }
-}
-
-/** A `FinalError` would make a dead letter, and so a gap. */
-function neverFinal<Values extends unknown[]>(handler: (...values: Values) => unknown): (...values: Values) => unknown {
-  return async (...values) => {
-    try {
-      return await handler(...values);
-    } catch (error) {
-      if (!causesOf(error).some((cause) => isQuorateError(cause, 'final'))) throw error;
-      throw Object.assign(new Error(`${reasonOf(error)} (a projection skips no record)`), { original: error });
-    }
-  };
 }

@@ -22,7 +22,7 @@ export interface SnapshotStore {
 export interface SnapshotOptions {
   /** Two kinds of aggregate on one stream need two stores. */
   readonly store: SnapshotStore;
-  /** Raise it whenever `initial`, `evolve` or an upcaster changes. Snapshots with another one are ignored. */
+  /** Raise it whenever `initial`, `evolve`, the schema or an upcaster changes. Snapshots with another one are ignored. */
   readonly schemaVersion: number;
   /** After how many events of a key a snapshot is stored. @defaultValue 100 */
   readonly every?: number;

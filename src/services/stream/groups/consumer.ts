@@ -59,10 +59,16 @@ export class Consumer implements AsyncDisposable {
   #isClosed = false;
 
   /** @internal */
-  constructor(parts: StreamParts, group: string, handler: (...values: never[]) => unknown, options: ConsumeOptions) {
+  constructor(
+    parts: StreamParts,
+    group: string,
+    handler: (...values: never[]) => unknown,
+    options: ConsumeOptions,
+    { mayGiveUp = true } = {},
+  ) {
     const { link, name: stream } = parts.appender.log;
     const { clock } = link;
-    const rules = rulesOf(options, link.newId());
+    const rules = { ...rulesOf(options, link.newId()), mayGiveUp };
     const reporting = { clock, ...((options.onError ?? options.log) === undefined ? link.reporting : options) };
     const report = reporter<[FailedRecord]>(reporting, 'a record failed', (record) => ({ ...record }));
     this.group = new Group(parts, group);

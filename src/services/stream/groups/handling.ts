@@ -21,7 +21,8 @@ interface HandlingParts {
   readonly link: StreamLink;
   readonly stream: string;
   readonly group: string;
-  readonly rules: ConsumerRules;
+  /** A projection may not give up, since a dead letter would be a gap. */
+  readonly rules: ConsumerRules & { readonly mayGiveUp: boolean };
   readonly schema: StandardSchema | undefined;
   readonly handler: (record: StreamRecord, delivery: Delivery) => unknown;
   readonly dead: Appender;
@@ -76,7 +77,7 @@ export class Handling {
     const { link, stream, group, rules, report } = this.parts;
     const has = (code: string): boolean => causesOf(error).some((cause) => isQuorateError(cause, code));
     // A record that a newer program wrote waits for such a program.
-    const isDead = has('final') || (attempt >= rules.maxAttempts && !has('unknown-format'));
+    const isDead = rules.mayGiveUp && (has('final') || (attempt >= rules.maxAttempts && !has('unknown-format')));
     report(error, { stream, group, id: record.id, partition, offset: record.offset, attempt, isDead });
     if (isDead) return { death: deathOf(attempt, error) };
     this.counts.retried++;
