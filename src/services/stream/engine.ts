@@ -222,6 +222,8 @@ export interface GroupMember {
   readonly ttlMs: number;
   /** How long a partition that moves waits for `run`. */
   readonly drainMs: number;
+  /** With `from: 'end'`, the ends when it joins. An engine that can keeps those of the first member, for partitions without a position. */
+  readonly starts?: ReadonlyMap<number, number> | undefined;
   readonly report: Report;
   /** Works until `releasing` aborts. If it ends while the member has the partition, it is called again: after a report and a pause if it threw. */
   readonly run: (assignment: Assignment) => Promise<void>;
@@ -251,8 +253,13 @@ export interface GroupEngine {
   get(stream: StreamInfo, group: string, options?: CallOptions): Promise<StoredGroup>;
   /** Whether members leave their partitions alone. */
   setPaused(stream: StreamInfo, group: string, isPaused: boolean, options?: CallOptions): Promise<void>;
-  /** Sets the offsets of some partitions. Commits of assignments from before do not undo it. */
-  seek(stream: StreamInfo, group: string, offsets: ReadonlyMap<number, number>, options?: CallOptions): Promise<void>;
+  /** Sets the offsets of some partitions. Commits of assignments from before do not undo it. A repeat has the same `id`. */
+  seek(
+    stream: StreamInfo,
+    group: string,
+    offsets: ReadonlyMap<number, number>,
+    options?: CallOptions & { readonly id?: string },
+  ): Promise<void>;
   /** Forgets a group. @throws `groupInUse` */
   remove(stream: StreamInfo, group: string, options?: CallOptions): Promise<void>;
 }

@@ -1,4 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
+import type { Clock } from '../../../src/entries/core.js';
 import { FinalError, storeGroups, type ConsumeOptions, type StreamEngine } from '../../../src/entries/stream.js';
 import { Owners } from '../coordination/owners.js';
 import { away, never, range } from '../jobs/world.js';
@@ -191,6 +192,16 @@ describe('failures', () => {
     expect([seen, world.reports]).toMatchObject([[0, 1, 7], [{ code: 'stream-deleted' }]]);
   });
 
+  it('is not confused by a handler that changes the headers', async () => {
+    const { world, stream, caughtUp } = await filled(0, 1);
+    for (const _ of range(2))
+      await world.end(stream.append(range(300).map((data) => ({ data, headers: { h: 'x'.repeat(8000) } }))));
+    const consumer = stream.consume('g', ({ headers }) => Reflect.deleteProperty(headers, 'h'));
+    await world.run(1000);
+    expect(consumer.status().handled).toBe(600);
+    await caughtUp();
+  });
+
   it('shows for how long a partition has made no progress', async () => {
     const { world, consume } = await filled(3, 1);
     const consumer = consume((n, signal) => n === 1 && world.sleep(Infinity, signal));
@@ -233,6 +244,26 @@ describe('owners', () => {
     for (const _ of range(2)) await world.run(100).then(() => consume(() => world.sleep(120_000)));
     await world.run(300_000);
     expect(seen).toEqual([0]);
+  });
+
+  it('lets the event loop turn between handlers that never wait, so that the lease is renewed', async () => {
+    const { world } = await filled(50, 5);
+    let [busyMs, turns] = [0, 0];
+    const soon = (callback: () => void) => void setImmediate(() => (turns++, callback()));
+    const clock = overlay<Clock>(world.clock, { now: () => world.clock.now() + busyMs, soon });
+    const seenIn = new Set<number>();
+    const stream = world.open({}, { clock }).stream('s');
+    await world.end(stream.consume('g', () => ((busyMs += 20), seenIn.add(turns))).group.untilCaughtUp());
+    expect(seenIn.size).toBe(50);
+  });
+
+  it('stops in time, and without a report, when one key is far behind another', async () => {
+    const { world, stream, consume } = await filled(900, 1);
+    await world.end(stream.append({ key: 'rare', data: -1 }));
+    const consumer = consume(() => world.sleep(100), { drainMs: 1000 });
+    await world.run(500);
+    await world.end(consumer.close());
+    expect(world.reports).toEqual([]);
   });
 
   it('aborts handlers after drainMs, and leaves their records to the next owner', async () => {
@@ -292,6 +323,58 @@ describe('operating', () => {
     consume(() => {}, { from: 'end' });
     await caughtUp();
     expect(seen).toEqual([3]);
+  });
+
+  it('begins all partitions at the end that its first consumer saw', async () => {
+    const { world, group, seen, append, consume, caughtUp } = await filled(8, 8, 4);
+    await world.end(group.pause());
+    const first = consume(() => {}, { from: 'end' });
+    await world.run(1000);
+    await world.end(first.close());
+    await append(8, 16);
+    consume(() => {}, { from: 'end' });
+    await world.end(group.resume());
+    await caughtUp();
+    expect(seen.sort((a, b) => a - b)).toEqual(range(16).slice(8));
+  });
+
+  it('seeks past a handler that never returns, and has its place again', async () => {
+    const { world, group, seen, append, consume } = await filled(1, 1);
+    let hanging: AbortSignal | undefined;
+    consume((n, signal) => n === 0 && ((hanging = signal), never()), { concurrency: 1, drainMs: 500 });
+    await world.run(1000);
+    await world.end(group.seek('end'));
+    await append(1, 2);
+    await world.run(5000);
+    expect([seen, hanging?.aborted, world.reports]).toMatchObject([[1], true, [{ code: 'timeout' }]]);
+  });
+
+  it('takes no more after a pause, however far one key is behind another', async () => {
+    const { world, stream, group, seen, consume } = await filled(900, 1);
+    await world.end(stream.append({ key: 'rare', data: -1 }));
+    consume(() => world.sleep(100), { drainMs: 1000 });
+    await world.run(500);
+    await world.end(group.pause());
+    await world.run(1000);
+    const { length } = seen;
+    await world.run(5000);
+    expect([seen.length, world.reports]).toEqual([length, []]);
+  });
+
+  it('seeks once when the answer is lost', async () => {
+    const { world, seen, consume, caughtUp } = await filled(1, 1);
+    consume();
+    await caughtUp();
+    const { groups } = world.engine;
+    const seek = vi.fn(groups.seek).mockImplementationOnce(async (...values) => {
+      await groups.seek(...values);
+      await world.sleep(1000);
+      throw away();
+    });
+    const operator = world.open({ groups: { ...groups, seek } });
+    await world.end(operator.stream('s').group('g').seek('start'));
+    await caughtUp();
+    expect([seen, seek.mock.calls.length]).toEqual([[0, 0], 2]);
   });
 
   it('pauses all consumers, also later ones, and shows the lag', async () => {

@@ -68,8 +68,8 @@ export const streamMutants: readonly Mutant[] = [
     'a move leaves gaps for the next owner to repeat',
     groups,
     'groups/by-key',
-    ' && record.offset > this.#highestBegun',
-    '',
+    'record.offset > this.#highestBegun',
+    'true',
   ),
   bug('a former owner commits', groups, 'groups/store-groups', 'BigInt(progress?.token ?? 0) > shard.token', 'false'),
   bug(

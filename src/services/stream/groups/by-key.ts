@@ -110,14 +110,14 @@ class Lanes {
     const run = this.#run;
     const { assignment, handling, signal } = run;
     // A run that winds down still closes its gaps, so that the next owner repeats nothing.
-    if (signal.aborted || (run.releasing.aborted && record.offset > this.#highestBegun)) return false;
+    if (signal.aborted || (run.releasing.aborted && (record.offset > this.#highestBegun || !run.closesGaps)))
+      return false;
     assignment.requireValid();
     this.#highestBegun = Math.max(this.#highestBegun, record.offset);
-    const original = run.originalOf(record);
     try {
-      await handling.attempt(run.source.origin, original, { attempt, signal, token: assignment.token });
+      await run.attempt(record, { attempt });
     } catch (error) {
-      return !run.signal.aborted && handling.judge(original, attempt, error);
+      return !run.signal.aborted && handling.judge(run.originalOf(record), attempt, error);
     }
     // A handler may return early because of its signal.
     if (!run.signal.aborted) handling.counts.handled++;

@@ -7,6 +7,7 @@ import { signalOf } from '../../coordination/waits.js';
 import { BACK_OFF } from '../../link/link.js';
 import { countBetween, type Assignment } from '../engine.js';
 import type { From, Log, Opened } from '../log.js';
+import type { Offsets } from '../position.js';
 import type { StreamParts } from '../stream.js';
 import { Trail } from '../trail.js';
 import { handleByKey } from './by-key.js';
@@ -22,7 +23,7 @@ export interface ConsumerStatus {
   readonly stream: string;
   readonly group: string;
   readonly state: 'consuming' | 'draining' | 'closed';
-  /** Handlers that have not returned. */
+  /** Handlers that it waits for. */
   readonly running: number;
   readonly handled: number;
   /** Attempts that failed and are repeated. */
@@ -129,8 +130,10 @@ export class Consumer implements AsyncDisposable {
     const { signal } = this.#closing;
     const serve = async (): Promise<void> => {
       const opened = await link.attempt(signal, (signal) => log.open(signal));
+      const ends = (signal: AbortSignal): Promise<Offsets> => log.offsetsOf(opened.info, 'end', signal);
+      const starts = rules.from === 'end' ? await log.noticing(opened, link.attempt(signal, ends)) : undefined;
       const source = {
-        ...sourceOf(log, opened, rules.from),
+        ...sourceOf(log, opened, rules.from, starts),
         ...{ origin: opened.info, skipsTrimmed: rules.whenTrimmed === 'skip', until: Infinity },
       };
       await this.#serve(source, signal, async (signal) => {
@@ -174,7 +177,8 @@ export class Consumer implements AsyncDisposable {
         over.abort(error);
         return pauseInBackground(link.clock, Infinity, assignment.releasing);
       });
-    const member = { id: rules.id, ttlMs: rules.ttlMs, drainMs: rules.drainMs, report: this.#report, run };
+    const { id, ttlMs, drainMs } = rules;
+    const member = { id, ttlMs, drainMs, starts: source.starts, report: this.#report, run };
     const membership = await link.engine.groups.join(source.opened.info, group, member, { signal: given });
     const unlink = linkAbort(over, [given]);
     try {
@@ -206,11 +210,13 @@ function sourceOf(
   log: Log,
   opened: Opened,
   from: From,
-): Pick<Source, 'log' | 'opened' | 'trail' | 'originalOf' | 'first'> {
+  starts?: Offsets,
+): Omit<Source, 'origin' | 'skipsTrimmed' | 'until'> {
   const first = async (partition: number, signal: AbortSignal): Promise<number> => {
+    if (starts !== undefined) return starts.get(partition)!;
     const offsets = log.link.call(signal, (signal) => log.offsetsOf(opened.info, from, signal, [partition]));
     return (await log.noticing(opened, offsets)).get(partition)!;
   };
   const trail = new Trail(log.link.engine, opened.info);
-  return { log, opened, trail, first, originalOf: (record, partition) => ({ record, partition }) };
+  return { log, opened, trail, starts, first, originalOf: (record, partition) => ({ record, partition }) };
 }

@@ -106,7 +106,8 @@ export class Group<Data = unknown> {
   async seek(to: From, options?: CallOptions): Promise<void> {
     checkFrom('to', to);
     const offsets = await this.#call('seek', options, (info, signal) => this.#log.offsetsOf(info, to, signal));
-    await this.#call('seek', options, (info, signal) => this.#groups.seek(info, this.name, offsets, { signal }));
+    const id = this.#log.link.newId();
+    await this.#call('seek', options, (info, signal) => this.#groups.seek(info, this.name, offsets, { id, signal }));
   }
 
   /** The oldest records that the group has given up. `replayDead` of a consumer handles them again. */

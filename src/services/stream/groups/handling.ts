@@ -3,7 +3,7 @@ import { isQuorateError } from '../../../base/core/errors.js';
 import { causesOf, retryAfterOf } from '../../../base/core/reason.js';
 import type { Report } from '../../../base/core/report.js';
 import type { StandardSchema } from '../../../base/core/standard-schema.js';
-import { backOffMs, withLimit } from '../../../base/waiting/index.js';
+import { backOffMs, deferred, soon, withLimit } from '../../../base/waiting/index.js';
 import { trace } from '../../../io/requests/traced.js';
 import type { Query } from '../../../io/sql/query.js';
 import type { Appender } from '../appender.js';
@@ -32,6 +32,15 @@ interface HandlingParts {
 /** What comes after a failed attempt. */
 export type Verdict = { readonly death: Death } | { readonly pauseMs: number };
 
+/** A turn of the event loop in which handlers have begun. */
+interface Turn {
+  readonly since: number;
+  readonly ended: Promise<void>;
+}
+
+/** A turn takes no more handlers after so many milliseconds, since leases and positions need the next one. */
+const TURN_MS = 10;
+
 /** What all partitions of a consumer share: the handler, its places, the rules for failures, and the counts. */
 export class Handling {
   readonly counts = { running: 0, handled: 0, retried: 0, dead: 0 };
@@ -39,6 +48,7 @@ export class Handling {
   readonly intake = new Intake(() => this.#line.size > 0);
   /** Those who wait for a place, the first one first. */
   readonly #line = new LinkedMap<() => void, () => void>();
+  #turn: Turn | undefined;
 
   constructor(parts: HandlingParts) {
     this.parts = parts;
@@ -61,8 +71,12 @@ export class Handling {
   /** One attempt. @throws what the handler throws */
   async attempt(info: StreamInfo, original: Original, delivery: Delivery & { readonly query?: Query }): Promise<void> {
     const { link, stream, group, rules, schema, handler } = this.parts;
-    const plain = toRecord(original.record, original.partition, positionHead(info, original.partition));
+    const copy = { ...original.record, headers: { ...original.record.headers } }; // the handler may change it
+    const plain = toRecord(copy, original.partition, positionHead(info, original.partition));
     const record = schema === undefined ? plain : await parseRecord(schema, plain);
+    while (this.#turn !== undefined && link.clock.now() - this.#turn.since >= TURN_MS) await this.#turn.ended;
+    this.#turn ??= this.#beginTurn();
+    delivery.signal.throwIfAborted();
     const { timeoutMs } = rules;
     const limit = { clock: link.clock, timeoutMs, signal: delivery.signal, what: `the handler of the group ${group}` };
     await trace(handlings, { stream, group, record, attempt: delivery.attempt }, async () =>
@@ -88,5 +102,12 @@ export class Handling {
   async bury(letterId: string, original: Original, death: Death, signal: AbortSignal): Promise<void> {
     await this.parts.dead.append({ records: [toLetter(letterId, original, death)], expected: null, signal });
     this.counts.dead++;
+  }
+
+  #beginTurn(): Turn {
+    const { clock } = this.parts.link;
+    const { promise, resolve } = deferred();
+    soon(clock, () => ((this.#turn = undefined), resolve()));
+    return { since: clock.now(), ended: promise };
   }
 }

@@ -84,8 +84,7 @@ class Transactions {
       const until = clock.now() + MAX_MS;
       for (done = 0; done === 0 || (done < batch.length && clock.now() < until && !run.releasing.aborted); done++) {
         current = batch[done]!;
-        const delivery = { attempt: this.#attemptsOf(current) + 1, signal, token: assignment.token, query };
-        await handling.attempt(run.source.origin, run.originalOf(current), delivery);
+        await run.attempt(current, { attempt: this.#attemptsOf(current) + 1, query });
       }
       current = undefined;
       signal.throwIfAborted();

@@ -1,8 +1,15 @@
-import { ClosedError, isQuorateError } from '../../../base/core/errors.js';
+import { ClosedError, isQuorateError, TimeoutError } from '../../../base/core/errors.js';
 import type { Report } from '../../../base/core/report.js';
-import { linkAbort, pauseInBackground, WakeablePause } from '../../../base/waiting/index.js';
+import {
+  linkAbort,
+  pauseInBackground,
+  unlessAborted,
+  WakeablePause,
+  withAnySignal,
+} from '../../../base/waiting/index.js';
+import type { Query } from '../../../io/sql/query.js';
 import { Cursor } from '../cursor.js';
-import type { Assignment, RecordPage, StoredRecord, StreamInfo } from '../engine.js';
+import type { Assignment, GroupMember, RecordPage, StoredRecord, StreamInfo } from '../engine.js';
 import type { Log, Opened } from '../log.js';
 import type { Trail } from '../trail.js';
 import type { Death, Original } from './dead-letters.js';
@@ -17,6 +24,8 @@ export interface Source {
   /** The stream that the records were appended to. */
   readonly origin: StreamInfo;
   readonly originalOf: (record: StoredRecord, partition: number) => Original;
+  /** As in `GroupMember`. */
+  readonly starts: GroupMember['starts'];
   /** Where a partition without a position begins. */
   readonly first: (partition: number, signal: AbortSignal) => Promise<number>;
   readonly skipsTrimmed: boolean;
@@ -26,6 +35,9 @@ export interface Source {
 
 /** The least time between two commits of a partition, in milliseconds. */
 const COMMIT_MS = 100;
+
+/** Added to `drainMs`, so that the engine comes first where it has that limit too. */
+const GRACE_MS = 100;
 
 /** One assignment of a partition: reads its pages, and commits how far the work has come. */
 export class PartitionRun {
@@ -41,9 +53,12 @@ export class PartitionRun {
   readonly #report: Report;
   readonly #releasing = new AbortController();
   readonly #over = new AbortController();
+  /** Aborts when handlers are no longer waited for. */
+  readonly #left = new AbortController();
   readonly #moved: WakeablePause;
   /** The pages that are not finished, the oldest first. */
   readonly #held: { readonly next: number; readonly release: () => void }[] = [];
+  #closesGaps = true;
   #cursor: Cursor | undefined;
 
   constructor(assignment: Assignment, source: Source, handling: Handling, report: Report) {
@@ -66,14 +81,21 @@ export class PartitionRun {
     return this.#over.signal;
   }
 
+  /** Whether a run that winds down may still begin the records before one that it has begun. */
+  get closesGaps(): boolean {
+    return this.#closesGaps;
+  }
+
   /** Does the work, and commits all that it has finished. @throws what ended it, unless that was the assignment */
   async run(work: (run: PartitionRun) => Promise<void>): Promise<void> {
     const { assignment } = this;
     const unlink = [
-      linkAbort(this.#over, [assignment.signal]),
+      linkAbort(this.#left, [assignment.signal]),
+      linkAbort(this.#over, [this.#left.signal]),
       linkAbort(this.#releasing, [assignment.releasing, this.signal]),
     ];
     const finished = new AbortController();
+    void this.#limitDrain(finished.signal);
     const committing = this.#commit(finished.signal).catch((error: unknown) => this.fail(error));
     try {
       await work(this);
@@ -141,6 +163,15 @@ export class PartitionRun {
     return this.source.originalOf(record, this.assignment.partition);
   }
 
+  /** One attempt. A handler that ignores its signal keeps no place and no transaction once the run has left it. @throws what it throws */
+  attempt(record: StoredRecord, given: { readonly attempt: number; readonly query?: Query }): Promise<void> {
+    const delivery = { ...given, signal: this.signal, token: this.assignment.token };
+    return unlessAborted(
+      this.handling.attempt(this.source.origin, this.originalOf(record), delivery),
+      this.#left.signal,
+    );
+  }
+
   /** Makes a record a dead letter. Another owner that gives it up too makes the same letter, which is dropped. */
   bury(record: StoredRecord, death: Death): Promise<void> {
     const { partition, seek } = this.assignment;
@@ -156,6 +187,17 @@ export class PartitionRun {
 
   #release(offset: number): void {
     while (this.#held.length > 0 && this.#held[0]!.next <= offset) this.#held.shift()!.release();
+  }
+
+  /** Whatever ends the run, it closes gaps for half of `drainMs`, and waits for handlers for all of it. */
+  async #limitDrain(finished: AbortSignal): Promise<void> {
+    const { link, group, rules } = this.handling.parts;
+    await withAnySignal([this.releasing, finished], (either) => pauseInBackground(link.clock, Infinity, either));
+    await pauseInBackground(link.clock, rules.drainMs / 2, finished);
+    this.#closesGaps = false;
+    await pauseInBackground(link.clock, rules.drainMs / 2 + GRACE_MS, finished);
+    if (!finished.aborted)
+      this.#left.abort(new TimeoutError(`the handler of the group ${group}, asked to stop,`, rules.drainMs));
   }
 
   async #commit(finished: AbortSignal): Promise<void> {

@@ -13,7 +13,7 @@ import { PositionTable } from './position-table.js';
 export interface Delivery {
   /** From 1. It counts in one process: the next owner of the partition begins again. */
   readonly attempt: number;
-  /** Aborts when another process may have the partition, and after `timeoutMs`. */
+  /** Aborts when another process may have the partition, and after `timeoutMs` or `drainMs`. */
   readonly signal: AbortSignal;
   /** Of the partition's owner, and higher than that of each earlier one: for what must refuse an old owner. */
   readonly token: bigint;
@@ -55,7 +55,7 @@ export interface ConsumeOptions extends LogOptions {
   readonly whenTrimmed?: 'stop' | 'skip';
   /** How long partitions stay with a process that died, in milliseconds. @defaultValue 15000 */
   readonly ttlMs?: number;
-  /** How long `close` and a move of a partition wait for handlers, in milliseconds. @defaultValue 8000 */
+  /** How long `close`, `pause`, `seek` and a move of a partition wait for handlers, in milliseconds. @defaultValue 8000 */
   readonly drainMs?: number;
   /** What the status of the group shows as the owner. @defaultValue a random text */
   readonly id?: string;

@@ -18,11 +18,13 @@ import {
   type StreamInfo,
 } from '../engine.js';
 
-/** What operators have said to a group. Members watch it, and never write it. */
+/** What operators have said to a group. Members watch it, and write it only when they join. */
 interface Control {
   readonly isPaused: boolean;
   /** The last one of each partition. */
   readonly seeks: Readonly<Record<number, Assignment['seek']>>;
+  /** Where partitions without a position begin, so that one whose owner comes late misses nothing. */
+  readonly starts?: Readonly<Record<number, number>> | undefined;
 }
 
 type Committed = Pick<Assignment, 'offset' | 'isCopy'>;
@@ -76,7 +78,8 @@ export function storeGroups(store: CoordinationStore): GroupEngine {
   return {
     async join(stream, group, member, options) {
       const keys = keysOf(stream, group);
-      await change(keys.control, (control) => control, options);
+      const starts = member.starts && Object.fromEntries(member.starts);
+      await change(keys.control, (control) => ({ ...control, starts: control.starts ?? starts }), options);
       return Membership.open(store, { ...keys, count: stream.partitions }, member, options);
     },
     async list(stream, options) {
@@ -92,18 +95,20 @@ export function storeGroups(store: CoordinationStore): GroupEngine {
         store.get(keys.control, options),
         ShardView.read(store, keys.shards, options),
       ]);
-      const { isPaused, seeks } = parse<Control>(entry) ?? UNTOUCHED;
+      const { isPaused, seeks, starts } = parse<Control>(entry) ?? UNTOUCHED;
       const byKey = new Map(entries.map((position) => [position.key, position]));
       const partitions = Array.from({ length: stream.partitions }, (_, partition) => ({
-        offset: offsetOf(parse<Progress>(byKey.get(keys.positions + partition)), seeks[partition]),
+        offset:
+          offsetOf(parse<Progress>(byKey.get(keys.positions + partition)), seeks[partition]) ??
+          starts?.[partition] ??
+          null,
         owner: view.owners.get(partition)?.id ?? null,
       }));
       return { isPaused, members: Array.from(view.members.values(), ({ id }) => id), partitions };
     },
     setPaused: (stream, group, isPaused, options) =>
       change(keysOf(stream, group).control, (control) => ({ ...control, isPaused }), options),
-    seek(stream, group, offsets, options) {
-      const id = labelOf(store);
+    seek(stream, group, offsets, { id = labelOf(store), ...options } = {}) {
       const seeks = Object.fromEntries(Array.from(offsets, ([partition, offset]) => [partition, { id, offset }]));
       const update = (control: Control): Control => ({ ...control, seeks: { ...control.seeks, ...seeks } });
       return change(keysOf(stream, group).control, update, options);
@@ -220,7 +225,7 @@ class Membership {
       const { token, signal, requireValid } = shard;
       await this.#member.run({
         ...{ partition, token, signal, requireValid, releasing: releasing.signal, seek: position.seek },
-        ...(await position.claim()),
+        ...(await position.claim(control.starts?.[partition])),
         commit: async (offset, isCopy = false) => void (await position.write(() => ({ offset, isCopy }))),
       });
     } finally {
@@ -253,8 +258,12 @@ class StoredPosition {
   }
 
   /** Writes the token, so that earlier owners are refused from now on, and says where they stopped. */
-  claim(): Promise<Committed> {
-    return this.write((progress) => ({ offset: offsetOf(progress, this.seek), isCopy: progress?.isCopy ?? false }));
+  claim(start: number | undefined): Promise<Committed> {
+    return this.write((progress) => {
+      const offset = offsetOf(progress, this.seek);
+      if (offset !== null || start === undefined) return { offset, isCopy: progress?.isCopy ?? false };
+      return { offset: start, isCopy: true }; // nobody has handled what is before it, so a position in a database holds
+    });
   }
 
   /** @throws QuorateError with code `not-held` */

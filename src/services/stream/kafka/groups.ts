@@ -97,14 +97,14 @@ export class KafkaGroups implements GroupEngine {
     stream: StreamInfo,
     group: string,
     offsets: ReadonlyMap<number, number>,
-    options?: CallOptions,
+    options?: CallOptions & { readonly id?: string },
   ): Promise<void> {
     const others = await this.#others(stream, group, options);
     const failed = new AbortController();
     const move = (members: () => readonly Membership[]): Promise<void> =>
       withAnySignal([options?.signal, this.#closed.signal, failed.signal], async (signal) => {
         while (!members().every(({ isSettled }) => isSettled)) await pause(this.#retrying.clock, LOOK_MS, signal);
-        if (!(await seekWith(members(), offsets))) throw heldElsewhere(stream, group);
+        if (!(await seekWith(members(), offsets, options?.id))) throw heldElsewhere(stream, group);
       });
     if (this.#here(stream, group).length > 0) return move(() => this.#here(stream, group));
     if (others.length > 0) throw heldElsewhere(stream, group);
@@ -161,10 +161,13 @@ export class KafkaGroups implements GroupEngine {
 }
 
 /** Moves all partitions, or none if the members do not hold them all. Says which. */
-async function seekWith(members: readonly Membership[], offsets: ReadonlyMap<number, number>): Promise<boolean> {
+async function seekWith(
+  members: readonly Membership[],
+  offsets: ReadonlyMap<number, number>,
+  id = systemLabel(),
+): Promise<boolean> {
   const holdings = new Map(members.flatMap((member) => [...member.holdings]));
   if (![...offsets.keys()].every((partition) => holdings.has(partition))) return false;
-  const id = systemLabel();
   const seeks = Array.from(offsets, ([partition, offset]) => holdings.get(partition)!.seek({ id, offset }));
   if ((await unlessRefused('not-held', Promise.all(seeks))) !== null) return true;
   throw unavailableError('Kafka', 'the group was rebalanced during the seek');

@@ -71,6 +71,21 @@ onEachDatabase('exactly once', (here) => {
     expect(await done()).toBe('aabbccd');
   });
 
+  it('rolls back the transaction of a handler that never returns, when it is closed', async () => {
+    const { stream, write, done } = await setUp();
+    const [begun, ended] = [deferred(), deferred()];
+    const database = intercepted(here.open(), (text, send) =>
+      text === 'ROLLBACK' ? send().finally(ended.resolve) : send(),
+    );
+    const hang = (...values: Parameters<typeof write>) =>
+      write(...values).then(() => (begun.resolve(), deferred().promise));
+    const consumer = stream.consume('g', hang, { database, drainMs: 0, onError: () => {} });
+    await begun.promise;
+    await Promise.all([consumer.close(), ended.promise]);
+    stream.consume('g', write, { database: here.database });
+    expect(await done()).toBe('abc');
+  });
+
   it('takes back what a dead letter wrote, and handles it once in a replay', async () => {
     const { stream, write, done } = await setUp();
     let isBroken = true;
