@@ -17,14 +17,14 @@ export default {
         'test/loader/*.js',
         'test/services/jobs/redis/one-job.ts',
         'test/services/stream/redis/one-record.ts',
-        'test/{process/{file-journal-writer,shutdown-program,stopping-member,store-waiter},base/id/print-gpid,services/jobs/kill-process,io/transport/cluster-workers,tools/supervisor/upgrading-agent}.ts',
+        'test/{process/{file-journal-writer,shutdown-program,stopping-member,store-waiter},base/id/print-gpid,services/{jobs,stream}/kill-process,io/transport/cluster-workers,tools/supervisor/upgrading-agent}.ts',
       ],
       project: ['src/**/*.ts', 'test/**/*.ts', 'examples/**/*.ts', 'scripts/**/*.{ts,js,mjs,cjs}', '*.{ts,js}'],
       // Tests load them by name.
       ignoreDependencies: ['yjs', '@automerge/automerge'],
     },
     bench: {
-      entry: ['suites/*.ts', 'jobs/member.ts', 'proxy/{program.js,fetching.ts}'],
+      entry: ['suites/*.ts', '{jobs,stream}/member.ts', 'proxy/{program.js,fetching.ts}'],
       project: ['**/*.{ts,js}'],
       ignoreDependencies: ['quorate'],
     },

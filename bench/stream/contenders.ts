@@ -9,7 +9,7 @@ import { connectRedisStreams } from 'quorate/stream/redis';
 import { connectPostgresStreams } from 'quorate/stream/sql';
 
 /** 128 bytes as JSON. */
-export const DATA = { body: 'x'.repeat(117) };
+const DATA = { body: 'x'.repeat(117) };
 export const CLUSTER = 'bench';
 const PAGE = 1000;
 

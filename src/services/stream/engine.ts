@@ -1,6 +1,5 @@
 import type { Cancel } from '../../base/core/clock.js';
 import { QuorateError } from '../../base/core/errors.js';
-import type { Report } from '../../base/core/report.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
 import type { DriverQuery } from '../../io/sql/query.js';
 import { byteLength } from '../link/texts.js';
@@ -224,7 +223,8 @@ export interface GroupMember {
   readonly drainMs: number;
   /** With `from: 'end'`, the ends when it joins. An engine that can keeps those of the first member, for partitions without a position. */
   readonly starts?: ReadonlyMap<number, number> | undefined;
-  readonly report: Report;
+  /** Gets failures in the background. */
+  readonly report: (error: unknown) => void;
   /** Works until `releasing` aborts. If it ends while the member has the partition, it is called again: after a report and a pause if it threw. */
   readonly run: (assignment: Assignment) => Promise<void>;
 }
@@ -240,13 +240,16 @@ export interface StoredGroup {
 
 /** Who works on which partition, and how far they are. `storeGroups` makes one of any `CoordinationStore`. */
 export interface GroupEngine {
-  /** Takes a share of the partitions until the result is closed, which waits for `run`. Resolves before it has any. */
+  /** Takes a share of the partitions until the result is closed. Resolves before it has any. */
   join(
     stream: StreamInfo,
     group: string,
     member: GroupMember,
     options?: CallOptions,
-  ): Promise<{ close(): Promise<void> }>;
+  ): Promise<{
+    /** Leaves the group, and waits for `run`. */
+    close(): Promise<void>;
+  }>;
   /** The names of the first 1,000 groups of a stream, sorted. */
   list(stream: StreamInfo, options?: CallOptions): Promise<readonly string[]>;
   /** A group that was never used has no members and no offsets. */

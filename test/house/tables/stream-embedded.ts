@@ -12,8 +12,9 @@ const AS_STREAMS = { waits: { streams: 'that of Streams' }, fails: 'passes onErr
 
 export default {
   'quorate/stream/embedded': {
-    plain: `memorySegmentFiles`,
+    plain: ``,
     rows: {
+      memorySegmentFiles: { make: 'it has no options, and nothing to close' },
       openStreamsClient: {
         make: (more, scene) => openStreamsClient({ ...parts(scene), members: ['b'], ...more }),
         ...AS_STREAMS,

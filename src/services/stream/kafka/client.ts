@@ -24,39 +24,52 @@ export interface KafkaClient {
 
 /** What each part of a {@link KafkaClient} has. */
 export interface KafkaConnection {
+  /** Called before its first request. */
   readonly connect: () => Promise<void>;
+  /** Called when the streams close. */
   readonly disconnect: () => Promise<void>;
 }
 
 /** The admin of a {@link KafkaClient}. */
 export interface KafkaAdmin extends KafkaConnection {
+  /** Finds topics, and counts their partitions. */
   readonly fetchTopicMetadata: (options?: {
     topics: string[];
   }) => Promise<{ topics: { name: string; partitions: unknown[] }[] }>;
+  /** The bounds of each partition. */
   readonly fetchTopicOffsets: (topic: string) => Promise<{ partition: number; low: string; high: string }[]>;
+  /** For reading from a time. */
   readonly fetchTopicOffsetsByTimestamp: (
     topic: string,
     time: number,
   ) => Promise<{ partition: number; offset: string }[]>;
+  /** What a group has committed. */
   readonly fetchOffsets: (options: {
     groupId: string;
     topics: string[];
   }) => Promise<{ partitions: { partition: number; offset: string; metadata: string | null }[] }[]>;
+  /** For a stream that is missing. */
   readonly createTopics: (options: {
     topics: { topic: string; numPartitions: number; configEntries: { name: string; value: string }[] }[];
   }) => Promise<unknown>;
+  /** For `delete` of a stream. */
   readonly deleteTopics: (options: { topics: string[] }) => Promise<unknown>;
+  /** For `trim`. */
   readonly deleteTopicRecords: (options: {
     topic: string;
     partitions: { partition: number; offset: string }[];
   }) => Promise<unknown>;
+  /** For the groups of a stream. */
   readonly listGroups: () => Promise<{ groups: { groupId: string }[] }>;
+  /** For the members of a group. */
   readonly describeGroups: (ids: string[]) => Promise<{ groups: { members: { memberId: string }[] }[] }>;
+  /** For `delete` of a group. */
   readonly deleteGroups: (ids: string[]) => Promise<unknown>;
 }
 
 /** The producer of a {@link KafkaClient}. */
 export interface KafkaProducer extends KafkaConnection {
+  /** One request with the records of several partitions. */
   readonly send: (batch: {
     topic: string;
     messages: { partition: number; key: string | null; value: string; headers: Record<string, string> }[];
@@ -74,15 +87,22 @@ export interface KafkaMessage {
 
 /** A consumer of a {@link KafkaClient}. */
 export interface KafkaConsumer extends KafkaConnection {
+  /** Hears of joins, rebalances, batches and crashes. */
   readonly on: (event: any, listener: (event: { payload: any }) => void) => unknown;
+  /** Names its one topic. */
   readonly subscribe: (options: { topics: string[]; fromBeginning: boolean }) => Promise<void>;
+  /** Joins its group, and fetches. */
   readonly run: (options: {
     autoCommit: boolean;
     eachBatch: (payload: { batch: { partition: number; messages: KafkaMessage[] } }) => Promise<void>;
   }) => Promise<void>;
+  /** Says where the next fetch begins. */
   readonly seek: (place: { topic: string; partition: number; offset: string }) => void;
+  /** Stops fetching some partitions. */
   readonly pause: (topics: { topic: string; partitions: number[] }[]) => void;
+  /** Fetches them again. */
   readonly resume: (topics: { topic: string; partitions: number[] }[]) => void;
+  /** Stores positions, under its generation. */
   readonly commitOffsets: (
     offsets: { topic: string; partition: number; offset: string; metadata: string }[],
   ) => Promise<void>;

@@ -9,7 +9,7 @@ import { drive } from '../../jobs/drive.js';
 type Call = keyof Embedded.SegmentFiles;
 
 /** Files that forget in a crash what was not synced. */
-export class Volume {
+class Volume {
   /** Is told of each call before it is made. It may throw, or wait. */
   before: (call: Call, name: string) => unknown = () => {};
   /** How long each call takes. */
