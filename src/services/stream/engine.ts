@@ -27,10 +27,12 @@ export interface StreamInfo extends StreamLayout, StreamRetention {
   readonly name: string;
   /** Tells it from an earlier stream with its name: up to 64 letters, digits and `_-`. */
   readonly id: string;
+  /** The offsets that restores have left out, in their order. No count includes them. */
+  readonly gaps?: readonly { readonly partition: number; readonly from: number; readonly to: number }[];
 }
 
 /** A stream to open. Limits that are left out stay as they are, or are `null` for a new stream. */
-export interface StreamDefinition extends Omit<StreamInfo, keyof StreamRetention>, Partial<StreamRetention> {}
+export interface StreamDefinition extends Omit<StreamInfo, keyof StreamRetention | 'gaps'>, Partial<StreamRetention> {}
 
 /** A record to append. Texts are well-formed and without NUL. */
 export interface NewRecord {
@@ -285,8 +287,17 @@ export function recordBytes({ id, key, data, headers }: NewRecord): number {
 }
 
 /** About how many records lie between two offsets. */
-export function countBetween(engine: StreamEngine, stream: StreamInfo, from: number, end: number): number {
-  return Math.ceil(Math.max(0, end - from) / (engine.strideOf?.(stream) ?? 1));
+export function countBetween(
+  engine: StreamEngine,
+  stream: StreamInfo,
+  partition: number,
+  from: number,
+  end: number,
+): number {
+  let offsets = Math.max(0, end - from);
+  for (const gap of stream.gaps ?? [])
+    if (gap.partition === partition) offsets -= Math.max(0, Math.min(end, gap.to) - Math.max(from, gap.from));
+  return Math.ceil(offsets / (engine.strideOf?.(stream) ?? 1));
 }
 
 /** What engines throw for a stream that they do not have under its id. */

@@ -29,7 +29,7 @@ export async function countStreams(engine: StreamEngine, signal: AbortSignal, on
       const stored = await engine.groups.get(info, group, { signal });
       return groupStatus(engine, info, { group, dead: dead?.count ?? 0, ...stored }, bounds);
     });
-    const records = bounds.reduce((sum, { start, end }) => sum + countBetween(engine, info, start, end), 0);
+    const records = bounds.reduce((sum, { start, end }, at) => sum + countBetween(engine, info, at, start, end), 0);
     const bytes = bounds.some(({ bytes }) => bytes === null) ? null : bounds.reduce((sum, one) => sum + one.bytes!, 0);
     return { ...info, bounds, records, bytes, groups };
   };

@@ -192,6 +192,7 @@ export class StreamsMachine<Answer> implements StateMachine<Answer> {
   }
 
   restoredFromBackup(index: number): void | Promise<void> {
+    this.state.skipTo(index);
     return this.#store.restoredFromBackup?.(index);
   }
 

@@ -17,20 +17,24 @@ const bookmarks = new WeakMap<Partition, Map<number, number>>();
 /** @throws `trimmed`; QuorateError with code `journal-corrupt` */
 export async function readPage(info: StreamInfo, partition: Partition, number: number, from: number): Promise<Page> {
   const { offset: end, position: to } = partition.end;
-  if (from < partition.start.offset) throw trimmed(info, number, from, partition.start.offset);
-  if (from >= end) return { frames: new Uint8Array(0), next: from, end };
+  const gaps = info.gaps?.filter((gap) => gap.partition === number) ?? [];
+  const pastGaps = (offset: number): number =>
+    gaps.reduce((at, gap) => (at >= gap.from ? Math.max(at, gap.to) : at), offset);
+  let [next, count, counted] = [pastGaps(from), 0, 0];
+  if (next < partition.start.offset) throw trimmed(info, number, from, partition.start.offset);
+  if (next >= end) return { frames: new Uint8Array(0), next, end };
   const known = bookmarks.get(partition) ?? new Map<number, number>();
   bookmarks.set(partition, known);
   let position = known.get(from) ?? (await partition.find(({ offset }) => offset >= from)).position;
   const pieces: { readonly bytes: Uint8Array; to: number }[] = [];
-  let [next, counted] = [from, 0];
   await partition.scan(position, to, (frame) => {
     if (frame.offset !== next || !frame.hasBody()) throw partition.damaged(position);
     if (frame.at === 0) pieces.push({ bytes: frame.bytes, to: 0 });
     pieces.at(-1)!.to = frame.end;
     position += frame.end - frame.at;
     counted += frame.counted;
-    return ++next - from < MAX_RECORDS && counted <= MAX_PAGE_BYTES;
+    next = pastGaps(next + 1);
+    return ++count < MAX_RECORDS && counted <= MAX_PAGE_BYTES;
   });
   if (known.set(next, position).size > MOST_BOOKMARKS) known.delete(known.keys().next().value!);
   const frames = pieces.map((piece) => piece.bytes.subarray(0, piece.to));

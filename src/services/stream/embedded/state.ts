@@ -95,6 +95,15 @@ export class StreamsState {
     return stream;
   }
 
+  /** Lets all partitions go on at an offset that the cluster before a restore has not reached. A position of that one then skips no new record. */
+  skipTo(to: number): void {
+    for (const stream of this.streams.values()) {
+      const gaps = stream.partitions.map(({ end }, partition) => ({ partition, from: end.offset, to }));
+      stream.info = { ...stream.info, gaps: [...(stream.info.gaps ?? []), ...gaps] };
+      for (const { end } of stream.partitions) end.offset = Math.max(end.offset, to);
+    }
+  }
+
   /** Returns the answer, or the `QuorateError` with which the command is refused. */
   apply(command: Command, index: number): unknown {
     this.index = index;

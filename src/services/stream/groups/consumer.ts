@@ -85,7 +85,7 @@ export class Consumer implements AsyncDisposable {
   status(): ConsumerStatus {
     const { link, stream, group } = this.#handling.parts;
     const partitions = Array.from(this.#runs, ({ assignment: { partition }, source, offset, end, progressAt }) => {
-      const lag = countBetween(link.engine, source.opened.info, offset ?? end, end);
+      const lag = countBetween(link.engine, source.opened.info, partition, offset ?? end, end);
       return { partition, offset, lag, stalledMs: lag === 0 ? 0 : link.clock.now() - progressAt };
     });
     return {

@@ -192,8 +192,9 @@ export function groupStatus(
 ): GroupStatus {
   const partitions = stored.map(({ offset, owner }, partition) => {
     const { start, end } = bounds[partition]!;
-    const lag = countBetween(engine, info, offset ?? start, end);
-    return { partition, offset, end, lag, owner, isTrimmed: (offset ?? start) < start };
+    const lag = countBetween(engine, info, partition, offset ?? start, end);
+    const isTrimmed = countBetween(engine, info, partition, offset ?? start, start) > 0;
+    return { partition, offset, end, lag, owner, isTrimmed };
   });
   const lag = partitions.reduce((sum, partition) => sum + partition.lag, 0);
   return { stream: info.name, group, isPaused, members, lag, dead, partitions };
@@ -273,5 +274,5 @@ export async function deadRange(
   const { offset } = (await engine.groups.get(info, group, { signal })).partitions[0]!;
   const { start, end } = (await engine.bounds(info, { signal }))[0]!;
   const from = Math.max(start, offset ?? 0);
-  return { from, until: end, count: Math.max(0, end - from) };
+  return { from, until: end, count: countBetween(engine, info, 0, from, end) };
 }

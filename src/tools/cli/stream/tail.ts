@@ -42,8 +42,10 @@ async function lastOf(
 ): Promise<StreamRecord[]> {
   const { start, end } = status.bounds[partition]!;
   let records: StreamRecord[] = [];
-  for (let first = end; first > start && records.length < count;) {
-    first = Math.max(start, first - Math.max(count, end - first));
+  for (let first = end, step = count; first > start && records.length < count; step *= 2) {
+    first = Math.max(start, first - step);
+    first =
+      status.gaps?.find((gap) => gap.partition === partition && gap.from < first && first < gap.to)?.from ?? first;
     records = [];
     const from = toPosition(status, new Map([[partition, first]]));
     for await (const batch of stream.readBatches({ from, partition, signal }))
