@@ -222,9 +222,10 @@ class Membership {
       if (heard !== undefined && heard !== obeyed) return;
       if (control.isPaused) return await untilAborted(releasing.signal);
       const position = new StoredPosition(store, this.#place.positions + partition, shard, control.seeks[partition]);
-      const { token, signal, requireValid } = shard;
+      const { token, signal } = shard;
       await this.#member.run({
-        ...{ partition, token, signal, requireValid, releasing: releasing.signal, seek: position.seek },
+        ...{ partition, token, signal, releasing: releasing.signal, seek: position.seek },
+        requireValid: () => shard.requireValid(),
         ...(await position.claim(control.starts?.[partition])),
         commit: async (offset, isCopy = false) => void (await position.write(() => ({ offset, isCopy }))),
       });
