@@ -249,12 +249,15 @@ async function checkServer(dialect: SqlDialect, query: Query, what: string): Pro
       `the database has the encoding ${encoding}; keep the ${what} in one with UTF8`,
     );
   }
-  const bytes = dialect === 'mysql' ? Number(await valueOf(query, '@@max_allowed_packet')) : Infinity;
-  if (bytes < MIN_PACKET_BYTES)
-    throw new QuorateError(
-      'wrong-server',
-      `max_allowed_packet is ${bytes}; for the ${what}, set it to ${MIN_PACKET_BYTES} or more`,
-    );
+  if (dialect !== 'mysql') return;
+  const [row] = await query('SELECT @@max_allowed_packet AS bytes, @@sql_select_limit AS most LIMIT 1');
+  const [bytes, most] = [Number(row!['bytes']), Number(row!['most'])];
+  const refuse = (problem: string, remedy: string): QuorateError =>
+    new QuorateError('wrong-server', `${problem}; for the ${what}, ${remedy}`);
+  if (Number.isNaN(bytes))
+    throw refuse('the rows of the pool lack the names of columns', 'use one without rowsAsArray and nestTables');
+  if (bytes < MIN_PACKET_BYTES) throw refuse(`max_allowed_packet is ${bytes}`, `set it to ${MIN_PACKET_BYTES} or more`);
+  if (most < 2 ** 31 - 1) throw refuse(`sql_select_limit cuts results off after ${most} rows`, 'set it to DEFAULT');
 }
 
 /** Gives the code `unavailable` to errors that may pass. */

@@ -38,6 +38,14 @@ onEachDatabase(
       expect(await database.connection((query) => query('SELECT @@sql_safe_updates AS safe'))).toEqual([{ safe: 1 }]);
     });
 
+    it('need whole results, whose rows are objects', async () => {
+      await expect(createTables(open({ rowsAsArray: true }))).rejects.toMatchObject(
+        refusal('wrong-server', 'rowsAsArray'),
+      );
+      const limited = createTables(open({}, 'sql_select_limit = 1000'));
+      await expect(limited).rejects.toMatchObject(refusal('wrong-server', 'sql_select_limit'));
+    });
+
     it('need packets of 16 MiB', async () => {
       await administer(`SET GLOBAL max_allowed_packet = ${2 ** 24 - 1024}`);
       await expect(createTables(open({}))).rejects.toMatchObject(refusal('wrong-server', 'max_allowed_packet'));
