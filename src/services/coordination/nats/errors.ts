@@ -9,6 +9,7 @@ const NUMBERS = {
   'no-leader': [10_008],
   'other-stream': [10_060],
   'other-last-id': [10_070],
+  'server-full': [10_023],
   'too-many-streams': [10_027],
 } as const;
 

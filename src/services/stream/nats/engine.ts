@@ -1,6 +1,7 @@
 import type { Cancel } from '../../../base/core/clock.js';
 import { isQuorateError } from '../../../base/core/errors.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
+import { isAnswer } from '../../coordination/nats/errors.js';
 import { withUnknownOutcome } from '../../link/link.js';
 import {
   streamFull,
@@ -83,7 +84,7 @@ export class NatsStreamEngine implements StreamEngine {
     if (failure === undefined) return answers;
     const error: unknown = failure.reason;
     if (isQuorateError(error, 'stream-deleted') || error === options?.signal?.reason) throw error;
-    const isFull = isQuorateError(error, 'store-full');
+    const isFull = isQuorateError(error, 'store-full') || isAnswer(error, 'server-full');
     throw withUnknownOutcome(isFull ? streamFull(stream, 'raise the limits of the account or the server') : error);
   }
 

@@ -256,6 +256,17 @@ describe.runIf(hasNats)('the streams of JetStream', () => {
     expect((await two.stream('second').status()).bounds).toHaveLength(2);
   });
 
+  it('are refused by a server whose storage is full, until a trim', async () => {
+    const own = await ownServer('jetstream { max_file_store: 1MB }');
+    const stream = (await open({ servers: urlOf(own) })).stream('s');
+    const fill = async () => {
+      for (;;) await stream.append({ data: 'x'.repeat(100_000) });
+    };
+    await expect(fill()).rejects.toMatchObject({ code: 'stream-full' });
+    await stream.trim('end');
+    expect(await stream.append({ data: 1 })).toMatchObject({ added: 1 });
+  });
+
   it('survive a restart, and are others after one without data', async () => {
     const own = await ownServer();
     const streams = await open({ servers: urlOf(own), onError: () => {} });
