@@ -28,10 +28,9 @@ export interface AggregateOptions<State, Command, Written, Event = Written> {
   /** Makes the state of a key without events, a new object each time. */
   readonly initial: () => State;
   /** The events that a command causes: one, several, or `[]`. Throw to refuse it. It runs again after a conflict, so it must have no effects. */
-  readonly decide: (
-    command: Command,
-    state: State,
-  ) => Written | readonly Written[] | PromiseLike<Written | readonly Written[]>;
+  readonly decide: [Written] extends [unknown] // always; it has TypeScript use the stream's type, and keep literals such as `type: 'paid'`
+    ? (command: Command, state: State) => Written | readonly Written[] | PromiseLike<Written | readonly Written[]>
+    : never;
   /** The state after an event. It may change `state` and return it, and must depend on nothing but its arguments. */
   readonly evolve: (state: State, event: Event) => State;
   /** How often a command is decided at most while other processes write to its key. @defaultValue 20 */

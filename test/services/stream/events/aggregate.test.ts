@@ -6,6 +6,21 @@ import { collect, dataIn, World } from '../world.js';
 import { accountsIn, bankOf, type Account, type Moved } from './accounts.js';
 
 describe('an aggregate', () => {
+  it('takes the literal types of its events from the stream', () => {
+    type Event = { type: 'placed'; items: { names: string[] }[] } | { type: 'paid' };
+    const stream = new World().open().stream<Event>('orders', { versioned: true });
+    const rest = { initial: () => 0, evolve: (count: number) => count + 1 };
+    const orders = new Aggregate(stream, {
+      ...rest,
+      decide: (name: string, count) =>
+        count > 0 ? [{ type: 'paid' }] : { type: 'placed', items: [{ names: [name] }] },
+    });
+    expectTypeOf<Parameters<typeof orders.execute>[1]>().toEqualTypeOf<string>();
+    new Aggregate(stream, { ...rest, decide: async () => ({ type: 'paid' }) });
+    // @ts-expect-error no such event
+    new Aggregate(stream, { ...rest, decide: () => ({ type: 'lost' }) });
+  });
+
   it('appends what it decides, and says what came of it', async () => {
     const world = new World();
     const [bank, other] = [bankOf(world.open()), world.open()];
