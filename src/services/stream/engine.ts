@@ -197,6 +197,8 @@ export interface Assignment {
   readonly offset: number | null;
   /** As it was given with the last commit; `false` before the first. */
   readonly isCopy: boolean;
+  /** As it was given with `offset`: a later record that is finished, as are all before it but the `open` ones. If an engine drops it, they are repeated. */
+  readonly passed?: { readonly offset: number; readonly id: string; readonly open: readonly number[] } | undefined;
   /** The last seek of this partition, for those who keep positions elsewhere. `offset` has it already. */
   readonly seek: { readonly id: string; readonly offset: number } | null;
   /** Aborts when work must wind down: the partition moves, or the group was paused or told to seek. */
@@ -211,7 +213,7 @@ export interface Assignment {
    * @param isCopy - whether the true position is in the handler's database; by default it is not
    * @throws QuorateError with code `not-held` once a later owner has begun; the reason of `signal`
    */
-  commit(offset: number, isCopy?: boolean): Promise<void>;
+  commit(offset: number, isCopy?: boolean, passed?: Assignment['passed']): Promise<void>;
   /** As `read` of the engine, but it waits for a page whose `next` is above `from`. @defaultValue `read` and `watch` of the engine */
   read?(from: number, signal: AbortSignal): Promise<RecordPage>;
 }

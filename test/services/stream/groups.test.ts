@@ -239,6 +239,77 @@ describe('owners', () => {
     expect([isLost, await offset()]).toEqual([false, 3]);
   });
 
+  it('repeats none of the records that have passed one that waits for its retry', async () => {
+    const { world, seen, append, consume, offset, caughtUp } = await filled(20, 10);
+    for (const more of [20, 30]) {
+      const consumer = consume(failing((n) => n === 3));
+      await append(more, more + 10);
+      await world.run(500);
+      await world.end(consumer.close());
+    }
+    expect([seen.length, await offset()]).toEqual([36, 3]);
+    consume();
+    await caughtUp();
+    expect([seen.length, seen.slice(36)]).toEqual([40, [3, 13, 23, 33]]);
+  });
+
+  it('hands on what has passed, also from records that it has not read', async () => {
+    const { world, seen, consume, caughtUp } = await filled(2000, 1000);
+    const bad = failing((n) => n % 1000 === 3);
+    const first = consume(bad);
+    await world.run(500);
+    await world.end(first.close());
+    const second = consume(
+      bad,
+      {},
+      { read: (info, at, from) => (from === 1003 ? never() : world.engine.read(info, at, from)) },
+    );
+    await world.run(500);
+    await world.end(second.close());
+    consume();
+    await caughtUp();
+    expect(seen.slice(1998)).toEqual([3, 1003]);
+  });
+
+  it.each([
+    [1000, 0],
+    [1001, 1],
+  ])('after %i unfinished records, repeats %i that passed them', async (count, repeated) => {
+    const { world, stream, seen, consume, caughtUp } = await filled(count, 1);
+    await world.end(stream.append({ key: 'other', data: -1 }));
+    const first = consume(failing((n) => n === 0));
+    await world.run(500);
+    await world.end(first.close());
+    consume();
+    await caughtUp();
+    expect(seen).toHaveLength(count + 1 + repeated);
+  });
+
+  it('skips no record that has the offset of a lost one that had passed', async () => {
+    const { world, seen, consume, caughtUp } = await filled(10, 10);
+    const first = consume(failing((n) => n === 0));
+    await world.run(500);
+    await world.end(first.close());
+    const read: StreamEngine['read'] = async (info, partition, from) => {
+      const page = await world.engine.read(info, partition, from);
+      return { ...page, records: page.records.map((one) => ({ ...one, id: `new-${one.id}` })) };
+    };
+    consume(undefined, {}, { read });
+    await caughtUp();
+    expect(seen).toHaveLength(19);
+  });
+
+  it('forgets what has passed when it is told to seek', async () => {
+    const { world, group, seen, consume, caughtUp } = await filled(10, 10);
+    const first = consume(failing((n) => n === 0));
+    await world.run(500);
+    await world.end(first.close());
+    await world.end(group.seek('start'));
+    consume();
+    await caughtUp();
+    expect(seen).toHaveLength(19);
+  });
+
   it('keeps its partition while a handler runs for minutes', async () => {
     const { world, seen, consume } = await filled(1, 1);
     for (const _ of range(2)) await world.run(100).then(() => consume(() => world.sleep(120_000)));

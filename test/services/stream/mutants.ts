@@ -57,6 +57,16 @@ export const streamMutants: readonly Mutant[] = [
     'this.#oldest?.record.offset ?? this.#readUntil',
     'this.#readUntil',
   ),
+  bug('what was left open counts as finished', groups, 'groups/by-key', ' && !open.includes(record.offset)', ''),
+  bug('open records that were not read are forgotten', groups, 'groups/by-key', 'at >= this.#readUntil', 'false'),
+  bug('what had passed is skipped after a loss', groups, 'groups/partition-run', ' && records[0].id === id', ''),
+  bug(
+    'a seek skips what had passed',
+    groups,
+    'groups/store-groups',
+    '(this.seek?.id ?? null) === progress?.seek',
+    'progress !== undefined',
+  ),
   bug(
     'the records of a key run at once',
     simulation,

@@ -1,12 +1,14 @@
 import { isQuorateError } from '../../../base/core/errors.js';
 import { pauseInBackground, WakeablePause } from '../../../base/waiting/index.js';
-import { MAX_PAGE_BYTES, MAX_RECORDS, type StoredRecord } from '../engine.js';
+import { MAX_PAGE_BYTES, MAX_RECORDS, type Assignment, type StoredRecord } from '../engine.js';
 import type { Verdict } from './handling.js';
 import { lengthOf } from './intake.js';
 import type { PartitionRun } from './partition-run.js';
 
 /** A partition reads on while no more than this is unfinished. So other keys pass one that fails, by this much. */
 const [WINDOW_RECORDS, WINDOW_LENGTH] = [10 * MAX_RECORDS, 2 * MAX_PAGE_BYTES];
+/** The next owner is told of so many unfinished records. It repeats all that came after them. */
+const MAX_OPEN = 1000;
 
 interface Open {
   readonly record: StoredRecord;
@@ -16,7 +18,7 @@ interface Open {
   next?: Open;
 }
 
-/** Handles each record at least once: those of a key in order, several keys at once. Only the finished prefix is committed. */
+/** Handles each record at least once: those of a key in order, several keys at once. The position is after the finished prefix. */
 export async function handleByKey(run: PartitionRun): Promise<void> {
   const { assignment, source } = run;
   const lanes = new Lanes(run, assignment.offset ?? (await source.first(assignment.partition, run.releasing)));
@@ -35,6 +37,8 @@ class Lanes {
   readonly #lanes = new Set<Promise<void>>();
   readonly #room: WakeablePause;
   readonly #window = { records: 0, length: 0 };
+  /** What had passed under the owner before, until all of that is read. */
+  #unread: Assignment['passed'];
   /** The records from the oldest unfinished one on. */
   #oldest: Open | undefined;
   #newest: Open | undefined;
@@ -44,6 +48,7 @@ class Lanes {
   constructor(run: PartitionRun, from: number) {
     this.#run = run;
     this.#room = new WakeablePause(run.source.log.link.clock);
+    this.#unread = run.assignment.passed;
     this.#readUntil = from;
     run.advance(from);
   }
@@ -58,22 +63,27 @@ class Lanes {
           continue;
         }
         const page = await run.read(this.#readUntil);
-        for (const record of page.records) this.#add(record);
+        if (this.#unread !== undefined && !(await run.has(this.#unread))) this.#unread = undefined;
+        const { offset = -1, open = [] } = this.#unread ?? {};
+        for (const record of page.records) this.#add(record, record.offset <= offset && !open.includes(record.offset));
+        if (page.next > offset) this.#unread = undefined;
         this.#readUntil = page.next;
         this.#advance();
       }
     } finally {
       await Promise.all(this.#lanes);
+      run.passed = this.#passed();
     }
   }
 
-  #add(record: StoredRecord): void {
-    const open: Open = { record, isDone: false };
+  #add(record: StoredRecord, isDone: boolean): void {
+    const open: Open = { record, isDone };
     if (this.#oldest === undefined) this.#oldest = open;
     else this.#newest!.next = open;
     this.#newest = open;
     this.#window.records++;
     this.#window.length += lengthOf(record);
+    if (isDone) return;
     const before = this.#lastOfKey.get(record.key);
     this.#lastOfKey.set(record.key, open);
     if (before !== undefined) return void (before.nextOfKey = open);
@@ -131,5 +141,19 @@ class Lanes {
     }
     this.#run.advance(this.#oldest?.record.offset ?? this.#readUntil);
     this.#room.wake();
+  }
+
+  /** The records that have passed unfinished ones, also under the owner before. */
+  #passed(): Assignment['passed'] {
+    const open: number[] = [];
+    let last: StoredRecord | undefined;
+    for (let each = this.#oldest; each !== undefined && open.length <= MAX_OPEN; each = each.next) {
+      if (each.isDone) last = each.record;
+      else open.push(each.record.offset);
+    }
+    const unread = this.#unread;
+    if (unread !== undefined)
+      return { ...unread, open: [...open, ...unread.open.filter((at) => at >= this.#readUntil)] };
+    return last && { offset: last.offset, id: last.id, open: open.filter((at) => at < last.offset) };
   }
 }

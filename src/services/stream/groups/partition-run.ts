@@ -46,6 +46,8 @@ export class PartitionRun {
   readonly handling: Handling;
   /** All before it is done; `null` until that is known. */
   offset: number | null = null;
+  /** What is done beyond `offset`. The work sets it when it ends. */
+  passed: Assignment['passed'];
   /** Of the partition, when it was read last. */
   end = 0;
   /** When `offset` last moved, or records came for a run that had none. */
@@ -159,6 +161,20 @@ export class PartitionRun {
     if (intact !== undefined && intact < this.offset!) this.advance(intact);
   }
 
+  /** Whether the server still has a record. If it has lost that, others may have the offsets before it. */
+  async has({ offset, id }: Pick<StoredRecord, 'offset' | 'id'>): Promise<boolean> {
+    const { log, opened } = this.source;
+    try {
+      const { records } = await log.link.call(this.releasing, (signal) =>
+        log.read(opened.info, this.assignment.partition, offset, signal),
+      );
+      return records[0]?.offset === offset && records[0].id === id;
+    } catch (error) {
+      if (isQuorateError(error, 'foreign-position') || isQuorateError(error, 'trimmed')) return false;
+      throw error;
+    }
+  }
+
   originalOf(record: StoredRecord): Original {
     return this.source.originalOf(record, this.assignment.partition);
   }
@@ -202,9 +218,10 @@ export class PartitionRun {
 
   async #commit(finished: AbortSignal): Promise<void> {
     const { assignment } = this;
-    for (let committed = assignment.offset; !assignment.signal.aborted;) {
-      if (this.offset !== null && this.offset !== committed) {
-        await assignment.commit((committed = this.offset), this.handling.parts.rules.table !== undefined);
+    for (let committed = assignment.offset, passed; !assignment.signal.aborted;) {
+      if (this.offset !== null && (this.offset !== committed || this.passed !== passed)) {
+        [committed, passed] = [this.offset, this.passed];
+        await assignment.commit(committed, this.handling.parts.rules.table !== undefined, passed);
         await pauseInBackground(this.source.log.link.clock, COMMIT_MS, finished);
       } else if (finished.aborted) return;
       else await this.#moved.wait(Infinity, finished);

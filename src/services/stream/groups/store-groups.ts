@@ -27,7 +27,7 @@ interface Control {
   readonly starts?: Readonly<Record<number, number>> | undefined;
 }
 
-type Committed = Pick<Assignment, 'offset' | 'isCopy'>;
+type Committed = Pick<Assignment, 'offset' | 'isCopy' | 'passed'>;
 
 /** What the owner of a partition writes. */
 interface Progress extends Committed {
@@ -227,7 +227,8 @@ class Membership {
         ...{ partition, token, signal, releasing: releasing.signal, seek: position.seek },
         requireValid: () => shard.requireValid(),
         ...(await position.claim(control.starts?.[partition])),
-        commit: async (offset, isCopy = false) => void (await position.write(() => ({ offset, isCopy }))),
+        commit: async (offset, isCopy = false, passed) =>
+          void (await position.write(() => ({ offset, isCopy, passed }))),
       });
     } finally {
       this.#listeners.delete(listener);
@@ -262,7 +263,8 @@ class StoredPosition {
   claim(start: number | undefined): Promise<Committed> {
     return this.write((progress) => {
       const offset = offsetOf(progress, this.seek);
-      if (offset !== null || start === undefined) return { offset, isCopy: progress?.isCopy ?? false };
+      const passed = (this.seek?.id ?? null) === progress?.seek ? progress.passed : undefined;
+      if (offset !== null || start === undefined) return { offset, isCopy: progress?.isCopy ?? false, passed };
       return { offset: start, isCopy: true }; // nobody has handled what is before it, so a position in a database holds
     });
   }
