@@ -60,6 +60,11 @@ export class Statements {
     return this.#send(text, () => this.#connection.query(text, given));
   };
 
+  /** Whether a statement has failed, also if the work has caught its error. */
+  get hasFailed(): boolean {
+    return this.#failure !== null;
+  }
+
   /** The driver's own connection, if it is known. */
   lendDriver(): unknown {
     this.#isLent = true;

@@ -2,6 +2,7 @@ import { isQuorateError } from '../../../base/core/errors.js';
 import { causesOf } from '../../../base/core/reason.js';
 import { pauseInBackground } from '../../../base/waiting/index.js';
 import type { Query } from '../../../io/sql/query.js';
+import { statementsOf } from '../../../io/sql/statements.js';
 import type { RecordPage, StoredRecord } from '../engine.js';
 import type { Death } from './dead-letters.js';
 import type { Verdict } from './handling.js';
@@ -82,7 +83,9 @@ class Transactions {
     let current: StoredRecord | undefined;
     const work = async (query: Query): Promise<void> => {
       const until = clock.now() + MAX_MS;
-      for (done = 0; done === 0 || (done < batch.length && clock.now() < until && !run.releasing.aborted); done++) {
+      // An error that a handler has caught may have ended the transaction, and the next record would get the blame.
+      const goesOn = (): boolean => clock.now() < until && !run.releasing.aborted && !statementsOf(query)?.hasFailed;
+      for (done = 0; done === 0 || (done < batch.length && goesOn()); done++) {
         current = batch[done]!;
         await run.attempt(current, { attempt: this.#attemptsOf(current) + 1, query });
       }

@@ -58,7 +58,7 @@ export async function read(
     ];
     if (from < start) throw Seam.trimmed(stream, partition, from, start);
     if (count === 0) return { records: [], next: Math.max(from, end), end };
-    const rows = await session.run`SELECT place, ${RECORD} ${rest} AND place <= ${last}`;
+    const rows = await session.run`SELECT place, ${RECORD} ${rest} AND place <= ${last} AND bytes > 0`;
     const records = rows.map(recordOf).sort((a, b) => a.offset - b.offset);
     if (records.length === count) return { records, next: last + 1, end }; // otherwise some were removed in between
   }

@@ -54,6 +54,7 @@ export async function drop(session: Session, stream: StreamInfo, part: string, r
       { offset: Number(row['place']), time: Number(row['appended_at']), bytesAfter: head.bytes - Number(row['bytes']) },
       locked.now,
     );
+  const { start } = head;
   let dropped = 0;
   for (const row of await oldest(sql`place >= ${head.start}`, goes)) {
     if (!goes(row)) break;
@@ -63,6 +64,10 @@ export async function drop(session: Session, stream: StreamInfo, part: string, r
   const isForgotten = (row: Row): boolean => Number(row['appended_at']) < locked.now - KNOWN_MS;
   const forgotten = (await oldest(sql`place < ${head.start}`, isForgotten)).filter(isForgotten);
   if (forgotten.length > 0) await removeBelow(session, part, Number(forgotten.at(-1)!['place']) + 1);
+  // Without retention no sweep comes for the rows that stay, and dead letters must not outlast `dropDead`.
+  if (dropped > 0 && (stream.maxBytes ?? stream.maxAgeMs) === null)
+    await session.run`UPDATE ${session.table('records')} SET bytes = 0, record_key = NULL, headers = '', data = ''
+      WHERE part = ${part} AND place >= ${start} AND place < ${head.start}`;
   return dropped === STEP || forgotten.length === STEP;
 }
 

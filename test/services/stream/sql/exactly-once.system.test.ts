@@ -86,6 +86,23 @@ onEachDatabase('exactly once', (here) => {
     expect(await done()).toBe('abc');
   });
 
+  it('does not blame the next record for an error that a handler has caught', async () => {
+    const { stream, write, done } = await setUp();
+    let isFirst = true;
+    stream.consume(
+      'g',
+      async (record, delivery) => {
+        await write(record, delivery);
+        if (record.data !== 'b' || !isFirst) return;
+        isFirst = false;
+        await delivery.query('SELECT nothing FROM nowhere').catch(() => null);
+      },
+      { database: here.database, maxAttempts: 1, onError: () => {} },
+    );
+    await done();
+    expect(await stream.group('g').deadLetters()).not.toContainEqual(expect.objectContaining({ data: 'c' }));
+  });
+
   it('takes back what a dead letter wrote, and handles it once in a replay', async () => {
     const { stream, write, done } = await setUp();
     let isBroken = true;

@@ -43,14 +43,14 @@ describe('streams in SQLite', () => {
     await expect(append()).rejects.toMatchObject({ code: 'stream-full' });
   });
 
-  it('removes the rows of trimmed records once their ids need not be known', async () => {
+  it('empties the rows of trimmed records, and removes them once their ids need not be known', async () => {
     const database = inMemory();
     const stream = await streamOn(database);
     const run = (text: string) => database.connection((query) => query(text));
     await stream.append(['old', 'young'].map((id) => ({ id, data: id })));
     await run("UPDATE quorate_stream_records SET appended_at = appended_at - 120001 WHERE id = 'old'");
     await stream.trim('end');
-    expect(await run('SELECT id FROM quorate_stream_records')).toEqual([{ id: 'young' }]);
+    expect(await run('SELECT id, data FROM quorate_stream_records')).toEqual([{ id: 'young', data: '' }]);
     expect(await stream.append({ id: 'young', data: '' })).toMatchObject({ added: 0 });
   });
 

@@ -183,4 +183,13 @@ onEachDatabase('appends in a transaction', (here) => {
     await stream.delete();
     expect(await left()).toHaveLength(0);
   });
+
+  it('gives no emptied rows to a reader that a trim overtakes', async () => {
+    const stream = await streamOn(here.database);
+    await stream.append({ data: 'a' });
+    const overtaken = intercepted(here.open(), (text, send) =>
+      text.includes('AND place <= ') ? stream.trim('end').then(send) : send(),
+    );
+    await expect(dataOf(await streamOn(overtaken, stream.name))).rejects.toMatchObject({ code: 'trimmed' });
+  });
 });
