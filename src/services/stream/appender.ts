@@ -41,7 +41,10 @@ interface Waiting extends Request {
 }
 
 /** How many records of one stream may wait in a process, and how large they may be together. */
-const [MAX_WAITING_RECORDS, MAX_WAITING_MIB] = [100 * MAX_RECORDS, 128];
+const [MAX_WAITING_RECORDS, MAX_WAITING_MIB] = [100 * MAX_RECORDS, 64];
+
+/** About what a call that waits takes beside its records. */
+const CALL_BYTES = 1024;
 
 /** Sends the records of all callers in the order of their calls, many in one request. */
 export class Appender {
@@ -69,10 +72,10 @@ export class Appender {
     const result = deferred<AppendResult>();
     request.checked?.catch(result.reject);
     waiting.records += request.records.length;
-    waiting.bytes += bytes;
+    waiting.bytes += bytes + CALL_BYTES;
     const sent = this.#batch.add({ ...request, bytes, since: this.log.link.clock.now(), result }).then(() => {
       waiting.records -= request.records.length;
-      waiting.bytes -= bytes;
+      waiting.bytes -= bytes + CALL_BYTES;
       this.#unsent.delete(sent);
     });
     this.#unsent.add(sent);

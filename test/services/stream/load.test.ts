@@ -1,5 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
-import { range } from '../jobs/world.js';
+import { FinalError } from '../../../src/entries/stream.js';
+import { never, range } from '../jobs/world.js';
 import { overlay, World } from './world.js';
 
 /** A process whose requests are counted, and whose answers take 5 ms. */
@@ -100,6 +101,14 @@ describe('a backlog', () => {
     await world.run(1000);
     expect(read.mock.calls.length).toBeLessThanOrEqual(32);
     await world.end(group.untilCaughtUp(), 500);
+  });
+
+  it('is read no faster than dead letters are written', async () => {
+    const { world, read } = await large();
+    const stream = world.open({ read, append: never }, { timeoutMs: 2000 }).stream('s');
+    stream.consume('g', () => Promise.reject(new FinalError('refused')));
+    await world.run(1000);
+    expect(read.mock.calls.length).toBeLessThanOrEqual(32);
   });
 
   it('holds up no partition because others retry', async () => {

@@ -87,6 +87,21 @@ describe('appending', () => {
     await expect(stream.append({ data: 1 })).rejects.toMatchObject({ code: 'overloaded' });
   });
 
+  it.each([
+    [0, 63_000],
+    [500_000, 134],
+  ])('refuses calls with %i bytes before they fill a small heap', async (bytes, fitting) => {
+    const world = new World();
+    const stream = world.open({ append: never }, { timeoutMs: 10 }).stream('s');
+    const record = { id: 'a', data: 'x'.repeat(bytes) };
+    const refused = vi.fn();
+    for (let calls = 0; calls < fitting; calls++) stream.append(record).catch(refused);
+    await Promise.resolve();
+    expect(refused).not.toHaveBeenCalled();
+    for (let calls = 0; calls < fitting / 100; calls++) stream.append(record).catch(() => {});
+    await expect(stream.append(record)).rejects.toMatchObject({ code: 'overloaded' });
+  });
+
   it('divides a large batch into appends that every engine holds', async () => {
     const world = new World();
     const append = vi.fn<StreamEngine['append']>((...values) => world.engine.append(values[0], values[1]));

@@ -45,10 +45,11 @@ const TURN_MS = 10;
 export class Handling {
   readonly counts = { running: 0, handled: 0, retried: 0, dead: 0 };
   readonly parts: HandlingParts;
-  readonly intake = new Intake(() => this.#line.size > 0);
+  readonly intake = new Intake(() => this.#line.size + this.#burying > 0);
   /** Those who wait for a place, the first one first. */
   readonly #line = new LinkedMap<() => void, () => void>();
   #turn: Turn | undefined;
+  #burying = 0;
 
   constructor(parts: HandlingParts) {
     this.parts = parts;
@@ -100,7 +101,13 @@ export class Handling {
 
   /** Appends a dead letter. @throws if that fails, and then the position must not pass the record */
   async bury(letterId: string, original: Original, death: Death, signal: AbortSignal): Promise<void> {
-    await this.parts.dead.append({ records: [toLetter(letterId, original, death)], expected: null, signal });
+    this.#burying++;
+    try {
+      await this.parts.dead.append({ records: [toLetter(letterId, original, death)], expected: null, signal });
+    } finally {
+      this.#burying--;
+      this.intake.admit();
+    }
     this.counts.dead++;
   }
 

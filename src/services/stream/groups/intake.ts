@@ -18,7 +18,7 @@ export class Intake {
   #reads = 0;
   #weight = 0;
 
-  /** @param isBusy - whether records wait for a handler. Call `admit` when that ends. */
+  /** @param isBusy - whether records wait for a handler, or to become dead letters. Call `admit` when that ends. */
   constructor(isBusy: () => boolean) {
     this.#isBusy = isBusy;
   }

@@ -126,6 +126,12 @@ local function load_checked(at)
   return partition
 end
 
+-- The same without its head, which may be large. Nothing was taken if all entries are there.
+local function load_bounds(at)
+  local partition = load(at)
+  return call('XLEN', partition.key) == partition.next - partition.first and partition or load_checked(at)
+end
+
 -- The first place that passes, or the one at the offset high. After one that passes, all do.
 local function search(partition, high, passes)
   if passes(partition.head) then return partition.head end

@@ -6,7 +6,7 @@ const LIMITS = `
 local KNOWN_MS, MAX_PAGE_BYTES, MAX_RECORDS, MAX_STREAMS = ${KNOWN_MS}, ${MAX_PAGE_BYTES}, ${MAX_RECORDS}, ${MAX_STREAMS}
 -- What one step removes from a partition.
 local STEP_RECORDS, STEP_BYTES = 10000, 16 * 2 ^ 20
--- How many entries are fetched at once, when it is not known how large they are.
+-- How many entries are fetched at once at most: they may be larger than the average.
 local CHUNK = 25
 local operations = {}
 `;
@@ -186,15 +186,16 @@ end
 
 function operations.read()
   require_stream()
-  local partition, from = load_checked(1), number()
+  local partition, from = load_bounds(1), number()
   if from < partition.start then refuse_trimmed(partition, from) end
+  local chunk = math.min(CHUNK, 1 + math.floor(MAX_PAGE_BYTES * (partition.next - partition.first) / (partition.bytes + 1)))
   repeat
-    local entries = range(partition, from, CHUNK)
+    local entries = range(partition, from, chunk)
     for _, entry in ipairs(entries) do
       show(entry)
       if is_page_full() then return { page, digits(offset_of(entry) + 1), partition.next } end
     end
-    from = #entries == CHUNK and offset_of(entries[CHUNK]) + 1 or math.max(from, partition.next)
+    from = #entries == chunk and offset_of(entries[chunk]) + 1 or math.max(from, partition.next)
   until from >= partition.next
   return { page, digits(from), partition.next }
 end
@@ -217,7 +218,7 @@ function operations.bounds()
   require_stream()
   local all = {}
   for at = 1, #KEYS - FIRST_PARTITION + 1 do
-    local partition = load_checked(at)
+    local partition = load_bounds(at)
     all[at] = { partition.start, partition.next, partition.bytes }
   end
   return all

@@ -208,6 +208,16 @@ describe.runIf(isInstalled('redis'))('streams on Redis', () => {
     expect(await count('xtrim', () => stream.trim('end'))).toBe(2);
   });
 
+  it('fetch no record for their bounds, and no more large ones than a page has', async () => {
+    const { server, engine, stream, count } = await start();
+    await Promise.all(drafts(8).map(() => stream.append({ data: 'x'.repeat(500_000) })));
+    const info = await stream.status();
+    expect(await count('xrange', () => engine.bounds(info))).toBe(0);
+    await server.call('CONFIG', 'SET', 'slowlog-log-slower-than', 0);
+    expect(await count('xrange', () => engine.read(info, 0, 0))).toBe(1);
+    expect(String(await server.call('SLOWLOG', 'GET', 100))).toContain(`XRANGE,${RECORDS},0,7,COUNT,3,`);
+  });
+
   it('erase a long key in steps, and read a key without the others', async () => {
     const { server, stream, count } = await start({ versioned: true });
     await stream.append(drafts(1));
