@@ -4,6 +4,9 @@ import { SUFFIX, type Disk } from './disk.js';
 import { Frame, headBytes, type Links, type SentRecord } from './frames.js';
 import { Keys, NOWHERE } from './tables.js';
 
+/** How far a walk along a key reads back at once. */
+const BLOCK_BYTES = 32 * 1024;
+
 /** The place of a record, or the end of a partition. */
 export interface Mark {
   readonly offset: number;
@@ -166,9 +169,24 @@ export class Partition {
 
   /** The frame at a position, with as much of its body as fits into so many bytes. @throws as {@link damaged} */
   async frameAt(position: number, bytes: number): Promise<Frame> {
-    const frame = await this.#read(position, bytes);
-    if (frame.hasHead(this.#seedAt(position))) return frame;
-    throw this.damaged(position);
+    return this.#checked(await this.#read(position, bytes), position);
+  }
+
+  /** A {@link frameAt} for a walk back along a key. Where its records are close together, one call reads many. */
+  walkBack(): Partition['frameAt'] {
+    let block: { readonly from: number; readonly bytes: Uint8Array } | undefined;
+    let last = Infinity;
+    return async (position, bytes) => {
+      if (block === undefined || position < block.from) {
+        const isClose = last - position < BLOCK_BYTES / 8;
+        const from = isClose
+          ? Math.min(position, Math.max(position - BLOCK_BYTES, this.#segmentAt(position).from))
+          : position;
+        block = { from, bytes: (await this.#read(from, position - from + bytes)).bytes };
+      }
+      last = position;
+      return this.#checked(new Frame(block.bytes.subarray(position - block.from), this.#isVersioned), position);
+    };
   }
 
   /** Overwrites the bodies of a key's records, from the last one back. Twice is harmless. @throws as {@link damaged} */
@@ -193,6 +211,11 @@ export class Partition {
     const { name, from, to } = this.#segmentAt(position);
     if (position < from || position >= to) throw this.damaged(position); // it was trimmed meanwhile
     return new Frame(await this.#disk.read(name, position - from, Math.min(bytes, to - position)), this.#isVersioned);
+  }
+
+  #checked(frame: Frame, position: number): Frame {
+    if (frame.hasHead(this.#seedAt(position))) return frame;
+    throw this.damaged(position);
   }
 
   #seedAt(position: number): number {

@@ -48,8 +48,9 @@ export async function readKey(info: StreamInfo, partition: Partition, key: strin
   const highest = after + MAX_RECORDS;
   /** The newest first. */
   const found: { readonly position: number; readonly head: Frame }[] = [];
+  const frameAt = partition.walkBack();
   for (let [at, position] = [version, last]; at > after;) {
-    const head = await partition.frameAt(position, at > highest ? headBytes(true) : USUAL_BYTES);
+    const head = await frameAt(position, at > highest ? headBytes(true) : USUAL_BYTES);
     if (at <= highest) found.push({ position, head });
     const leapsTo = Math.floor((at - 1) / LEAP) * LEAP;
     [at, position] = leapsTo >= highest ? [leapsTo, head.links.leap] : [at - 1, head.links.previous];

@@ -64,6 +64,25 @@ describe('a lone member', () => {
     expect(await volume.contents()).toEqual(before);
   });
 
+  it('reads the records of a key that lie close together in few calls', async () => {
+    await using world = await World.open(['a']);
+    const { engine } = world.client();
+    const stream = await world.run(engine.open(definition('s', { versioned: true })));
+    await world.run(
+      append(
+        engine,
+        stream,
+        ids(0, 1000).map((id) => record(id, 'k')),
+      ),
+    );
+    await world.snapshot('a');
+    let reads = 0;
+    world.volume('a').before = (call) => void (call === 'read' && reads++);
+    const { records } = await world.run(engine.readKey(stream, { partition: 0, key: 'k', afterVersion: 0 }));
+    expect(records.map(({ id }) => id)).toEqual(ids(0, 1000));
+    expect(reads).toBeLessThan(20);
+  });
+
   it('deletes trimmed files only after a snapshot, which it takes for that', async () => {
     await using scene = await opened(['a']);
     const { world, engine, stream, add, read } = scene;
