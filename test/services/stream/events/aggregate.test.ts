@@ -15,7 +15,7 @@ describe('an aggregate', () => {
       decide: (name: string, count) =>
         count > 0 ? [{ type: 'paid' }] : { type: 'placed', items: [{ names: [name] }] },
     });
-    expectTypeOf<Parameters<typeof orders.execute>[1]>().toEqualTypeOf<string>();
+    expectTypeOf(orders).toExtend<Aggregate<number, string, Event>>();
     new Aggregate(stream, { ...rest, decide: async () => ({ type: 'paid' }) });
     // @ts-expect-error no such event
     new Aggregate(stream, { ...rest, decide: () => ({ type: 'lost' }) });
