@@ -295,6 +295,24 @@ describe('reading a journal as of one moment', () => {
     expect(files.names).toContain('checkpoint-0000000001-g');
   });
 
+  it('gets through although opening all files of records takes longer than from one checkpoint to the next', async () => {
+    const directory = join(await temporaryDirectory(), 'journal');
+    const journal = await openForTest(directory);
+    const records = ['1.records', '2.records', '3.records', '4.records'];
+    for (const name of records) await writeFile(join(directory, name), name);
+    let opened = 0;
+    const slowly = async (path: string) => {
+      if (path.endsWith('.records') && ++opened % 2 === 0) {
+        await journal.checkpoint('g', source('state'), { keepFrom: 1, carry: [] });
+        await rm(join(directory, records[0]!), { force: true });
+      }
+      return open(path);
+    };
+    const files = await freeze(directory, { ...disturbed(0, async () => {}), open: slowly });
+    await files.close();
+    expect(files.names.filter((name) => name.endsWith('.records')).sort()).toEqual(records.slice(1));
+  });
+
   it('gives up when something changes each time', async () => {
     const directory = join(await temporaryDirectory(), 'journal');
     const journal = await openForTest(directory);

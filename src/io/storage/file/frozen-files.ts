@@ -57,52 +57,60 @@ export interface FrozenFiles {
  *   what it says whose it is is missing, `journal-locked` when it changes all the time
  */
 export async function freeze(directory: string, access: DirectoryAccess = system): Promise<FrozenFiles> {
-  for (let attempt = 0; attempt < ATTEMPTS; attempt += 1) {
-    const isWanted = (name: string): boolean => name === BACKUP_NAME || isOfJournal(name) || isAttached(name);
-    const names = (await access.list(directory)).filter(isWanted);
-    const files = await openAll(directory, names, access);
-    if (files === undefined) continue;
-    const frozen = await takeStock(directory, files, access);
-    if (frozen !== undefined) {
-      await requireMetadata(directory, frozen);
-      return frozen;
-    }
-    await closeAll(files.values());
-  }
-  const message = `The journal in ${directory} was being changed at each of ${ATTEMPTS} attempts to read it: try again`;
-  throw new JournalError('journal-locked', message, { path: directory });
-}
-
-/** Undefined when one went away meanwhile. */
-async function openAll(
-  directory: string,
-  names: readonly string[],
-  access: DirectoryAccess,
-): Promise<Map<string, FileHandle> | undefined> {
   const files = new Map<string, FileHandle>();
   try {
-    for (const name of names) files.set(name, await access.open(join(directory, name)));
-    return files;
+    for (let attempt = 0; attempt < ATTEMPTS; attempt += 1) {
+      const isWanted = (name: string): boolean => name === BACKUP_NAME || isOfJournal(name) || isAttached(name);
+      const names = new Set((await access.list(directory)).filter(isWanted));
+      // Attached files stay open, since opening thousands may take longer than from one checkpoint to the next.
+      for (const name of files.keys()) if (!isAttached(name) || !names.has(name)) await release(files, name);
+      const frozen = (await openAll(directory, names, files, access)) && (await takeStock(directory, files, access));
+      if (frozen) return requireMetadata(directory, frozen);
+    }
+    const message = `The journal in ${directory} was being changed at each of ${ATTEMPTS} attempts to read it: try again`;
+    throw new JournalError('journal-locked', message, { path: directory });
   } catch (error) {
     await closeAll(files.values());
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
     throw error;
   }
 }
 
-/** The files with their sizes of this moment; undefined when one was replaced or removed, or a checkpoint came. */
+async function release(files: Map<string, FileHandle>, name: string): Promise<void> {
+  await files.get(name)!.close();
+  files.delete(name);
+}
+
+/** Adds those that are not open yet. False when one went away meanwhile. */
+async function openAll(
+  directory: string,
+  names: ReadonlySet<string>,
+  files: Map<string, FileHandle>,
+  access: DirectoryAccess,
+): Promise<boolean> {
+  try {
+    for (const name of names) if (!files.has(name)) files.set(name, await access.open(join(directory, name)));
+    return true;
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return false;
+    throw error;
+  }
+}
+
+/** The files with their sizes of this moment; undefined when one was replaced, one of the journal was removed, or a checkpoint came. */
 async function takeStock(
   directory: string,
-  files: ReadonlyMap<string, FileHandle>,
+  files: Map<string, FileHandle>,
   access: DirectoryAccess,
 ): Promise<FrozenFiles | undefined> {
   for (const name of await access.list(directory)) {
     if (parseCheckpointName(name) !== undefined && !files.has(name)) return undefined;
   }
   const frozen = new Map<string, FrozenFile>();
-  for (const [name, handle] of files) {
+  const attachedLast = [...files].sort(([a], [b]) => Number(isAttached(a)) - Number(isAttached(b)));
+  for (const [name, handle] of attachedLast) {
     const { ino, size } = await handle.stat();
-    if (ino !== (await access.inode(join(directory, name)))) return undefined;
+    const inPlace = (await access.inode(join(directory, name))) ?? (isAttached(name) ? ino : undefined);
+    if (ino !== inPlace) return void (await release(files, name));
     frozen.set(name, { handle, size, tail: await readTail(handle, isAttached(name) ? 0 : size) });
   }
   return frozenFiles(frozen);
@@ -132,10 +140,9 @@ async function closeAll(files: Iterable<FrozenFile | FileHandle>): Promise<void>
   await Promise.all(Array.from(files, (file) => ('handle' in file ? file.handle : file).close()));
 }
 
-async function requireMetadata(directory: string, frozen: FrozenFiles): Promise<void> {
+function requireMetadata(directory: string, frozen: FrozenFiles): FrozenFiles {
   const { names } = frozen;
-  if (names.includes(METADATA_NAME) || names.includes(BACKUP_NAME)) return;
-  await frozen.close();
+  if (names.includes(METADATA_NAME) || names.includes(BACKUP_NAME)) return frozen;
   if (names.length === 0) throw unusableDirectory(directory, 'it holds no journal; look at the path and the mounts');
   throw missingFile(join(directory, METADATA_NAME), 'it says whose journal the other files here are');
 }
