@@ -202,7 +202,7 @@ export class Partition {
   /** Code `journal-corrupt`. */
   damaged(position: number): QuorateError {
     const { name, from } = this.#segmentAt(position);
-    const remedy = 'stop its member, delete the file, and start the member, which fetches it from the others';
+    const remedy = 'stop the member, delete the file, and start the member, which fetches it from the others';
     const what = `the file of records ${name} is damaged or missing at byte ${position - from}`;
     return new QuorateError('journal-corrupt', `${what}; ${remedy}. Without others, restore a backup`);
   }

@@ -21,6 +21,8 @@ export interface ServiceParts {
   readonly stamp: () => Stamp;
 }
 
+type Query = Exclude<Request, { $stream: 'append' | 'erase' | 'delete' | 'watch' }>;
+
 /** How long dropped files wait for a snapshot that is due anyway, in milliseconds. */
 export const RECLAIM_MS = 10_000;
 
@@ -49,7 +51,22 @@ export class StreamsService {
       return this.#propose(request);
     if (request.$stream === 'watch') return this.#news(request, signal);
     await node.read({ signal });
-    if (machine.settling !== null) await unlessAborted(machine.settling, signal);
+    try {
+      if (machine.settling !== null) await unlessAborted(machine.settling, signal);
+      return await this.#queryStable(request);
+    } catch (error) {
+      // A command ends this member, and then the caller asks the next leader.
+      if ((isQuorateError(error, 'journal-full') || isQuorateError(error, 'journal-failed')) && 'id' in request)
+        await this.#propose({ $stream: 'cut', name: request.name, id: request.id, starts: [] });
+      if (!isQuorateError(error, 'journal-corrupt')) throw error;
+      const damage = new QuorateError(error.code, `on the member ${id}, ${error.message}`);
+      this.#parts.report(damage);
+      throw damage;
+    }
+  }
+
+  async #queryStable(request: Query): Promise<unknown> {
+    const { machine } = this.#parts;
     const { state } = machine;
     const { index } = state;
     try {
@@ -60,7 +77,7 @@ export class StreamsService {
     }
   }
 
-  async #query(request: Exclude<Request, { $stream: 'append' | 'erase' | 'delete' | 'watch' }>): Promise<unknown> {
+  async #query(request: Query): Promise<unknown> {
     const { state } = this.#parts.machine;
     if (request.$stream === 'list')
       return Array.from(state.streams.values(), ({ info }) => info).sort((a, b) => (a.name < b.name ? -1 : 1));

@@ -281,3 +281,27 @@ describe('one of three members', () => {
     expect(woken).toEqual([0]);
   });
 });
+
+describe('a leader whose disk fails', () => {
+  it('makes way when a read notices that it is full, and another member answers', async () => {
+    await using scene = await opened(['a', 'b', 'c']);
+    const { world, add, read } = scene;
+    await world.lead('a');
+    await add(0, 5);
+    world.volume('a').before = () => Promise.reject(Object.assign(new Error('no space left'), { code: 'ENOSPC' }));
+    expect(await read()).toEqual(ids(0, 5));
+    expect(world.running.get('a')!.member.status().failed?.message).toMatch(/make room on the disk/);
+  });
+
+  it('says which member has the damaged file, to the reader and to its operator', async () => {
+    await using scene = await opened(['a', 'b', 'c']);
+    const { world, add, read } = scene;
+    await world.lead('b');
+    await add(0, 5);
+    await world.snapshot('b');
+    await world.volume('b').files.truncate((await world.volume('b').segments())[0]!, 10);
+    const error = { code: 'journal-corrupt', message: expect.stringContaining('on the member b') as string };
+    await expect(read()).rejects.toMatchObject(error);
+    expect(world.errors).toContainEqual(expect.objectContaining(error));
+  });
+});
