@@ -83,6 +83,10 @@ export async function withLimit<Result>(
   const release = awaitsAction && limit.letsProcessEnd !== true ? holdProcess(limit.clock) : undefined;
   try {
     Promise.resolve(action(controller.signal)).then(resolve, reject);
+  } catch (error) {
+    reject(error); // not thrown, since the action may have aborted the signal, and so rejected the promise
+  }
+  try {
     return await promise;
   } finally {
     end();

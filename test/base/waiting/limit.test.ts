@@ -154,3 +154,13 @@ describe.each([
     expect(getEventListeners(signal, 'abort')).toEqual([]);
   });
 });
+
+it('leaves no rejection unhandled when an action aborts its own limit, and throws at once', async () => {
+  const controller = new AbortController();
+  const action = (): never => {
+    controller.abort(new Error('lost'));
+    throw new Error('later');
+  };
+  const limit = { clock: new VirtualClock(), signal: controller.signal, what: 'it' };
+  await expect(withLimit(limit, action)).rejects.toThrow('lost');
+});
