@@ -7,7 +7,6 @@ export type { BackOff, RetryOptions } from './back-off.js';
 export { Batch } from './batch.js';
 export { Deadlines } from './deadlines.js';
 export { Feed } from './feed.js';
-export { InTurn } from './in-turn.js';
 export { Interruptible } from './interruptible.js';
 export { deferred, unlessAborted, waitAtMost, watchLimit, withLimit } from './limit.js';
 export type { Deferred, Limit } from './limit.js';

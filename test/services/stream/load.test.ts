@@ -23,7 +23,7 @@ describe('many in one process', () => {
     const firsts = Promise.all(readers.map((reader) => reader.next()));
     await world.run(100);
     await world.end(stream.append({ data: 1 }));
-    expect((await world.end(firsts)).map(({ value }) => value.data)).toEqual(range(100).map(() => 1));
+    expect(await world.end(firsts)).toMatchObject(range(100).map(() => ({ value: { data: 1 } })));
     expect(read.mock.calls.length + bounds.mock.calls.length).toBeLessThan(15);
   });
 

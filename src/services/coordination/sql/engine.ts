@@ -1,5 +1,4 @@
 import type { Clock } from '../../../base/core/clock.js';
-import { InTurn, unlessAborted } from '../../../base/waiting/index.js';
 import { Access, type Connections } from '../../../io/sql/access.js';
 import { raw, sql } from '../../../io/sql/template.js';
 import { toBase64 } from '../binary-text.js';
@@ -32,7 +31,6 @@ export class SqlStoreEngine implements StoreEngine {
   readonly access: Access<StoreTables>;
   readonly #calls: EngineCalls;
   readonly #lookout: Lookout;
-  readonly #writers = new InTurn<null>();
 
   constructor(connections: Connections, { prefix, clock, pollMs = 250, callTimeoutMs = 5000 }: Settings) {
     const { dialect } = connections.database;
@@ -51,7 +49,7 @@ export class SqlStoreEngine implements StoreEngine {
 
   async openSession(ttlMs: number, signal?: AbortSignal): Promise<EngineSession> {
     const lifeMs = Math.ceil(ttlMs) + 1; // the clock of the database is rounded down
-    const id = await this.#write(signal, async (tables) => {
+    const id = await this.#transaction(signal, async (tables) => {
       const id = String(await tables.begin());
       await tables.insert('sessions', [{ id, ends_at: sql`${tables.now} + ${lifeMs}` }]);
       return id;
@@ -59,9 +57,8 @@ export class SqlStoreEngine implements StoreEngine {
     return {
       id,
       ttlMs,
-      renew: (until) =>
-        this.#calls.run(until, (signal) => this.access.transaction(signal, (tables) => tables.renew(id, lifeMs))),
-      end: () => this.#write(undefined, (tables) => tables.begin().then(() => tables.end(id))),
+      renew: (until) => this.#transaction(until, (tables) => tables.renew(id, lifeMs)),
+      end: () => this.#transaction(undefined, (tables) => tables.begin().then(() => tables.end(id))),
     };
   }
 
@@ -77,14 +74,14 @@ export class SqlStoreEngine implements StoreEngine {
     const list = (): ReturnType<StoreTables['list']> =>
       this.#calls.run(given, (signal) => this.access.read(signal, (tables) => tables.list(range, limit)));
     let listing = await list();
-    if (listing.isStale) listing = await this.#write(given, (tables) => tables.begin()).then(list);
+    if (listing.isStale) listing = await this.#transaction(given, (tables) => tables.begin()).then(list);
     return { entries: listing.entries, revision: listing.revision };
   }
 
   async put(key: string, value: string | Uint8Array, conditions: PutConditions, signal?: AbortSignal): Promise<bigint> {
     const { session: owner = null } = conditions;
     const base64 = toBase64(value);
-    const written = await this.#write(signal, async (tables) => {
+    const written = await this.#transaction(signal, async (tables) => {
       const revision = await tables.begin();
       await tables.require(key, conditions);
       if (owner !== null && !(await tables.hasSession(owner))) throw new SessionLostError('the engine has ended it');
@@ -97,7 +94,7 @@ export class SqlStoreEngine implements StoreEngine {
   }
 
   async delete(key: string, conditions: WriteConditions, signal?: AbortSignal): Promise<boolean> {
-    const written = await this.#write(signal, async (tables) => {
+    const written = await this.#transaction(signal, async (tables) => {
       const revision = await tables.begin();
       if ((await tables.revisionOf(key)) === 0n) return null;
       await tables.require(key, conditions);
@@ -117,10 +114,7 @@ export class SqlStoreEngine implements StoreEngine {
     this.access.close();
   }
 
-  /** Writers wait here, since at the lock of the database they would hold the connections that renewals need. */
-  #write<Result>(given: AbortSignal | undefined, work: Work<Result>): Promise<Result> {
-    return this.#calls.run(given, (signal) =>
-      this.#writers.run(null, signal, () => unlessAborted(this.access.transaction(signal, work), signal)),
-    );
+  #transaction<Result>(given: AbortSignal | undefined, work: Work<Result>): Promise<Result> {
+    return this.#calls.run(given, (signal) => this.access.transaction(signal, work));
   }
 }

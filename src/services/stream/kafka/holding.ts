@@ -1,11 +1,12 @@
 import { isTemporary } from '../../../base/core/error-meaning.js';
 import { ClosedError, QuorateError } from '../../../base/core/errors.js';
-import { InTurn, linkAbort, retryForever, retryTemporary, WakeablePause } from '../../../base/waiting/index.js';
+import { linkAbort, retryForever, retryTemporary, WakeablePause } from '../../../base/waiting/index.js';
 import type { RetryOptions } from '../../../base/waiting/index.js';
 import { whenLasting } from '../../coordination/background.js';
 import { unavailableError } from '../../coordination/errors.js';
 import type { Assignment, GroupMember } from '../engine.js';
 import { findKafkaError } from './errors.js';
+import { InTurn } from './in-turn.js';
 import type { Mark } from './marks.js';
 import type { Reader } from './reader.js';
 

@@ -1,10 +1,11 @@
 import { ClosedError } from '../../../base/core/errors.js';
 import { systemLabel } from '../../../base/core/system.js';
-import { InTurn, onAbort, WakeablePause, whileHeld, withAnySignal } from '../../../base/waiting/index.js';
+import { onAbort, WakeablePause, whileHeld, withAnySignal } from '../../../base/waiting/index.js';
 import { MAX_PAGE_BYTES, MAX_RECORDS, recordBytes, trimmed } from '../engine.js';
 import type { RecordPage, StoredRecord, StreamInfo } from '../engine.js';
 import { beyondEnd } from '../log.js';
 import type { KafkaMessage } from './client.js';
+import { InTurn } from './in-turn.js';
 import { toStored } from './record.js';
 import { MIN_TTL_MS, Session } from './session.js';
 import type { Topics } from './topics.js';

@@ -1,12 +1,12 @@
 import { isTemporary } from '../../../base/core/error-meaning.js';
 import { warn, type LogOptions } from '../../../base/core/report.js';
-import { InTurn } from '../../../base/waiting/index.js';
 import { unavailableError } from '../../coordination/errors.js';
 import { withUnknownOutcome } from '../../link/link.js';
 import { MAX_APPEND_BYTES, recordBytes, type Append, type Appended, type StreamInfo } from '../engine.js';
 import type { KafkaProducer } from './client.js';
 import { connected, Connection } from './connection.js';
 import { unlessKafka } from './errors.js';
+import { InTurn } from './in-turn.js';
 import { toMessage } from './record.js';
 import type { Topics } from './topics.js';
 

@@ -36,22 +36,6 @@ describe.runIf(isInstalled('postgres'))('streams on PostgreSQL', () => {
     expect(await dataOf(stream)).toEqual(['a', 'b']);
   });
 
-  it('leaves connections for records and renewals while the writes of groups wait', async () => {
-    const streams = sqlStreams({ database: open('pg', 2), prefix: 'busy' });
-    onTestFinished(() => streams.close());
-    const stream = streams.stream<string>('s');
-    await stream.group('g').pause();
-    const { query, commit } = await begin(open('pg', 1));
-    await query('SELECT * FROM busy_head FOR UPDATE');
-    const writes = Promise.all(['a', 'b', 'c', 'd'].map((group) => stream.group(group).pause()));
-    try {
-      for (const data of ['a', 'b', 'c']) await stream.append({ data });
-    } finally {
-      await commit();
-    }
-    await writes;
-  });
-
   it('gives way to a transaction that takes the same keys in another order', async () => {
     const database = open('pg', 4);
     const stream = await streamOn(database, newName(), { versioned: true });

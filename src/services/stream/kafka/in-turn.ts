@@ -1,4 +1,4 @@
-import { unlessAborted } from './limit.js';
+import { unlessAborted } from '../../../base/waiting/index.js';
 
 /** Runs the actions of each key one after another. */
 export class InTurn<Key> {
