@@ -21,14 +21,16 @@ export interface PieceRequest {
   readonly name: string;
   readonly position: number;
   readonly length: number;
+  /** Above 0, it passes the request on to another member, which this number chooses. */
+  readonly relay: number;
 }
 
 /** @throws MalformedError */
 export function parsePieceRequest(body: unknown): PieceRequest {
-  const { index, name, position, length } = Object(body) as PieceRequest;
-  const isValid = [index, position, length].every((number) => Number.isSafeInteger(number) && number >= 0);
+  const { index, name, position, length, relay } = Object(body) as PieceRequest;
+  const isValid = [index, position, length, relay].every((number) => Number.isSafeInteger(number) && number >= 0);
   if (isValid && typeof name === 'string' && SEGMENT_NAME.test(name))
-    return { index, name, position, length: Math.min(length, PIECE_BYTES) };
+    return { index, name, position, length: Math.min(length, PIECE_BYTES), relay };
   throw new MalformedError('members do not know such a request for a file');
 }
 
@@ -95,8 +97,11 @@ export async function fillGap(disk: Disk, index: number, first: Gap, sources: So
   const { clock, random, signal, report } = sources;
   let gap = first;
   for (let round = 1; ; round++) {
+    // A new member knows only the leader, whose copy may be damaged.
+    const relay = round % 2 === 0 ? round / 2 : 0;
     for (const member of sources.others()) {
-      if (await download(disk, gap, (piece) => sources.ask(member, { ...piece, index }).catch(() => undefined))) return;
+      if (await download(disk, gap, (piece) => sources.ask(member, { ...piece, index, relay }).catch(() => undefined)))
+        return;
       gap = { ...gap, have: await checkedUpTo(gap) };
       if (gap.have === gap.to) return;
     }
@@ -111,7 +116,7 @@ export async function fillGap(disk: Disk, index: number, first: Gap, sources: So
 async function download(
   disk: Disk,
   { name, from, to, have }: Gap,
-  ask: (piece: Omit<PieceRequest, 'index'>) => Promise<unknown>,
+  ask: (piece: Omit<PieceRequest, 'index' | 'relay'>) => Promise<unknown>,
 ): Promise<boolean> {
   for (let position = have - from; position < to - from;) {
     const length = Math.min(PIECE_BYTES, to - from - position);

@@ -176,8 +176,11 @@ export class StreamsMachine<Answer> implements StateMachine<Answer> {
   }
 
   /** Answers a member that lacks a file. @throws QuorateError with code `unavailable` */
-  async piece(body: unknown): Promise<Uint8Array | null> {
-    const { index, name, position, length } = parsePieceRequest(body);
+  async piece(body: unknown): Promise<unknown> {
+    const { relay, ...request } = parsePieceRequest(body);
+    const { index, name, position, length } = request;
+    const others = relay > 0 ? this.#sources.others() : [];
+    if (others.length > 0) return this.#sources.ask(others[relay % others.length]!, { ...request, relay: 0 });
     if (index > this.#offered) throw new QuorateError('unavailable', `this member has not reached index ${index} yet`);
     const piece = await this.#disk.read(name, position, length);
     return piece.length < length && index < this.state.index && !this.state.segments().has(name) ? null : piece;

@@ -293,6 +293,19 @@ describe('a leader whose disk fails', () => {
     expect(world.running.get('a')!.member.status().failed?.message).toMatch(/make room on the disk/);
   });
 
+  it("gives a new member, which knows no other yet, a follower's copy of a damaged file", async () => {
+    await using scene = await opened(['a', 'b', 'c']);
+    const { world, add, read } = scene;
+    await world.lead('a');
+    await add(0, 20);
+    await world.snapshot('a');
+    await world.volume('a').files.write((await world.volume('a').segments())[0]!, 100, new Uint8Array(50));
+    await world.start('d', { members: undefined as never });
+    await world.run(world.running.get('a')!.member.changeMembers({ type: 'add', member: { id: 'd', address: null } }));
+    await world.lead('d');
+    expect(await read()).toEqual(ids(0, 20));
+  });
+
   it('says which member has the damaged file, to the reader and to its operator', async () => {
     await using scene = await opened(['a', 'b', 'c']);
     const { world, add, read } = scene;
