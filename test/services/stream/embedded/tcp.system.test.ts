@@ -57,7 +57,7 @@ it('gives no offset out again after a restore, so that positions from before ski
   await old.stream('s').append([{ data: 'kept' }, { data: 'kept too' }]);
   await old.stream('s').group('g').seek('end');
   await backupFileJournal(join(folder, 'lost'), backup);
-  const from = (await old.stream('s').append({ data: 'lost' })).position!;
+  const from = (await old.stream('s').append({ data: 'lost' })).position;
   await old.close();
 
   const restore = { type: 'restore', backup, target: join(folder, 'found'), cluster: 'new', members } as const;
