@@ -2,7 +2,7 @@ import { Link as EngineLink, type LinkOptions } from '../link/link.js';
 import type { JobEngine } from './engine.js';
 
 /** Options of `Jobs`. Workers and schedules report to `onError` and `log` unless they have their own. */
-export interface JobsOptions extends LinkOptions {}
+export type JobsOptions = LinkOptions;
 
 /** An engine, with what all queues on it share. */
 export class Link extends EngineLink<JobEngine> {

@@ -17,7 +17,7 @@ import { Log, type StreamLink, type Wanted } from './log.js';
 import { Stream } from './stream.js';
 
 /** Options of {@link Streams}. Consumers report to `onError` and `log` unless they have their own. */
-export interface StreamsOptions extends LinkOptions {}
+export type StreamsOptions = LinkOptions;
 
 /** Options of {@link Streams.stream}. What is left out is as it is stored. */
 export interface StreamOptions<Schema extends StandardSchema = StandardSchema> {

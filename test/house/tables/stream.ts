@@ -29,7 +29,7 @@ function unanswered(call: (stream: Stream, options: Options, streams: Streams) =
   };
 }
 
-const waits = {
+const waits: Record<string, Wait> = {
   streams: unanswered((_, options, streams) => streams.streams(options)),
   'stream.append': unanswered((stream, options) => stream.append({ data: 1 }, options)),
   'stream.read': unanswered(async (stream, options) => stream.read(options).next()),
@@ -42,7 +42,9 @@ const waits = {
   'stream.delete': unanswered((stream, options) => stream.delete(options)),
   'consumer.replayDead': {
     prepare(scene) {
-      const streams = scene.keep(new Streams(overlay(engineOf(scene), { open: never, list: never }), { clock: scene.clock }));
+      const streams = scene.keep(
+        new Streams(overlay(engineOf(scene), { open: never, list: never }), { clock: scene.clock }),
+      );
       const consumer = streams.stream('s').consume('g', () => {});
       return { call: (options) => consumer.replayDead(options) };
     },

@@ -27,7 +27,7 @@ interface Engine {
 }
 
 const engines: Readonly<
-  Record<Exclude<EngineName, 'mariadb' | 'mysql' | 'nginx' | 'prometheus' | 'chromium'>, Engine>
+  Record<Exclude<EngineName, 'kafka' | 'rabbitmq' | 'mariadb' | 'mysql' | 'nginx' | 'prometheus' | 'chromium'>, Engine>
 > = {
   etcd: {
     start: startEtcd,

@@ -153,7 +153,7 @@ describe('bad input', () => {
   ])('is named, and nothing is written: %s', async (_, records, options, code, message) => {
     const world = new World();
     const stream = world.open().stream('s', { versioned: true, partitions: 2 });
-    await expect(world.end(stream.append(records as never, options))).rejects.toMatchObject({
+    await expect(world.end(stream.append(records as never, options as never))).rejects.toMatchObject({
       ...{ code, outcome: 'failed' },
       message: expect.stringMatching(message) as string,
     });

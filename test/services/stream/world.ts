@@ -11,8 +11,8 @@ import { drive } from '../jobs/drive.js';
 export function overlay<Base extends object>(base: Base, changes: Partial<Base>): Base {
   return new Proxy(base, {
     get(_, name) {
-      const member = changes[name as keyof Base] ?? base[name as keyof Base];
-      return typeof member === 'function' ? member.bind(base) : member;
+      const member: unknown = changes[name as keyof Base] ?? base[name as keyof Base];
+      return typeof member === 'function' ? (member.bind(base) as unknown) : member;
     },
   });
 }

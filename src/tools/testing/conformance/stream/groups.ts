@@ -53,15 +53,25 @@ class Members {
   }
 }
 
-export function groupCases(given: StreamTest): ConformanceCase[] {
-  const test = (name: string, run: (members: Members, offsets: readonly number[]) => Promise<void>): ConformanceCase =>
-    given(name, async (bench) => {
+type GroupTest = (
+  name: string,
+  run: (members: Members, offsets: readonly number[]) => Promise<void>,
+) => ConformanceCase;
+
+/** Cases on a stream with three records in its first partition. */
+const inGroup =
+  (test: StreamTest): GroupTest =>
+  (name, run) =>
+    test(name, async (bench) => {
       const members = new Members(bench, await bench.open());
       await bench.append(members.stream, ['a', 'b', 'c']);
       const offsets = (await bench.all(members.stream)).map(({ offset }) => offset);
       await run(members, offsets).finally(() => members.close());
       same('the faults of the group', members.faults, []);
     });
+
+export function groupCases(given: StreamTest): ConformanceCase[] {
+  const test = inGroup(given);
   return [
     test('members share the partitions, and the next owner goes on at the last commit', async (members, offsets) => {
       const { bench, stream, held } = members;
