@@ -64,22 +64,24 @@ export class Appender {
 
   /** @throws OverloadedError, TimeoutError, ClosedError; the reason of the signal; what refuses it */
   append(request: Request): Promise<AppendResult> {
+    const { records, expected, checked, signal } = request;
     const bytes = checkSize(request);
     const waiting = this.#waiting;
     if (this.log.link.closed.aborted) throw new ClosedError('Streams');
     if (waiting.records >= MAX_WAITING_RECORDS || waiting.bytes >= MAX_WAITING_MIB * 1024 ** 2)
       throw new OverloadedError('the records that wait to be sent', `${MAX_WAITING_RECORDS} or ${MAX_WAITING_MIB} MiB`);
     const result = deferred<AppendResult>();
-    request.checked?.catch(result.reject);
-    waiting.records += request.records.length;
+    checked?.catch(result.reject);
+    waiting.records += records.length;
     waiting.bytes += bytes + CALL_BYTES;
-    const sent = this.#batch.add({ ...request, bytes, since: this.log.link.clock.now(), result }).then(() => {
-      waiting.records -= request.records.length;
+    const since = this.log.link.clock.now();
+    const sent = this.#batch.add({ records, expected, checked, signal, bytes, since, result }).then(() => {
+      waiting.records -= records.length;
       waiting.bytes -= bytes + CALL_BYTES;
       this.#unsent.delete(sent);
     });
     this.#unsent.add(sent);
-    return unlessAborted(result.promise, request.signal);
+    return unlessAborted(result.promise, signal);
   }
 
   /** Appends as a part of the user's transaction: at once, and only once. */

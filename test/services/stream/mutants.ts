@@ -1,8 +1,12 @@
 import type { Mutant } from '../../mutants.js';
 
-const [log, groups, simulation, releases, failover] = ['log', 'groups', 'simulation', 'releases', 'failover'].map(
-  (name) => `test/services/stream/${name}.test.ts`,
-) as [string, string, string, string, string];
+const [log, groups, simulation, releases, failover] = [
+  'log',
+  'groups',
+  'simulation.system',
+  'releases',
+  'failover',
+].map((name) => `test/services/stream/${name}.test.ts`) as [string, string, string, string, string];
 
 const bug = (name: string, suite: string, file: string, find: string, replace: string): Mutant => ({
   ...{ name, suite, find, replace },

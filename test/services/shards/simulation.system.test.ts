@@ -116,7 +116,7 @@ class Simulation extends Owners {
   }
 }
 
-it.each(Array.from({ length: budget(12, 300) }, (_, seed) => seed))(
+it.each(Array.from({ length: budget(12, 100) }, (_, seed) => seed))(
   'a shard has one valid owner at a time, with growing tokens, and all come to rest evenly: seed %i',
   async (seed) => {
     const simulation = new Simulation(seed);

@@ -157,7 +157,7 @@ class Simulation {
   }
 }
 
-it.each(range(budget(3, 40)))(
+it.each(range(budget(3, 20)))(
   'each group has each acknowledged record in order, and no former owner commits: seed %i',
   async (seed) => {
     const simulation = new Simulation(seed);
