@@ -160,6 +160,17 @@ describe('failures', () => {
     expect([await world.end(group.dropDead()), await world.end(consumer.replayDead())]).toEqual([1, 0]);
   });
 
+  it('tries a dead letter only once in one replay', async () => {
+    const { world, consume, caughtUp } = await filled(1, 1);
+    const consumer = consume(
+      failing(() => true),
+      { maxAttempts: 1 },
+    );
+    await caughtUp();
+    await world.end(consumer.replayDead());
+    expect(world.reports).toHaveLength(2);
+  });
+
   it('stops a partition that retention has overtaken, until a seek', async () => {
     const { world, stream, group, seen, append, consume, caughtUp } = await filled(2, 1);
     await world.end(group.seek('start').then(() => stream.trim('end')));
@@ -308,6 +319,15 @@ describe('owners', () => {
     consume();
     await caughtUp();
     expect(seen).toHaveLength(19);
+  });
+
+  it('finishes the records that another key has passed before it closes', async () => {
+    const { world, stream, consume, offset } = await filled(5, 1);
+    await world.end(stream.append({ key: 'quick', data: -1 }));
+    const consumer = consume((n) => n >= 0 && world.sleep(100));
+    await world.run(150);
+    await world.end(consumer.close());
+    expect(await offset()).toBe(6);
   });
 
   it('keeps its partition while a handler runs for minutes', async () => {
