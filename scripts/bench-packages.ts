@@ -1,23 +1,46 @@
 import { spawnSync } from 'node:child_process';
-import { existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  copyFileSync,
+  existsSync,
+  mkdtempSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
+import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 const bench = new URL('../bench/', import.meta.url);
+const STAMP = '.installed-lock.json';
 
-/** Installs the packages of a folder when they are missing or not what its lockfile says. */
+/**
+ * Installs the packages of a folder when they are missing or not what its lockfile says. Test files call it at the same time, so each
+ * installs aside, and the first to finish moves its packages into place.
+ */
 export function installPackages(folder: URL): void {
-  const [cwd, modules] = [fileURLToPath(folder), new URL('node_modules/', folder)];
-  const lock = readFileSync(new URL('package-lock.json', folder), 'utf8');
-  const stamp = new URL('.installed-lock.json', modules);
-  if (existsSync(stamp) && readFileSync(stamp, 'utf8') === lock) return;
-  process.stderr.write(`Installing the packages of ${cwd} ...\n`);
-  const { status } = spawnSync('npm', ['ci', '--ignore-scripts', '--loglevel=error', '--no-engine-strict'], {
-    cwd,
-    stdio: ['ignore', 2, 2],
-  });
-  if (status !== 0) throw new Error(`npm ci in ${cwd} failed`);
-  mkdirSync(modules, { recursive: true });
-  writeFileSync(stamp, lock);
+  const [target, lock] = [fileURLToPath(folder), readFileSync(new URL('package-lock.json', folder), 'utf8')];
+  const modules = join(target, 'node_modules');
+  const isInstalled = (): boolean =>
+    existsSync(join(modules, STAMP)) && readFileSync(join(modules, STAMP), 'utf8') === lock;
+  if (isInstalled()) return;
+  process.stderr.write(`Installing the packages of ${target} ...\n`);
+  const cwd = mkdtempSync(fileURLToPath(new URL('../node_modules/.installing-', import.meta.url)));
+  try {
+    for (const name of ['package.json', 'package-lock.json', '.npmrc'])
+      if (existsSync(join(target, name))) copyFileSync(join(target, name), join(cwd, name));
+    const args = ['ci', '--ignore-scripts', '--loglevel=error', '--no-engine-strict'];
+    if (spawnSync('npm', args, { cwd, stdio: ['ignore', 2, 2] }).status !== 0)
+      throw new Error(`npm ci for ${target} failed`);
+    writeFileSync(join(cwd, 'node_modules', STAMP), lock);
+    if (existsSync(modules) && !isInstalled()) renameSync(modules, join(cwd, 'old'));
+    renameSync(join(cwd, 'node_modules'), modules);
+  } catch (error) {
+    if (!isInstalled()) throw error;
+  } finally {
+    rmSync(cwd, { recursive: true, force: true });
+  }
 }
 
 /**
