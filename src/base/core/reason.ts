@@ -34,6 +34,12 @@ export function causesOf(error: unknown): Error[] {
   return causes;
 }
 
+/** The reason of an error, and those of its causes that add something. */
+export function reasonWithCauses(error: unknown): string {
+  const reasons = isError(error) ? causesOf(error).map(reasonOf) : [reasonOf(error)];
+  return reasons.reduce((all, reason) => (all.includes(reason) ? all : `${all}: ${reason}`));
+}
+
 /** After how many milliseconds a refused call may pass, if the error or one of its causes knows it. */
 export function retryAfterOf(error: unknown): number | undefined {
   const causes: readonly (Error & { readonly retryAfterMs?: unknown })[] = causesOf(error);

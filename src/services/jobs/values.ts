@@ -1,5 +1,5 @@
 import { QuorateError } from '../../base/core/errors.js';
-import { causesOf, isError, reasonOf } from '../../base/core/reason.js';
+import { isError, reasonWithCauses } from '../../base/core/reason.js';
 import { describeIssues, type StandardSchema } from '../../base/core/standard-schema.js';
 import { byteLength } from '../link/texts.js';
 import { MAX_BATCH, MAX_CALL_BYTES, type JobState, type StoredJob } from './engine.js';
@@ -77,8 +77,7 @@ export function failureOf(thrown: unknown): string {
     typeof value === 'string' ? value.slice(0, MAX_ERROR_LENGTH) : undefined;
   try {
     const { name, message, code, stack } = Object(thrown) as Readonly<Record<string, unknown>>;
-    const reasons = isError(thrown) ? causesOf(thrown).map(reasonOf) : [ifText(message) ?? reasonOf(thrown)];
-    const joined = reasons.reduce((all, reason) => (all.includes(reason) ? all : `${all}: ${reason}`));
+    const joined = (isError(thrown) ? undefined : ifText(message)) ?? reasonWithCauses(thrown);
     const error = { name: ifText(name) ?? 'Error', message: ifText(joined), code: ifText(code), stack: ifText(stack) };
     return JSON.stringify({ error });
   } catch {

@@ -1,3 +1,4 @@
+import { byteLength } from '../../link/texts.js';
 import {
   MAX_ANSWER_BYTES,
   type ChildOutcome,
@@ -56,12 +57,8 @@ export function receivedJob([number, row, input, meta, progress, checkpoint, out
 /** How many bytes some values take in a message at most. */
 export function bytesOf(values: readonly (number | Text)[]): number {
   let bytes = 1;
-  for (const value of values) bytes += typeof value === 'string' ? 3 + utf8Length(value) : value === null ? 1 : 9;
+  for (const value of values) bytes += typeof value === 'string' ? 3 + byteLength(value) : value === null ? 1 : 9;
   return bytes;
-}
-
-function utf8Length(text: string): number {
-  return /[^\0-\x7f]/.test(text) ? new TextEncoder().encode(text).length : text.length;
 }
 
 /** The first ready job of each priority, from one downwards. It may be due later. */

@@ -1,4 +1,4 @@
-import { causesOf, isError, reasonOf } from '../../../base/core/reason.js';
+import { reasonWithCauses } from '../../../base/core/reason.js';
 import { storableReason } from '../../../io/sql/table.js';
 import type { NewRecord, StoredRecord } from '../engine.js';
 
@@ -38,9 +38,7 @@ const HEADER = 'quorate-dead';
 type Note = Death & Pick<StoredRecord, 'id' | 'offset' | 'time' | 'version'> & { readonly partition: number };
 
 export function deathOf(attempts: number, thrown: unknown): Death {
-  const reasons = isError(thrown) ? causesOf(thrown).map(reasonOf) : [reasonOf(thrown)];
-  const error = reasons.reduce((all, reason) => (all.includes(reason) ? all : `${all}: ${reason}`));
-  return { attempts, error: storableReason(error) };
+  return { attempts, error: storableReason(reasonWithCauses(thrown)) };
 }
 
 /** @param letterId - the same if the same failure is written again */
@@ -50,7 +48,7 @@ export function toLetter(letterId: string, { record, partition }: Original, deat
   return { id: letterId, key, data, headers: { ...headers, [HEADER]: JSON.stringify(note) } };
 }
 
-/** A record that somebody else appended to the dead letters counts as its own original. */
+/** A record without our header, such as one that another program appended, is returned as it is. */
 export function openLetter(letter: StoredRecord): Original & Death {
   const { [HEADER]: text = '{}', ...headers } = letter.headers;
   const { partition = 0, attempts = 0, error = '', ...origin } = JSON.parse(text) as Partial<Note>;
