@@ -52,7 +52,7 @@ async function loadPostgres(call: string): Promise<typeof postgres> {
   }
 }
 
-/** A pool that is replaced when its server is silent or no longer the primary. */
+/** A pool that is replaced when its server stops answering or becomes a standby. */
 function ownConnections(
   driver: typeof postgres,
   settings: ServerSettings & { readonly url: string },

@@ -25,7 +25,7 @@ export interface ShardsOptions extends ReportOptions, CallOptions {
   readonly count: number;
   /**
    * Does the work of a shard. It should return soon after `releasing` aborts. If it returns earlier, the shard stays here. If it throws,
-   * that is reported and the shard is given up, and taken anew.
+   * the error is reported, and the shard is released and assigned again.
    *
    * @defaultValue nothing
    */

@@ -178,7 +178,7 @@ export interface StreamEngine {
   erase(stream: StreamInfo, partition: number, key: string, options?: CallOptions): Promise<void>;
   /** Raises `start` of a partition that is not versioned to `before`, or to `end` if that is lower. */
   trim(stream: StreamInfo, partition: number, before: number, options?: CallOptions): Promise<void>;
-  /** Drops some of what retention no longer keeps, unless the server does. Says whether there is more. */
+  /** Removes some records that are beyond the limits, unless the server does that itself. Says whether more are left. */
   sweep(stream: StreamInfo, options?: CallOptions): Promise<boolean>;
   /** Deletes a stream with its records. One that is gone already is no error. */
   delete(stream: StreamInfo, options?: CallOptions): Promise<void>;

@@ -12,7 +12,7 @@ import type { StreamsState } from './state.js';
 /** Small enough not to delay heartbeats. */
 const PIECE_BYTES = 256 * 1024;
 
-/** So many rounds of asking all members fail before that is reported, since members start one by one. */
+/** How many rounds of requests to all members may fail without a report. Members start one by one. */
 const QUIET_ROUNDS = 6;
 
 /** Asks a member that has applied `index` for a piece of a file. The answer is `null` if a later command has dropped the file. */

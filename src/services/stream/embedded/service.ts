@@ -160,7 +160,7 @@ export class StreamsService {
     return news ?? { index: request.after, partitions: [] };
   }
 
-  /** Answers the watches of clients, so that they ask whoever leads now. */
+  /** Answers the watches of clients, so that they turn to the new leader. */
   release(): void {
     for (const pause of this.#waiting) pause.wake();
   }

@@ -55,7 +55,7 @@ export class PartitionRun {
   readonly #report: Report;
   readonly #releasing = new AbortController();
   readonly #over = new AbortController();
-  /** Aborts when handlers are no longer waited for. */
+  /** Aborts when the run stops waiting for its handlers. */
   readonly #left = new AbortController();
   readonly #moved: WakeablePause;
   /** The pages that are not finished, the oldest first. */
