@@ -7,13 +7,18 @@
 export const families = {
   base: [['core'], ['collections'], ['waiting'], ['codec', 'id', 'clock', 'hashing', 'quorum', 'config']],
   io: [['driver'], ['requests', 'transport', 'storage', 'sql']],
-  traffic: [['detector', 'resilience'], ['health'], ['balancer'], ['http'], ['rpc', 'cache']],
+  traffic: [['detector', 'resilience'], ['health'], ['balancer'], ['http'], ['rpc', 'cache', 'kubernetes']],
   replication: [
     ['log'],
     ['consensus'],
     ['sessions', 'raft', 'zab', 'paxos', 'membership'],
     ['state', 'merge', 'session-token', 'broadcast'],
   ],
-  services: [['coordination'], ['link'], ['transaction', 'shards', 'primary-backup', 'replicas'], ['jobs', 'stream']],
+  services: [
+    ['coordination'],
+    ['link'],
+    ['transaction', 'shards', 'primary-backup', 'replicas', 'kubernetes'],
+    ['jobs', 'stream'],
+  ],
   tools: [['metrics'], ['inspect'], ['supervisor'], ['cli', 'testing']],
 };

@@ -16,6 +16,9 @@ const engines = {
   nginx: { files: ['nginx'], packages: 'nginx-light' },
   prometheus: { files: ['promtool'], packages: 'prometheus' },
   chromium: { files: ['chromium'], packages: 'chromium' },
+  etcdctl: { files: ['etcdctl'], packages: 'etcd-client' },
+  grpcurl: { files: ['grpcurl'], packages: null },
+  kubernetes: { files: ['kube-apiserver', 'kube-controller-manager'], packages: null },
 } as const;
 
 export type EngineName = keyof typeof engines;
@@ -53,6 +56,8 @@ export function missingEngines(): string | null {
   if (missing.includes('consul')) sentences.push('conda-forge has consul');
   if (missing.includes('mysql')) sentences.push('conda-forge has mysql-server');
   if (missing.includes('rabbitmq')) sentences.push('conda-forge has rabbitmq-server');
+  if (missing.includes('grpcurl')) sentences.push('conda-forge has grpcurl');
+  if (missing.includes('kubernetes')) sentences.push('conda-forge has kubernetes-server');
   if (packages.length > 0) sentences.push(`On Debian: apt-get install ${packages.join(' ')}`);
   return sentences.join('. ');
 }

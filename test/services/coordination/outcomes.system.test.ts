@@ -27,7 +27,7 @@ interface Engine {
 }
 
 const engines: Readonly<
-  Record<Exclude<EngineName, 'kafka' | 'rabbitmq' | 'mariadb' | 'mysql' | 'nginx' | 'prometheus' | 'chromium'>, Engine>
+  Record<Extract<EngineName, 'etcd' | 'zookeeper' | 'redis' | 'consul' | 'nats' | 'postgres'>, Engine>
 > = {
   etcd: {
     start: startEtcd,
