@@ -25,6 +25,8 @@ export interface ServerProgram {
   readonly options?: SpawnOptions;
   /** Whether it answers by now; or a text that it prints once it does. */
   readonly isReady: ((folder: string) => Promise<boolean>) | string;
+  /** @defaultValue 30000 */
+  readonly readyWithinMs?: number;
   /** @defaultValue `'SIGTERM'` */
   readonly stopSignal?: NodeJS.Signals;
   /** Ends it without a warning. @defaultValue `'SIGKILL'` */
@@ -32,8 +34,6 @@ export interface ServerProgram {
   /** Prepares the folder. @defaultValue nothing */
   readonly prepare?: (folder: string) => Promise<void>;
 }
-
-const READY_WITHIN_MS = 30_000;
 
 /** Starts a private instance in a temporary folder, and resolves once it answers. */
 export async function startServer(program: ServerProgram): Promise<EngineServer> {
@@ -68,18 +68,20 @@ async function run(program: ServerProgram, folder: string): Promise<ChildProcess
   for (const stream of [child.stdout, child.stderr]) {
     stream?.on('data', (data: Buffer) => void (output = `${output}${data.toString()}`.slice(-4000)));
   }
-  const { isReady } = program;
+  const { isReady, readyWithinMs = 30_000 } = program;
   const started =
-    typeof isReady === 'string' ? prints(child, () => output.includes(isReady)) : answers(child, () => isReady(folder));
+    typeof isReady === 'string'
+      ? prints(child, readyWithinMs, () => output.includes(isReady))
+      : answers(child, readyWithinMs, () => isReady(folder));
   if (await started) return child;
   await end(child, program.stopSignal);
   throw new Error(`${program.command} did not start: ${output}`);
 }
 
 /** Whether a program prints what is waited for, in time and before it ends. */
-function prints(child: ChildProcess, hasPrinted: () => boolean): Promise<boolean> {
+function prints(child: ChildProcess, withinMs: number, hasPrinted: () => boolean): Promise<boolean> {
   return new Promise((resolve) => {
-    const cancel = systemClock.after(READY_WITHIN_MS, () => resolve(false));
+    const cancel = systemClock.after(withinMs, () => resolve(false));
     const settle = (): void => {
       cancel();
       resolve(hasPrinted());
@@ -90,8 +92,8 @@ function prints(child: ChildProcess, hasPrinted: () => boolean): Promise<boolean
 }
 
 /** Whether a program answers, in time and before it ends. */
-async function answers(child: ChildProcess, ask: () => Promise<boolean>): Promise<boolean> {
-  for (const deadline = systemClock.now() + READY_WITHIN_MS; ; await pauseInBackground(systemClock, 20)) {
+async function answers(child: ChildProcess, withinMs: number, ask: () => Promise<boolean>): Promise<boolean> {
+  for (const deadline = systemClock.now() + withinMs; ; await pauseInBackground(systemClock, 20)) {
     if (await ask().catch(() => false)) return true;
     if (child.exitCode !== null || systemClock.now() >= deadline) return false;
   }

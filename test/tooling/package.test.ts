@@ -16,6 +16,7 @@ const needNode = [
   'quorate/health/node',
   'quorate/http/node',
   'quorate/inspect/node',
+  'quorate/kubernetes',
   'quorate/jobs/node',
   'quorate/stream/node',
   'quorate/state/node',

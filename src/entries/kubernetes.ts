@@ -1,0 +1,8 @@
+/**
+ * Servers from EndpointSlices, and elections on Lease objects, through the API server of Kubernetes. Needs Node.js.
+ *
+ * @module kubernetes
+ */
+export type { KubernetesClient } from '../traffic/kubernetes/client.js';
+export { KubernetesError } from '../traffic/kubernetes/errors.js';
+export { connectKubernetes, type KubernetesOptions } from '../traffic/kubernetes/node/connect.js';

@@ -1,0 +1,48 @@
+import { InvalidOptionError } from '../../base/core/errors.js';
+
+/** A kind of object that lives in a namespace. */
+export interface Resource {
+  /** Such as `coordination.k8s.io`. */
+  readonly group: string;
+  /** Such as `v1`. */
+  readonly version: string;
+  /** Such as `leases`. */
+  readonly plural: string;
+}
+
+/** A call of the API, in the terms of a Role. */
+export interface ApiCall {
+  readonly verb: keyof typeof METHODS;
+  readonly resource: Resource;
+  readonly namespace: string;
+  /** Of the object; not for `create`, `list` and `watch`. */
+  readonly name?: string;
+  readonly query?: Readonly<Record<string, string>>;
+  readonly body?: object;
+}
+
+/** The HTTP method of each verb. */
+export const METHODS = { get: 'GET', list: 'GET', watch: 'GET', create: 'POST', update: 'PUT' } as const;
+
+/** The path and the query of a call. */
+export function pathOf({ verb, resource, namespace, name, query }: ApiCall): string {
+  const parts = ['apis', resource.group, resource.version, 'namespaces', namespace, resource.plural];
+  const path = (name === undefined ? parts : [...parts, name]).map(encodeURIComponent).join('/');
+  const search = new URLSearchParams({ ...(verb === 'watch' && { watch: '1' }), ...query }).toString();
+  return search === '' ? `/${path}` : `/${path}?${search}`;
+}
+
+/** A call in words: `get leases "jobs" in the namespace default`. */
+export function describeCall({ verb, resource, namespace, name }: ApiCall): string {
+  return `${verb} ${resource.plural}${name === undefined ? '' : ` "${name}"`} in the namespace ${namespace}`;
+}
+
+/**
+ * Returns an option that is a DNS label, as the names of namespaces, services and ports are.
+ *
+ * @throws InvalidOptionError
+ */
+export function checkLabel(option: string, value: unknown): string {
+  if (typeof value === 'string' && /^[a-z\d]([a-z\d-]{0,61}[a-z\d])?$/.test(value)) return value;
+  throw new InvalidOptionError(option, value, 'a name of 1 to 63 lowercase letters, digits and inner hyphens');
+}

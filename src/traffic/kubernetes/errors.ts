@@ -1,0 +1,97 @@
+import type { ErrorCode } from '../../base/core/error-table.js';
+import { QuorateError, type Outcome } from '../../base/core/errors.js';
+import { parseWaitMs } from '../../base/core/reason.js';
+import { describeCall, type ApiCall } from './calls.js';
+
+/**
+ * The API server answered with an error. The message has the server's own words.
+ *
+ * | `status`   | `code`          | `outcome` |
+ * | ---------- | --------------- | --------- |
+ * | 401, 403   | `unauthorized`  | `failed`  |
+ * | 404        | `not-found`     | `failed`  |
+ * | 409        | `conflict`      | `failed`  |
+ * | 410        | `compacted`     | `failed`  |
+ * | 413        | `too-large`     | `failed`  |
+ * | 429        | `rate-limited`  | `failed`  |
+ * | 400, 422   | `invalid-input` | `failed`  |
+ * | 408, 5xx   | `unavailable`   | `unknown` |
+ * | any other  | `wrong-server`  | `unknown` |
+ */
+export class KubernetesError extends QuorateError {
+  static override get name(): string {
+    return 'KubernetesError';
+  }
+
+  /** The HTTP status, or the code of an error inside a watch. */
+  readonly status: number;
+  /** The server's word for it, such as `AlreadyExists`; empty if it gave none. */
+  readonly reason: string;
+  /** How many milliseconds the server asks the caller to wait, if it does. */
+  readonly retryAfterMs: number | undefined;
+
+  constructor(
+    message: string,
+    answer: { readonly status: number; readonly reason?: string; readonly retryAfterMs?: number | undefined },
+  ) {
+    const [code, outcome] = meaningOfStatus(answer.status);
+    super(code, message, { outcome });
+    this.status = answer.status;
+    this.reason = answer.reason ?? '';
+    this.retryAfterMs = answer.retryAfterMs;
+  }
+}
+
+const REFUSALS: Readonly<Record<number, ErrorCode>> = {
+  400: 'invalid-input',
+  401: 'unauthorized',
+  403: 'unauthorized',
+  404: 'not-found',
+  409: 'conflict',
+  410: 'compacted',
+  413: 'too-large',
+  422: 'invalid-input',
+  429: 'rate-limited',
+};
+
+/** A write that ends with a 5xx may be in etcd all the same. */
+function meaningOfStatus(status: number): [ErrorCode, Outcome] {
+  const refusal = REFUSALS[status];
+  if (refusal !== undefined) return [refusal, 'failed'];
+  return [status >= 500 || status === 408 ? 'unavailable' : 'wrong-server', 'unknown'];
+}
+
+/** How much of the server's words a message shows. */
+const MAX_WORDS_LENGTH = 1000;
+
+/**
+ * The error for an answer.
+ *
+ * @param body - a Status object, or the text of a proxy
+ * @param retryAfterMs - from the header, which goes before the body
+ */
+export function errorOfAnswer(call: ApiCall, status: number, body: unknown, retryAfterMs?: number): KubernetesError {
+  const { message = body, reason, details } = Object(body) as Readonly<Record<string, unknown>>;
+  const { retryAfterSeconds } = Object(details) as { readonly retryAfterSeconds?: unknown };
+  const words = typeof message === 'string' ? oneLine(message) : '';
+  const answered = `the Kubernetes API server answered ${status} to ${describeCall(call)}`;
+  return new KubernetesError(`${answered}${words && `: ${words}`}${remedyFor(call, status, words)}`, {
+    status,
+    reason: typeof reason === 'string' ? oneLine(reason) : '',
+    retryAfterMs: retryAfterMs ?? parseWaitMs(Number(retryAfterSeconds) * 1000),
+  });
+}
+
+function oneLine(text: string): string {
+  const start = text.slice(0, MAX_WORDS_LENGTH);
+  return start.replace(/[\p{Cc}\s]+/gu, ' ').trim();
+}
+
+function remedyFor({ verb, resource, namespace }: ApiCall, status: number, words: string): string {
+  if (status === 401) return '; check that the token is of this cluster and has not expired';
+  // A quota, or a namespace that is being deleted, also gives 403. No role helps there.
+  const [, user] = /User "(.*?)" cannot /.exec(words) ?? [];
+  if (status !== 403 || user === undefined) return '';
+  const rule = `{ apiGroups: ["${resource.group}"], resources: ["${resource.plural}"], verbs: ["${verb}"] }`;
+  return `; add the rule ${rule} to a Role in the namespace ${namespace}, and bind that Role to ${user}`;
+}

@@ -1,0 +1,113 @@
+import { formatAddress } from '../../../base/core/address.js';
+import type { Clock } from '../../../base/core/clock.js';
+import { InvalidOptionError } from '../../../base/core/errors.js';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { reporter, type ReportOptions } from '../../../base/core/report.js';
+import { checkClock } from '../../../base/core/system.js';
+import { checkLabel } from '../calls.js';
+import { KubernetesClient, type ApiConnection } from '../client.js';
+import { AccountFiles, checkAuthority, checkToken, givenToken } from './credentials.js';
+import { createHttpsSender } from './https.js';
+
+/** Options of {@link connectKubernetes}. In a pod none is needed. */
+export interface KubernetesOptions extends ReportOptions {
+  /**
+   * Of the API server, with `https://`. With it, the pod's files are read only if `serviceAccountFolder` names them.
+   *
+   * @defaultValue from `KUBERNETES_SERVICE_HOST` and `KUBERNETES_SERVICE_PORT`
+   */
+  readonly url?: string | undefined;
+  /**
+   * A bearer token, or a function that gives one. The function is called before each request, and again after a 401.
+   *
+   * @defaultValue the file `token`
+   */
+  readonly token?: string | (() => string | Promise<string>) | undefined;
+  /**
+   * The authorities of the server's certificate, as PEM.
+   *
+   * @defaultValue the file `ca.crt`; without files, those that Node.js trusts
+   */
+  readonly ca?: string | Uint8Array | undefined;
+  /** The namespace of the parts that name none. @defaultValue the file `namespace`; without files, `default` */
+  readonly namespace?: string | undefined;
+  /**
+   * Where the files `token`, `ca.crt` and `namespace` are.
+   *
+   * @defaultValue `/var/run/secrets/kubernetes.io/serviceaccount`, unless `url` is given
+   */
+  readonly serviceAccountFolder?: string | undefined;
+  /** The time limit of a request, in milliseconds. @defaultValue 10000 */
+  readonly timeoutMs?: number | undefined;
+  /** How large an answer, or one event of a watch, may be. @defaultValue 16 MiB */
+  readonly maxAnswerBytes?: number | undefined;
+  /** Also that of the parts which use the client. @defaultValue `systemClock` */
+  readonly clock?: Clock | undefined;
+}
+
+const KEYS = 'url token ca namespace serviceAccountFolder timeoutMs maxAnswerBytes clock onError log';
+
+const POD_FOLDER = '/var/run/secrets/kubernetes.io/serviceaccount';
+
+/**
+ * Makes a client of the Kubernetes API server, with the credentials of the pod or with those given.
+ *
+ * It reads the files, and sends nothing yet: a program can start while the server is down. Token and authority are read again when
+ * they are a minute old, and after a 401. If that fails, the old ones stay and `onError` is told. An idle client does not keep the
+ * process alive.
+ *
+ * @throws InvalidOptionError, also outside a pod without `url`; QuorateError with code `invalid-config` if a file cannot be read
+ */
+export async function connectKubernetes(options: KubernetesOptions = {}): Promise<KubernetesClient> {
+  checkOptionKeys('connectKubernetes', checkOptions('options', options), KEYS);
+  const clock = checkClock(options.clock);
+  const timeoutMs = checkNumber('timeoutMs', options.timeoutMs ?? 10_000, { min: 1, integer: false });
+  const maxAnswerBytes = checkNumber('maxAnswerBytes', options.maxAnswerBytes ?? 16 * 1024 * 1024, { min: 1 });
+  const url = options.url === undefined ? urlOfPod() : checkUrl('url', options.url);
+  const files = filesOf(options, clock);
+  const namespace = checkLabel(
+    'namespace',
+    options.namespace ?? (await files?.read('namespace', checkLabel)) ?? 'default',
+  );
+  const connection = { credentials: await credentialsOf(options, files), ...createHttpsSender(url) };
+  return new KubernetesClient({ url, namespace, connection, timeoutMs, maxAnswerBytes, clock });
+}
+
+/** A `url` alone gets no files, so that the pod's token does not go to another cluster. */
+function filesOf(options: KubernetesOptions, clock: Clock): AccountFiles | undefined {
+  const report = reporter(options, 'the credentials for Kubernetes were not renewed');
+  const { serviceAccountFolder: folder = options.url === undefined ? POD_FOLDER : undefined } = options;
+  if (folder === undefined) return undefined;
+  if (typeof folder === 'string' && folder !== '') return new AccountFiles(folder, clock, report);
+  throw new InvalidOptionError('serviceAccountFolder', folder, 'the path of a folder');
+}
+
+async function credentialsOf(
+  options: KubernetesOptions,
+  files: AccountFiles | undefined,
+): Promise<ApiConnection['credentials']> {
+  const givenCa = options.ca === undefined ? undefined : checkAuthority('ca', options.ca);
+  const token =
+    options.token === undefined && files ? await files.follow('token', checkToken) : givenToken(options.token!);
+  const ca = givenCa === undefined && files ? await files.follow('ca.crt', checkAuthority) : () => givenCa;
+  return async (wereRefused) => ({ token: await token(wereRefused), ca: await ca(wereRefused) });
+}
+
+function urlOfPod(): string {
+  const { KUBERNETES_SERVICE_HOST: host, KUBERNETES_SERVICE_PORT: port } = process.env;
+  if (host && port)
+    return checkUrl(
+      'KUBERNETES_SERVICE_HOST with KUBERNETES_SERVICE_PORT',
+      `https://${formatAddress(host, Number(port))}`,
+    );
+  const allowed = 'given outside a pod, where KUBERNETES_SERVICE_HOST and KUBERNETES_SERVICE_PORT are not set';
+  throw new InvalidOptionError('url', undefined, allowed);
+}
+
+/** It may have a path, as proxies in front of several clusters need. */
+function checkUrl(option: string, value: string): string {
+  const url = URL.canParse(value) ? new URL(value) : undefined;
+  if (url?.protocol === 'https:' && url.href === url.origin + url.pathname) return url.href.replace(/\/+$/, '');
+  const shown = /[@?#]/.test(String(value)) ? 'a URL with a user or a query' : value;
+  throw new InvalidOptionError(option, shown, 'a URL such as https://10.0.0.1:6443');
+}

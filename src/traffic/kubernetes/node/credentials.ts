@@ -1,0 +1,87 @@
+import { X509Certificate } from 'node:crypto';
+import { join } from 'node:path';
+import { readTextFile } from '../../../base/config/node/text-file.js';
+import type { Clock } from '../../../base/core/clock.js';
+import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
+import { pemText } from '../../../base/core/pem.js';
+import { reasonOf } from '../../../base/core/reason.js';
+import type { Report } from '../../../base/core/report.js';
+
+/** Gives a token or a certificate. @param isStale - a copy from before will not do */
+export type Source<Value> = (isStale: boolean) => Value | Promise<Value>;
+
+/** How long a copy of a file is used. The kubelet replaces a token at least two minutes before it expires. */
+const REREAD_MS = 60_000;
+
+const MAX_FILE_BYTES = 1024 * 1024;
+
+/** The files of a service account, which the kubelet replaces while the pod runs. */
+export class AccountFiles {
+  readonly #folder: string;
+  readonly #clock: Clock;
+  readonly #report: Report;
+
+  constructor(folder: string, clock: Clock, report: Report) {
+    this.#folder = folder;
+    this.#clock = clock;
+    this.#report = report;
+  }
+
+  /** @throws QuorateError with code `invalid-config`; what `check` throws */
+  async read(name: string, check: (option: string, text: string) => string): Promise<string> {
+    const path = join(this.#folder, name);
+    const text = await readTextFile(path, MAX_FILE_BYTES).catch((cause: unknown) => {
+      const remedy = 'set automountServiceAccountToken: true for the pod, or pass url, token and ca';
+      throw new QuorateError('invalid-config', `cannot read ${path}: ${reasonOf(cause)}; ${remedy}`, { cause });
+    });
+    return check(`the content of ${path}`, text.trim());
+  }
+
+  /** Reads a file now, and again when its copy is old. If that fails, it is reported, and the copy stays. */
+  async follow(name: string, check: (option: string, text: string) => string): Promise<Source<string>> {
+    let readAt = this.#clock.now();
+    let newest = Promise.resolve(await this.read(name, check));
+    return (isStale) => {
+      if (!isStale && this.#clock.now() - readAt < REREAD_MS) return newest;
+      readAt = this.#clock.now();
+      const before = newest;
+      return (newest = this.read(name, check).catch((error: unknown) => (this.#report(error), before)));
+    };
+  }
+}
+
+/** The source for the option `token`. @throws InvalidOptionError */
+export function givenToken(token: string | (() => string | Promise<string>)): Source<string> {
+  if (typeof token !== 'function') {
+    const checked = checkToken('token', token);
+    return () => checked;
+  }
+  return async () => {
+    let result: string;
+    try {
+      result = await token();
+    } catch (cause) {
+      throw new QuorateError('unauthorized', `the function in the option token threw: ${reasonOf(cause)}`, { cause });
+    }
+    return checkToken('the result of token', result);
+  };
+}
+
+/** A token without the line end that files and commands add. @throws InvalidOptionError, which does not show it */
+export function checkToken(option: string, value: unknown): string {
+  const token = typeof value === 'string' ? value.trim() : '';
+  if (/^[\x21-\x7e]+$/.test(token)) return token;
+  const shown = value === undefined ? value : 'empty, or of another form';
+  throw new InvalidOptionError(option, shown, 'a bearer token: printable ASCII without spaces');
+}
+
+/** Certificates as PEM. Node.js would take any text, and then trust nobody. @throws InvalidOptionError, which does not show it */
+export function checkAuthority(option: string, value: string | Uint8Array): string {
+  try {
+    const pem = pemText(value);
+    new X509Certificate(pem);
+    return pem;
+  } catch {
+    throw new InvalidOptionError(option, 'not a certificate', 'certificates as PEM, not a path and not base64');
+  }
+}

@@ -1,0 +1,36 @@
+import { rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { connectKubernetes } from '../../../src/entries/kubernetes.js';
+import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
+import { Authority } from '../../io/transport/certificates.js';
+import type { Scene, Tables } from '../table.js';
+
+const { ca } = await (await Authority.create('kubernetes')).issue('apiserver');
+
+/** Options for a client with the files of a pod. No row lets it send anything. */
+function ofPod({ folder }: Scene) {
+  const serviceAccountFolder = folder();
+  writeFileSync(join(serviceAccountFolder, 'token'), 'first');
+  return { url: 'https://api.invalid', ca, namespace: 'default', serviceAccountFolder };
+}
+
+export default {
+  'quorate/kubernetes': {
+    plain: `KubernetesError`,
+    rows: {
+      connectKubernetes: {
+        make: (more, scene) => connectKubernetes({ ...ofPod(scene), ...more }),
+        protects: ['token'],
+        async fails(options, scene) {
+          const [pod, clock] = [ofPod(scene), new VirtualClock()];
+          const client = await connectKubernetes({ ...pod, clock, ...options });
+          rmSync(join(pod.serviceAccountFolder, 'token'));
+          clock.advance(60_000);
+          const resource = { group: 'coordination.k8s.io', version: 'v1', plural: 'leases' };
+          client.request({ verb: 'list', resource, namespace: 'default' }).catch(() => {});
+          await client.close(); // while it reads the file
+        },
+      },
+    },
+  },
+} satisfies Tables;
