@@ -1,5 +1,5 @@
 import { createPrivateKey, X509Certificate, type KeyObject } from 'node:crypto';
-import { createSecureContext } from 'node:tls';
+import { createSecureContext, type SecureContextOptions } from 'node:tls';
 import { isBytes } from '../../../base/core/bytes.js';
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import type { NodeId } from '../../../base/core/node-id.js';
@@ -52,30 +52,45 @@ export interface CheckedTls {
  */
 export function checkTls(id: NodeId, tls: TlsOptions, listens: boolean): CheckedTls {
   checkOptionKeys('tls', checkOptions('tls', tls, 'an object { cert, key, ca }'), 'cert key ca clientCertificates');
-  const ca = [tls.ca].flat().map((pem) => certificates('tls.ca', pem).text);
-  if (ca.length === 0) throw new InvalidOptionError('tls.ca', 'an empty list', 'at least one certificate in PEM form');
+  const ca = checkAuthorities(tls.ca);
   const clientCertificates = tls.clientCertificates ?? true;
   const context = { ca, minVersion: 'TLSv1.2' } as const;
   if (!listens && !clientCertificates && tls.cert === undefined) return { clientCertificates, context };
-  const cert = certificates('tls.cert', tls.cert);
-  const key = privateKey(tls.key);
-  if (!cert.first.checkPrivateKey(key.parsed)) {
-    throw new InvalidOptionError('tls.key', 'another key', 'the private key of the first certificate in tls.cert');
-  }
+  const { cert, key } = checkIdentity(tls);
   const names = namesIn(cert.first);
   if (!namesNode(names, id)) {
     const named = `for ${[...names.hosts, ...names.ids].join(', ') || 'nobody'}`;
     const allowed = `a certificate that names this node: DNS:${id} or URI:quorate:${id}`;
     throw new InvalidOptionError('tls.cert', named, allowed);
   }
-  return usable({ clientCertificates, context: { ...context, cert: cert.text, key: key.text } });
+  return { clientCertificates, context: usable({ ...context, cert: cert.text, key: key.text }) };
+}
+
+/** The option `tls.ca` as texts. @throws InvalidOptionError */
+export function checkAuthorities(given: Pem | readonly Pem[]): string[] {
+  const ca = [given].flat().map((pem) => certificates('tls.ca', pem).text);
+  if (ca.length === 0) throw new InvalidOptionError('tls.ca', 'an empty list', 'at least one certificate in PEM form');
+  return ca;
+}
+
+/** The options `tls.cert` and `tls.key`, which must belong together. @throws InvalidOptionError */
+export function checkIdentity(tls: { readonly cert?: unknown; readonly key?: unknown }): {
+  readonly cert: ReturnType<typeof certificates>;
+  readonly key: ReturnType<typeof privateKey>;
+} {
+  const cert = certificates('tls.cert', tls.cert);
+  const key = privateKey(tls.key);
+  if (!cert.first.checkPrivateKey(key.parsed)) {
+    throw new InvalidOptionError('tls.key', 'another key', 'the private key of the first certificate in tls.cert');
+  }
+  return { cert, key };
 }
 
 /** Refuses what OpenSSL will not work with, such as keys that are too short, before anything depends on it. */
-function usable(tls: CheckedTls): CheckedTls {
+export function usable<Context extends SecureContextOptions>(context: Context): Context {
   try {
-    createSecureContext(tls.context);
-    return tls;
+    createSecureContext(context);
+    return context;
   } catch (cause) {
     const { code = 'no code' } = cause as { readonly code?: string };
     throw new InvalidOptionError('tls', `refused by OpenSSL (${code})`, 'certificates and a key that OpenSSL accepts');
