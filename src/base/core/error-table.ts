@@ -169,16 +169,20 @@ export const ERRORS = /* @__PURE__ */ tableOf(() => ({
   throttled: LIMITED, // The server refuses many calls, so this one was not sent. Try again later.
 
   // ## RPC
+  'already-exists': { ...REFUSED, grpc: 6 }, // For your handlers: what the call would make is there. Use that.
   'already-served': WRONG_CALL, // The transport has an RPC server already. Give all services to that one.
   cancelled: unknown(STOPPED), // The caller gave up. Stop the work.
+  'data-loss': { ...unknown(BROKEN), grpc: 15 }, // A server of gRPC has lost or damaged data. Repair it.
   'dependency-failed': { ...unknown(OTHER), http: 502 }, // A call that the handler made failed. See `details.code`.
   draining: { ...NOT_TAKEN, http: 503 }, // The server is stopping. Call another one.
+  'failed-precondition': REFUSED, // For your handlers: the state does not allow the call. Change it first.
   'invalid-input': { ...WRONG_CALL, http: 400 }, // The input does not fit the schema. Correct it.
   'invalid-middleware': WRONG_CALL, // A middleware passed on another context. Pass on the one that it got.
   'invalid-output': unknown(OTHER), // The output does not fit the schema. Compare the contracts of both sides.
   'key-reused': WRONG_CALL, // The idempotency key belongs to another input. Use a new key.
   'method-not-allowed': { ...WRONG_CALL, http: 405 }, // The HTTP method is wrong. Use POST.
   'not-rpc': unknown(OTHER), // Something other than an RPC server answered. Check the URL and proxies.
+  'out-of-range': { ...REFUSED, grpc: 11 }, // For your handlers: the call asks past the end. Ask for less.
   'permission-denied': { ...REFUSED, grpc: 7, http: 403 }, // For your handlers: the caller may not do this.
   unauthenticated: { ...NO_ACCESS, http: 401 }, // The server does not know who calls. Send valid credentials.
   'unknown-method': { ...BUSY, grpc: 12, http: 404 }, // This server lacks the method. Check the name, or upgrade it.

@@ -1,0 +1,166 @@
+import { isBytes } from '../../base/core/bytes.js';
+import { meaningOf } from '../../base/core/error-meaning.js';
+import type { QuorateError } from '../../base/core/errors.js';
+import { parseWaitMs, retryAfterOf } from '../../base/core/reason.js';
+import { RequestError } from '../../io/requests/request.js';
+import { json } from './json.js';
+import { messageCodec } from './protobuf/messages.js';
+
+/** A Protobuf message among the details of a status, such as a `google.rpc.BadRequest`. */
+export interface StatusDetail {
+  /** The full name of its type, such as `google.rpc.BadRequest`. */
+  readonly type: string;
+  /** The encoded message. */
+  readonly value: Uint8Array;
+}
+
+/** How a call of gRPC or Connect has ended. */
+export interface Status {
+  /** 0 to 16. */
+  readonly code: number;
+  readonly message: string;
+  readonly details: readonly StatusDetail[];
+}
+
+/** The statuses by their numbers: the name that Connect writes, and the code of an error that carries none of ours. */
+export const STATUSES: readonly (readonly [name: string, code: string])[] = [
+  ['ok', 'ok'],
+  ['canceled', 'cancelled'],
+  ['unknown', 'failed'],
+  ['invalid_argument', 'invalid-input'],
+  ['deadline_exceeded', 'timeout'],
+  ['not_found', 'not-found'],
+  ['already_exists', 'already-exists'],
+  ['permission_denied', 'permission-denied'],
+  ['resource_exhausted', 'overloaded'],
+  ['failed_precondition', 'failed-precondition'],
+  ['aborted', 'conflict'],
+  ['out_of_range', 'out-of-range'],
+  ['unimplemented', 'unknown-method'],
+  ['internal', 'internal'],
+  ['unavailable', 'unavailable'],
+  ['data_loss', 'data-loss'],
+  ['unauthenticated', 'unauthenticated'],
+];
+
+const [UNKNOWN, FAILED_PRECONDITION] = [2, 9];
+
+/** Where servers of gRPC all agree on another status than the table of errors has. */
+const CUSTOMARY = /* @__PURE__ */ new Map([
+  ['too-large', 8],
+  ['unsupported-type', 12],
+  ['malformed', 13],
+  ['closed', 14],
+]);
+
+const [ERROR_INFO, RETRY_INFO, DOMAIN] = ['google.rpc.ErrorInfo', 'google.rpc.RetryInfo', 'quorate'];
+
+interface ErrorInfo {
+  readonly reason?: string;
+  readonly domain?: string;
+  readonly metadata?: readonly { readonly key?: string; readonly value?: string }[];
+}
+
+const errorInfo = /* @__PURE__ */ messageCodec<ErrorInfo>({
+  reason: [1, 'string'],
+  domain: [2, 'string'],
+  metadata: [3, { key: [1, 'string'], value: [2, 'string'] }, 'repeated'],
+});
+
+interface RetryInfo {
+  readonly delay?: { readonly seconds?: number | bigint; readonly nanos?: number };
+}
+
+const retryInfo = /* @__PURE__ */ messageCodec<RetryInfo>({
+  delay: [1, { seconds: [1, 'int64'], nanos: [2, 'int32'] }],
+});
+
+/**
+ * The status for an error. Its code, outcome and details travel in an `ErrorInfo`, and its `retryAfterMs` in a `RetryInfo`. Details of the
+ * form `{ protobuf: StatusDetail[] }` are sent as the messages that they are.
+ *
+ * @param path - `service/method` as the caller named it
+ * @param maxDetailBytes - larger details are left out, and the message says so
+ */
+export function statusOf(error: QuorateError, path: string, maxDetailBytes = Infinity): Status {
+  const { code, outcome } = error;
+  const { text, messages, isLeftOut } = writeDetails((error as RequestError).details, maxDetailBytes);
+  const fields = { code, outcome, method: path, ...(text !== undefined && { details: text }) };
+  const metadata = Object.entries(fields).map(([key, value]) => ({ key, value }));
+  const reason = code.toUpperCase().replace(/[^A-Z0-9]/g, '_');
+  const details = [...messages, { type: ERROR_INFO, value: errorInfo.encode({ reason, domain: DOMAIN, metadata }) }];
+  const ms = retryAfterOf(error);
+  if (ms !== undefined) {
+    const delay = { seconds: Math.floor(ms / 1000), nanos: Math.floor((ms % 1000) * 1e6) };
+    details.push({ type: RETRY_INFO, value: retryInfo.encode({ delay }) });
+  }
+  const note = isLeftOut ? '(the details of this error could not be sent) ' : '';
+  return { code: numberOf(error), message: note + error.message.replace(/\p{Surrogate}/gu, '\uFFFD'), details };
+}
+
+/** A code of the user's own that says `failed` is a refusal, as it is 422 over HTTP. */
+function numberOf(error: QuorateError): number {
+  const number = CUSTOMARY.get(error.code) ?? meaningOf(error).grpc;
+  return number === UNKNOWN && error.outcome === 'failed' ? FAILED_PRECONDITION : number;
+}
+
+interface WrittenDetails {
+  readonly text?: string;
+  readonly messages: readonly StatusDetail[];
+  readonly isLeftOut?: true;
+}
+
+function writeDetails(details: unknown, maxBytes: number): WrittenDetails {
+  if (details === undefined) return { messages: [] };
+  const { protobuf } = Object(details) as { readonly protobuf?: unknown };
+  if (Array.isArray(protobuf) && protobuf.every(isDetail)) {
+    const size = protobuf.reduce((sum, { type, value }) => sum + type.length + value.length + 32, 0);
+    return size <= maxBytes ? { messages: protobuf } : { messages: [], isLeftOut: true };
+  }
+  const bytes = unlessThrown(() => json.encode(details));
+  if (bytes === undefined || bytes.length > maxBytes) return { messages: [], isLeftOut: true };
+  return { text: new TextDecoder().decode(bytes), messages: [] };
+}
+
+function isDetail(detail: unknown): detail is StatusDetail {
+  const { type, value } = Object(detail) as Partial<StatusDetail>;
+  return typeof type === 'string' && isBytes(value);
+}
+
+/**
+ * The error for a status that is not OK. Only a server of this library can say that a call had no effect, and only of its own method:
+ * servers in other languages often return the status of a call that they made, with all its details.
+ */
+export function errorOfStatus({ code: number, message, details: all }: Status, path: string): RequestError {
+  const own = all.map(ownFields).findLast((fields) => fields !== undefined);
+  const retryAfterMs = all.map(delayOf).find((ms) => ms !== undefined);
+  const protobuf = all.filter((detail) => ownFields(detail) === undefined && detail.type !== RETRY_INFO);
+  const text = own?.get('details');
+  const details = text === undefined ? undefined : unlessThrown((): unknown => JSON.parse(text));
+  const [name, code] = STATUSES[number > 0 && number < STATUSES.length ? number : UNKNOWN]!;
+  const isSure = own?.get('outcome') === 'failed' && own.get('method') === path;
+  return new RequestError(own?.get('code') ?? code, message || `the server answered ${name.toUpperCase()}`, {
+    outcome: isSure ? 'failed' : 'unknown',
+    details: details ?? (protobuf.length > 0 ? { protobuf } : undefined),
+    retryAfterMs,
+  });
+}
+
+function ownFields({ type, value }: StatusDetail): ReadonlyMap<string | undefined, string | undefined> | undefined {
+  const info = type === ERROR_INFO ? unlessThrown(() => errorInfo.decode(value)) : undefined;
+  return info?.domain === DOMAIN ? new Map(info.metadata?.map((entry) => [entry.key, entry.value])) : undefined;
+}
+
+function delayOf({ type, value }: StatusDetail): number | undefined {
+  const delay = type === RETRY_INFO ? unlessThrown(() => retryInfo.decode(value))?.delay : undefined;
+  return delay && parseWaitMs(Number(delay.seconds ?? 0) * 1000 + (delay.nanos ?? 0) / 1e6);
+}
+
+/** The status is worth more than its details, so bad ones are passed over. */
+export function unlessThrown<Value>(action: () => Value): Value | undefined {
+  try {
+    return action();
+  } catch {
+    return undefined;
+  }
+}
