@@ -46,6 +46,7 @@ const budgets = {
   './zab': 50_000,
   './primary-backup': 60_000,
   './rpc': 32_500,
+  './rpc/grpc': 50_000,
   './rpc/http': 19_500,
   './paxos': 59_200,
   './paxos/core': 24_100,

@@ -12,6 +12,7 @@ const nodeFiles = [
   `src/io/transport/!(${portableTransports}){.ts,/**/*.ts}`,
   'src/io/transport/websocket/node{.ts,/**/*.ts}',
   'src/io/storage/!(memory){.ts,/**/*.ts}',
+  'src/traffic/rpc/grpc/**/*.ts',
   'src/services/coordination/{zookeeper/**/*,redis/connections,nats/dial}.ts',
   'src/services/transaction/rabbitmq/publisher.ts',
   'src/tools/{cli,supervisor/run,supervisor/agent}/**/*.ts',

@@ -26,7 +26,8 @@ export type {
 } from '../traffic/rpc/contract.js';
 export { implement } from '../traffic/rpc/routes.js';
 export type { Handlers, Implementation, MethodHandler, StreamHandler } from '../traffic/rpc/routes.js';
-export type { Metadata } from '../traffic/rpc/metadata.js';
+export { answerMetadata } from '../traffic/rpc/answer-metadata.js';
+export type { AnswerMetadata, Metadata } from '../traffic/rpc/metadata.js';
 export type { Call, CommonMiddleware, Handler, Middleware } from '../traffic/rpc/middleware.js';
 export { authentication, type Authentication } from '../traffic/rpc/middleware/authentication.js';
 export { idempotencyKeys, type IdempotencyKeysOptions } from '../traffic/rpc/middleware/idempotency.js';
@@ -40,4 +41,5 @@ export { protobufCodec, type ProtobufRoot } from '../traffic/rpc/protobuf-codec.
 export { rpcServer } from '../traffic/rpc/server.js';
 export type { CloseOptions, RpcServer, RpcServerOptions, RpcServerStatus } from '../traffic/rpc/server.js';
 export type { RpcServers } from '../traffic/rpc/servers.js';
+export type { StatusDetail } from '../traffic/rpc/status.js';
 export type { ServiceClient, StreamCall } from '../traffic/rpc/service-client.js';

@@ -15,6 +15,7 @@ const needNode = [
   'quorate/config/node',
   'quorate/health/node',
   'quorate/http/node',
+  'quorate/rpc/grpc',
   'quorate/inspect/node',
   'quorate/kubernetes',
   'quorate/jobs/node',

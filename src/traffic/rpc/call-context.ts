@@ -5,12 +5,12 @@ import type { Report } from '../../base/core/report.js';
 import { Deadlines, onAbort } from '../../base/waiting/index.js';
 import type { StreamKind } from './contract.js';
 import { cancelled, isCallError } from './errors.js';
-import { parseMetadata, type Metadata } from './metadata.js';
+import { parseMetadata, type AnswerMetadata, type Metadata } from './metadata.js';
 import type { Call, Ended, Observable } from './middleware.js';
 
 /** What a handler knows of a call besides its input. Give it to calls that belong to this one: `{ within: context }`. */
 export interface CallContext extends Call {
-  /** The node that calls; over HTTP `'http'`. */
+  /** The node that calls; over HTTP `'http'`; over gRPC the name in the client's certificate, or `'grpc'`. */
   readonly from: string;
   /** Aborts when the caller gives up or disconnects, when the time is up, and when the server stops. */
   readonly signal: AbortSignal;
@@ -42,6 +42,8 @@ export interface ArrivedCall {
   readonly caller: { readonly signal: AbortSignal };
   /** Its streams, when the caller wants any. */
   readonly streams?: ServedStreams;
+  /** Where handlers put the metadata of the answer, if it can carry any. */
+  readonly answerMetadata?: AnswerMetadata;
 }
 
 /**
@@ -135,6 +137,10 @@ export class ServedCall implements CallContext, Observable {
 
   get streams(): ServedStreams | undefined {
     return this.#call.streams;
+  }
+
+  get answerMetadata(): AnswerMetadata | undefined {
+    return this.#call.answerMetadata;
   }
 
   get timeLeftMs(): number {

@@ -20,8 +20,13 @@ export interface CallCodec {
 export interface MethodCodecs {
   readonly input: Codec;
   readonly output: Codec;
+  /** The name that a `.proto` file gives the method, such as `shop.Stock/Reserve`. gRPC and Connect call it so. */
+  readonly path?: string;
+  /** Protobuf's own form of JSON, which gRPC and Connect use for such a method in place of plain JSON. */
+  readonly json?: MethodCodecs;
 }
 
+export const PROTOBUF_TYPE = 'application/protobuf';
 export const JSON_TYPE = 'application/json';
 
 const jsonCodecs: MethodCodecs = { input: json, output: json };

@@ -11,6 +11,7 @@ import {
 } from '../../base/core/standard-schema.js';
 import { isPromise } from '../../io/driver/check-methods.js';
 import { RequestError } from '../../io/requests/request.js';
+import type { CallCodec } from './codecs.js';
 
 /** Any schema. */
 // eslint-disable-next-line @typescript-eslint/no-explicit-any -- the type of each schema is inferred, and nothing narrower takes them all
@@ -57,6 +58,8 @@ export type Methods = Readonly<Record<string, Method>>;
 export interface ServiceDefinition<M extends Methods = Methods> {
   readonly name: string;
   readonly methods: M;
+  /** How its values are written, before the option `codecs` of servers and clients. A service from a `.proto` file has one. */
+  readonly codec?: CallCodec;
 }
 
 /** What the caller of a method gives. */

@@ -7,6 +7,14 @@ import { parseTraceparent, validTracestate } from './trace-context.js';
  */
 export type Metadata = Record<string, string>;
 
+/** The metadata of an answer over gRPC or Connect. */
+export interface AnswerMetadata {
+  /** Sent before the output or the first item. Later changes are not sent. */
+  readonly headers: Metadata;
+  /** Sent at the end, also after an error. */
+  readonly trailers: Metadata;
+}
+
 /** Servers behind proxies refuse more. */
 const MAX_LENGTH = 8192;
 

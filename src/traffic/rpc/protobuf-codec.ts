@@ -2,7 +2,7 @@ import { isBytes } from '../../base/core/bytes.js';
 import type { Codec } from '../../base/core/codec.js';
 import { InvalidOptionError, isQuorateError, MalformedError, QuorateError } from '../../base/core/errors.js';
 import { isPlain } from '../../base/core/is-plain.js';
-import type { CallCodec, MethodCodecs } from './codecs.js';
+import { PROTOBUF_TYPE, type CallCodec, type MethodCodecs } from './codecs.js';
 import { checkMessage, type MessageFields } from './protobuf-fit.js';
 
 /** What the package `protobufjs` makes of `.proto` files: `protobuf.parse(text).root`, or `await protobuf.load(file)`. */
@@ -23,6 +23,8 @@ interface MessageType extends MessageFields {
 
 /** A method of a service in a `.proto` file. */
 interface ProtobufMethod {
+  /** Such as `.shop.Stock.Reserve`. */
+  readonly fullName: string;
   resolve(): { readonly resolvedRequestType: MessageType; readonly resolvedResponseType: MessageType };
 }
 
@@ -39,7 +41,7 @@ interface ProtobufMethod {
 export function protobufCodec(root: ProtobufRoot): CallCodec {
   if (typeof (Object(root) as Partial<ProtobufRoot>).lookup !== 'function')
     throw new InvalidOptionError('root', root, 'the root of protobufjs, such as protobuf.parse(text).root');
-  return { type: 'application/protobuf', of: (service, method) => codecsOf(root, service, method) };
+  return { type: PROTOBUF_TYPE, of: (service, method) => codecsOf(root, service, method) };
 }
 
 function codecsOf(root: ProtobufRoot, service: string, name: string): MethodCodecs | undefined {
@@ -49,7 +51,8 @@ function codecsOf(root: ProtobufRoot, service: string, name: string): MethodCode
   const method = found.methods?.[name] ?? found.methods?.[capital(name)];
   if (method === undefined) return undefined;
   const { resolvedRequestType, resolvedResponseType } = method.resolve();
-  return { input: messageCodec(resolvedRequestType), output: messageCodec(resolvedResponseType) };
+  const path = method.fullName.slice(1).replace(/\.(?=[^.]*$)/, '/');
+  return { input: messageCodec(resolvedRequestType), output: messageCodec(resolvedResponseType), path };
 }
 
 /** `stock` as `Stock`, and `shop.stock` as `shop.Stock`. */

@@ -4,7 +4,7 @@ import { onAbort } from '../../base/waiting/index.js';
 import { isPromise } from '../../io/driver/check-methods.js';
 import { RequestError } from '../../io/requests/request.js';
 import { ServedCall, type CallContext } from './call-context.js';
-import { COMMON_CODECS, type CallCodec, type MethodCodecs } from './codecs.js';
+import { COMMON_CODECS, JSON_TYPE, PROTOBUF_TYPE, type CallCodec, type MethodCodecs } from './codecs.js';
 import {
   checkedItems,
   checkValue,
@@ -67,7 +67,7 @@ export interface Route {
   readonly codecs: ReadonlyMap<string, MethodCodecs>;
 }
 
-/** The routes of all methods, by `service/method`. @throws InvalidOptionError */
+/** The routes of all methods, by `service/method` and by their names in `.proto` files. @throws InvalidOptionError */
 export function routesOf(
   implementations: readonly Implementation[],
   middleware: readonly Middleware<CallContext>[],
@@ -79,12 +79,21 @@ export function routesOf(
       const path = `${service.name}/${name}`;
       if (routes.has(path)) throw new InvalidOptionError('services', path, 'there once');
       const handler = compose(middleware, checked(method, handlers[name] as Handler<CallContext>));
-      const own = codecsOf(codecs, service.name, name);
+      const own = codecsOf(service.codec === undefined ? codecs : [service.codec, ...codecs], service.name, name);
       const [stream, takesInput] = [method.stream, method.input !== NO_INPUT];
       routes.set(path, { service: service.name, method: name, stream, takesInput, handler, codecs: own });
     }
   }
+  for (const route of [...routes.values()]) {
+    const path = route.codecs.get(PROTOBUF_TYPE)?.path;
+    if (path !== undefined && !routes.has(path)) routes.set(path, route);
+  }
   return routes;
+}
+
+/** The codecs of a method as gRPC and Connect mean a content type: JSON is that of Protobuf, if the method has any. */
+export function standardCodecsOf({ codecs }: Route, type: string): MethodCodecs | undefined {
+  return (type === JSON_TYPE ? codecs.get(PROTOBUF_TYPE)?.json : undefined) ?? codecs.get(type);
 }
 
 function codecsOf(codecs: readonly CallCodec[], service: string, method: string): Route['codecs'] {

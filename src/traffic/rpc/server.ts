@@ -73,7 +73,10 @@ const asItIs: Deliver = (output) => output;
 
 /** Answers the calls of services: see {@link rpcServer}. */
 export class RpcServer implements AsyncDisposable {
-  readonly #routes: ReadonlyMap<string, Route>;
+  /** @internal */
+  readonly routes: ReadonlyMap<string, Route>;
+  /** @internal */
+  readonly middleware: readonly Middleware<CallContext>[];
   /** @internal */
   readonly clock: Clock;
   readonly #report: Report<[CallContext]>;
@@ -99,8 +102,8 @@ export class RpcServer implements AsyncDisposable {
     const named = ({ service, method }: CallContext): Record<string, string> => ({ service, method });
     this.#report = reporter<[CallContext]>(options, 'a call failed on the server', named);
     this.#warns = options.onError === undefined && options.log === undefined;
-    const middleware = checkList('middleware', options.middleware ?? [], 'functions');
-    this.#routes = routesOf(services, middleware, checkCodecs(options.codecs));
+    this.middleware = checkList('middleware', options.middleware ?? [], 'functions');
+    this.routes = routesOf(services, this.middleware, checkCodecs(options.codecs));
     this.#signals = new Signals(this.clock);
   }
 
@@ -155,7 +158,7 @@ export class RpcServer implements AsyncDisposable {
 
   /** What answers the calls of a method. @throws RequestError with code `unknown-method` @internal */
   route(path: string): Route {
-    const route = this.#routes.get(path);
+    const route = this.routes.get(path);
     if (route !== undefined) return route;
     throw new RequestError('unknown-method', `the server has no method ${path.slice(0, 128)}`);
   }

@@ -1,4 +1,5 @@
 import { deferred } from '../../../src/base/waiting/index.js';
+import { openGrpcServer } from '../../../src/entries/rpc/grpc.js';
 import { httpClient, httpHandler } from '../../../src/entries/rpc/http.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
 import type { Scene, Tables, Wait } from '../table.js';
@@ -7,6 +8,7 @@ import * as rpc from '../../../src/entries/rpc.js';
 const service = rpc.defineService('service', { run: rpc.method() });
 const serverOf = (run: () => Promise<void>, options: object): rpc.RpcServer =>
   rpc.rpcServer({ services: [rpc.implement(service, { run })], ...options });
+const listen = { host: '127.0.0.1', port: 0 };
 const mistake = (): Promise<never> => Promise.reject(new Error('a mistake'));
 const request = (): Request =>
   new Request('http://api/service/run', {
@@ -35,7 +37,7 @@ const calling = (connect: (server: rpc.RpcServer, scene: Scene) => Pick<rpc.RpcC
 
 export default {
   'quorate/rpc': {
-    plain: `authentication defineService implement jsonCodec protobufCodec type`,
+    plain: `answerMetadata authentication defineService implement jsonCodec protobufCodec type`,
     rows: {
       callMetrics: { make: (more) => rpc.callMetrics(more) },
       idempotencyKeys: { make: (more) => rpc.idempotencyKeys(more) },
@@ -57,6 +59,19 @@ export default {
       rpcServer: {
         make: (more) => serverOf(mistake, more),
         fails: (options) => httpHandler(serverOf(mistake, options))(request()),
+      },
+    },
+  },
+  'quorate/rpc/grpc': {
+    plain: '',
+    rows: {
+      openGrpcServer: {
+        make: (more) => openGrpcServer(serverOf(mistake, {}), { listen, ...more }),
+        protects: ['tls'],
+        async fails(options, { keep }) {
+          const server = keep(await openGrpcServer(serverOf(mistake, {}), { listen, http: mistake, ...options }));
+          await fetch(`http://${server.address}`, { headers: { connection: 'close' } });
+        },
       },
     },
   },

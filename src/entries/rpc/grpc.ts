@@ -1,0 +1,10 @@
+/**
+ * Calls of `quorate/rpc` over gRPC, as server and client, so that programs in any language can take either side. Needs Node.js.
+ *
+ * @module rpc/grpc
+ */
+export { ClosedError, isQuorateError, QuorateError, TimeoutError } from '../../base/core/errors.js';
+export { RequestError } from '../../io/requests/request.js';
+export type { GrpcTlsOptions } from '../../traffic/rpc/grpc/tls.js';
+export { openGrpcServer, type GrpcServer, type GrpcServerStatus } from '../../traffic/rpc/grpc/server.js';
+export type { GrpcServerOptions } from '../../traffic/rpc/grpc/server-options.js';

@@ -1,0 +1,92 @@
+import { Feed } from '../../../base/waiting/index.js';
+import { RequestError } from '../../../io/requests/request.js';
+import { PROTOBUF_TYPE } from '../codecs.js';
+import { defineService, method, type } from '../contract.js';
+import { messageCodec } from '../protobuf/messages.js';
+import { implement, type Implementation } from '../routes.js';
+
+export const HEALTH_SERVICE = 'grpc.health.v1.Health';
+
+interface Question {
+  readonly service?: string;
+}
+
+interface Answer {
+  readonly status: number;
+}
+
+interface List {
+  readonly statuses: readonly { readonly key: string; readonly value: Answer }[];
+}
+
+const [SERVING, NOT_SERVING, SERVICE_UNKNOWN] = [1, 2, 3];
+
+const [question, answer] = [{ service: [1, 'string'] }, { status: [1, 'int32'] }] as const;
+const list = { statuses: [1, { key: [1, 'string'], value: [2, answer] }, 'repeated'] } as const;
+
+const health = {
+  ...defineService(HEALTH_SERVICE, {
+    Check: method({ input: type<Question>(), output: type<Answer>() }),
+    List: method({ output: type<List>() }),
+    Watch: method({ input: type<Question>(), output: type<Answer>(), stream: 'server' }),
+  }),
+  codec: {
+    type: PROTOBUF_TYPE,
+    of: (_: string, name: string) => ({
+      input: messageCodec(question),
+      output: messageCodec(name === 'List' ? list : answer),
+    }),
+  },
+};
+
+/** What `grpc.health.v1` says of the services of a server. The empty name stands for the whole server. */
+export class Health {
+  readonly implementation: Implementation;
+  readonly #serving: Map<string, boolean>;
+  readonly #feeds = new Set<Feed<Answer>>();
+  readonly #isOpen: () => boolean;
+  #isClosed = false;
+
+  /** @param isOpen - false once the server stops */
+  constructor(services: Iterable<string>, isOpen: () => boolean) {
+    this.#serving = new Map(['', ...services].map((name) => [name, true]));
+    this.#isOpen = isOpen;
+    this.implementation = implement(health, {
+      Check: ({ service = '' }) => {
+        if (this.#serving.has(service)) return this.#answer(service);
+        throw new RequestError('not-found', `the server has no service ${service.slice(0, 128)}`);
+      },
+      List: () => ({ statuses: [...this.#serving.keys()].map((key) => ({ key, value: this.#answer(key) })) }),
+      Watch: ({ service = '' }) => this.#watch(service),
+    });
+  }
+
+  set(service: string, isServing: boolean): void {
+    this.#serving.set(service, isServing);
+    this.changed();
+  }
+
+  /** Tells those who watch. */
+  changed(): void {
+    for (const feed of this.#feeds) feed.changed();
+  }
+
+  /** Ends all watches after their last answer: they would keep the server from closing. */
+  close(): void {
+    this.#isClosed = true;
+    for (const feed of this.#feeds) feed.end();
+  }
+
+  #answer(service: string): Answer {
+    const isServing = this.#serving.get(service);
+    if (isServing === undefined) return { status: SERVICE_UNKNOWN };
+    return { status: isServing && this.#serving.get('') === true && this.#isOpen() ? SERVING : NOT_SERVING };
+  }
+
+  #watch(service: string): AsyncIterable<Answer> | Answer[] {
+    if (this.#isClosed) return [this.#answer(service)];
+    const feed = new Feed({ newest: () => this.#answer(service), stop: () => void this.#feeds.delete(feed) });
+    this.#feeds.add(feed);
+    return feed;
+  }
+}

@@ -1,0 +1,32 @@
+import type { Http2Session } from 'node:http2';
+import type { Cancel, Clock } from '../../../base/core/clock.js';
+import { TimeoutError } from '../../../base/core/errors.js';
+import { onDeadline } from '../../../base/waiting/index.js';
+
+/** How a connection is checked. */
+export interface KeepAlive {
+  readonly clock: Clock;
+  /** The pause before each ping; `Infinity` for none. */
+  readonly intervalMs: number;
+  /** How long the peer has to answer. */
+  readonly timeoutMs: number;
+  /** Whether a ping is due now. @defaultValue always */
+  readonly isNeeded?: () => boolean;
+}
+
+/** Pings the peer of a session until that closes, and destroys it when the peer does not answer. */
+export function keepAlive(session: Http2Session, { clock, intervalMs, timeoutMs, isNeeded }: KeepAlive): void {
+  let cancel: Cancel;
+  const wait = (): void => void (cancel = onDeadline(clock, intervalMs, ping));
+  const ping = (): void => {
+    if (session.destroyed) return;
+    if (isNeeded?.() === false || session.closed) return wait(); // Node.js sends no ping after a GOAWAY
+    cancel = onDeadline(clock, timeoutMs, () => session.destroy(new TimeoutError('the ping', timeoutMs)));
+    session.ping(() => {
+      cancel();
+      if (!session.destroyed) wait();
+    });
+  };
+  wait();
+  session.once('close', () => cancel());
+}

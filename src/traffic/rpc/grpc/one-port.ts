@@ -1,0 +1,43 @@
+import type { Server } from 'node:http';
+import type { Socket } from 'node:net';
+import { Server as TlsServer, type TLSSocket } from 'node:tls';
+import type { Clock } from '../../../base/core/clock.js';
+import { onDeadline } from '../../../base/waiting/index.js';
+
+/** How each connection of HTTP/2 begins. No request of HTTP/1 does: the method is reserved. */
+const PREFACE = 'PRI ';
+
+/** How long a connection may be silent at its start. */
+export const FIRST_BYTES_MS = 30_000;
+
+/** Takes the connections of HTTP/2 away from a server of HTTP/1, so that both have one port. */
+export function shareWithHttp2(server: Server, clock: Clock, serveHttp2: (socket: Socket) => void): void {
+  const event = server instanceof TlsServer ? 'secureConnection' : 'connection';
+  const listeners = server.listeners(event) as ((socket: Socket) => void)[];
+  const serveHttp1 = (socket: Socket): void => {
+    for (const listener of listeners) listener.call(server, socket);
+    socket.resume();
+  };
+  server.removeAllListeners(event).on(event, (socket: Socket) => {
+    socket.on('error', () => {}); // it closes then
+    if ((socket as TLSSocket).alpnProtocol === 'h2') serveHttp2(socket);
+    else peek(socket, clock, (isHttp2) => (isHttp2 ? serveHttp2 : serveHttp1)(socket));
+  });
+}
+
+function peek(socket: Socket, clock: Clock, decide: (isHttp2: boolean) => void): void {
+  const drop = (): void => void socket.destroy();
+  const cancel = onDeadline(clock, FIRST_BYTES_MS, drop);
+  const look = (): void => {
+    const bytes = socket.read() as Buffer | null;
+    if (bytes === null) return;
+    start = Buffer.concat([start, bytes]);
+    if (start.length < PREFACE.length) return;
+    cancel();
+    socket.off('readable', look).off('end', drop).off('close', cancel).pause();
+    socket.unshift(start);
+    decide(start.toString('latin1', 0, PREFACE.length) === PREFACE);
+  };
+  let start = Buffer.alloc(0);
+  socket.on('readable', look).on('end', drop).on('close', cancel);
+}

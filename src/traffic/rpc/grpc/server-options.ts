@@ -1,0 +1,94 @@
+import type { HostPort } from '../../../base/core/address.js';
+import { InvalidOptionError } from '../../../base/core/errors.js';
+import { checkBoolean, checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import type { ReportOptions } from '../../../base/core/report.js';
+import { checkListen } from '../../../io/transport/tcp/address.js';
+import type { FetchHandler } from '../../http/node/fetch-listener.js';
+import type { CallLimits } from './calls.js';
+import { MAX_MESSAGE_BYTES } from './messages.js';
+import { checkGrpcTls, type GrpcTlsOptions, type TlsContext } from './tls.js';
+
+/** Options of {@link openGrpcServer}. */
+export interface GrpcServerOptions extends ReportOptions {
+  /** Where it listens, such as `{ host: '0.0.0.0', port: 50051 }`. Port 0 takes a free one. */
+  readonly listen: HostPort;
+  /** Its certificate and key; with `ca`, clients need a certificate too. @defaultValue none: plain text */
+  readonly tls?: GrpcTlsOptions | undefined;
+  /**
+   * Answers all other requests on the same port, by HTTP/1.1 or HTTP/2: such as `httpHandler(server)`, which speaks Connect.
+   *
+   * @defaultValue they get the status 415
+   */
+  readonly http?: FetchHandler | undefined;
+  /** The largest message that it takes, in bytes, also once it is decompressed. @defaultValue 4 MiB, as in all of gRPC */
+  readonly maxMessageBytes?: number;
+  /** How many calls may be open. More are refused with the code `overloaded`. @defaultValue 10000 */
+  readonly maxCalls?: number;
+  /** Compresses what it sends to clients that take gzip. It always reads gzip. @defaultValue none */
+  readonly compression?: 'gzip' | undefined;
+  /**
+   * Whether tools such as grpcurl may ask for the services that have a `.proto` file. Their questions pass the middleware of the server.
+   *
+   * @defaultValue true
+   */
+  readonly reflection?: boolean;
+  /** The pause between two pings to a client, in milliseconds; `Infinity` for none. @defaultValue 60000 */
+  readonly keepAliveMs?: number;
+  /** How long a client has to answer a ping, in milliseconds. Then its calls are cancelled. @defaultValue 20000 */
+  readonly keepAliveTimeoutMs?: number;
+  /**
+   * How long `close` goes on taking calls while the health says `NOT_SERVING`, in milliseconds: the time that your load balancer needs to
+   * notice.
+   *
+   * @defaultValue 0
+   */
+  readonly delayMs?: number;
+  /** How long open calls have after that, in milliseconds. Then they end with `UNAVAILABLE`. @defaultValue 10000 */
+  readonly timeoutMs?: number;
+}
+
+/** {@link GrpcServerOptions}, checked. */
+export interface ServerSettings extends CallLimits {
+  readonly listen: HostPort;
+  readonly tls: TlsContext | undefined;
+  readonly http: FetchHandler | undefined;
+  readonly reflection: boolean;
+  readonly keepAliveMs: number;
+  readonly keepAliveTimeoutMs: number;
+  readonly delayMs: number;
+  readonly timeoutMs: number;
+}
+
+const KEYS =
+  'listen tls http maxMessageBytes maxCalls compression reflection keepAliveMs keepAliveTimeoutMs delayMs timeoutMs onError log';
+
+/** @throws InvalidOptionError */
+export function checkServerOptions(options: GrpcServerOptions): ServerSettings {
+  const { tls, http } = checkOptions('options', options, 'an object with listen');
+  checkOptionKeys('openGrpcServer', options, KEYS);
+  const time = { min: 1, max: Infinity, integer: false };
+  return {
+    listen: checkListen(options.listen, "such as { host: '0.0.0.0', port: 50051 }"),
+    tls: tls === undefined ? undefined : checkGrpcTls(tls, 'server'),
+    http: http === undefined ? undefined : checkFunction('http', http),
+    maxMessageBytes: checkMaxMessageBytes(options.maxMessageBytes),
+    maxCalls: checkNumber('maxCalls', options.maxCalls ?? 10_000, { min: 1 }),
+    compresses: checkCompression(options.compression),
+    reflection: checkBoolean('reflection', options.reflection ?? true),
+    keepAliveMs: checkNumber('keepAliveMs', options.keepAliveMs ?? 60_000, time),
+    keepAliveTimeoutMs: checkNumber('keepAliveTimeoutMs', options.keepAliveTimeoutMs ?? 20_000, time),
+    delayMs: checkNumber('delayMs', options.delayMs ?? 0, { min: 0, integer: false }),
+    timeoutMs: checkNumber('timeoutMs', options.timeoutMs ?? 10_000, { ...time, min: 0 }),
+  };
+}
+
+/** The option `maxMessageBytes` of servers and clients. @throws InvalidOptionError */
+export function checkMaxMessageBytes(bytes = MAX_MESSAGE_BYTES): number {
+  return checkNumber('maxMessageBytes', bytes, { min: 1, max: 2 ** 31 - 1 });
+}
+
+/** Whether the option `compression` asks for gzip. @throws InvalidOptionError */
+export function checkCompression(compression: unknown): boolean {
+  if (compression === undefined || compression === 'gzip') return compression === 'gzip';
+  throw new InvalidOptionError('compression', compression, "'gzip', or left out");
+}

@@ -1,0 +1,187 @@
+import { createServer, type Server } from 'node:http';
+import { createServer as createSecureServer, Server as SecureServer } from 'node:https';
+import type { AddressInfo } from 'node:net';
+import { formatAddress } from '../../../base/core/address.js';
+import { ClosedError, InvalidOptionError, TimeoutError } from '../../../base/core/errors.js';
+import { checkBoolean, pickOptions } from '../../../base/core/options.js';
+import { reporter, type Report, type ReportOptions } from '../../../base/core/report.js';
+import { onAbort, waitAtMost } from '../../../base/waiting/index.js';
+import { listen } from '../../../io/transport/tcp/address.js';
+import { fetchListener } from '../../http/node/fetch-listener.js';
+import { GracefulServer } from '../../http/node/graceful-server.js';
+import { PROTOBUF_TYPE } from '../codecs.js';
+import { RpcServer } from '../server.js';
+import { Calls } from './calls.js';
+import { Health } from './health.js';
+import { shareWithHttp2 } from './one-port.js';
+import { checkServerOptions, type GrpcServerOptions, type ServerSettings } from './server-options.js';
+import { Sessions } from './sessions.js';
+import { checkGrpcTls, type GrpcTlsOptions } from './tls.js';
+
+/** What a {@link GrpcServer} does now. */
+export interface GrpcServerStatus {
+  /** `closing` once `close` was called. */
+  readonly state: 'open' | 'closing' | 'closed';
+  /** The open connections, also idle ones. */
+  readonly connections: number;
+  /** The calls that have begun and not ended. */
+  readonly calls: number;
+}
+
+/** Further connections are closed at once. */
+const MAX_CONNECTIONS = 50_000;
+
+/** How long the status of calls that were cut has to reach their clients. */
+const LAST_WORDS_MS = 250;
+
+/** Answers calls of gRPC on a port: see {@link openGrpcServer}. */
+export class GrpcServer implements AsyncDisposable {
+  /** For `inspect`: `/readyz` fails while the server closes. */
+  readonly checks: {
+    /** @throws ClosedError once `close` was called */
+    readonly ready: () => void;
+  };
+
+  readonly #server: RpcServer;
+  readonly #settings: ServerSettings;
+  readonly #report: Report;
+  readonly #listener: Server;
+  readonly #graceful: GracefulServer;
+  readonly #calls: Calls;
+  readonly #health: Health;
+  /** Those that answer what the services of the user do not: health, and reflection. */
+  readonly #builtIn: readonly RpcServer[];
+  #port = 0;
+  #closing: Promise<void> | undefined;
+
+  private constructor(server: RpcServer, options: GrpcServerOptions) {
+    const { clock } = (this.#server = server);
+    const { tls, http = notGrpc, delayMs, timeoutMs, ...settings } = (this.#settings = checkServerOptions(options));
+    const reporting: ReportOptions = pickOptions(options, 'onError log');
+    const onRequest = fetchListener(http, reporting);
+    this.#report = reporter(options, 'the gRPC server has a problem');
+    this.#calls = new Calls(this.#settings, clock);
+    this.#health = new Health(servicesOf(server), () => !this.#closing && server.status().state === 'open');
+    this.#builtIn = [new RpcServer({ services: [this.#health.implementation], clock, onError: this.#report })];
+    const sessions = new Sessions({
+      keepAlive: { clock, intervalMs: settings.keepAliveMs, timeoutMs: settings.keepAliveTimeoutMs },
+      onCall: (stream, fields, from) => this.#calls.take(stream, fields, from, this.#serverOf(fields[':path'])),
+      onRequest,
+    });
+    const secure = { ...tls, requestCert: tls?.ca !== undefined, ALPNProtocols: ['h2', 'http/1.1'] };
+    this.#listener = tls === undefined ? createServer(onRequest) : createSecureServer(secure, onRequest);
+    this.#listener.maxConnections = MAX_CONNECTIONS;
+    shareWithHttp2(this.#listener, clock, (socket) => sessions.serve(socket));
+    const closing = { delayMs, timeoutMs: timeoutMs + LAST_WORDS_MS };
+    this.#graceful = new GracefulServer(this.#listener, { ...closing, ...reporting, clock });
+    this.checks = this.#graceful.checks;
+    onAbort(this.#graceful.signal, () => {
+      this.#health.close();
+      sessions.drain();
+    });
+  }
+
+  /** @internal */
+  static async open(server: RpcServer, options: GrpcServerOptions): Promise<GrpcServer> {
+    const opened = new GrpcServer(server, options);
+    const listener = opened.#listener;
+    await listen(listener, opened.#settings.listen);
+    opened.#port = (listener.on('error', opened.#report).address() as AddressInfo).port;
+    return opened;
+  }
+
+  /** The port on which it listens. */
+  get port(): number {
+    return this.#port;
+  }
+
+  /** The same as `host:port`. */
+  get address(): string {
+    return formatAddress(this.#settings.listen.host, this.#port);
+  }
+
+  /** Aborts when the server takes no more connections. End your streams then, or they are cut after `timeoutMs`. */
+  get signal(): AbortSignal {
+    return this.#graceful.signal;
+  }
+
+  /** What it does now. */
+  status(): GrpcServerStatus {
+    const { state, connections } = this.#graceful.status();
+    return { state, connections, calls: this.#calls.size };
+  }
+
+  /**
+   * Sets what `grpc.health.v1` answers. Calls are served either way.
+   *
+   * @param service - its full name, such as `shop.Stock`; without one, the server with all its services
+   * @throws InvalidOptionError
+   */
+  setServing(isServing: boolean, service = ''): void {
+    if (typeof service !== 'string') throw new InvalidOptionError('service', service, 'the name of a service');
+    this.#health.set(service, checkBoolean('isServing', isServing));
+  }
+
+  /** Uses other certificates for the connections to come. @throws InvalidOptionError */
+  setTls(tls: GrpcTlsOptions): void {
+    const context = checkGrpcTls(tls, 'server');
+    if (this.#listener instanceof SecureServer && !context.ca === !this.#settings.tls?.ca) {
+      return this.#listener.setSecureContext(context);
+    }
+    const allowed = 'of the kind that the server was opened with; open another server to change that';
+    throw new InvalidOptionError('tls', context.ca === undefined ? 'without ca' : 'with ca', allowed);
+  }
+
+  /**
+   * Stops without failing a call: says `NOT_SERVING` for `delayMs`, tells all clients to go elsewhere, and waits for the open calls, at most
+   * `timeoutMs`. The RPC server stays yours to close, afterwards. Closing twice is harmless.
+   */
+  close(): Promise<void> {
+    return (this.#closing ??= this.#close());
+  }
+
+  /** The same as {@link GrpcServer.close}. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  async #close(): Promise<void> {
+    const { delayMs, timeoutMs } = this.#settings;
+    this.#health.changed();
+    const closed = this.#graceful.close();
+    await waitAtMost({ clock: this.#server.clock, timeoutMs: delayMs + timeoutMs }, closed);
+    const { size } = this.#calls;
+    if (this.status().state !== 'closed' && size > 0) this.#report(new TimeoutError(`${size} of its calls`, timeoutMs));
+    this.#calls.close(new ClosedError('the gRPC server'));
+    await closed;
+  }
+
+  #serverOf(path = ''): RpcServer {
+    const name = path.slice(1);
+    if (this.#server.routes.has(name)) return this.#server;
+    return this.#builtIn.find(({ routes }) => routes.has(name)) ?? this.#server;
+  }
+}
+
+/** By the names under which gRPC calls them. */
+function servicesOf({ routes }: RpcServer): string[] {
+  return [...routes.values()].map(({ service, codecs }) => codecs.get(PROTOBUF_TYPE)?.path?.split('/')[0] ?? service);
+}
+
+function notGrpc(): Response {
+  const text = 'This port takes calls of gRPC: POST over HTTP/2, with the content type application/grpc.\n';
+  return new Response(text, { status: 415 });
+}
+
+/**
+ * Serves the services of an RPC server over gRPC, with its middleware, and `grpc.health.v1` and reflection beside them. Methods that have a
+ * `.proto` file speak Protobuf; all speak `application/grpc+json` and `application/grpc+msgpack`.
+ *
+ * @throws InvalidOptionError
+ * @throws QuorateError with code `address-in-use` or `address-unavailable`
+ */
+export async function openGrpcServer(server: RpcServer, options: GrpcServerOptions): Promise<GrpcServer> {
+  if (!(server instanceof RpcServer)) throw new InvalidOptionError('server', server, 'what rpcServer returned');
+  if (server.status().state !== 'open') throw new ClosedError('the RPC server');
+  return GrpcServer.open(server, options);
+}

@@ -1,0 +1,88 @@
+import { constants, createServer, Http2ServerRequest, Http2ServerResponse } from 'node:http2';
+import type { IncomingHttpHeaders, ServerHttp2Session, ServerHttp2Stream } from 'node:http2';
+import type { Socket } from 'node:net';
+import { TLSSocket } from 'node:tls';
+import { onDeadline } from '../../../base/waiting/index.js';
+import { namesIn } from '../../../io/transport/tcp/certificate.js';
+import { codecTypeOf } from './fields.js';
+import { keepAlive, type KeepAlive } from './keep-alive.js';
+
+/** What {@link Sessions} are made with. */
+export interface SessionsOptions {
+  readonly keepAlive: KeepAlive;
+  /** @param from - who calls */
+  readonly onCall: (stream: ServerHttp2Stream, fields: IncomingHttpHeaders, from: string) => void;
+  /** Gets what is no call of gRPC. */
+  readonly onRequest: (request: Http2ServerRequest, response: Http2ServerResponse) => void;
+}
+
+/** How much a peer may send ahead: on one stream, and on a connection. The defaults of 64 KiB are slow between regions. */
+export const [STREAM_WINDOW, CONNECTION_WINDOW] = [256 << 10, 8 << 20];
+
+/** In MB, and so no limit: Node.js would count what was reset for ever, and refuse all streams one day. We count for ourselves. */
+export const SESSION_MEMORY = 2 ** 32 - 1;
+
+/** More streams wait in the client. */
+const MAX_STREAMS = 10_000;
+
+/** How long a client has to answer the ping between the two GOAWAYs. */
+const LAST_PING_MS = 1000;
+
+/** The connections of HTTP/2 that a server has. */
+export class Sessions {
+  readonly #options: SessionsOptions;
+  readonly #open = new Set<ServerHttp2Session>();
+  readonly #server = createServer({
+    maxSessionMemory: SESSION_MEMORY,
+    settings: { initialWindowSize: STREAM_WINDOW, maxConcurrentStreams: MAX_STREAMS },
+  });
+  #isDraining = false;
+
+  constructor(options: SessionsOptions) {
+    this.#options = options;
+    this.#server.on('session', (session) => this.#add(session));
+  }
+
+  /** Speaks HTTP/2 on a connection. */
+  serve(socket: Socket): void {
+    socket.allowHalfOpen = false; // as in servers of node:http2: a session does not notice the end of its input
+    this.#server.emit('connection', socket);
+  }
+
+  /** Tells all clients to make no more calls. Each connection closes after its last one. */
+  drain(): void {
+    this.#isDraining = true;
+    for (const session of this.#open) this.#drain(session);
+  }
+
+  #add(session: ServerHttp2Session): void {
+    const { onCall, onRequest } = this.#options;
+    const from = nameOf(session.socket);
+    this.#open.add(session.once('close', () => this.#open.delete(session)));
+    session.on('error', () => {}); // its calls are cancelled
+    session.on('stream', (stream, fields, _flags, raw?: string[]) => {
+      stream.on('error', () => {}); // it closes then
+      if (fields[':method'] === 'POST' && codecTypeOf(fields['content-type']) !== undefined)
+        onCall(stream, fields, from);
+      else onRequest(new Http2ServerRequest(stream, fields, {}, raw ?? []), new Http2ServerResponse(stream));
+    });
+    session.setLocalWindowSize(CONNECTION_WINDOW);
+    keepAlive(session, this.#options.keepAlive);
+    if (this.#isDraining) this.#drain(session);
+  }
+
+  /** The first GOAWAY refuses nothing. The answer to the ping shows that all calls which were sent before it are here. */
+  #drain(session: ServerHttp2Session): void {
+    if (session.closed || session.destroyed) return;
+    const cancel = onDeadline(this.#options.keepAlive.clock, LAST_PING_MS, () => session.close());
+    session.once('close', cancel);
+    session.goaway(constants.NGHTTP2_NO_ERROR, 2 ** 31 - 1);
+    session.ping(() => session.close());
+  }
+}
+
+function nameOf(socket: Socket): string {
+  const certificate = socket instanceof TLSSocket ? socket.getPeerX509Certificate() : undefined;
+  const { ids = [], hosts = [] } = certificate === undefined ? {} : namesIn(certificate);
+  return ids[0] ?? hosts[0] ?? 'grpc';
+}

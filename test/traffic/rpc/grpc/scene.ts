@@ -1,0 +1,55 @@
+import { once } from 'node:events';
+import { connect, type ClientHttp2Session, type ClientHttp2Stream, type IncomingHttpHeaders } from 'node:http2';
+import { onTestFinished } from 'vitest';
+import { rpcServer, type RpcServerOptions } from '../../../../src/entries/rpc.js';
+import { openGrpcServer, type GrpcServerOptions } from '../../../../src/entries/rpc/grpc.js';
+import { envelope, EnvelopeReader } from '../../../../src/traffic/rpc/envelopes.js';
+import { parseStatus } from '../../../../src/traffic/rpc/grpc/fields.js';
+import { errorOfStatus } from '../../../../src/traffic/rpc/status.js';
+
+/** A server on a free port, which is closed after the test. */
+export async function serve(rpc: RpcServerOptions, options: Partial<GrpcServerOptions> = {}) {
+  const errors: unknown[] = [];
+  const onError = (error: unknown) => void errors.push(error);
+  const server = rpcServer({ onError, ...rpc });
+  const grpc = await openGrpcServer(server, { listen: { host: '127.0.0.1', port: 0 }, onError, ...options });
+  onTestFinished(() => grpc.close());
+  return { server, grpc, errors };
+}
+
+/** A bare connection of HTTP/2, for what no client of gRPC would send. */
+export async function dial(address: string): Promise<ClientHttp2Session> {
+  const session = connect(`http://${address}`).on('error', () => {});
+  onTestFinished(() => session.destroy());
+  await once(session, 'connect');
+  return session;
+}
+
+/** A value as a message of `application/grpc+json`. */
+export const frame = (value: unknown): Uint8Array => envelope(0, Buffer.from(JSON.stringify(value)));
+
+/** Begins a call. */
+export function begin(session: ClientHttp2Session, path: string, fields = {}, signal?: AbortSignal): ClientHttp2Stream {
+  const head = { ':method': 'POST', ':path': `/${path}`, 'content-type': 'application/grpc+json', te: 'trailers' };
+  return session.request({ ...head, ...fields }, signal && { signal }).on('error', () => {});
+}
+
+/** All that the server says on a stream, until that closes. */
+export async function answerOf(stream: ClientHttp2Stream) {
+  const path = String(stream.sentHeaders[':path']).slice(1);
+  const [reader, messages, flags] = [new EnvelopeReader(2 ** 31, ''), [] as Buffer[], [] as number[]];
+  let [headers, trailers]: (IncomingHttpHeaders | undefined)[] = [];
+  stream.on('response', (fields) => (headers = fields)).on('trailers', (fields) => (trailers = fields));
+  stream.on('data', (piece: Buffer) =>
+    reader.push(piece, (found) => (messages.push(Buffer.from(found.bytes)), flags.push(found.flags))),
+  );
+  await new Promise((resolve) => stream.on('close', resolve));
+  const status = parseStatus(trailers ?? headers ?? {});
+  const error = status && status.code > 0 ? errorOfStatus(status, path) : undefined;
+  return { headers, trailers, messages, flags, status: status?.code, error };
+}
+
+/** Sends bytes as the whole body of a call. */
+export function send(session: ClientHttp2Session, path: string, body: Uint8Array, fields = {}) {
+  return answerOf(begin(session, path, fields).end(body));
+}
