@@ -38,8 +38,8 @@ const bugs: Readonly<Record<string, readonly (readonly [string, string, string, 
     ['a server is asked before its time', 'attempts.ts', 'onNoneLeft, leastPauseMs }', 'onNoneLeft }'],
   ],
   'promises/values': [
-    ['Protobuf cuts fractions off', 'protobuf-fit.ts', ' && Number.isInteger(value)', ''],
-    ['Protobuf drops one field of a oneof', 'protobuf-fit.ts', 'other !== name && ', 'false && '],
+    ['Protobuf cuts fractions off', 'protobuf/fit.ts', ' && Number.isInteger(value)', ''],
+    ['Protobuf drops one field of a oneof', 'protobuf/fit.ts', 'other !== name && ', 'false && '],
   ],
   repeating: [
     [

@@ -1,10 +1,10 @@
-import { NotEncodableError, pathTo } from '../../base/codec/encode-error.js';
-import { isWellFormed } from '../../base/codec/utf8.js';
-import { isBytes } from '../../base/core/bytes.js';
-import { isPlain } from '../../base/core/is-plain.js';
-import { warn } from '../../base/core/report.js';
-import { typeOf } from './json.js';
-import { LONE_SURROGATE } from './whole-texts.js';
+import { NotEncodableError, pathTo } from '../../../base/codec/encode-error.js';
+import { isWellFormed } from '../../../base/codec/utf8.js';
+import { isBytes } from '../../../base/core/bytes.js';
+import { isPlain } from '../../../base/core/is-plain.js';
+import { warn } from '../../../base/core/report.js';
+import { typeOf } from '../json.js';
+import { LONE_SURROGATE } from '../whole-texts.js';
 
 /** The fields of a type of messages, as `protobufjs` describes them. */
 export interface MessageFields {

@@ -1,9 +1,9 @@
-import { isBytes } from '../../base/core/bytes.js';
-import type { Codec } from '../../base/core/codec.js';
-import { InvalidOptionError, isQuorateError, MalformedError, QuorateError } from '../../base/core/errors.js';
-import { isPlain } from '../../base/core/is-plain.js';
-import { PROTOBUF_TYPE, type CallCodec, type MethodCodecs } from './codecs.js';
-import { checkMessage, type MessageFields } from './protobuf-fit.js';
+import { isBytes } from '../../../base/core/bytes.js';
+import type { Codec } from '../../../base/core/codec.js';
+import { InvalidOptionError, isQuorateError, MalformedError, QuorateError } from '../../../base/core/errors.js';
+import { isPlain } from '../../../base/core/is-plain.js';
+import { PROTOBUF_TYPE, type CallCodec, type MethodCodecs } from '../codecs.js';
+import { checkMessage, type MessageFields } from './fit.js';
 
 /** What the package `protobufjs` makes of `.proto` files: `protobuf.parse(text).root`, or `await protobuf.load(file)`. */
 export interface ProtobufRoot {
