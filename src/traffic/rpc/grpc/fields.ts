@@ -1,9 +1,10 @@
 import type { IncomingHttpHeaders } from 'node:http2';
 import { MalformedError } from '../../../base/core/errors.js';
 import { PROTOBUF_TYPE } from '../codecs.js';
-import { formatMetadata, type Metadata } from '../metadata.js';
 import { messageCodec } from '../protobuf/messages.js';
 import { unlessThrown, type Status, type StatusDetail } from '../status.js';
+
+export { metadataOf, withMetadata } from '../header-metadata.js';
 
 /** The content type of gRPC for that of a codec: `application/grpc+json` for `application/json`. */
 export function grpcTypeOf(codecType: string): string {
@@ -33,38 +34,6 @@ export function parseTimeout(text: string | string[] | undefined): number {
 export function formatTimeout(ms: number): string | undefined {
   const unit = ['m', 'S', 'M', 'H'].find((one) => Math.ceil(ms / UNITS[one]!) < 1e8);
   return unit && `${Math.ceil(ms / UNITS[unit]!)}${unit}`;
-}
-
-/** Fields that describe one message or connection. Metadata has them when a handler passes all of its own on. */
-const OWN_FIELDS =
-  /^(:|grpc-(?!trace-bin$|tags-bin$)|(connection|content-(type|encoding|length)|expect|host|http2-settings|keep-alive|proxy-connection|te|timeout-ms|transfer-encoding|upgrade)$)/;
-
-/** The metadata among header fields. Values of names that end in `-bin` stay base64, and get their padding. */
-export function metadataOf(fields: IncomingHttpHeaders): Metadata {
-  const metadata: Metadata = {};
-  for (const name in fields) {
-    if (OWN_FIELDS.test(name)) continue;
-    const value = String(fields[name]);
-    metadata[name] = name.endsWith('-bin') ? value.split(',').map(padded).join() : value;
-  }
-  return metadata;
-}
-
-function padded(base64: string): string {
-  const text = base64.trim();
-  return text.padEnd(4 * Math.ceil(text.length / 4), '=');
-}
-
-/** Adds metadata to header fields. @throws InvalidOptionError */
-export function withMetadata(fields: Record<string, unknown>, metadata: Readonly<Metadata>): Record<string, string> {
-  formatMetadata(metadata); // which checks it
-  for (const name in metadata) {
-    if (OWN_FIELDS.test(name)) continue;
-    const value = metadata[name]!.trim(); // HTTP/2 drops a field with space at an end
-    // Go does not split at commas.
-    fields[name] = name.endsWith('-bin') && value.includes(',') ? value.split(/ *, */) : value;
-  }
-  return fields as Record<string, string>;
 }
 
 interface StatusMessage {

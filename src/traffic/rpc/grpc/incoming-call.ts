@@ -5,14 +5,16 @@ import { RequestError } from '../../../io/requests/request.js';
 import type { ArrivedCall, Deliver, ServedStreams } from '../call-context.js';
 import { decodeValue, PROTOBUF_TYPE, unsupported, type MethodCodecs } from '../codecs.js';
 import { streamsInput, streamsOutput } from '../contract.js';
-import { afterEffect, cancelled, notEncodable } from '../errors.js';
+import { afterEffect, cancelled } from '../errors.js';
+import { checkedFields, metadataOf, unlessInvalid, withMetadata } from '../header-metadata.js';
 import { toldOf } from '../http/wire.js';
 import type { AnswerMetadata, Metadata } from '../metadata.js';
 import { standardCodecsOf, type Route } from '../routes.js';
 import type { RpcServer } from '../server.js';
-import { statusOf, unlessThrown } from '../status.js';
+import { encodeAnswer, onlyInput } from '../standard-calls.js';
+import { statusOf } from '../status.js';
 import { sendEach } from '../streams/send-each.js';
-import { codecTypeOf, grpcTypeOf, MAX_DETAIL_BYTES, metadataOf, statusFields, withMetadata } from './fields.js';
+import { codecTypeOf, grpcTypeOf, MAX_DETAIL_BYTES, statusFields } from './fields.js';
 import { ENCODINGS, framed, IncomingMessages, writeMessage } from './messages.js';
 
 /** What the calls of a server share. */
@@ -77,7 +79,7 @@ export class IncomingCall implements ArrivedCall, ServedStreams {
     try {
       const route = server.route(this.path);
       this.#codecs = codecsOf(route, this.#fields['content-type']);
-      const input = streamsInput(route.stream) ? null : await this.#onlyInput();
+      const input = streamsInput(route.stream) ? null : await onlyInput(this.#input, this.#codecs);
       if (this.#isOver) return;
       this.timeoutMs = deadline - server.clock.now();
       if (this.timeoutMs <= 0) return this.expire();
@@ -131,13 +133,6 @@ export class IncomingCall implements ArrivedCall, ServedStreams {
     throw new RequestError('overloaded', 'the server has too many bytes of messages that wait; try again later');
   }
 
-  async #onlyInput(): Promise<unknown> {
-    const bytes = await this.#input.next();
-    if (bytes === undefined) throw wrongCount('none');
-    if ((await this.#input.next()) !== undefined) throw wrongCount('several');
-    return decodeValue(this.#codecs.input, bytes);
-  }
-
   async *[Symbol.asyncIterator](): AsyncGenerator<unknown, void> {
     for (let bytes; (bytes = await this.#input.next()) !== undefined;) yield decodeValue(this.#codecs.input, bytes);
   }
@@ -175,11 +170,7 @@ export class IncomingCall implements ArrivedCall, ServedStreams {
   };
 
   #encode(value: unknown): Uint8Array {
-    try {
-      return this.#codecs.output.encode(value ?? (this.#codecs.path === undefined ? null : {}));
-    } catch (cause) {
-      throw notEncodable(String(this.#fields['content-type']), cause);
-    }
+    return encodeAnswer(this.#codecs, value, String(this.#fields['content-type']));
   }
 
   #succeed(last: Uint8Array | Promise<Uint8Array> | undefined): void {
@@ -246,22 +237,4 @@ function codecsOf(route: Route, contentType: string | undefined): MethodCodecs {
   const error = unsupported(contentType!, new Map([...route.codecs.keys()].map((one) => [grpcTypeOf(one), null])));
   if (type === PROTOBUF_TYPE) error.message += ', or give the server a .proto file for this method';
   throw error;
-}
-
-function wrongCount(count: string): QuorateError {
-  return new RequestError('not-supported', `this method takes one message, and got ${count}`);
-}
-
-/** @throws RequestError with code `internal`: the call has happened */
-function checkedFields(fields: OutgoingHttpHeaders, metadata: Metadata): Record<string, string> {
-  try {
-    return withMetadata(fields, metadata);
-  } catch (cause) {
-    throw notEncodable('metadata', cause);
-  }
-}
-
-/** An error must reach the caller also when its metadata cannot. */
-function unlessInvalid(metadata: Metadata): Metadata {
-  return unlessThrown(() => withMetadata({}, metadata)) === undefined ? {} : metadata;
 }

@@ -1,0 +1,31 @@
+import type { QuorateError } from '../../base/core/errors.js';
+import { RequestError } from '../../io/requests/request.js';
+import { decodeValue, type MethodCodecs } from './codecs.js';
+import { notEncodable } from './errors.js';
+
+/** The messages that a client of gRPC or Connect sends. */
+interface Messages {
+  /** `undefined` after the last. */
+  next(): Promise<Uint8Array | undefined>;
+}
+
+/** The input of a method that takes no stream. @throws RequestError with code `not-supported` unless there is one message */
+export async function onlyInput(messages: Messages, codecs: MethodCodecs): Promise<unknown> {
+  const bytes = await messages.next();
+  if (bytes === undefined) throw wrongCount('none');
+  if ((await messages.next()) !== undefined) throw wrongCount('several');
+  return decodeValue(codecs.input, bytes);
+}
+
+function wrongCount(count: string): QuorateError {
+  return new RequestError('not-supported', `this method takes one message, and got ${count}`);
+}
+
+/** An output as a message. Protobuf has no `null`, so it gets an empty one. @throws RequestError with code `internal` */
+export function encodeAnswer(codecs: MethodCodecs, value: unknown, contentType: string): Uint8Array {
+  try {
+    return codecs.output.encode(value ?? (codecs.path === undefined ? null : {}));
+  } catch (cause) {
+    throw notEncodable(contentType, cause);
+  }
+}
