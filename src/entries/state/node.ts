@@ -7,4 +7,5 @@ export type { BackupCall, BackUpOptions } from '../../replication/state/node/bac
 export { connect, type ConnectedClient, type ConnectOptions } from '../../replication/state/node/connect.js';
 export { openMember, openMemberOn } from '../../replication/state/node/member.js';
 export type { Member, MemberOn, MemberOptions } from '../../replication/state/node/member.js';
+export type { InStatefulSet, StatefulSetOptions } from '../../replication/state/node/stateful-set.js';
 export { stopOnSignals } from '../../base/waiting/shutdown.js';

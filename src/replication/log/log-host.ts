@@ -41,6 +41,7 @@ import { RoundTrips, type RoundsOf } from './round-trips.js';
 import { openSnapshot } from './snapshot-header.js';
 import { SnapshotTaking, type SnapshotTakingOptions, type StoredSnapshot } from './snapshot-taking.js';
 import { restoreFrom } from './state-machine.js';
+import type { Steward } from './steward.js';
 import { Witness, type Evidence } from './witness.js';
 
 /** Enough microtasks for a new node to reach the program through all async functions that open it. Half of what `VirtualClock.run` waits. */
@@ -140,6 +141,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
   readonly snapshots: SnapshotTaking;
   readonly addresses: MemberAddresses;
   readonly witness: Witness<Message>;
+  steward: Steward | null = null;
   #leader: NodeId | null = null;
   #leaderChanges = 0;
   readonly #roundTrips: RoundTrips<Message>;
@@ -390,7 +392,8 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
     checkCallOptions('ready', options, 'signal timeoutMs');
     const signal = checkSignal(options.signal);
     const { transport, clock, standing, electionTimeoutMs } = this.#options;
-    const isMember = (): boolean => standing(electionTimeoutMs).isMember; // those that were removed can read for a while
+    // Those that were removed can read for a while.
+    const isMember = (): boolean => standing(electionTimeoutMs).isMember && this.steward?.hasRole() !== false;
     const end = new AbortController();
     const giveUp = (): void => end.abort();
     const unwatch = watchLimit({ clock, timeoutMs, signal }, giveUp, giveUp);
@@ -443,7 +446,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
       diskSilentMs: diskSilentMs >= stalledWriteMs ? diskSilentMs : 0,
       transport: transport.status(),
     });
-    return [...found, ...this.witness.problems];
+    return [...(this.steward?.explain(found) ?? found), ...this.witness.problems];
   }
 
   /** The status of the node, of what its machine does and how much waits there. A node that is over leads nobody. */

@@ -2,7 +2,7 @@ import type { NodeId } from '../../../base/core/node-id.js';
 import type { LogMachineCommand, LogMachineOutput } from '../../log/log-machine.js';
 
 export type { Refusal } from '../../log/log-machine.js';
-import type { Configuration, Entry, LeaderLogRecord } from './entry.js';
+import type { Configuration, Entry, LeaderLogRecord, Member } from './entry.js';
 
 /** Binds a proposal to those before it: it is refused unless it follows them directly, in the same term. */
 export interface ProposalOrder {
@@ -26,6 +26,8 @@ export type LeaderLogCommand =
    * with the same id.
    */
   | { readonly type: 'transfer'; readonly id: number; readonly to: NodeId | null }
+  /** Begin an empty log with these voters, as each of them does. The host answers for it that no journal of this server was lost. */
+  | { readonly type: 'found'; readonly voters: readonly Member[] }
   /** Forget who leads, so that this server gives its vote before an election timeout has passed. */
   | { readonly type: 'forgetLeader' }
   /** The host could not reach a peer: what was on the way to it may be lost. */

@@ -18,9 +18,10 @@ import type {
   MembershipRequest,
   ReplicatedLog,
 } from '../../log/replicated-log.js';
+import type { Steward } from '../../log/steward.js';
 import type { LeaderLogCommand, LeaderLogOutput } from './commands.js';
 import { memberIdsIn, membersIn } from './configuration.js';
-import type { Configuration, Entry } from './entry.js';
+import type { Configuration, Entry, Member } from './entry.js';
 import { Forwarding } from './forwarding.js';
 import { termAt } from './log.js';
 import type { LeaderLogMachine } from './machine.js';
@@ -164,6 +165,20 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
   /** @internal */
   protected get host(): Host<Result> {
     return this.#host;
+  }
+
+  /** What changes the members by itself, if anything does. @internal */
+  get steward(): Steward | null {
+    return this.#host.steward;
+  }
+
+  set steward(steward: Steward | null) {
+    this.#host.steward = steward;
+  }
+
+  /** Makes a node that was opened without members, and has no log, a founding member. @internal */
+  found(voters: readonly Member[]): void {
+    this.#host.driver.command({ type: 'found', voters });
   }
 
   /** Takes an output that the protocol adds. Returns whether it is one. @internal */

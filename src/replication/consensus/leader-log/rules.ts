@@ -13,8 +13,9 @@ import { appliableIndex, applied, applying, compacted, snapshotTaken, storeSnaps
 import { releaseSettled, tellDrained } from './backlog.js';
 import { handleTimeoutNow, leadIfAlone } from './candidates.js';
 import type { LeaderLogCommand } from './commands.js';
-import { isJoint } from './configuration.js';
-import { noteUnstored, output, saveHardState, send, type Server } from './context.js';
+import { configurationOf, isJoint } from './configuration.js';
+import { appendToLog, noteUnstored, output, saveHardState, send, type Server } from './context.js';
+import type { Member } from './entry.js';
 import { handleAppendEntries, sendAcknowledgement } from './following.js';
 import { advanceMembership, cancelChange, changeMembers, configurationCommitted, handleRemoved } from './membership.js';
 import type { Introduction, IntroductionReply, LeaderLogMessage, Removed } from './messages.js';
@@ -140,6 +141,8 @@ export function runCommand(server: Server, command: LeaderLogCommand): void {
       return cancelChange(server, command.id);
     case 'transfer':
       return transfer(server, command.id, command.to);
+    case 'found':
+      return found(server, command.voters);
     case 'forgetLeader':
       return forgetLeader(server);
     case 'limit': {
@@ -182,6 +185,13 @@ export function runCommand(server: Server, command: LeaderLogCommand): void {
     default:
       return server.protocol.runCommand?.(server, command);
   }
+}
+
+/** As `bootstrap`, for a server that runs already, and without an identity: its host knows which journals are new. */
+function found(server: Server, voters: readonly Member[]): void {
+  if (server.state.log.lastIndex > 0) return;
+  if (server.state.currentTerm === 0) becomeFollower(server, 1, null);
+  appendToLog(server, { type: 'configuration', index: 1, term: 1, data: configurationOf(voters) });
 }
 
 /** A connection came or went: what was on the way to that follower may be lost, so find out where it stands. */

@@ -3,13 +3,14 @@ import { InvalidOptionError, type QuorateError } from '../../../base/core/errors
 import { checkNodeId, type NodeId } from '../../../base/core/node-id.js';
 import { checkOptionKeys, checkOptions, checkRecord, pickOptions } from '../../../base/core/options.js';
 import { reporter, warn, type LogOptions } from '../../../base/core/report.js';
-import { checkClock } from '../../../base/core/system.js';
+import { checkClock, systemLabel } from '../../../base/core/system.js';
 import { stopOnSignals } from '../../../base/waiting/shutdown.js';
 import { EncryptedJournal } from '../../../io/storage/encrypted/encrypted-journal.js';
 import type { EncryptionOptions } from '../../../io/storage/encrypted/keyring.js';
 import type { FileJournal } from '../../../io/storage/file/file-journal.js';
 import { openFileJournal } from '../../../io/storage/file/open.js';
 import { openTcpTransport, type TcpTransport } from '../../../io/transport/tcp.js';
+import { ELECTION_TIMEOUT_MS } from '../../log/log-options.js';
 import { RAFT_TUNING_KEYS } from '../../raft/node-options.js';
 import { RaftNode } from '../../raft/node.js';
 import { checkClientSettings } from '../client.js';
@@ -22,14 +23,24 @@ import {
   type ReplicaNode,
   type ReplicaOptions,
 } from '../replica.js';
+import { openPod } from '../stateful-set/pod.js';
+import type { PodSet } from '../stateful-set/set.js';
+import { VOLUME_ID_LENGTH } from '../stateful-set/volume.js';
 import { BackupServer } from './backup-server.js';
 import { CLUSTER, connect, CONNECT_KEYS, TRANSPORT_KEYS, type ConnectionOptions } from './connect.js';
 import { moveTo } from './moved.js';
 import { checkName, forgetFormerRun, hasHistory, regainVote, type Returning } from './rejoin.js';
+import { checkBesideStatefulSet, findPod, type InStatefulSet } from './stateful-set.js';
+import { volumeFile } from './volume-file.js';
 
 /** The options of `openMember`, without `STATE_KEYS`. */
 export const MEMBER_KEYS =
-  `${CONNECT_KEYS} ${RAFT_TUNING_KEYS} id listen directory encryption join rejoin moved stopOnSignals` as const;
+  `${CONNECT_KEYS} ${RAFT_TUNING_KEYS} id listen directory encryption join rejoin moved statefulSet stopOnSignals` as const;
+
+/** Those of some options that are for `openMember`. The type leaves out that `statefulSet` may stand for `id` and `members`. */
+export function pickMemberOptions(options: object): Omit<MemberOptions, 'state'> {
+  return pickOptions(options, MEMBER_KEYS) as Omit<MemberOptions, 'state'>;
+}
 
 /** Options of {@link openMember}: those of a replica, and where it keeps its journal and listens. */
 export interface MemberOptions<State extends AnyState = AnyState>
@@ -105,7 +116,7 @@ export type MemberOn<State extends AnyState, Node extends ReplicaNode> = Replica
 
 /**
  * Opens a member of a cluster that replicates a state: listens on TCP, opens the journal and restores the state from it, takes part,
- * and serves clients. Closing it closes all of that.
+ * and serves clients. Closing it closes all of that. In Kubernetes, give `statefulSet` in the place of `id` and `members`.
  *
  * @throws InvalidOptionError
  * @throws QuorateError with code `unknown-option` for a near miss of `secret`, `tls` or `encryption`; other unknown
@@ -113,7 +124,9 @@ export type MemberOn<State extends AnyState, Node extends ReplicaNode> = Replica
  * @throws QuorateError with `rejoin`: code `timeout` when no leader answers, `member-running` while a member of this name works
  * @throws whatever `openTcpTransport`, `openFileJournal` and `RaftNode.open` throw
  */
-export function openMember<State extends AnyState>(options: MemberOptions<State>): Promise<Member<State>> {
+export function openMember<State extends AnyState>(
+  options: MemberOptions<State> | InStatefulSet<MemberOptions<State>>,
+): Promise<Member<State>> {
   return openMemberBy('openMember', options, (parts) => RaftNode.open(parts));
 }
 
@@ -124,7 +137,7 @@ export function openMember<State extends AnyState>(options: MemberOptions<State>
  * @throws as {@link openMember}, and whatever `openNode` throws
  */
 export function openMemberOn<State extends AnyState, Node extends ReplicaNode>(
-  options: MemberOptions<State>,
+  options: MemberOptions<State> | InStatefulSet<MemberOptions<State>>,
   openNode: (parts: NodeParts & Pick<ReplicaOptions, 'members'>) => Promise<Node>,
 ): Promise<MemberOn<State, Node>> {
   return openMemberBy('openMemberOn', options, openNode);
@@ -132,10 +145,11 @@ export function openMemberOn<State extends AnyState, Node extends ReplicaNode>(
 
 async function openMemberBy<State extends AnyState, Node extends ReplicaNode>(
   call: string,
-  options: MemberOptions<State>,
+  given: MemberOptions<State> | InStatefulSet<MemberOptions<State>>,
   openNode: (parts: NodeParts & Pick<ReplicaOptions, 'members'>) => Promise<Node>,
 ): Promise<MemberOn<State, Node>> {
-  checkOptionKeys(call, checkOptions('options', options), `${MEMBER_KEYS} ${STATE_KEYS}`);
+  checkOptionKeys(call, checkOptions('options', given), `${MEMBER_KEYS} ${STATE_KEYS}`);
+  const { options, set } = await placed(given);
   const { clock, group, reporting } = checkClientSettings(options);
   const { members, cluster, listen } = checkMemberOptions(options);
   const { id, directory, rejoin = false, encryption } = options;
@@ -162,7 +176,16 @@ async function openMemberBy<State extends AnyState, Node extends ReplicaNode>(
     const transport = await openTcpTransport({ ...connection, id, cluster, listen, addresses: members });
     opened.push(transport);
     const { members: _, ...tuning } = pickOptions(options, RAFT_TUNING_KEYS);
-    const open = (parts: NodeParts): Promise<Node> => openNode({ ...tuning, ...(!join && { members }), ...parts });
+    const open = async (parts: NodeParts): Promise<Node> => {
+      if (set === null) return openNode({ ...tuning, ...(!join && { members }), ...parts });
+      const { electionTimeoutMs = ELECTION_TIMEOUT_MS } = options;
+      const volume = { store: volumeFile(directory, cluster), newVolumeId: systemLabel().slice(0, VOLUME_ID_LENGTH) };
+      const pod = await openPod({ ...parts, ...volume, set, electionTimeoutMs }, (gate) =>
+        openNode({ ...tuning, ...parts, transport: gate }),
+      );
+      opened.push(pod);
+      return pod.node;
+    };
     const settings = { ...options, transport, journal, ...(onWarning && { onWarning }) };
     const replica = await openLogReplica(settings, open, { closeOthers: closeAll, serveBackup: backups.serve });
     if (returning !== null) opened.push(regainVote(returning, isNew, reporter(options, `${id} cannot rejoin yet`)));
@@ -179,6 +202,17 @@ async function openMemberBy<State extends AnyState, Node extends ReplicaNode>(
     await closeAll();
     throw error;
   }
+}
+
+/** The options of a member with its id and addresses, which a pod has from its name. @throws InvalidOptionError */
+async function placed<State extends AnyState>(
+  given: MemberOptions<State> | InStatefulSet<MemberOptions<State>>,
+): Promise<{ readonly options: MemberOptions<State>; readonly set: PodSet | null }> {
+  const { statefulSet } = given as Partial<InStatefulSet<MemberOptions<State>>>;
+  if (statefulSet === undefined) return { options: given as MemberOptions<State>, set: null };
+  checkBesideStatefulSet(given);
+  const { set, id, members, listen } = await findPod(statefulSet);
+  return { options: { ...given, id, members, listen: given.listen ?? listen }, set };
 }
 
 /** Connects with the other members: this one knows nobody until it is added. @throws InvalidOptionError */

@@ -2,7 +2,13 @@ import { checkOptionKeys, pickOptions } from '../../../base/core/options.js';
 import { stopOnSignals } from '../../../base/waiting/shutdown.js';
 import type { BackupCall } from '../../../replication/state/node/backup.js';
 import { connect, CONNECT_KEYS, type ConnectOptions } from '../../../replication/state/node/connect.js';
-import { MEMBER_KEYS, openMember, type MemberOptions } from '../../../replication/state/node/member.js';
+import {
+  MEMBER_KEYS,
+  openMember,
+  pickMemberOptions,
+  type MemberOptions,
+} from '../../../replication/state/node/member.js';
+import type { InStatefulSet } from '../../../replication/state/node/stateful-set.js';
 import { storeOf, type StoreClient } from '../embedded/client.js';
 import { GROUP, logLimits, openMemberBy, type StoreMember, type WithoutState } from '../embedded/replica.js';
 import type { StoreLimits } from '../embedded/room.js';
@@ -18,10 +24,10 @@ export type OpenStoreOptions = WithoutState<MemberOptions<typeof storeState>> & 
  *
  * @throws whatever `openMember` of `quorate/state/node` throws
  */
-export async function openStore(options: OpenStoreOptions): Promise<StoreMember> {
+export async function openStore(options: OpenStoreOptions | InStatefulSet<OpenStoreOptions>): Promise<StoreMember> {
   checkOptionKeys('openStore', options, `${MEMBER_KEYS} maxBytes`);
   const limited = { ...options, maxBytes: options.maxBytes ?? defaultMaxBytes() };
-  const { stopOnSignals: stops, ...others } = pickOptions(options, MEMBER_KEYS);
+  const { stopOnSignals: stops, ...others } = pickMemberOptions(options);
   const store = await openMemberBy(limited, (settings) =>
     openMember({ ...others, ...logLimits(limited), ...settings }),
   );

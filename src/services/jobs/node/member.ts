@@ -2,7 +2,13 @@ import { checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/o
 import { clusterCallsOf, type ClusterCalls } from '../../../replication/state/cluster/calls.js';
 import type { BackupCall } from '../../../replication/state/node/backup.js';
 import { connect, CONNECT_KEYS, type ConnectOptions } from '../../../replication/state/node/connect.js';
-import { MEMBER_KEYS, openMember, type MemberOptions } from '../../../replication/state/node/member.js';
+import {
+  MEMBER_KEYS,
+  openMember,
+  pickMemberOptions,
+  type MemberOptions,
+} from '../../../replication/state/node/member.js';
+import type { InStatefulSet } from '../../../replication/state/node/stateful-set.js';
 import type { WithoutState } from '../../coordination/embedded/replica.js';
 import { defaultMaxBytes } from '../../coordination/node/heap.js';
 import { clientJobs, GROUP, openMemberJobs, type ClientJobs, type MemberJobs } from '../embedded/replica.js';
@@ -26,9 +32,9 @@ export interface ConnectJobsOptions extends Omit<ConnectOptions, 'state'>, JobsO
  *
  * @throws whatever `openMember` of `quorate/state/node` throws
  */
-export async function openJobs(options: OpenJobsOptions): Promise<MemberJobs> {
+export async function openJobs(options: OpenJobsOptions | InStatefulSet<OpenJobsOptions>): Promise<MemberJobs> {
   checkOptionKeys('openJobs', checkOptions('options', options), `${MEMBER_KEYS} ${LINK_KEYS} maxBytes`);
-  const known = { group: GROUP, ...pickOptions(options, MEMBER_KEYS), stopOnSignals: false };
+  const known = { group: GROUP, ...pickMemberOptions(options), stopOnSignals: false };
   const limited = { ...options, maxBytes: options.maxBytes ?? defaultMaxBytes() };
   return stopping(await openMemberJobs(limited, (state) => openMember({ ...known, state })), options);
 }

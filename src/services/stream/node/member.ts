@@ -4,7 +4,13 @@ import { checkDirectory } from '../../../io/storage/file/options.js';
 import { clusterCallsOf, type ClusterCalls } from '../../../replication/state/cluster/calls.js';
 import type { BackupCall } from '../../../replication/state/node/backup.js';
 import { connect, CONNECT_KEYS, type ConnectOptions } from '../../../replication/state/node/connect.js';
-import { MEMBER_KEYS, openMemberOn, type MemberOptions } from '../../../replication/state/node/member.js';
+import {
+  MEMBER_KEYS,
+  openMemberOn,
+  pickMemberOptions,
+  type MemberOptions,
+} from '../../../replication/state/node/member.js';
+import type { InStatefulSet } from '../../../replication/state/node/stateful-set.js';
 import type { WithoutState } from '../../coordination/embedded/replica.js';
 import { storeState } from '../../coordination/embedded/state.js';
 import { LINK_KEYS } from '../../link/link.js';
@@ -29,7 +35,9 @@ export interface ConnectStreamsOptions extends Omit<ConnectOptions, 'state'>, St
  *
  * @throws QuorateError with code `journal-missing-file` when the only member lacks a file; whatever `openMember` of `quorate/state/node` throws
  */
-export async function openStreams(options: OpenStreamsOptions): Promise<MemberStreams> {
+export async function openStreams(
+  options: OpenStreamsOptions | InStatefulSet<OpenStreamsOptions>,
+): Promise<MemberStreams> {
   checkOptionKeys('openStreams', checkOptions('options', options), `${MEMBER_KEYS} ${LINK_KEYS} ${LIMIT_KEYS}`);
   if (options.encryption !== undefined)
     throw new InvalidOptionError(
@@ -38,7 +46,7 @@ export async function openStreams(options: OpenStreamsOptions): Promise<MemberSt
       'left out, since it would not cover the records; encrypt the disk',
     );
   const files = new DirectoryFiles(checkDirectory('directory', options.directory));
-  const known = { ...pickOptions(options, MEMBER_KEYS), stopOnSignals: false };
+  const known = { ...pickMemberOptions(options), stopOnSignals: false };
   const streams = await openMemberStreams(options, files, (settings, openNode) =>
     openMemberOn({ ...known, ...settings }, openNode),
   );

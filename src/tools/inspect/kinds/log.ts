@@ -3,6 +3,7 @@ import type { NodeId } from '../../../base/core/node-id.js';
 import type { Transport } from '../../../base/core/transport.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import type { MembershipChange, ReplicatedLog, ReplicatedLogStatus } from '../../../replication/log/replicated-log.js';
+import type { Steward } from '../../../replication/log/steward.js';
 import type { StoreMember } from '../../../services/coordination/embedded/replica.js';
 import { Absences } from '../absences.js';
 import type { CommandArguments, PartArgument, PartChecks, PartCommand } from '../part.js';
@@ -15,6 +16,8 @@ import { hasMethods, liveUnlessFailed, type Kind } from './kind.js';
 interface LogNode extends Omit<ReplicatedLog, 'read'> {
   /** An asynchronous primary and its backups have only `ready`. */
   read?(options?: CallOptions): Promise<void>;
+  /** Of a pod in a StatefulSet. */
+  readonly steward?: Steward | null;
   /** Of a primary and its backups. */
   promote?(options: CallOptions & { readonly force: boolean }): Promise<number>;
   transferLeadership?(to: NodeId | null, options?: CallOptions): Promise<NodeId>;
@@ -84,10 +87,12 @@ function checksOf(node: LogNode): PartChecks {
     live: liveUnlessFailed(node),
     async ready(signal) {
       const { id, learners } = node.status();
-      if (learners.includes(id)) {
+      const hasRole = node.steward?.hasRole();
+      if (hasRole === undefined && learners.includes(id)) {
         throw new QuorateError('learner', `${id} is a learner, which gets the log and takes no part in decisions yet`);
       }
       try {
+        if (hasRole === false) throw new QuorateError('not-ready', `${id} is joining`);
         await (node.read?.({ signal }) ?? node.ready!({ signal }));
       } catch (error) {
         const [first] = node.status().problems ?? [];
@@ -135,7 +140,7 @@ function commandsOf(node: LogNode): Readonly<Record<string, PartCommand>> {
       description: 'Adds a member. Start it with an empty directory first. It votes once it has the log.',
       isAvailable,
       args: {
-        id: { type: 'text', description: 'its id, which no member has had before' },
+        id: { type: 'text', description: 'its id, which no other member has' },
         address: { type: 'text', description: 'where the others reach it, such as 10.0.0.4:4100', optional: true },
         role: { type: 'text', description: 'voter, or learner', optional: true, choices: () => ['voter', 'learner'] },
         force: FORCE,

@@ -1,0 +1,9 @@
+import type { MemberProblem } from './problems.js';
+
+/** Changes the members of a log in the place of an operator, and so knows better than the node what it waits for. */
+export interface Steward {
+  /** Whether the node has the role that it is to keep. That may be the role of a learner. */
+  hasRole(): boolean;
+  /** The problems to show in the place of those that the node has found. */
+  explain(found: readonly MemberProblem[]): MemberProblem[];
+}

@@ -1,0 +1,139 @@
+import { hostname } from 'node:os';
+import { readTextFile } from '../../../base/config/node/text-file.js';
+import type { HostPort } from '../../../base/core/address.js';
+import { InvalidOptionError } from '../../../base/core/errors.js';
+import type { NodeId } from '../../../base/core/node-id.js';
+import { checkNumber, checkOptionNames, checkOptions, type OptionNames } from '../../../base/core/options.js';
+import { MAX_MEMBERS } from '../../../io/driver/members.js';
+import { addressOf, firstPods, ordinalOf, type PodSet } from '../stateful-set/set.js';
+
+/** Where the pods of a StatefulSet find each other. The same in all of them; `{}` takes all defaults. */
+export interface StatefulSetOptions {
+  /** The headless Service: `serviceName` of the StatefulSet. @defaultValue the name of the StatefulSet */
+  readonly service?: string;
+  /** @defaultValue the variable `POD_NAMESPACE`, or else the namespace of the pod's service account */
+  readonly namespace?: string;
+  /** What follows the name of a pod in DNS, in the place of `service` and `namespace`. @defaultValue `SERVICE.NAMESPACE.svc` */
+  readonly domain?: string;
+  /** The port between members. A pod listens at the variable `POD_IP`, or else at `0.0.0.0`. @defaultValue 4100 */
+  readonly port?: number;
+  /**
+   * How many pods, from ordinal 0 on, begin the cluster and are never scaled away: 1 to 9. One fewer of the other pods vote, and the rest
+   * are learners. Never derive it from `replicas`.
+   *
+   * @defaultValue 3
+   */
+  readonly founders?: number;
+  /**
+   * After how long a silence the leader removes a pod that is not a founder, in milliseconds. If it returns, it is added again.
+   *
+   * @defaultValue 5000: until then a pod that was scaled away counts as a failed voter
+   */
+  readonly removeAfterMs?: number;
+  /** The name of this pod, such as `app-0`. @defaultValue the variable `POD_NAME`, or else the host name */
+  readonly pod?: string;
+}
+
+/** The options of a member in a StatefulSet: `statefulSet` takes the place of those that say who it is and how it joins. */
+export type InStatefulSet<Options> = Omit<Options, 'id' | 'members' | 'join' | 'rejoin' | 'moved' | 'newCluster'> & {
+  /** Makes this member a pod of a StatefulSet. It founds, joins and returns by itself, and its leader removes pods that are gone. */
+  readonly statefulSet: StatefulSetOptions;
+};
+
+/** Who a pod is, as the options of a member say it. */
+export interface PodPlace {
+  readonly set: PodSet;
+  readonly id: NodeId;
+  /** The founders and this pod. */
+  readonly members: Readonly<Record<NodeId, string>>;
+  readonly listen: HostPort;
+}
+
+/** What a process knows of where it runs. */
+export interface Surroundings {
+  readonly environment: NodeJS.ProcessEnv;
+  readonly hostName: string;
+  readonly namespaceFile: string;
+}
+
+const NAMES: OptionNames<StatefulSetOptions> = {
+  service: true,
+  namespace: true,
+  domain: true,
+  port: true,
+  founders: true,
+  removeAfterMs: true,
+  pod: true,
+};
+
+const MAX_FOUNDERS = 9;
+const LABEL = /^[a-z\d](?:[a-z\d-]{0,61}[a-z\d])?$/;
+
+function ownSurroundings(): Surroundings {
+  const namespaceFile = '/var/run/secrets/kubernetes.io/serviceaccount/namespace';
+  return { environment: process.env, hostName: hostname(), namespaceFile };
+}
+
+/** Finds out which pod this is. @throws InvalidOptionError; QuorateError with code `unknown-option` */
+export async function findPod(options: StatefulSetOptions, around = ownSurroundings()): Promise<PodPlace> {
+  checkOptions('statefulSet', options, "an object such as { service: 'app' }");
+  checkOptionNames('statefulSet', options, NAMES);
+  const { POD_NAME, POD_IP } = around.environment;
+  const id = options.pod ?? (POD_NAME || around.hostName.split('.')[0]!);
+  const name = typeof id === 'string' && LABEL.test(id) ? id.replace(/-\d+$/, '') : null;
+  if (name === null || ordinalOf({ name }, id) === null) {
+    const source = options.pod === undefined ? (POD_NAME ? 'POD_NAME' : 'the host name') : 'statefulSet.pod';
+    const allowed = `the name of a pod of a StatefulSet with an ordinal below ${MAX_MEMBERS}, such as app-0`;
+    throw new InvalidOptionError(source, id, allowed);
+  }
+  const set: PodSet = {
+    name,
+    port: checkNumber('statefulSet.port', options.port ?? 4100, { min: 1, max: 65_535 }),
+    founders: checkNumber('statefulSet.founders', options.founders ?? 3, { min: 1, max: MAX_FOUNDERS }),
+    removeAfterMs: checkNumber('statefulSet.removeAfterMs', options.removeAfterMs ?? 5000, { min: 1 }),
+    domain: await domainOf(options, name, around),
+  };
+  const members = Object.fromEntries([...firstPods(set, set.founders), id].map((pod) => [pod, addressOf(set, pod)]));
+  return { set, id, members, listen: { host: POD_IP || '0.0.0.0', port: set.port } };
+}
+
+async function domainOf(options: StatefulSetOptions, name: string, around: Surroundings): Promise<string> {
+  const { domain, service = name } = options;
+  if (domain === undefined)
+    return `${checkLabel('service', service)}.${checkLabel('namespace', await namespaceOf(options, around))}.svc`;
+  if (typeof domain === 'string' && domain.length <= 189 && domain.split('.').every((label) => LABEL.test(label)))
+    return domain;
+  throw new InvalidOptionError('statefulSet.domain', domain, 'a DNS name such as app.shop.svc.cluster.local');
+}
+
+async function namespaceOf({ namespace }: StatefulSetOptions, around: Surroundings): Promise<string> {
+  const given = namespace ?? (around.environment['POD_NAMESPACE'] || undefined);
+  if (given !== undefined) return given;
+  const text = await readTextFile(around.namespaceFile).catch(() => {
+    const allowed = `given, or the variable POD_NAMESPACE set, since ${around.namespaceFile} cannot be read`;
+    throw new InvalidOptionError('statefulSet.namespace', undefined, allowed);
+  });
+  return text.trim();
+}
+
+function checkLabel(option: string, value: unknown): string {
+  if (typeof value === 'string' && LABEL.test(value)) return value;
+  throw new InvalidOptionError(`statefulSet.${option}`, value, 'a name of small letters, digits and hyphens');
+}
+
+/** Options that would let a pod take part with promises that it has forgotten, or that the name of the pod decides. */
+const REPLACED = ['id', 'members', 'join', 'rejoin', 'moved', 'newCluster'];
+
+/** @throws InvalidOptionError for an option that does not go with `statefulSet` */
+export function checkBesideStatefulSet(options: object): void {
+  const given = options as Readonly<Record<string, unknown>>;
+  const replaced = REPLACED.find((key) => given[key] !== undefined && given[key] !== false);
+  if (replaced !== undefined)
+    throw new InvalidOptionError(replaced, given[replaced], 'left out, since statefulSet takes its place');
+  if (given['checkQuorum'] === false)
+    throw new InvalidOptionError(
+      'checkQuorum',
+      false,
+      'true with statefulSet, or a new pod may follow a replaced leader',
+    );
+}

@@ -1,0 +1,45 @@
+import { join } from 'node:path';
+import { readTextFile } from '../../../base/config/node/text-file.js';
+import { QuorateError } from '../../../base/core/errors.js';
+import { nodeFileLayer } from '../../../io/storage/file/node-file-layer.js';
+import { parseVolume, type VolumeStore } from '../stateful-set/volume.js';
+
+const NAME = 'stateful-set.json';
+
+/**
+ * Keeps the note of a pod in the directory of its journal, which must be open.
+ *
+ * @param cluster - its name. A restore changes that, so a note with another one is about a former journal
+ */
+export function volumeFile(directory: string, cluster: string): VolumeStore {
+  const path = join(directory, NAME);
+  return {
+    async read() {
+      if (!(await nodeFileLayer.list(directory)).includes(NAME)) return null;
+      const content = parseJson(await readTextFile(path));
+      const volume = parseVolume(content);
+      if (volume !== null) return (content as { readonly cluster?: unknown }).cluster === cluster ? volume : null;
+      const remedy = `if the other pods have a majority, delete ${directory}, and this one joins again`;
+      throw new QuorateError('journal-corrupt', `${path} is damaged; ${remedy}`);
+    },
+    async write(volume) {
+      const file = await nodeFileLayer.open(`${path}.new`, 'create');
+      try {
+        await file.write(Buffer.from(`${JSON.stringify({ cluster, ...volume })}\n`), 0);
+        await file.sync('metadata-file');
+      } finally {
+        await file.close();
+      }
+      await nodeFileLayer.rename(`${path}.new`, path);
+      await nodeFileLayer.syncDirectory(directory, 'metadata-file');
+    },
+  };
+}
+
+function parseJson(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return null;
+  }
+}

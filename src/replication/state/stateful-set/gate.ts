@@ -1,0 +1,102 @@
+import type { NodeId } from '../../../base/core/node-id.js';
+import {
+  trySend,
+  type Channel,
+  type ChannelListener,
+  type ChannelOptions,
+  type DropReason,
+  type Transport,
+  type TransportStatus,
+} from '../../../base/core/transport.js';
+import { VOLUME_ID_LENGTH } from './volume.js';
+
+/**
+ * The transport as the node of a pod sees it. No message passes until it is opened for a cluster. From then on the names of its channels
+ * end with that cluster, so that the logs of two clusters with the same ids never meet.
+ */
+export class Gate implements Transport {
+  readonly id: NodeId;
+  readonly #transport: Transport;
+  readonly #channels = new Map<string, GatedChannel>();
+  #cluster: string | null = null;
+
+  constructor(transport: Transport) {
+    this.id = transport.id;
+    this.#transport = transport;
+  }
+
+  /** Call it once. */
+  open(cluster: string): void {
+    this.#cluster = cluster;
+    for (const channel of this.#channels.values()) channel.open(cluster);
+  }
+
+  channel(name: string, options?: ChannelOptions): Channel {
+    const known = this.#channels.get(name);
+    if (known !== undefined) return known;
+    const channelOf = (cluster: string): Channel =>
+      this.#transport.channel(cluster === '' ? name : `${name}@${cluster}`, options);
+    const channel = new GatedChannel(name, channelOf);
+    this.#channels.set(name, channel);
+    if (this.#cluster !== null) channel.open(this.#cluster);
+    return channel;
+  }
+
+  setAddress(id: NodeId, address: string | null): void {
+    this.#transport.setAddress(id, address);
+  }
+
+  status(): TransportStatus {
+    return this.#transport.status();
+  }
+
+  close(): Promise<void> {
+    return this.#transport.close();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+}
+
+class GatedChannel implements Channel {
+  readonly name: string;
+  readonly supports: Channel['supports'];
+  readonly #channelOf: (cluster: string) => Channel;
+  #channel: Channel | null = null;
+  #listener: ChannelListener | null = null;
+  #stopListening: (() => void) | undefined;
+
+  /** @throws InvalidOptionError now, if the name will be too long with a cluster */
+  constructor(name: string, channelOf: (cluster: string) => Channel) {
+    this.name = name;
+    this.supports = channelOf('0'.repeat(VOLUME_ID_LENGTH)).supports;
+    this.#channelOf = channelOf;
+  }
+
+  open(cluster: string): void {
+    this.#channel = this.#channelOf(cluster);
+    if (this.#listener !== null) this.#stopListening = this.#channel.listen(this.#listener);
+  }
+
+  send(to: NodeId, message: unknown): boolean {
+    return this.trySend(to, message) === null;
+  }
+
+  trySend(to: NodeId, message: unknown): DropReason | null {
+    return this.#channel === null ? 'unreachable' : trySend(this.#channel, to, message);
+  }
+
+  maxBytesTo(to: NodeId): number | undefined {
+    return this.#channel?.maxBytesTo?.(to);
+  }
+
+  listen(listener: ChannelListener): () => void {
+    this.#stopListening = this.#channel?.listen(listener);
+    this.#listener = listener;
+    return () => {
+      this.#listener = null;
+      this.#stopListening?.();
+    };
+  }
+}

@@ -1,0 +1,26 @@
+import { isNodeId, type NodeId } from '../../../base/core/node-id.js';
+import { parseVolume, type Volume } from './volume.js';
+
+/** Each pod sends it to all pods that it reaches, again and again. */
+export interface Hello {
+  readonly type: 'hello';
+  readonly volume: Volume;
+  /** Who leads, as far as the sender knows. */
+  readonly leader: NodeId | null;
+}
+
+/** The leader's answer to a blank volume: no member has the pod's name any more, so it may take part as a new one. */
+export interface Welcome {
+  readonly type: 'welcome';
+  /** What the pod is to note. */
+  readonly volume: Volume;
+}
+
+/** `null` for what is not a message of a pod, or one of a later version. */
+export function parsePodMessage(value: unknown): Hello | Welcome | null {
+  const { type, volume: given, leader } = Object(value) as Record<string, unknown>;
+  const volume = parseVolume(given);
+  if (volume === null) return null;
+  if (type === 'welcome') return volume.founding === null ? null : { type, volume };
+  return type === 'hello' && (leader === null || isNodeId(leader)) ? { type, volume, leader } : null;
+}

@@ -1,0 +1,240 @@
+import type { Cancel, Clock } from '../../../base/core/clock.js';
+import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
+import type { NodeId } from '../../../base/core/node-id.js';
+import { reporter, warn, type Report, type ReportOptions } from '../../../base/core/report.js';
+import type { Channel, Transport } from '../../../base/core/transport.js';
+import { pauseInBackground, WakeablePause, withLimit } from '../../../base/waiting/index.js';
+import { inOrder } from '../../../io/driver/members.js';
+import type { MemberProblem } from '../../log/problems.js';
+import type { Steward } from '../../log/steward.js';
+import { every } from '../every.js';
+import { isStranger, newFounding, nextSteps, ownFounding, type PodView, type Step } from './decisions.js';
+import { Gate } from './gate.js';
+import { parsePodMessage, type Hello, type Welcome } from './messages.js';
+import { hasRole, podProblems, strangerProblem } from './problems.js';
+import { addressOf, firstPods, isFounder, ordinalOf, type PodSet } from './set.js';
+import { changeFor, isRoutine, type PodNode } from './steps.js';
+import { clusterOf, resumed, type Founding, type Volume, type VolumeStore } from './volume.js';
+
+/** What a pod is opened with. */
+export interface PodOptions extends ReportOptions {
+  readonly set: PodSet;
+  /** Has the addresses of the founders. */
+  readonly transport: Transport;
+  readonly group: string;
+  readonly store: VolumeStore;
+  /** For the volume, should it need one. */
+  readonly newVolumeId: string;
+  readonly clock: Clock;
+  readonly electionTimeoutMs: number;
+}
+
+/** Times, in election timeouts. */
+const HELLO_EVERY = 0.25;
+const UP_FOR = 2;
+/** Time for a pod with data to dial the founders again, before they take themselves for a new cluster. */
+const FOUND_AFTER = 2;
+const STEP_WITHIN = 3;
+
+/**
+ * Opens a node without members, and from then on founds, joins and changes its cluster as the pods of a StatefulSet come and go.
+ *
+ * @param openNode - opens the node on the transport that it gets
+ * @throws InvalidOptionError for a node that is not of Raft or Zab
+ */
+export async function openPod<Node extends { close(): Promise<void> }>(
+  options: PodOptions,
+  openNode: (transport: Transport) => Promise<Node>,
+): Promise<{ readonly node: Node; close(): Promise<void> }> {
+  const noted = await options.store.read();
+  const gate = new Gate(options.transport);
+  const node = await openNode(gate);
+  try {
+    if (!('found' in node) || 'promote' in node)
+      throw new InvalidOptionError('statefulSet', 'given', 'left out, unless the node is of Raft or Zab');
+    const pod = new Pod(options, node as unknown as PodNode, gate, noted);
+    return { node, close: () => pod.close() };
+  } catch (error) {
+    await node.close();
+    throw error;
+  }
+}
+
+/** Talks with the other pods, and does what `decisions.ts` says. */
+class Pod implements Steward {
+  readonly #options: PodOptions;
+  readonly #node: PodNode;
+  readonly #gate: Gate;
+  readonly #channel: Channel;
+  readonly #report: Report;
+  /** The last hello of each pod, so 64 at most. */
+  readonly #heard = new Map<NodeId, Hello & { readonly at: number }>();
+  readonly #end = new AbortController();
+  readonly #pause: WakeablePause;
+  readonly #stops: Cancel[];
+  readonly #running: Promise<void>;
+  #volume: Volume;
+  /** Whether the store has the volume. No other pod hears of it before. */
+  #isNoted: boolean;
+  #welcomed: Volume | null = null;
+  /** Since when a new cluster could have begun. */
+  #foundableSince: number | null = null;
+
+  constructor(options: PodOptions, node: PodNode, gate: Gate, noted: Volume | null) {
+    const { transport, group, clock, electionTimeoutMs } = (this.#options = options);
+    this.#node = node;
+    this.#gate = gate;
+    this.#report = reporter(options, `the pod ${transport.id} needs attention`);
+    this.#pause = new WakeablePause(clock);
+    this.#volume = resumed(noted, node.status().lastIndex, options.newVolumeId);
+    this.#isNoted = this.#volume === noted;
+    if (this.#volume.founding !== null) gate.open(clusterOf(this.#volume.founding));
+    this.#channel = transport.channel(`${group}/pods`);
+    this.#stops = [
+      this.#channel.listen({ message: (from, message) => this.#receive(from, message) }),
+      every(clock, HELLO_EVERY * electionTimeoutMs, async () => this.#greet()),
+    ];
+    node.steward = this;
+    this.#running = this.#run();
+  }
+
+  hasRole(): boolean {
+    return hasRole(this.#view(), this.#node.status().membership);
+  }
+
+  explain(found: readonly MemberProblem[]): MemberProblem[] {
+    const { membership, leader, addresses } = this.#node.status();
+    const { peers } = this.#options.transport.status();
+    return podProblems(this.#view(), { membership, leader, members: Object.keys(addresses), peers }, found);
+  }
+
+  close(): Promise<void> {
+    this.#end.abort();
+    for (const stop of this.#stops) stop();
+    return this.#running;
+  }
+
+  #view(): PodView {
+    const { set, transport, clock, electionTimeoutMs } = this.#options;
+    const others = Array.from(this.#heard, ([id, { volume, leader, at }]) => {
+      return { id, volume, leader, isUp: clock.now() - at < UP_FOR * electionTimeoutMs };
+    });
+    return { set, id: transport.id, volume: this.#volume, others };
+  }
+
+  #greet(): void {
+    const { set, transport } = this.#options;
+    const { leader, failed } = this.#node.status();
+    if (!this.#isNoted || failed !== null) return;
+    const hello: Hello = { type: 'hello', volume: this.#volume, leader };
+    for (const { id, connected } of transport.status().peers)
+      if (connected && ordinalOf(set, id) !== null) this.#channel.send(id, hello);
+  }
+
+  #receive(from: NodeId, value: unknown): void {
+    const { set, clock, transport } = this.#options;
+    const message = ordinalOf(set, from) === null ? null : parsePodMessage(value);
+    if (message?.type === 'welcome' && message.volume.id === this.#volume.id) {
+      this.#welcomed = message.volume;
+      this.#pause.wake();
+    }
+    if (message?.type !== 'hello') return;
+    const before = this.#heard.get(from)?.volume;
+    this.#heard.set(from, { ...message, at: clock.now() });
+    if (before?.id === message.volume.id && (before.founding === null) === (message.volume.founding === null)) return;
+    this.#pause.wake();
+    const { founding } = this.#volume;
+    if (founding === null || !isStranger(founding, message)) return;
+    const problem = strangerProblem(transport.id, from);
+    this.#report(new QuorateError('journal-mismatch', `${problem.message}; ${problem.remedy}`));
+  }
+
+  async #run(): Promise<void> {
+    const { signal } = this.#end;
+    while (!signal.aborted && this.#node.status().failed === null) {
+      await this.#round().catch(this.#report);
+      await this.#pause.wait(HELLO_EVERY * this.#options.electionTimeoutMs, signal);
+    }
+  }
+
+  async #round(): Promise<void> {
+    if (!this.#isNoted) await this.#options.store.write(this.#volume);
+    this.#isNoted = true;
+    this.#dial();
+    if (this.#volume.founding === null) return this.#enter();
+    const { term, peers, addresses } = this.#node.status();
+    const followers = peers.filter(({ id }) => Object.hasOwn(addresses, id));
+    for (const step of nextSteps(this.#view(), followers)) if (this.#leadsIn(term)) await this.#take(step, term);
+  }
+
+  /**
+   * Every pod dials the founders, and its node dials the members. One that waits also needs a leader above the founders, and the first pod
+   * looks there for data before it founds a cluster.
+   */
+  #dial(): void {
+    const { set, transport } = this.#options;
+    const view = this.#view();
+    const { addresses, leader } = this.#node.status();
+    const isFirst = view.volume.founding === null && ordinalOf(set, view.id) === 0;
+    const leaders = leader === null ? view.others.flatMap((pod) => (pod.isUp ? (pod.leader ?? []) : [])) : [];
+    const wanted = [...leaders, ...(isFirst ? firstPods(set, 2 * set.founders) : [])];
+    for (const id of new Set([...wanted, ...transport.status().peers.map((peer) => peer.id)])) {
+      if (ordinalOf(set, id) === null || isFounder(set, id) || Object.hasOwn(addresses, id)) continue;
+      transport.setAddress(id, wanted.includes(id) ? addressOf(set, id) : null);
+    }
+  }
+
+  /** Lets a blank volume take part, as a founder or after a welcome. The note comes last, and the gate after it. */
+  async #enter(): Promise<void> {
+    const founding = ownFounding(this.#view()) ?? this.#welcomed?.founding ?? this.#dueFounding();
+    if (founding === null) return;
+    const volume = { id: this.#volume.id, founding };
+    if (founding.includes(volume.id) && !(await this.#found(founding))) return;
+    await this.#options.store.write(volume);
+    if (this.#end.signal.aborted) return;
+    this.#volume = volume;
+    this.#gate.open(clusterOf(founding));
+    this.#greet();
+  }
+
+  #dueFounding(): Founding | null {
+    const { clock, electionTimeoutMs } = this.#options;
+    const founding = newFounding(this.#view());
+    this.#foundableSince = founding === null ? null : (this.#foundableSince ?? clock.now());
+    return clock.now() - (this.#foundableSince ?? Infinity) >= FOUND_AFTER * electionTimeoutMs ? founding : null;
+  }
+
+  /** Whether the first entry is durable. It is not, if the pod ends first. */
+  async #found(founding: Founding): Promise<boolean> {
+    const { set, clock, electionTimeoutMs } = this.#options;
+    const { signal } = this.#end;
+    this.#node.found(inOrder(firstPods(set, founding.length).map((id) => ({ id, address: addressOf(set, id) }))));
+    while (this.#node.status().storedIndex === 0) {
+      if (signal.aborted || this.#node.status().failed !== null) return false;
+      await pauseInBackground(clock, electionTimeoutMs / 100, signal);
+    }
+    return true;
+  }
+
+  #leadsIn(term: number): boolean {
+    const status = this.#node.status();
+    return status.role === 'leader' && status.term === term && !this.#end.signal.aborted;
+  }
+
+  async #take(step: Step, term: number): Promise<void> {
+    const { set, clock, electionTimeoutMs } = this.#options;
+    const wasMember = Object.hasOwn(this.#node.status().addresses, step.id);
+    const limit = { clock, timeoutMs: STEP_WITHIN * electionTimeoutMs, signal: this.#end.signal };
+    try {
+      await withLimit({ ...limit, what: `the change of ${step.id}` }, (end) => changeFor(step, this.#node, set, end));
+    } catch (error) {
+      if (!this.#end.signal.aborted && !isRoutine(error)) this.#report(error);
+      return;
+    }
+    if (step.type !== 'welcome' || !this.#leadsIn(term)) return;
+    if (wasMember)
+      warn(this.#options, 'journal-lost', `${step.id} came back without its log, and joins as a new member`);
+    const welcome: Welcome = { type: 'welcome', volume: { id: step.volume, founding: this.#volume.founding } };
+    this.#channel.send(step.id, welcome);
+  }
+}

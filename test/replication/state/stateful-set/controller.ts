@@ -1,0 +1,226 @@
+import { onTestFinished } from 'vitest';
+import { seededRandom } from '../../../../src/base/core/random.js';
+import { messagePackCodec } from '../../../../src/entries/codec.js';
+import type { NodeId, Transport } from '../../../../src/entries/core.js';
+import type { LogNodeOptions } from '../../../../src/entries/host.js';
+import { RaftNode } from '../../../../src/entries/raft.js';
+import { MemoryJournal, MemoryStore } from '../../../../src/entries/storage/memory.js';
+import { VirtualClock } from '../../../../src/entries/testing.js';
+import { MemoryNetwork } from '../../../../src/entries/transport/memory.js';
+import type { ZabNode } from '../../../../src/entries/zab.js';
+import { openPod } from '../../../../src/replication/state/stateful-set/pod.js';
+import { firstPods, type PodSet } from '../../../../src/replication/state/stateful-set/set.js';
+import { VOLUME_ID_LENGTH, type Volume } from '../../../../src/replication/state/stateful-set/volume.js';
+import { line, Notebook } from '../../log/log-cluster.js';
+
+export const ELECTION_MS = 100;
+export const MOST_PODS = 7;
+
+type Node = RaftNode<string> | ZabNode<string>;
+
+/** What outlives a pod. */
+interface Claim {
+  journal: MemoryStore;
+  noted: Volume | null;
+}
+
+export interface RunningPod {
+  readonly node: Node;
+  readonly notebook: Notebook;
+  readonly transport: Transport;
+  /** Whom it has an address for. */
+  readonly dials: Set<NodeId>;
+  readonly close: () => Promise<void>;
+}
+
+export interface ControllerOptions {
+  readonly founders?: number;
+  readonly seed?: number;
+  readonly open?: (options: LogNodeOptions<string> & { readonly electionTimeoutMs: number }) => Promise<Node>;
+}
+
+const idOf = (ordinal: number): NodeId => `app-${ordinal}`;
+
+/**
+ * Plays the controller of a StatefulSet, its volumes and its DNS, for real nodes on a virtual clock. Two pods get a connection when one has
+ * the other's address and the name resolves, and keep it until one ends or they are cut.
+ */
+export class Controller {
+  readonly clock = new VirtualClock();
+  readonly pods = new Map<number, RunningPod>();
+  readonly claims = new Map<number, Claim>();
+  /** Pods whose names are missing from DNS. */
+  readonly unresolved = new Set<number>();
+  /** What pods have reported, and what they have logged. */
+  readonly errors: unknown[] = [];
+  readonly warnings: string[] = [];
+  /** The lines whose writes were acknowledged. */
+  readonly acknowledged: string[] = [];
+  readonly #set: PodSet;
+  readonly #open: NonNullable<ControllerOptions['open']>;
+  readonly #random: () => number;
+  readonly #network = new MemoryNetwork({ latencyMs: 2, clock: this.clock, codec: messagePackCodec() });
+  readonly #isolated = new Set<number>();
+  #written = 0;
+
+  constructor({ founders = 3, seed = 1, open = (options) => RaftNode.open(options) }: ControllerOptions = {}) {
+    this.#set = { name: 'app', domain: 'app.svc.test', port: 4100, founders, removeAfterMs: 5 * ELECTION_MS };
+    this.#open = open;
+    this.#random = seededRandom(seed);
+    onTestFinished(() => this.kill(...this.pods.keys()));
+  }
+
+  /** Starts the pods that do not run. */
+  async start(...ordinals: readonly number[]): Promise<void> {
+    for (const ordinal of ordinals) if (!this.pods.has(ordinal)) this.pods.set(ordinal, await this.#start(ordinal));
+  }
+
+  async #start(ordinal: number): Promise<RunningPod> {
+    const claim = this.claims.get(ordinal) ?? { journal: new MemoryStore(), noted: null };
+    this.claims.set(ordinal, claim);
+    this.#disconnect(ordinal);
+    const [set, { clock }] = [this.#set, this];
+    const transport = this.#network.transport(idOf(ordinal));
+    const dials = new Set(firstPods(set, set.founders));
+    transport.setAddress = (id, address) => void (address === null ? dials.delete(id) : dials.add(id));
+    const store = { read: async () => claim.noted, write: async (volume: Volume) => void (claim.noted = volume) };
+    const onError = (error: unknown): void => void this.errors.push(error);
+    const log = (_: string, message: string): void => void this.warnings.push(message);
+    const newVolumeId = this.#seed().toString(16).padStart(VOLUME_ID_LENGTH, '0');
+    const common = { clock, onError, log, electionTimeoutMs: ELECTION_MS };
+    const notebook = new Notebook();
+    const own = {
+      ...{ journal: new MemoryJournal({ store: claim.journal }), stateMachine: notebook },
+      ...{ seed: this.#seed(), incarnation: this.#seed(), heartbeatIntervalMs: 25, snapshotEveryEntries: 40 },
+    };
+    const pod = await openPod({ ...common, set, transport, group: 'raft', store, newVolumeId }, (gate) =>
+      this.#open({ ...common, ...own, transport: gate }),
+    );
+    const close = async (): Promise<void> => {
+      await Promise.all([transport.close(), pod.node.close(), pod.close()]);
+    };
+    return { node: pod.node, notebook, transport, dials, close };
+  }
+
+  #seed(): number {
+    return Math.floor(this.#random() * 2 ** 32);
+  }
+
+  #disconnect(ordinal: number): void {
+    for (let other = 0; other < MOST_PODS; other++) this.#network.disconnect(idOf(ordinal), idOf(other));
+  }
+
+  /** Ends these pods at once. */
+  async kill(...ordinals: readonly number[]): Promise<void> {
+    const pods = ordinals.flatMap((ordinal) => this.pods.get(ordinal) ?? []);
+    for (const ordinal of ordinals) this.pods.delete(ordinal);
+    await Promise.all(pods.map((pod) => pod.close()));
+  }
+
+  /** Ends these pods, and starts them on empty volumes. */
+  async wipe(...ordinals: readonly number[]): Promise<void> {
+    await this.kill(...ordinals);
+    for (const ordinal of ordinals) this.claims.delete(ordinal);
+    await this.start(...ordinals);
+  }
+
+  /** As `kubectl scale` with `Parallel`. */
+  async scale(replicas: number): Promise<void> {
+    await this.kill(...[...this.pods.keys()].filter((ordinal) => ordinal >= replicas));
+    await this.start(...Array(replicas).keys());
+  }
+
+  isolate(ordinal: number): void {
+    this.#isolated.add(ordinal);
+    this.#disconnect(ordinal);
+  }
+
+  /** Ends all cuts, and the outage of DNS. */
+  heal(): void {
+    this.#isolated.clear();
+    this.unresolved.clear();
+  }
+
+  /** Lets time pass, while pods dial and each pod that thinks it leads gets a write. */
+  async run(ms: number): Promise<void> {
+    for (let left = ms; left > 0; left -= 25) {
+      this.#connect();
+      for (const { node } of this.leaders) {
+        const text = `line ${++this.#written}`;
+        node.propose(line(text)).then(
+          () => this.acknowledged.push(text),
+          () => {},
+        );
+      }
+      await this.clock.run(25);
+    }
+  }
+
+  #connect(): void {
+    const reachable = [...this.pods].filter(([ordinal]) => !this.#isolated.has(ordinal));
+    for (const [from, { dials }] of reachable) {
+      for (const [to] of reachable)
+        if (to !== from && dials.has(idOf(to)) && !this.unresolved.has(to)) this.#network.connect(idOf(from), idOf(to));
+    }
+  }
+
+  async until(what: string, holds: () => boolean): Promise<void> {
+    for (let waited = 0; !holds(); waited += 25) {
+      if (waited > 100 * ELECTION_MS) throw new Error(`${what}: never; ${JSON.stringify(this.problems())}`);
+      await this.run(25);
+    }
+  }
+
+  get leaders(): RunningPod[] {
+    return [...this.pods.values()].filter(({ node }) => node.status().role === 'leader');
+  }
+
+  /** The ordinals of the voters and learners, as the only leader has them. */
+  members(): { voters: number[]; learners: number[] } | null {
+    const [leader, ...others] = this.leaders;
+    if (leader === undefined || others.length > 0) return null;
+    const { members, learners } = leader.node.status();
+    const ordinals = (ids: readonly NodeId[]): number[] => ids.map((id) => Number(id.slice('app-'.length)));
+    return { voters: ordinals(members), learners: ordinals(learners) };
+  }
+
+  problems(): Record<number, string[]> {
+    const of = ({ node }: RunningPod): string[] =>
+      node.status().problems.map(({ member, reason }) => `${member} ${reason}`);
+    return Object.fromEntries(Array.from(this.pods, ([ordinal, pod]) => [ordinal, of(pod)]));
+  }
+
+  /** Waits until the pods that run are the members, each has its role, and all have applied a new write. */
+  async settle(): Promise<void> {
+    const before = this.#written;
+    const hasNews = ({ notebook }: RunningPod): boolean => Number(notebook.lines.at(-1)?.slice(5)) > before;
+    await this.until('all pods are ready', () => {
+      const { voters = [], learners = [] } = this.members() ?? {};
+      const isReady = (pod: RunningPod): boolean => pod.node.steward!.hasRole() && hasNews(pod);
+      const isQuiet = this.leaders[0]?.node.status().changing === false;
+      return isQuiet && voters.length + learners.length === this.pods.size && [...this.pods.values()].every(isReady);
+    });
+  }
+
+  /** The acknowledged lines that a pod lacks once all is well. Throws if two pods have applied different logs. */
+  async lost(): Promise<string[]> {
+    const acknowledged = [...this.acknowledged];
+    await this.settle();
+    this.checkAgreement();
+    const kept = Array.from(this.pods.values(), ({ notebook }) => new Set(notebook.lines));
+    return acknowledged.filter((text) => kept.some((lines) => !lines.has(text)));
+  }
+
+  checkAgreement(): void {
+    const logs = Array.from(this.pods.values(), ({ notebook }) => notebook.lines).sort((a, b) => b.length - a.length);
+    if (logs.some((lines) => lines.some((text, at) => text !== logs[0]![at]))) throw new Error('two logs differ');
+  }
+}
+
+/** So many pods, all ready. */
+export async function startPods(replicas: number, options?: ControllerOptions): Promise<Controller> {
+  const controller = new Controller(options);
+  await controller.scale(replicas);
+  await controller.settle();
+  return controller;
+}

@@ -1,0 +1,205 @@
+import { describe, expect, it } from 'vitest';
+import { MemoryStore } from '../../../../src/entries/storage/memory.js';
+import { ZabNode } from '../../../../src/entries/zab.js';
+import { Controller, ELECTION_MS, startPods } from './controller.js';
+
+const LONG = 10 * ELECTION_MS;
+const FOUNDERS = { voters: [0, 1, 2], learners: [] };
+
+const ordinalOfLeader = (set: Controller): number => Number(set.leaders[0]!.node.status().id.slice('app-'.length));
+
+async function lead(set: Controller, ordinal: number): Promise<void> {
+  if (ordinalOfLeader(set) !== ordinal) void set.leaders[0]!.node.transferLeadership(`app-${ordinal}`);
+  await set.until('it leads', () => set.pods.get(ordinal)!.node.status().role === 'leader');
+  await set.settle();
+}
+
+describe('a new set', () => {
+  it('begins only when all founders run, and says for which it waits', async () => {
+    const set = new Controller();
+    await set.start(0, 1);
+    await set.run(LONG);
+    expect(set.problems()).toEqual({ 0: ['app-2 never-up'], 1: ['app-2 never-up'] });
+    await set.start(2);
+    await set.settle();
+    expect([set.members(), set.errors, set.warnings]).toEqual([FOUNDERS, [], []]);
+  });
+
+  it('begins when the names appear late in DNS', async () => {
+    const set = new Controller();
+    for (const ordinal of [0, 1, 2]) set.unresolved.add(ordinal);
+    await set.scale(3);
+    await set.run(LONG);
+    set.heal();
+    await set.settle();
+    expect([set.members(), set.errors]).toEqual([FOUNDERS, []]);
+  });
+
+  it('begins when the other founders restart before they hear of it', async () => {
+    const set = new Controller();
+    await set.scale(3);
+    await set.run(ELECTION_MS);
+    await set.until('the first pod is about to found', () => set.clock.now() >= 2 * ELECTION_MS);
+    await set.kill(1, 2);
+    await set.run(LONG);
+    expect([0, 1, 2].map((ordinal) => set.claims.get(ordinal)!.noted!.founding !== null)).toEqual([true, false, false]);
+    await set.start(1, 2);
+    await set.settle();
+    expect([set.members(), set.warnings]).toEqual([FOUNDERS, []]);
+  });
+});
+
+describe('scaling', () => {
+  it('gives fewer of the other pods a vote than there are founders, and keeps the rest as ready learners', async () => {
+    const set = await startPods(7);
+    expect(set.members()).toEqual({ voters: [0, 1, 2, 3, 4], learners: [5, 6] });
+    expect(Object.values(set.problems()).flat()).toEqual([]);
+  });
+
+  it('keeps the quorum from 7 to 3 pods at once, also when one of those led', async () => {
+    const set = await startPods(7);
+    await lead(set, 4);
+    await set.scale(3);
+    expect(await set.lost()).toEqual([]);
+    expect([set.members(), set.errors]).toEqual([FOUNDERS, []]);
+  });
+
+  it('adds a pod again that comes back with its old volume', async () => {
+    const set = await startPods(5);
+    await set.scale(3);
+    await set.settle();
+    await set.scale(4);
+    expect(await set.lost()).toEqual([]);
+    expect([set.members()!.voters, set.warnings]).toEqual([[0, 1, 2, 3], []]);
+  });
+
+  it('lets a new pod find a leader that is not a founder', async () => {
+    const set = await startPods(4);
+    await lead(set, 3);
+    await set.scale(5);
+    await set.settle();
+    expect([ordinalOfLeader(set), set.members()!.voters]).toEqual([3, [0, 1, 2, 3, 4]]);
+  });
+
+  it('goes on under the next leader when the leader dies while pods join', async () => {
+    const set = await startPods(3);
+    await set.scale(6);
+    await set.until('a pod is added', () => set.members()!.learners.length > 0);
+    const leader = ordinalOfLeader(set);
+    await set.kill(leader);
+    await set.until('they have joined', () => set.members()?.voters.length === 5);
+    await set.start(leader);
+    expect(await set.lost()).toEqual([]);
+  });
+
+  it('never removes a founder that is silent', async () => {
+    const set = await startPods(3);
+    await lead(set, 0);
+    await set.kill(2);
+    await set.run(2 * LONG);
+    expect(set.members()).toEqual(FOUNDERS);
+  });
+
+  it('says of a pod that was removed during a cut that it is not ready, and adds it again', async () => {
+    const set = await startPods(4);
+    await lead(set, 0);
+    set.isolate(3);
+    await set.until('it is removed', () => set.members()?.voters.length === 3);
+    const waiting = set.pods.get(3)!.node.ready({ timeoutMs: ELECTION_MS });
+    await Promise.all([expect(waiting).rejects.toMatchObject({ code: 'not-ready' }), set.run(2 * ELECTION_MS)]);
+    set.heal();
+    await set.settle();
+    expect(set.members()!.voters).toEqual([0, 1, 2, 3]);
+  });
+});
+
+describe('a lost volume', () => {
+  it.each([
+    [3, [0]],
+    [5, [4]],
+    [5, [0, 1]],
+  ])('is replaced without a lost write (%i pods, lost: %j)', async (replicas, lost) => {
+    const set = await startPods(replicas);
+    await lead(set, lost[0]!);
+    await set.wipe(...lost);
+    expect(await set.lost()).toEqual([]);
+    expect([set.members()!.voters.length, set.errors]).toEqual([replicas, []]);
+    expect(set.warnings.sort()).toEqual(lost.map((ordinal): unknown => expect.stringContaining(`app-${ordinal} came`)));
+  });
+
+  it('helps no member that is behind to lead', async () => {
+    const set = await startPods(3);
+    await lead(set, 0);
+    set.isolate(2);
+    await set.run(2 * ELECTION_MS);
+    await set.kill(0);
+    await set.wipe(1);
+    set.heal();
+    await set.run(LONG);
+    expect(set.leaders).toEqual([]);
+    await set.start(0);
+    expect(await set.lost()).toEqual([]);
+  });
+
+  it('acknowledges nothing before the member of its name is removed', async () => {
+    const set = await startPods(3);
+    await lead(set, 0);
+    await set.kill(2);
+    await set.wipe(1);
+    await set.run(ELECTION_MS / 4);
+    const before = set.acknowledged.length;
+    await set.run(LONG);
+    expect([set.acknowledged.length, set.pods.get(1)!.node.status().lastIndex]).toEqual([before, 0]);
+  });
+
+  it('is noticed when only the journal was deleted, and the note beside it was left', async () => {
+    const set = await startPods(3);
+    await set.kill(1);
+    set.claims.get(1)!.journal = new MemoryStore();
+    await set.start(1);
+    expect(await set.lost()).toEqual([]);
+    expect(set.warnings).toEqual([expect.stringContaining('app-1 came back without its log')]);
+  });
+
+  it('is replaced on Zab too', async () => {
+    const set = await startPods(4, { open: (options) => ZabNode.open(options) });
+    await set.wipe(0);
+    expect([await set.lost(), set.errors]).toEqual([[], []]);
+  });
+});
+
+describe('a majority of lost volumes', () => {
+  it('begins no second cluster beside a founder, and all pods say why', async () => {
+    const set = await startPods(3);
+    await set.wipe(0, 1);
+    await set.run(LONG);
+    expect(set.leaders).toEqual([]);
+    expect(set.problems()).toMatchObject({ 0: ['app-0 no-majority'], 1: ['app-1 no-majority'] });
+    expect(set.problems()[2]).toEqual(expect.arrayContaining(['app-0 journal-lost', 'app-1 journal-lost']));
+  });
+
+  it('begins no second cluster beside a pod that joined, which cannot resolve the founders', async () => {
+    const set = await startPods(4);
+    set.unresolved.add(0);
+    await set.wipe(0, 1, 2);
+    await set.run(LONG);
+    expect([set.leaders, set.problems()[0]]).toEqual([[], ['app-0 no-majority']]);
+  });
+
+  it('keeps the log of a survivor apart from a cluster that began without it, and reports both', async () => {
+    const set = await startPods(4);
+    await set.run(LONG);
+    set.isolate(3);
+    await set.wipe(0, 1, 2);
+    await set.until('a new cluster has begun', () => set.members()?.voters.length === 3);
+    const kept = [...set.pods.get(3)!.notebook.lines];
+    set.heal();
+    await set.kill(ordinalOfLeader(set)); // in the election, the survivor has the longest log
+    await set.run(LONG);
+    expect([set.members(), set.pods.get(3)!.notebook.lines]).toEqual([FOUNDERS, kept]);
+    expect(set.pods.get(3)!.node.status().leader).toBeNull();
+    expect(set.problems()[ordinalOfLeader(set)]).toContain('app-3 other-cluster');
+    expect(set.problems()[3]![0]).toMatch(/other-cluster/);
+    expect(set.errors).toMatchObject(Array(4).fill({ code: 'journal-mismatch' }) as object[]);
+  });
+});

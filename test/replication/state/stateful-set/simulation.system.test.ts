@@ -1,0 +1,73 @@
+import { expect, it } from 'vitest';
+import { seededRandom } from '../../../../src/base/core/random.js';
+import { budget } from '../../../budget.js';
+import { Controller, ELECTION_MS, MOST_PODS } from './controller.js';
+
+const FOUNDERS = 3;
+const SEEDS = Number(process.env['SEEDS'] ?? budget(10, 30));
+
+/** Scales, kills, wipes and cuts at random. Only one founder at a time loses its volume, and the set does not shrink meanwhile. */
+async function simulate(seed: number): Promise<Controller> {
+  const set = new Controller({ seed });
+  const random = seededRandom(seed, 1);
+  const below = (count: number): number => Math.floor(random() * count);
+  let replicas = FOUNDERS + below(MOST_PODS - FOUNDERS + 1);
+  const leader = (): number => Number(set.leaders[0]?.node.status().id.slice('app-'.length) ?? 0);
+  const anyPod = (): number => (below(3) === 0 ? leader() : below(replicas));
+  const mend = async (): Promise<void> => {
+    set.heal();
+    await set.scale(replicas);
+  };
+  const mishaps = [
+    () => set.kill(anyPod()),
+    () => set.kill(...set.pods.keys()),
+    () => set.isolate(anyPod()),
+    () => Array.from({ length: replicas }, (_, ordinal) => set.unresolved.add(ordinal)),
+    () => set.scale(replicas),
+    mend,
+    mend,
+  ];
+  const wipeOther = (): unknown => replicas > FOUNDERS && set.wipe(FOUNDERS + below(replicas - FOUNDERS));
+  const rescale = (): unknown => set.scale((replicas = FOUNDERS + below(MOST_PODS - FOUNDERS + 1)));
+  const suffer = async (faults: readonly (() => unknown)[], steps: number, check = (): void => {}): Promise<void> => {
+    for (let step = 0; step < steps; step++) {
+      await faults[below(faults.length)]!();
+      await set.run(25 + below(below(4) === 0 ? 8 * ELECTION_MS : ELECTION_MS));
+      set.checkAgreement();
+      check();
+    }
+  };
+  const keepsFounders = (): void => {
+    for (const { node } of set.leaders) expect(node.status().members.slice(0, 3)).toEqual(['app-0', 'app-1', 'app-2']);
+  };
+  await set.scale(replicas);
+  for (let round = 0; round < 3; round++) {
+    await suffer([...mishaps, wipeOther, rescale, rescale], 10, keepsFounders);
+    await mend();
+    expect(await set.lost()).toEqual([]);
+    set.isolate(anyPod()); // so that one member is behind
+    await set.run(25 + below(ELECTION_MS));
+    await set.wipe(below(FOUNDERS));
+    await suffer(mishaps, 6);
+    await mend();
+    expect(await set.lost()).toEqual([]);
+    await set.run(2 * ELECTION_MS);
+  }
+  return set;
+}
+
+it.each(Array.from({ length: SEEDS }, (_, n) => n + 1))(
+  'loses no write, and ends with the pods as members, under a controller that scales, kills and wipes (seed %i)',
+  async (seed) => {
+    const set = await simulate(seed);
+    const ordinals = [...set.pods.keys()].sort();
+    expect(set.members()).toEqual({ voters: ordinals.slice(0, 5), learners: ordinals.slice(5) });
+    expect(set.acknowledged.length).toBeGreaterThan(20);
+    expect(set.errors).toEqual([]);
+  },
+);
+
+it('does the same twice for one seed', async () => {
+  const [one, other] = [await simulate(1), await simulate(1)];
+  expect([other.clock.now(), other.acknowledged]).toEqual([one.clock.now(), one.acknowledged]);
+});
