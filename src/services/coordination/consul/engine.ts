@@ -1,5 +1,5 @@
+import { toBase64 } from '../../../base/core/binary-text.js';
 import type { Clock } from '../../../base/core/clock.js';
-import { toBase64 } from '../binary-text.js';
 import type { EngineSession, PutConditions, StoreEngine, WriteConditions } from '../engine.js';
 import type { Entry } from '../entry.js';
 import { conflictError, notHeldError, unavailableError } from '../errors.js';

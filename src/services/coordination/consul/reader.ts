@@ -1,4 +1,4 @@
-import { fromBase64 } from '../binary-text.js';
+import { fromBase64 } from '../../../base/core/binary-text.js';
 import { StoredEntry, type Entry } from '../entry.js';
 import { unavailableError } from '../errors.js';
 import type { Listing } from '../store.js';

@@ -1,7 +1,7 @@
+import { fromBinary, keyText, toBinary } from '../../../base/core/binary-text.js';
 import type { Clock } from '../../../base/core/clock.js';
 import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import type { Calls } from '../../../replication/state/define.js';
-import { fromBinary, keyText, toBinary } from '../binary-text.js';
 import type { EngineSession, PutConditions, StoreEngine, WriteConditions } from '../engine.js';
 import { StoredEntry, type Entry } from '../entry.js';
 import { conflictError, notHeldError, SessionLostError } from '../errors.js';

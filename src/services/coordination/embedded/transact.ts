@@ -1,7 +1,7 @@
+import { toBinary } from '../../../base/core/binary-text.js';
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkList, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
-import { toBinary } from '../binary-text.js';
 import { checkKey, checkPrefix, checkRevision, checkValue } from '../checks.js';
 import type { Entry } from '../entry.js';
 import type { Session } from '../session.js';

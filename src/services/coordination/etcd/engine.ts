@@ -1,6 +1,6 @@
+import { toBase64 } from '../../../base/core/binary-text.js';
 import type { Clock } from '../../../base/core/clock.js';
 import type { QuorateError } from '../../../base/core/errors.js';
-import { toBase64 } from '../binary-text.js';
 import type { EngineSession, PutConditions, StoreEngine, WriteConditions } from '../engine.js';
 import type { Entry } from '../entry.js';
 import { conflictError, notHeldError } from '../errors.js';

@@ -1,4 +1,4 @@
-import { fromBase64, toBase64 } from '../binary-text.js';
+import { fromBase64, toBase64 } from '../../../base/core/binary-text.js';
 import { decoder, encoder, StoredEntry } from '../entry.js';
 import type { KeyValue } from './answers.js';
 

@@ -1,6 +1,6 @@
+import { toBase64 } from '../../../base/core/binary-text.js';
 import { QuorateError } from '../../../base/core/errors.js';
 import { reasonOf } from '../../../base/core/reason.js';
-import { toBase64 } from '../binary-text.js';
 import type { StoreChange } from '../watches.js';
 import type { RangeAnswer } from './answers.js';
 import type { EtcdClient } from './client.js';

@@ -1,7 +1,7 @@
+import { toBase64 } from '../../../base/core/binary-text.js';
 import type { Clock } from '../../../base/core/clock.js';
 import { Access, type Connections } from '../../../io/sql/access.js';
 import { raw, sql } from '../../../io/sql/template.js';
-import { toBase64 } from '../binary-text.js';
 import { EngineCalls } from '../engine-calls.js';
 import type { EngineSession, PutConditions, StoreEngine, WriteConditions } from '../engine.js';
 import type { Entry } from '../entry.js';

@@ -1,9 +1,9 @@
+import { fromBase64 } from '../../../base/core/binary-text.js';
 import { compareKeys } from '../../../base/hashing/sharding/partition.js';
 import type { SqlDialect } from '../../../io/sql/database.js';
 import { creationOf, exactTypes } from '../../../io/sql/schema.js';
 import { MICROS, NOTHING, SqlSession } from '../../../io/sql/session.js';
 import { raw, sql, textOf } from '../../../io/sql/template.js';
-import { fromBase64 } from '../binary-text.js';
 import type { WriteConditions } from '../engine.js';
 import { StoredEntry } from '../entry.js';
 import { conflictError, notHeldError } from '../errors.js';

@@ -1,5 +1,5 @@
+import { toBase64 } from '../../../base/core/binary-text.js';
 import { bytesOf, hashKey128 } from '../../../base/hashing/key.js';
-import { toBase64 } from '../../coordination/binary-text.js';
 import type { NewRecord, StoredRecord, StreamInfo } from '../engine.js';
 import type { KafkaMessage, KafkaProducer } from './client.js';
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { toBinary } from '../../../src/services/coordination/binary-text.js';
+import { toBinary } from '../../../src/base/core/binary-text.js';
 
 describe.each([1, 64, 65, 8192, 8193])('a binary text of %i bytes', (length) => {
   const endingWith = (last: number) => Uint8Array.from({ length }, (_, at) => (at === length - 1 ? last : at % 0x80));
