@@ -1,8 +1,7 @@
-import { constants, createServer, Http2ServerRequest, Http2ServerResponse } from 'node:http2';
+import { createServer, Http2ServerRequest, Http2ServerResponse } from 'node:http2';
 import type { IncomingHttpHeaders, ServerHttp2Session, ServerHttp2Stream } from 'node:http2';
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
-import { onDeadline } from '../../../base/waiting/index.js';
 import { namesIn } from '../../../io/transport/tcp/certificate.js';
 import { codecTypeOf } from './fields.js';
 import { keepAlive, type KeepAlive } from './keep-alive.js';
@@ -25,9 +24,6 @@ export const SESSION_MEMORY = 2 ** 32 - 1;
 /** More streams wait in the client. */
 const MAX_STREAMS = 10_000;
 
-/** How long a client has to answer the ping between the two GOAWAYs. */
-const LAST_PING_MS = 1000;
-
 /** The connections of HTTP/2 that a server has. */
 export class Sessions {
   readonly #options: SessionsOptions;
@@ -49,10 +45,13 @@ export class Sessions {
     this.#server.emit('connection', socket);
   }
 
-  /** Tells all clients to make no more calls. Each connection closes after its last one. */
+  /**
+   * Sends each client a GOAWAY with the last call that was taken, so that it repeats later ones elsewhere. Each connection closes after its
+   * last call. A warning GOAWAY before it, as grpc-go sends, would only delay that: Node.js ignores all new streams after any GOAWAY.
+   */
   drain(): void {
     this.#isDraining = true;
-    for (const session of this.#open) this.#drain(session);
+    for (const session of this.#open) session.close();
   }
 
   #add(session: ServerHttp2Session): void {
@@ -68,16 +67,7 @@ export class Sessions {
     });
     session.setLocalWindowSize(CONNECTION_WINDOW);
     keepAlive(session, this.#options.keepAlive);
-    if (this.#isDraining) this.#drain(session);
-  }
-
-  /** The first GOAWAY refuses nothing. The answer to the ping shows that all calls which were sent before it are here. */
-  #drain(session: ServerHttp2Session): void {
-    if (session.closed || session.destroyed) return;
-    const cancel = onDeadline(this.#options.keepAlive.clock, LAST_PING_MS, () => session.close());
-    session.once('close', cancel);
-    session.goaway(constants.NGHTTP2_NO_ERROR, 2 ** 31 - 1);
-    session.ping(() => session.close());
+    if (this.#isDraining) session.close();
   }
 }
 

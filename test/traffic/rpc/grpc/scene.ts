@@ -3,6 +3,7 @@ import { connect, type ClientHttp2Session, type ClientHttp2Stream, type Incoming
 import { onTestFinished } from 'vitest';
 import { rpcServer, type RpcServerOptions } from '../../../../src/entries/rpc.js';
 import { openGrpcServer, type GrpcServerOptions } from '../../../../src/entries/rpc/grpc.js';
+import { VirtualClock } from '../../../../src/entries/testing.js';
 import { envelope, EnvelopeReader } from '../../../../src/traffic/rpc/envelopes.js';
 import { parseStatus } from '../../../../src/traffic/rpc/grpc/fields.js';
 import { errorOfStatus } from '../../../../src/traffic/rpc/status.js';
@@ -13,7 +14,12 @@ export async function serve(rpc: RpcServerOptions, options: Partial<GrpcServerOp
   const onError = (error: unknown) => void errors.push(error);
   const server = rpcServer({ onError, ...rpc });
   const grpc = await openGrpcServer(server, { listen: { host: '127.0.0.1', port: 0 }, onError, ...options });
-  onTestFinished(() => grpc.close());
+  onTestFinished(async () => {
+    const closed = grpc.close();
+    // A virtual clock would never reach the time limit of the close.
+    const running = setInterval(() => rpc.clock instanceof VirtualClock && rpc.clock.advance(1000), 5);
+    await closed.finally(() => clearInterval(running));
+  });
   return { server, grpc, errors };
 }
 

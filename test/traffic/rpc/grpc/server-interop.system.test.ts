@@ -19,15 +19,17 @@ interface Setup {
   readonly client?: grpcJs.ClientOptions;
   readonly credentials?: grpcJs.ChannelCredentials;
   readonly service?: string;
+  /** The address of a second server. */
+  readonly other?: string;
 }
 
-async function start({ server, client: options, credentials, service = 'TestService' }: Setup = {}) {
-  const ends: string[] = [];
+async function start({ server, client: options, credentials, service = 'TestService', other }: Setup = {}) {
+  const callers: string[] = [];
   const served = await serve(
     {
       services: [interopHandlers],
       codecs: [protobufCodec(interopRoot)],
-      middleware: [(next) => (input, context) => (ends.push(context.from), next(input, context))],
+      middleware: [(next) => (input, context) => (callers.push(context.from), next(input, context))],
     },
     server,
   );
@@ -36,7 +38,11 @@ async function start({ server, client: options, credentials, service = 'TestServ
     service,
   );
   const own = { 'grpc.enable_http_proxy': 0, 'grpc.use_local_subchannel_pool': 1, ...options };
-  const client = new Client(served.grpc.address, credentials ?? grpcJs.credentials.createInsecure(), own);
+  const client = new Client(
+    `ipv4:${[served.grpc.address, ...(other === undefined ? [] : [other])].join()}`,
+    credentials ?? grpcJs.credentials.createInsecure(),
+    own,
+  );
   onTestFinished(() => client.close());
   /** Begins a call of any kind, and gathers all that comes of it. */
   const call = (name: string, request?: Message, metadata = new grpcJs.Metadata(), more: grpcJs.CallOptions = {}) => {
@@ -54,7 +60,7 @@ async function start({ server, client: options, credentials, service = 'TestServ
     });
     return { stream, ended };
   };
-  return { ...served, call, callers: ends };
+  return { ...served, call, callers };
 }
 
 describe.each([
@@ -168,6 +174,19 @@ describe('the interop cases of errors and metadata, with grpc-js as the client',
     stream.end(ofSize(3));
     expect(await ended).toMatchObject({ code: 0, answers: [{ aggregatedPayloadSize: 3 }] });
     await closed;
+  });
+
+  it('fails no call of a busy grpc-js when it closes, and another server is there', async () => {
+    const other = await serve({ services: [interopHandlers], codecs: [protobufCodec(interopRoot)] });
+    const spread = { 'grpc.service_config': '{"loadBalancingConfig":[{"round_robin":{}}]}' };
+    const { call, grpc, callers } = await start({ client: spread, other: other.grpc.address });
+    const codes = new Set<number>();
+    const busy = Array.from({ length: 32 }, async () => {
+      while (grpc.status().state !== 'closed') codes.add((await call('EmptyCall', {}).ended).code);
+    });
+    await expect.poll(() => callers.length).toBeGreaterThan(100);
+    await Promise.all([grpc.close(), ...busy]);
+    expect([...codes]).toEqual([0]);
   });
 });
 

@@ -1,0 +1,383 @@
+import { once } from 'node:events';
+import { constants } from 'node:http2';
+import { connect } from 'node:net';
+import { gunzipSync, gzipSync } from 'node:zlib';
+import { describe, expect, it } from 'vitest';
+import { deferred } from '../../../../src/base/waiting/index.js';
+import * as rpc from '../../../../src/entries/rpc.js';
+import { openGrpcServer, type GrpcServerOptions } from '../../../../src/entries/rpc/grpc.js';
+import { VirtualClock } from '../../../../src/entries/testing.js';
+import { envelope } from '../../../../src/traffic/rpc/envelopes.js';
+import { FIRST_BYTES_MS } from '../../../../src/traffic/rpc/grpc/one-port.js';
+import { layCable } from '../../../engines/cable.js';
+import { answerOf, begin, dial, frame, send, serve } from './scene.js';
+
+const any = { input: rpc.type<unknown>(), output: rpc.type<unknown>() };
+const service = rpc.defineService('s', {
+  echo: rpc.method(any),
+  run: rpc.method(any),
+  sum: rpc.method({ ...any, stream: 'client' }),
+  flood: rpc.method({ ...any, stream: 'server' }),
+});
+
+type Run = (input: unknown, context: rpc.CallContext) => unknown;
+
+/** A server on a virtual clock with a connection. Without `run`, that method never answers. */
+async function start(options: Partial<GrpcServerOptions> = {}, run?: Run, more: Partial<rpc.RpcServerOptions> = {}) {
+  const [clock, begun] = [new VirtualClock(), deferred<rpc.CallContext>()];
+  const seen = { sums: [] as unknown[], flooded: 0, floodEnded: deferred() };
+  const handlers = rpc.implement(service, {
+    echo: (input) => input,
+    run: (input, context) => (begun.resolve(context), run ? run(input, context) : new Promise(() => {})),
+    async sum(items, context) {
+      begun.resolve(context);
+      let sum = 0;
+      for await (const item of items) sum += item as number;
+      seen.sums.push(sum);
+      return sum;
+    },
+    *flood() {
+      try {
+        for (; ; seen.flooded++) yield 'x'.repeat(10_000);
+      } finally {
+        seen.floodEnded.resolve();
+      }
+    },
+  });
+  const served = await serve({ services: [handlers], clock, ...more }, options);
+  return { ...served, clock, seen, begun: begun.promise, session: await dial(served.grpc.address) };
+}
+
+const aborted = async ({ signal }: rpc.CallContext): Promise<unknown> => {
+  if (!signal.aborted) await once(signal, 'abort');
+  return signal.reason;
+};
+
+/** Ends when all that was sent before has been handled. */
+const roundTrip = (session: Parameters<typeof send>[0]) => send(session, 's/echo', frame(0));
+
+describe('messages', () => {
+  it('reads a message that arrives a byte at a time', async () => {
+    const { session } = await start();
+    const stream = begin(session, 's/echo');
+    const answer = answerOf(stream);
+    for (const byte of frame('abc')) await new Promise((resolve) => stream.write(Uint8Array.of(byte), resolve));
+    stream.end();
+    expect(String((await answer).messages)).toBe('"abc"');
+  });
+
+  it('takes a message of exactly maxMessageBytes', async () => {
+    const { session } = await start({ maxMessageBytes: 100 });
+    expect((await send(session, 's/echo', frame('x'.repeat(98)))).status).toBe(0);
+  });
+
+  it('refuses a larger one by its length alone, and stops its sender', async () => {
+    const { session } = await start({ maxMessageBytes: 100 });
+    const stream = begin(session, 's/echo');
+    stream.write(Uint8Array.of(0, 0, 0, 0, 101));
+    const { status, error } = await answerOf(stream);
+    expect([status, error!.code, error!.outcome]).toEqual([8, 'too-large', 'failed']);
+    expect(error!.message).toMatch(/100 bytes.*maxMessageBytes/);
+  });
+
+  it('refuses a message that grows past the limit when it is decompressed', async () => {
+    const { session } = await start({ maxMessageBytes: 10_000 });
+    const small = envelope(1, gzipSync(Buffer.alloc(1_000_000)));
+    expect((await send(session, 's/echo', small, { 'grpc-encoding': 'gzip' })).error!.code).toBe('too-large');
+  });
+
+  it.each([
+    ['a message that is cut short', frame('abc').subarray(0, 7), {}, 13],
+    ['a prefix that is cut short', Uint8Array.of(0, 0), {}, 13],
+    ['a message that the codec cannot read', envelope(0, Buffer.from('{')), {}, 13],
+    ['unknown flags', envelope(2, Buffer.from('1')), {}, 13],
+    ['compression that is not named', envelope(1, gzipSync('1')), {}, 13],
+    ['broken gzip', envelope(1, Buffer.from('1')), { 'grpc-encoding': 'gzip' }, 13],
+    ['an unknown compression', envelope(1, Buffer.from('1')), { 'grpc-encoding': 'snappy' }, 12],
+    ['no message', new Uint8Array(0), {}, 12],
+    ['two messages', Buffer.concat([frame(1), frame(2)]), {}, 12],
+    ['an unknown codec', frame(1), { 'content-type': 'application/grpc+xml' }, 12],
+    ['Protobuf for a method without a .proto file', frame(1), { 'content-type': 'application/grpc' }, 12],
+    ['a time limit without a unit', frame(1), { 'grpc-timeout': '100' }, 13],
+    ['a time limit that is over', frame(1), { 'grpc-timeout': '0m' }, 4],
+  ])('refuses %s before the handler, and reports nothing', async (_, body, fields, expected) => {
+    const { session, errors } = await start({}, () => expect.unreachable());
+    const { status, error } = await send(session, 's/run', body, fields);
+    expect([status, error!.outcome, errors]).toEqual([expected, 'failed', []]);
+  });
+
+  it('does not say failed when a stream breaks after its first item', async () => {
+    const { session, seen } = await start();
+    const { error } = await send(session, 's/sum', Buffer.concat([frame(1), frame(2).subarray(0, 5)]));
+    expect([error!.code, error!.outcome, seen.sums]).toEqual(['malformed', 'unknown', []]);
+  });
+
+  it.each([
+    ['gzip', 1000, 1],
+    ['gzip', 10, 0],
+    ['identity', 1000, 0],
+  ])('for a client that accepts %s, gives %i bytes the flag %i', async (accepted, size, flag) => {
+    const { session } = await start({ compression: 'gzip' });
+    const text = 'x'.repeat(size);
+    const { flags, messages } = await send(session, 's/echo', frame(text), { 'grpc-accept-encoding': accepted });
+    expect(flags).toEqual([flag]);
+    expect(String(flag === 1 ? gunzipSync(messages[0]!) : messages[0])).toBe(`"${text}"`);
+  });
+
+  it('tells the caller and onError of an output that cannot be written', async () => {
+    const { session, errors } = await start({}, () => new Map());
+    const { error } = await send(session, 's/run', frame(1));
+    expect([error!.code, error!.outcome, errors.length]).toEqual(['internal', 'unknown', 1]);
+  });
+
+  it('tells the caller and onError of metadata that cannot be sent', async () => {
+    const { session, errors } = await start({}, (_, context) => (rpc.answerMetadata(context).trailers['a'] = 'b\nc'));
+    const { error } = await send(session, 's/run', frame(1));
+    expect([error!.code, error!.outcome, errors.length]).toEqual(['internal', 'unknown', 1]);
+  });
+
+  it('keeps the text of an error of the handler from the caller', async () => {
+    const { session, errors } = await start({}, () => Promise.reject(new Error('a secret')));
+    const { headers, status } = await send(session, 's/run', frame(1));
+    expect([status, JSON.stringify(headers).includes('secret'), errors.length]).toEqual([13, false, 1]);
+  });
+});
+
+describe('limits', () => {
+  it('refuses a call past maxCalls as one without effect, and takes one again afterwards', async () => {
+    const { session, begun, grpc } = await start({ maxCalls: 1 });
+    const left = new AbortController();
+    begin(session, 's/run', {}, left.signal).end(frame(1));
+    await begun;
+    expect((await roundTrip(session)).error).toMatchObject({ code: 'overloaded', outcome: 'failed' });
+    left.abort();
+    await expect.poll(() => grpc.status().calls).toBe(0);
+    expect((await roundTrip(session)).status).toBe(0);
+  });
+
+  it('refuses messages while 256 MiB of unfinished ones wait, and takes them again afterwards', async () => {
+    const { session, grpc } = await start();
+    const almost = envelope(0, new Uint8Array(4 << 20)).subarray(0, 4 << 20);
+    const left = new AbortController();
+    for (let count = 0; count < 64; count++) {
+      await new Promise((resolve) =>
+        begin(session, 's/echo', {}, AbortSignal.any([left.signal])).write(almost, resolve),
+      );
+    }
+    await expect.poll(async () => (await roundTrip(session)).error?.code).toBe('overloaded');
+    left.abort();
+    await expect.poll(() => grpc.status().calls).toBe(0);
+    expect((await roundTrip(session)).status).toBe(0);
+  });
+
+  it('holds a handler back while the client does not read', async () => {
+    const { session, seen } = await start();
+    const stream = begin(session, 's/flood').end(frame(null));
+    await once(stream, 'response');
+    for (let count = 0; count < 20; count++) await roundTrip(session);
+    expect(seen.flooded).toBeLessThan(20);
+    stream.destroy();
+    await seen.floodEnded.promise;
+  });
+
+  it('holds a client back while the handler does not read', async () => {
+    const stuck: rpc.Middleware<rpc.CallContext> = (next) => (input, call) =>
+      call.method === 'sum' ? new Promise(() => {}) : next(input, call);
+    const { session } = await start({}, undefined, { middleware: [stuck] });
+    const stream = begin(session, 's/sum');
+    for (let count = 0; count < 200; count++) stream.write(frame('x'.repeat(10_000)));
+    for (let count = 0; count < 50; count++) await roundTrip(session);
+    expect(stream.writableLength).toBeGreaterThan(1_000_000);
+  });
+});
+
+describe('deadlines and cancellation', () => {
+  it('gives the handler the time that is left', async () => {
+    const { session, begun } = await start();
+    begin(session, 's/run', { 'grpc-timeout': '2S' }).end(frame(1));
+    expect((await begun).timeLeftMs).toBe(2000);
+  });
+
+  it('answers at the deadline although the handler does not', async () => {
+    const { session, begun, clock } = await start();
+    const answer = send(session, 's/run', frame(1), { 'grpc-timeout': '100m' });
+    const context = await begun;
+    clock.advance(100);
+    expect(await answer).toMatchObject({ status: 4, error: { outcome: 'unknown' } });
+    expect(await aborted(context)).toMatchObject({ code: 'timeout' });
+  });
+
+  it('answers at the deadline when the input never comes', async () => {
+    const { session, clock } = await start();
+    const answer = answerOf(begin(session, 's/run', { 'grpc-timeout': '100m' }));
+    await roundTrip(session);
+    clock.advance(100);
+    expect(await answer).toMatchObject({ status: 4, error: { outcome: 'failed' } });
+  });
+
+  it('drops a stream at its deadline when the client takes no more', async () => {
+    const { session, clock, grpc } = await start();
+    await once(begin(session, 's/flood', { 'grpc-timeout': '100m' }).end(frame(null)), 'response');
+    for (let count = 0; count < 20; count++) await roundTrip(session);
+    clock.advance(100);
+    await expect.poll(() => grpc.status().calls).toBe(0);
+  });
+
+  it('aborts the signal when the client cancels', async () => {
+    const { session, begun } = await start();
+    const left = new AbortController();
+    begin(session, 's/run', {}, left.signal).end(frame(1));
+    const context = await begun;
+    left.abort();
+    expect(await aborted(context)).toMatchObject({ code: 'cancelled' });
+  });
+
+  it('does not give a handler a stream as whole when its connection is lost', async () => {
+    const { session, begun, seen, server } = await start();
+    begin(session, 's/sum').write(frame(1));
+    await begun;
+    await roundTrip(session);
+    session.destroy();
+    await expect.poll(() => server.status().running).toBe(0);
+    expect(seen.sums).toEqual([]);
+  });
+
+  it('cancels the calls of a client that answers no ping', async () => {
+    const { grpc, begun, clock } = await start({ keepAliveMs: 1000, keepAliveTimeoutMs: 500 });
+    let isCut = false;
+    const cable = await layCable(grpc.port, () => () => !isCut);
+    begin(await dial(`127.0.0.1:${cable.port}`), 's/run').end(frame(1));
+    const context = await begun;
+    isCut = true;
+    clock.advance(1500);
+    expect(await aborted(context)).toMatchObject({ code: 'cancelled' });
+    await cable.close();
+  });
+});
+
+describe('closing', () => {
+  it('names the last call that it took in a GOAWAY, and finishes that call', async () => {
+    const output = deferred<number>();
+    const { grpc, session, begun } = await start({}, () => output.promise);
+    const answer = send(session, 's/run', frame(1));
+    await begun;
+    const closed = grpc.close();
+    expect((await once(session, 'goaway')).slice(0, 2)).toEqual([constants.NGHTTP2_NO_ERROR, 1]);
+    output.resolve(7);
+    expect(String((await answer).messages)).toBe('7');
+    await closed;
+  });
+
+  it('ends calls with UNAVAILABLE after timeoutMs, and reports them', async () => {
+    const { session, begun, clock, grpc, errors } = await start({ timeoutMs: 1000 });
+    const answer = send(session, 's/run', frame(1));
+    const context = await begun;
+    const closed = grpc.close();
+    await once(session, 'goaway');
+    clock.advance(1000);
+    expect(await answer).toMatchObject({ status: 14, error: { outcome: 'unknown' } });
+    await closed;
+    expect([context.signal.aborted, errors]).toMatchObject([true, [{ code: 'timeout' }]]);
+  });
+
+  it('says that a call had no effect once the RPC server is closed', async () => {
+    const { session, server } = await start();
+    await server.close();
+    expect(await roundTrip(session)).toMatchObject({ status: 14, error: { code: 'draining', outcome: 'failed' } });
+  });
+
+  it('names the port when it is in use', async () => {
+    const { server, grpc } = await start();
+    const second = openGrpcServer(server, { listen: { host: '127.0.0.1', port: grpc.port } });
+    await expect(second).rejects.toMatchObject({ code: 'address-in-use' });
+  });
+});
+
+describe('health', () => {
+  const PROTOBUF = { 'content-type': 'application/grpc' };
+  const question = (name: string) => envelope(0, Buffer.from([10, name.length, ...Buffer.from(name)]));
+  const ask = (session: Parameters<typeof send>[0], method: string, name: string) =>
+    send(session, `grpc.health.v1.Health/${method}`, question(name), PROTOBUF);
+  const check = async (session: Parameters<typeof send>[0], name: string) =>
+    (await ask(session, 'Check', name)).messages[0]![1];
+
+  it('says SERVING without passing the middleware', async () => {
+    const { session } = await start({}, undefined, { middleware: [() => () => expect.unreachable()] });
+    expect([await check(session, ''), await check(session, 's')]).toEqual([1, 1]);
+  });
+
+  it('says NOT_FOUND of a service that it does not have', async () => {
+    expect((await ask((await start()).session, 'Check', 'other')).status).toBe(5);
+  });
+
+  it('says NOT_SERVING of one service alone', async () => {
+    const { session, grpc } = await start();
+    grpc.setServing(false, 's');
+    expect([await check(session, ''), await check(session, 's')]).toEqual([1, 2]);
+  });
+
+  it('says NOT_SERVING of all services when that is said of the server', async () => {
+    const { session, grpc } = await start();
+    grpc.setServing(false);
+    expect(await check(session, 's')).toBe(2);
+  });
+
+  it('says NOT_SERVING for delayMs, while it still serves', async () => {
+    const { session, grpc, clock } = await start({ delayMs: 1000 });
+    const closed = grpc.close();
+    expect([await check(session, ''), (await roundTrip(session)).status]).toEqual([2, 0]);
+    clock.advance(1000);
+    await closed;
+  });
+
+  it('tells a watch of the close, and ends it', async () => {
+    const { session, grpc } = await start();
+    const stream = begin(session, 'grpc.health.v1.Health/Watch', PROTOBUF).end(question(''));
+    const answer = answerOf(stream);
+    await once(stream, 'data');
+    await grpc.close();
+    expect((await answer).messages.map((message) => message[1])).toEqual([1, 2]);
+  });
+});
+
+describe('other requests on the port', () => {
+  const http = async (request: Request) => new Response(`${request.method} ${await request.text()}`);
+
+  it('gives those of HTTP/1.1 to the option http', async () => {
+    const { grpc } = await start({ http });
+    const response = await fetch(`http://${grpc.address}`, {
+      method: 'PUT',
+      body: 'a',
+      headers: { connection: 'close' },
+    });
+    expect(await response.text()).toBe('PUT a');
+  });
+
+  it('gives those of HTTP/2 to the option http', async () => {
+    const { session } = await start({ http });
+    const stream = session.request({ ':method': 'POST', ':path': '/' }).end('b');
+    expect((await stream.toArray()).join('')).toBe('POST b');
+  });
+
+  it('answers 415 without that option', async () => {
+    const { session } = await start();
+    const [fields] = await once(session.request({ ':path': '/s/echo' }).resume(), 'response');
+    expect(fields[constants.HTTP2_HEADER_STATUS]).toBe(415);
+  });
+
+  it('closes a connection that stays silent', async () => {
+    const { grpc, clock } = await start();
+    const socket = connect(grpc.port, '127.0.0.1').resume();
+    await expect.poll(() => grpc.status().connections).toBe(2);
+    clock.advance(FIRST_BYTES_MS);
+    await once(socket, 'close');
+  });
+
+  it('serves on after a connection with broken frames', async () => {
+    const { grpc, session } = await start();
+    const socket = connect(grpc.port, '127.0.0.1').on('error', () => {});
+    socket.resume().end(`PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n${'\xff'.repeat(100)}`);
+    await new Promise((resolve) => socket.on('close', resolve));
+    expect((await roundTrip(session)).status).toBe(0);
+  });
+});

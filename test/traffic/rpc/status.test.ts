@@ -1,0 +1,136 @@
+import fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
+import { ERRORS } from '../../../src/base/core/error-table.js';
+import { RequestError } from '../../../src/entries/rpc.js';
+import { envelope, EnvelopeReader } from '../../../src/traffic/rpc/envelopes.js';
+import * as fields from '../../../src/traffic/rpc/grpc/fields.js';
+import { errorOfStatus, STATUSES, statusOf } from '../../../src/traffic/rpc/status.js';
+
+const trailersOf = (error: RequestError) => fields.statusFields(statusOf(error, 's/m', fields.MAX_DETAIL_BYTES));
+const sent = (error: RequestError, path = 's/m') => errorOfStatus(fields.parseStatus(trailersOf(error))!, path);
+const foreign = (trailers: Record<string, string>) => errorOfStatus(fields.parseStatus(trailers)!, 's/m');
+
+describe('an error as a status', () => {
+  it('keeps its code, message, outcome, details and time to wait', () => {
+    const options = { details: { item: 'ä' }, retryAfterMs: 1500 };
+    const error = sent(new RequestError('sold-out', 'none is left', options));
+    expect(error).toMatchObject({ code: 'sold-out', message: 'none is left', outcome: 'failed', ...options });
+  });
+
+  it('keeps the outcome unknown', () => {
+    expect(sent(new RequestError('sold-out', 'a', { outcome: 'unknown' })).outcome).toBe('unknown');
+  });
+
+  it('no longer says failed when the server of another method passes it on', () => {
+    expect(sent(new RequestError('draining', 'a'), 'middle/m').outcome).toBe('unknown');
+  });
+
+  it('keeps Protobuf messages among its details', () => {
+    const details = { protobuf: [{ type: 'google.rpc.BadRequest', value: Uint8Array.of(1, 2) }] };
+    expect(sent(new RequestError('invalid-input', 'a', { details })).details).toEqual(details);
+  });
+
+  it('says so when its details are left out', () => {
+    const error = sent(new RequestError('sold-out', 'a', { details: 'x'.repeat(fields.MAX_DETAIL_BYTES) }));
+    expect([error.details, error.message]).toEqual([undefined, expect.stringMatching(/details.*could not be sent/)]);
+  });
+
+  it('fits 8 KiB of trailers, whatever its message and details', () => {
+    const details = 'x'.repeat(fields.MAX_DETAIL_BYTES - 2);
+    for (const character of ['a', '😈', '%']) {
+      const trailers = trailersOf(
+        new RequestError('c'.repeat(64), character.repeat(10_000), { details, retryAfterMs: 1 }),
+      );
+      expect(Object.entries(trailers).flat().join('').length).toBeLessThan(7500);
+    }
+  });
+
+  it('keeps any short message', () => {
+    const texts = fc.string({ unit: 'binary', minLength: 1, maxLength: 50 });
+    const property = fc.property(texts, (text) => sent(new RequestError('a', text)).message === text);
+    fc.assert(property, { seed: 1 });
+  });
+
+  it.each([
+    ['failed', 9],
+    ['unknown', 2],
+  ] as const)('with a code of the user and the outcome %s has the status %i', (outcome, status) => {
+    expect(statusOf(new RequestError('sold-out', 'a', { outcome }), 's/m').code).toBe(status);
+  });
+
+  it('has a row in the table of errors for the code of each status, with that status', () => {
+    const rows = STATUSES.slice(1).map(([, code]) => ERRORS[code as keyof typeof ERRORS].grpc);
+    expect(rows).toEqual(Array.from({ length: 16 }, (_, at) => at + 1));
+  });
+});
+
+describe('a status of another server', () => {
+  it('has the outcome unknown', () => {
+    expect(foreign({ 'grpc-status': '14' })).toMatchObject({ code: 'unavailable', outcome: 'unknown' });
+  });
+
+  it.each(['17', '-1', '', '0x0', '0, 0', 'ok'])('is an error when it is "%s"', (text) => {
+    expect(fields.parseStatus({ 'grpc-status': text })!.code).not.toBe(0);
+    expect(foreign({ 'grpc-status': text }).code).toBe('failed');
+  });
+
+  it('keeps a message that is badly encoded', () => {
+    expect(foreign({ 'grpc-status': '3', 'grpc-message': '100% %zz %ff%' }).message).toBe('100% %zz \uFFFD%');
+  });
+
+  it('counts without details that cannot be read', () => {
+    expect(foreign({ 'grpc-status': '5', 'grpc-status-details-bin': '////' }).code).toBe('not-found');
+  });
+
+  it('counts without details that belong to another status', () => {
+    const error = foreign({ ...trailersOf(new RequestError('draining', 'a')), 'grpc-status': '13' });
+    expect([error.code, error.outcome]).toEqual(['internal', 'unknown']);
+  });
+});
+
+describe('header fields', () => {
+  it.each([
+    [0.2, '1m'],
+    [99_999_999, '99999999m'],
+    [100_000_000, '100000S'],
+    [Infinity, undefined],
+  ])('write %d ms as %s', (ms, text) => {
+    expect(fields.formatTimeout(ms)).toBe(text);
+  });
+
+  it('read each unit of time', () => {
+    const texts = ['2H', '2M', '2S', '2m', '2000u', '2000000n'];
+    expect(texts.map(fields.parseTimeout)).toEqual([7_200_000, 120_000, 2000, 2, 2, 2]);
+  });
+
+  it('give binary values with their padding, and no field of the protocol', () => {
+    const given = { ':path': '/', te: 'trailers', 'grpc-timeout': '1S', 'a-bin': 'AQ, AQI=', b: 'c' };
+    expect(fields.metadataOf(given)).toEqual({ 'a-bin': 'AQ==,AQI=', b: 'c' });
+  });
+
+  it('are not replaced by metadata', () => {
+    expect(fields.withMetadata({ 'grpc-status': '5' }, { 'grpc-status': '0', te: 'x' })).toEqual({
+      'grpc-status': '5',
+    });
+  });
+});
+
+describe('messages in a stream', () => {
+  it('are found wherever the bytes are cut', () => {
+    const cuts = fc.array(fc.nat(200));
+    const property = fc.property(fc.array(fc.uint8Array({ maxLength: 20 })), cuts, (messages, at) => {
+      const whole = Uint8Array.from(messages.flatMap((bytes, flags) => [...envelope(flags, bytes)]));
+      const [reader, found] = [new EnvelopeReader(20, ''), [] as unknown[]];
+      const ends = [0, ...at.sort((a, b) => a - b), Infinity];
+      ends.slice(1).forEach((end, n) => reader.push(whole.subarray(ends[n], end), (one) => found.push(one)));
+      reader.end();
+      expect(found).toEqual(messages.map((bytes, flags) => ({ flags, bytes })));
+    });
+    fc.assert(property, { seed: 1 });
+  });
+
+  it('are refused when their length has its highest bit set', () => {
+    const push = () => new EnvelopeReader(2 ** 31 - 1, '').push(Uint8Array.of(0, 128, 0, 0, 0), () => {});
+    expect(push).toThrow(/more than/);
+  });
+});
