@@ -37,7 +37,8 @@ export { callMetrics, type CallMetrics, type MethodMetrics } from '../traffic/rp
 export { tracing, type Span, type TracingOptions } from '../traffic/rpc/middleware/tracing.js';
 export type { TraceContext } from '../traffic/rpc/trace-context.js';
 export type { CallOptions, OutgoingCall, Within } from '../traffic/rpc/outgoing-call.js';
-export { protobufCodec, type ProtobufRoot } from '../traffic/rpc/protobuf/codec.js';
+export { protobufCodec, type ProtobufOptions, type ProtobufRoot } from '../traffic/rpc/protobuf/codec.js';
+export { protobufService, type ProtobufServiceOptions } from '../traffic/rpc/protobuf/service.js';
 export { rpcServer } from '../traffic/rpc/server.js';
 export type { CloseOptions, RpcServer, RpcServerOptions, RpcServerStatus } from '../traffic/rpc/server.js';
 export type { RpcServers } from '../traffic/rpc/servers.js';

@@ -69,7 +69,8 @@ const KEYS =
 export class RpcClient implements AsyncDisposable {
   readonly #endpoint: Endpoint;
   readonly #servers: Servers;
-  readonly #settings: ClientSettings;
+  /** Of the calls of a service, which may have a codec of its own. */
+  readonly #settingsWith: (own: CallCodec | undefined) => ClientSettings;
 
   /** @throws InvalidOptionError */
   constructor(options: RpcClientOptions) {
@@ -83,7 +84,7 @@ export class RpcClient implements AsyncDisposable {
     if (hedgeMs !== undefined) checkNumber('hedgeMs', hedgeMs, { min: 0, integer: false });
     const middleware = checkList('middleware', options.middleware ?? [], 'functions');
     const codecs = checkCodecs(options.codecs);
-    const negotiation = codecs.length === 0 ? undefined : new Negotiation(codecs, clock);
+    const common = codecs.length === 0 ? undefined : new Negotiation(codecs, clock);
     const budget = budgetOf(this, clock, options.budget);
     this.#endpoint = Endpoint.of(transport, clock);
     try {
@@ -95,14 +96,17 @@ export class RpcClient implements AsyncDisposable {
     this.#endpoint.addClient(this);
     const onNoServer = this.#servers.takeAll;
     const endpoint = this.#endpoint;
-    const shared = { endpoint, balancer, budget, clock, random, maxAttempts, hedgeMs, negotiation, onNoServer };
-    const send: ClientSettings['send'] = (input, call) => new Attempts(shared, input, call).send();
-    this.#settings = { middleware, timeoutMs, send: this.#servers.explaining(send) };
+    this.#settingsWith = (own) => {
+      const negotiation = own === undefined ? common : new Negotiation([own, ...codecs], clock);
+      const shared = { endpoint, balancer, budget, clock, random, maxAttempts, hedgeMs, negotiation, onNoServer };
+      const send: ClientSettings['send'] = (input, call) => new Attempts(shared, input, call).send();
+      return { middleware, timeoutMs, send: this.#servers.explaining(send) };
+    };
   }
 
   /** The functions of a service: `await client.service(stock).reserve({ item: 'a' })`. Make them once, not for each call. */
   service<M extends Methods>(definition: ServiceDefinition<M>): ServiceClient<M> {
-    return serviceClient(definition, this.#settings);
+    return serviceClient(definition, this.#settingsWith((Object(definition) as ServiceDefinition).codec));
   }
 
   /** A server stops soon, and wants no further calls. @internal */

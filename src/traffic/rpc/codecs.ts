@@ -6,6 +6,7 @@ import { reasonOf } from '../../base/core/reason.js';
 import { RequestError } from '../../io/requests/request.js';
 import { notEncodable } from './errors.js';
 import { json } from './json.js';
+import type { ServiceMethod } from './protobuf/reflected.js';
 import { messagePack } from './whole-texts.js';
 
 /** A way to write the values of calls as bytes, such as {@link protobufCodec}. */
@@ -24,6 +25,8 @@ export interface MethodCodecs {
   readonly path?: string;
   /** Protobuf's own form of JSON, which gRPC and Connect use for such a method in place of plain JSON. */
   readonly json?: MethodCodecs;
+  /** The method in its `.proto` file, which reflection describes. @internal */
+  readonly declared?: ServiceMethod;
 }
 
 export const PROTOBUF_TYPE = 'application/protobuf';

@@ -145,14 +145,18 @@ export function defineService<M extends Methods>(name: string, methods: M): Serv
   }
   const entries: readonly [string, unknown][] = checkRecord('methods', methods, 'an object such as { get: method() }');
   for (const [key, given] of entries) {
-    // A promise has `then`, and what is awaited must not look like one.
-    if (!METHOD_NAME.test(key) || key === 'then' || key in Object.prototype) {
+    if (!METHOD_NAME.test(key) || isReserved(key)) {
       const allowed = '1 to 64 letters, digits and underscores, begin with a letter, and not be then or constructor';
       throw new InvalidOptionError('a name in methods', key, allowed);
     }
     checkSchema(`methods.${key}.input`, (Object(given) as Method).input);
   }
   return Object.freeze({ name, methods });
+}
+
+/** Whether a method cannot have this name. A promise has `then`, and what is awaited must not look like one. */
+export function isReserved(name: string): boolean {
+  return name === 'then' || name in Object.prototype;
 }
 
 /** Where a value arrives. */

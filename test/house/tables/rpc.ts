@@ -1,3 +1,4 @@
+import protobuf from 'protobufjs';
 import { deferred } from '../../../src/base/waiting/index.js';
 import { openGrpcServer } from '../../../src/entries/rpc/grpc.js';
 import { httpClient, httpHandler } from '../../../src/entries/rpc/http.js';
@@ -35,15 +36,19 @@ const calling = (connect: (server: rpc.RpcServer, scene: Scene) => Pick<rpc.RpcC
   },
 });
 
+const { root } = protobuf.parse('service S {}');
+
 export default {
   'quorate/rpc': {
-    plain: `answerMetadata authentication defineService implement jsonCodec protobufCodec type`,
+    plain: `answerMetadata authentication defineService implement jsonCodec type`,
     rows: {
       callMetrics: { make: (more) => rpc.callMetrics(more) },
       idempotencyKeys: { make: (more) => rpc.idempotencyKeys(more) },
       limited: { make: (more) => rpc.limited({ run: mistake }, more) },
       logging: { make: (more) => rpc.logging(() => {}, more) },
       method: { make: (more) => rpc.method(more) },
+      protobufCodec: { make: (more) => rpc.protobufCodec(root, more) },
+      protobufService: { make: (more) => rpc.protobufService(root, 'S', more) },
       tracing: { make: (more) => rpc.tracing(more) },
       rpcClient: {
         make: clientOf,

@@ -65,14 +65,20 @@ export function httpClient(options: HttpClientOptions): HttpClient {
   const common = COMMON_CODECS.get(type);
   if (common === undefined) throw new InvalidOptionError('type', type, [...COMMON_CODECS.keys()].join(' or '));
   const clock = checkClock(options.clock);
-  const negotiation = new Negotiation(checkCodecs(options.codecs), clock);
+  const codecs = checkCodecs(options.codecs);
+  const negotiation = new Negotiation(codecs, clock);
   const sender: Sender = { fetch, prefix, clock, negotiation, common: { type, input: common, output: common } };
   const settings = {
     middleware: checkList('middleware', options.middleware ?? [], 'functions'),
     timeoutMs: checkNumber('timeoutMs', options.timeoutMs ?? 5000, { min: 1, integer: false }),
-    send: (input: unknown, call: OutgoingCall) => send(input, call, sender),
   };
-  return { service: (definition) => serviceClient(definition, settings) };
+  return {
+    service(definition) {
+      const { codec } = Object(definition) as ServiceDefinition;
+      const own = codec === undefined ? sender : { ...sender, negotiation: new Negotiation([codec, ...codecs], clock) };
+      return serviceClient(definition, { ...settings, send: (input, call) => send(input, call, own) });
+    },
+  };
 }
 
 /** What sends the calls of a client. */

@@ -5,37 +5,7 @@ import { isPlain } from '../../../base/core/is-plain.js';
 import { warn } from '../../../base/core/report.js';
 import { typeOf } from '../json.js';
 import { LONE_SURROGATE } from '../whole-texts.js';
-
-/** The fields of a type of messages, as `protobufjs` describes them. */
-export interface MessageFields {
-  readonly name: string;
-  readonly fullName: string;
-  readonly fields: Readonly<Record<string, Field>>;
-  readonly fieldsArray: readonly Field[];
-  lookup(name: string): Partial<MessageFields> | null;
-  /** Says why a message cannot be written without a conversion. */
-  verify(message: object): string | null;
-}
-
-interface Field {
-  readonly name: string;
-  /** Such as `int32`, if `resolvedType` is null. */
-  readonly type: string;
-  readonly resolvedType: MessageFields | Enum | null;
-  /** Of a map. */
-  readonly keyType?: string;
-  readonly repeated: boolean;
-  readonly required: boolean;
-  /** Its `oneof`. An `optional` field has one of its own. */
-  readonly partOf: { readonly oneof: readonly string[] } | null;
-  resolve(): unknown;
-}
-
-interface Enum {
-  readonly values: Readonly<Record<string, number>>;
-  readonly valuesById: Readonly<Record<number, string>>;
-  readonly _features?: { readonly enum_type?: string };
-}
+import { isMessage, type Enum, type Field, type MessageType } from './reflected.js';
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -45,7 +15,7 @@ type Fields = Readonly<Record<string, unknown>>;
  *
  * @throws NotEncodableError
  */
-export function checkMessage(type: MessageFields, value: unknown, path = ''): void {
+export function checkMessage(type: MessageType, value: unknown, path = ''): void {
   const message = fieldsOf(value, path);
   if (type.fullName === '.google.protobuf.Any' && '@type' in message) return checkPacked(type, message, path);
   if (message['$type'] === type) return checkOwn(type, message, path);
@@ -57,22 +27,22 @@ export function checkMessage(type: MessageFields, value: unknown, path = ''): vo
 }
 
 /** `protobufjs` writes its own messages without a conversion, and without the defaults that they inherit. */
-function checkOwn(type: MessageFields, message: Fields, path: string): void {
+function checkOwn(type: MessageType, message: Fields, path: string): void {
   const problem = type.verify(message);
   if (problem !== null) throw new NotEncodableError(path, `is not a valid ${type.name}: ${problem}`);
   checkMessage(type, { ...message, $type: undefined }, path);
 }
 
-function checkPacked(any: MessageFields, { '@type': url, ...message }: Fields, path: string): void {
+function checkPacked(any: MessageType, { '@type': url, ...message }: Fields, path: string): void {
   const type = any.lookup(String(url).replace(/.*\//, ''));
-  if (type?.fields === undefined) throw new NotEncodableError(path, 'has a @type that is not in the .proto file');
-  checkMessage(type as MessageFields, message, path);
+  if (!isMessage(type)) throw new NotEncodableError(path, 'has a @type that is not in the .proto file');
+  checkMessage(type, message, path);
 }
 
-const typesWithExtras = /* @__PURE__ */ new WeakSet<MessageFields>();
+const typesWithExtras = /* @__PURE__ */ new WeakSet<MessageType>();
 
 /** Rows and entities often have more than their message. But `user_id` in place of `userId` would arrive as 0. */
-function checkExtra(type: MessageFields, message: Fields, name: string, path: string): void {
+function checkExtra(type: MessageType, message: Fields, name: string, path: string): void {
   if (message[name] === undefined || typeof message[name] === 'function') return;
   const letters = (text: string): string => text.replaceAll('_', '').toLowerCase();
   const meant = type.fieldsArray.find(
@@ -104,6 +74,7 @@ function checkField(field: Field, message: Fields, path: string): void {
   } else if (keyType !== undefined) {
     for (const [key, item] of Object.entries(fieldsOf(value, path))) {
       if (!isKey(keyType, key)) throw new NotEncodableError(path, `has a key that is not of type ${keyType}`);
+      if (keyType.endsWith('64')) checkLong(field, key, path);
       checkValue(field, item, pathTo(path, key));
     }
   } else if (field.repeated) {
@@ -118,20 +89,35 @@ function checkField(field: Field, message: Fields, path: string): void {
 
 /** Other fields would arrive with their default in place of `null`. */
 function canBeAbsent({ partOf, repeated, keyType, resolvedType }: Field): boolean {
-  return partOf !== null || (!repeated && keyType === undefined && resolvedType !== null && 'fields' in resolvedType);
+  return partOf !== null || (!repeated && keyType === undefined && isMessage(resolvedType));
 }
 
-function checkValue({ type, resolvedType }: Field, value: unknown, path: string): void {
-  if (resolvedType !== null && 'fields' in resolvedType) return checkMessage(resolvedType, value, path);
+function checkValue(field: Field, value: unknown, path: string): void {
+  const { type, resolvedType } = field;
+  if (isMessage(resolvedType)) return checkMessage(resolvedType, value, path);
   const problem = resolvedType === null ? problemOfScalar(type, value) : problemOfEnum(resolvedType, value);
   if (problem !== undefined) throw new NotEncodableError(path, problem);
+  if (typeof value !== 'number' && resolvedType === null && type.endsWith('64')) checkLong(field, value, path);
+}
+
+const typesWithLong = /* @__PURE__ */ new WeakSet<object>();
+
+/** Without the package `long`, `protobufjs` leaves bigints out, and rounds large integers. A field that it makes tells whether it has it. */
+function checkLong({ parent }: Field, integer: unknown, path: string): void {
+  if (typesWithLong.has(parent!) || (typeof integer === 'string' && Number.isSafeInteger(Number(integer)))) return;
+  const Type = parent!.constructor as unknown as {
+    fromJSON(name: string, json: object): { readonly fields: { readonly probe: { readonly long: boolean } } };
+  };
+  if (!Type.fromJSON('Probe', { fields: { probe: { type: 'int64', id: 1 } } }).fields.probe.long)
+    throw new NotEncodableError(path, 'needs the package long, which protobufjs has not found; install it');
+  typesWithLong.add(parent!);
 }
 
 /** A number that a newer `.proto` file has added arrives as that number, and may be sent on. */
 function problemOfEnum({ values, valuesById, _features }: Enum, value: unknown): string | undefined {
   if (typeof value === 'string' && Object.hasOwn(values, value)) return undefined;
   const isInt32 = problemOfScalar('int32', value) === undefined;
-  if (isInt32 && (_features?.enum_type !== 'CLOSED' || (value as number) in valuesById)) return undefined;
+  if (isInt32 && (_features['enum_type'] !== 'CLOSED' || (value as number) in valuesById)) return undefined;
   return `must be one of the texts ${Object.values(valuesById).join(', ')}`;
 }
 

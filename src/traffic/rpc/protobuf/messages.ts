@@ -1,5 +1,5 @@
 import type { Codec } from '../../../base/core/codec.js';
-import { MalformedError } from '../../../base/core/errors.js';
+import { DELIMITED, malformed, VARINT, WireReader } from './wire-reader.js';
 
 /** The types that the library's own messages need. An enum is an `int32`. */
 type Scalar = 'bool' | 'int32' | 'int64' | 'uint64' | 'string' | 'bytes';
@@ -27,17 +27,11 @@ export interface MessageCodec<Value> extends Codec {
 export function messageCodec<Value extends object>(fields: Fields): MessageCodec<Value> {
   return {
     encode: (value) => new Writer().message(fields, value).written,
-    decode: (bytes) => new Reader(bytes).message(fields, 0) as Value,
+    decode: (bytes) => read(fields, new WireReader(bytes)) as Value,
   };
 }
 
-const [VARINT, FIXED_64, DELIMITED, FIXED_32] = [0, 1, 2, 5];
-
-/** As deep as the parsers of Google go. */
-const MAX_DEPTH = 100;
-
 const encoder = /* @__PURE__ */ new TextEncoder();
-const decoder = /* @__PURE__ */ new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
 type Values = Record<string, unknown>;
 
@@ -123,91 +117,32 @@ function byNumber(fields: Fields): Numbered {
   return numbered.get(fields)!;
 }
 
-class Reader {
-  readonly #bytes: Uint8Array;
-  #at = 0;
-
-  constructor(bytes: Uint8Array) {
-    this.#bytes = bytes;
-  }
-
-  message(fields: Fields, depth: number): Values {
-    if (depth > MAX_DEPTH) throw malformed(`is nested more than ${MAX_DEPTH} times`);
-    const [known, values]: [Numbered, Values] = [byNumber(fields), {}];
-    while (this.#at < this.#bytes.length) {
-      const tag = this.#varint();
-      const [form, entry] = [tag % 8, known.get(Math.floor(tag / 8))];
-      if (entry === undefined) {
-        this.#skip(form);
-        continue;
-      }
-      const [name, [, type, repeated]] = entry;
-      const list = repeated && ((values[name] ??= []) as unknown[]);
-      if (list !== undefined && form === DELIMITED && isVarint(type)) new Reader(this.#delimited()).#packed(type, list);
-      else if (form !== (isVarint(type) ? VARINT : DELIMITED)) throw malformed(`has another type for ${name}`);
-      else if (list === undefined) values[name] = this.#value(type, depth);
-      else list.push(this.#value(type, depth));
+function read(fields: Fields, wire: WireReader): Values {
+  const [known, values]: [Numbered, Values] = [byNumber(fields), {}];
+  while (wire.hasMore) {
+    const tag = wire.tag();
+    const [form, entry] = [tag & 7, known.get(tag >>> 3)];
+    if (entry === undefined) {
+      wire.skip(tag);
+      continue;
     }
-    return values;
+    const [name, [, type, repeated]] = entry;
+    const list = repeated && ((values[name] ??= []) as unknown[]);
+    if (list !== undefined && form === DELIMITED && isVarint(type))
+      for (const items = wire.items(); items.hasMore;) list.push(readValue(type, items));
+    else if (form !== (isVarint(type) ? VARINT : DELIMITED)) throw malformed(`has another type for ${name}`);
+    else if (list === undefined) values[name] = readValue(type, wire);
+    else list.push(readValue(type, wire));
   }
-
-  #packed(type: Field[1], list: unknown[]): void {
-    while (this.#at < this.#bytes.length) list.push(this.#value(type, 0));
-  }
-
-  #value(type: Field[1], depth: number): unknown {
-    if (type === 'bytes') return this.#delimited();
-    if (type === 'string') return textOf(this.#delimited());
-    if (type === 'bool') return this.#varint() !== 0;
-    if (type === 'int32') return Number(BigInt.asIntN(32, this.#integer()));
-    if (type === 'int64') return BigInt.asIntN(64, this.#integer());
-    if (type === 'uint64') return BigInt.asUintN(64, this.#integer());
-    return new Reader(this.#delimited()).message(typeof type === 'function' ? type() : type, depth + 1);
-  }
-
-  #skip(form: number): void {
-    if (form === VARINT) this.#varint();
-    else if (form === DELIMITED) this.#delimited();
-    else if (form === FIXED_64 || form === FIXED_32) this.#take(form === FIXED_64 ? 8 : 4);
-    else throw malformed(`has a field of the wire type ${form}`);
-  }
-
-  #delimited(): Uint8Array {
-    return this.#take(this.#varint());
-  }
-
-  #take(count: number): Uint8Array {
-    if (count > this.#bytes.length - this.#at) throw malformed('is cut short');
-    return this.#bytes.subarray(this.#at, (this.#at += count));
-  }
-
-  #integer(): bigint {
-    const start = this.#at;
-    const rounded = this.#varint();
-    if (rounded <= Number.MAX_SAFE_INTEGER) return BigInt(rounded);
-    return this.#bytes.subarray(start, this.#at).reduceRight((sum, byte) => (sum << 7n) | BigInt(byte & 127), 0n);
-  }
-
-  /** Exact up to 2^53. */
-  #varint(): number {
-    for (let [sum, weight] = [0, 1]; weight < 2 ** 70; weight *= 128) {
-      const byte = this.#bytes[this.#at++];
-      if (byte === undefined) throw malformed('is cut short');
-      sum += (byte & 127) * weight;
-      if (byte < 128) return sum;
-    }
-    throw malformed('has an integer of more than 64 bits');
-  }
+  return values;
 }
 
-function textOf(bytes: Uint8Array): string {
-  try {
-    return decoder.decode(bytes);
-  } catch {
-    throw malformed('has a text that is not UTF-8');
-  }
-}
-
-function malformed(problem: string): MalformedError {
-  return new MalformedError(`the Protobuf message ${problem}`);
+function readValue(type: Field[1], wire: WireReader): unknown {
+  if (type === 'bytes') return wire.bytes();
+  if (type === 'string') return wire.text();
+  if (type === 'bool') return wire.varint() !== 0;
+  if (type === 'int32') return wire.int32();
+  if (type === 'int64') return BigInt.asIntN(64, wire.uint64());
+  if (type === 'uint64') return wire.uint64();
+  return read(typeof type === 'function' ? type() : type, wire.nested());
 }

@@ -1,0 +1,141 @@
+import type { Codec } from '../../../base/core/codec.js';
+import { InvalidOptionError } from '../../../base/core/errors.js';
+import { checkOptionKeys, checkOptions, checkRecord } from '../../../base/core/options.js';
+import { reasonOf } from '../../../base/core/reason.js';
+import { checkSchema } from '../../../base/core/standard-schema.js';
+import { PROTOBUF_TYPE, type MethodCodecs } from '../codecs.js';
+import {
+  isReserved,
+  method,
+  type AnySchema,
+  type Method,
+  type Methods,
+  type ServiceDefinition,
+  type StreamKind,
+} from '../contract.js';
+import {
+  checkInt64,
+  checkRoot,
+  methodCodecs,
+  servicesIn,
+  servicesNamed,
+  type ProtobufOptions,
+  type ProtobufRoot,
+} from './codec.js';
+import { nameOf, prepare, type MessageType, type Service, type ServiceMethod } from './reflected.js';
+
+/** What {@link protobufService} takes. */
+export interface ProtobufServiceOptions<M extends Methods> extends ProtobufOptions {
+  /**
+   * The methods that you use, with their types, schemas and time limits, as for `defineService`. `stream` must be as the `.proto` file says.
+   *
+   * @defaultValue all methods, with values of the type `any`
+   */
+  readonly methods?: M;
+}
+
+/**
+ * Defines a service by a `.proto` file that `protobufjs` 8 has read. Its methods have their names in lower camel case, and are idempotent if
+ * they have an `idempotency_level`. Servers and clients send Protobuf for it, and need no option `codecs`.
+ *
+ * Values are as with {@link protobufCodec}, but an optional field that is not set is always missing, also in proto2 and in editions.
+ *
+ * @param name - with its package, such as `shop.Stock`
+ * @throws InvalidOptionError
+ */
+export function protobufService<M extends Methods = Readonly<Record<string, Method<AnySchema, AnySchema, 'none'>>>>(
+  root: ProtobufRoot,
+  name: string,
+  options: ProtobufServiceOptions<M> = {},
+): ServiceDefinition<M> {
+  checkRoot(root);
+  checkOptionKeys('protobufService', checkOptions('options', options), 'int64 methods');
+  const form = { int64: checkInt64(options), fillsOptional: false };
+  const service = findService(root, name);
+  const declared = methodsOf(service);
+  const chosen: readonly (readonly [string, Method | undefined])[] =
+    options.methods === undefined
+      ? [...declared.keys()].map((key) => [key, undefined])
+      : checkRecord('methods', options.methods, 'an object such as { get: method() }');
+  const [methods, codecs] = [{} as Record<string, Method>, new Map<string, MethodCodecs>()];
+  const read = new WeakSet<object>();
+  for (const [key, given] of chosen) {
+    const found = declared.get(key);
+    if (found === undefined) throw new InvalidOptionError('a name in methods', key, oneOf([...declared.keys()]));
+    const types = typesOf(found);
+    const own = methodCodecs(found, form, (values) => read.add(values));
+    const stream = streamOf(found);
+    if (options.methods !== undefined) checkMethod(`methods.${key}`, given, stream);
+    const [input, output] = (['input', 'output'] as const).map((side) =>
+      schemaOf(types[side], own[side], read, given?.[side]),
+    );
+    const level = found.options?.['idempotency_level'];
+    const idempotent = given?.idempotent === true || level === 'IDEMPOTENT' || level === 'NO_SIDE_EFFECTS';
+    methods[key] = method({ ...(given as object), input: input!, output: output!, stream, idempotent });
+    codecs.set(key, own);
+  }
+  const codec = { type: PROTOBUF_TYPE, of: (_: string, key: string) => codecs.get(key) };
+  return Object.freeze({ name: nameOf(service), methods: methods as M, codec });
+}
+
+function findService(root: ProtobufRoot, name: string): Service {
+  const found = typeof name === 'string' ? servicesNamed(root, name) : [];
+  if (found.length === 1) return found[0]!;
+  const names = (found.length > 1 ? found : servicesIn(root)).map(nameOf);
+  throw new InvalidOptionError('name', name, oneOf(names));
+}
+
+function oneOf(names: readonly string[]): string {
+  return names.length === 0 ? 'in the .proto file, which has none' : `one of ${names.join(', ')}`;
+}
+
+/** By their names in lower camel case. One keeps its own if objects or promises have that name, or another method. */
+function methodsOf({ methods }: Service): Map<string, ServiceMethod> {
+  const found = new Map<string, ServiceMethod>();
+  for (const [name, declared] of Object.entries(methods)) {
+    const camel = name.replace(/^.|_+([a-z])/gi, (first, next?: string) => next?.toUpperCase() ?? first.toLowerCase());
+    const isTaken = found.has(camel) || (camel !== name && Object.hasOwn(methods, camel));
+    const key = isTaken || isReserved(camel) ? name : camel;
+    found.set(isReserved(key) ? `${key}_` : key, declared);
+  }
+  return found;
+}
+
+function typesOf(declared: ServiceMethod): Record<'input' | 'output', MessageType> {
+  try {
+    const { resolvedRequestType, resolvedResponseType } = declared.resolve();
+    return { input: prepare(resolvedRequestType), output: prepare(resolvedResponseType) };
+  } catch (cause) {
+    const allowed = `complete (${reasonOf(cause)}); use protobuf.load, which follows imports, and not protobuf.parse`;
+    throw new InvalidOptionError('the method', nameOf(declared), allowed);
+  }
+}
+
+function streamOf({ requestStream, responseStream }: ServiceMethod): StreamKind {
+  if (requestStream === true) return responseStream === true ? 'both' : 'client';
+  return responseStream === true ? 'server' : 'none';
+}
+
+function checkMethod(name: string, given: Method | undefined, stream: StreamKind): void {
+  checkSchema(`${name}.input`, (Object(given) as Method).input);
+  if (given!.stream !== stream)
+    throw new InvalidOptionError(`${name}.stream`, given!.stream, `'${stream}', as in the .proto file`);
+}
+
+/**
+ * Gives a value that came in another way, such as MessagePack, the form of one that came as Protobuf. The user's schema checks it after that.
+ *
+ * @param read - the values that have this form already
+ */
+function schemaOf(_type: MessageType, codec: Codec, read: WeakSet<object>, given: AnySchema | undefined): AnySchema {
+  const validate: AnySchema['~standard']['validate'] = (arrived) => {
+    let value = arrived;
+    try {
+      if (!read.has(value as object)) value = codec.decode(codec.encode(value ?? {}));
+    } catch (error) {
+      return { issues: [{ message: reasonOf(error) }] };
+    }
+    return given === undefined ? { value } : given['~standard'].validate(value);
+  };
+  return { '~standard': { version: 1, vendor: 'quorate', validate } };
+}
