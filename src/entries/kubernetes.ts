@@ -3,6 +3,10 @@
  *
  * @module kubernetes
  */
+export { LeaseElection } from '../services/kubernetes/election.js';
+export type { LeaseHolder } from '../services/kubernetes/lease.js';
+export { LeaseMutex } from '../services/kubernetes/mutex.js';
+export type { LeaseOptions } from '../services/kubernetes/options.js';
 export type { KubernetesClient } from '../traffic/kubernetes/client.js';
 export { KubernetesError } from '../traffic/kubernetes/errors.js';
 export { connectKubernetes, type KubernetesOptions } from '../traffic/kubernetes/node/connect.js';

@@ -48,7 +48,7 @@ export function signalOf(call: string, options: CallOptions | undefined): AbortS
  * @throws TimeoutError with outcome `failed`, which names the last error of the store; InvalidOptionError
  */
 export async function withLockOptions<Result>(
-  { clock }: CoordinationStore,
+  { clock }: Pick<CoordinationStore, 'clock'>,
   { call, what }: { readonly call: string; readonly what: string },
   options: LockOptions,
   wait: (signal: AbortSignal | undefined) => Promise<Result>,

@@ -1,7 +1,6 @@
 import { LinkedMap } from '../../../base/collections/linked-map.js';
 import { OverloadedError } from '../../../base/core/errors.js';
 import { deferred, noteError, unlessAborted } from '../../../base/waiting/index.js';
-import type { CoordinationStore } from '../store.js';
 
 /** How many calls of a process may wait for one lock. */
 export const MOST_WAITERS = 100_000;
@@ -16,7 +15,7 @@ interface Waiter {
 }
 
 /** By store, then by the prefix of the queue. A line is here only while it has calls. */
-const lines = new WeakMap<CoordinationStore, Map<string, LocalLine>>();
+const lines = new WeakMap<object, Map<string, LocalLine>>();
 
 /**
  * The calls of one process that wait for one lock. Only the first has a place at the engine, so that connections, keys and requests do
@@ -36,7 +35,7 @@ export class LocalLine {
   }
 
   /** The line of a queue, for a call that enters it at once. */
-  static of(store: CoordinationStore, prefix: string): LocalLine {
+  static of(store: object, prefix: string): LocalLine {
     let all = lines.get(store);
     if (all === undefined) lines.set(store, (all = new Map<string, LocalLine>()));
     let line = all.get(prefix);

@@ -1,0 +1,97 @@
+import { QuorateError } from '../../base/core/errors.js';
+import { systemLabel } from '../../base/core/system.js';
+import { heldSpec, isSameSecond, releasedSpec, type Lease } from './lease.js';
+import type { RemoteLease } from './remote-lease.js';
+
+/** A write that has acquired a Lease. */
+export interface Acquired {
+  readonly lease: Lease;
+  /** When it was sent. Rivals count the duration from a later moment. */
+  readonly sentAt: number;
+}
+
+/**
+ * The writes of one call that wants a Lease, from the first attempt to the release. Each call has an identity of its own: two holders
+ * with one identity would both take the Lease for theirs.
+ */
+export class Claim {
+  readonly #remote: RemoteLease;
+  readonly #identity: string;
+  /** The newest version that is known to name this identity. */
+  #written: Lease | null = null;
+  /** Also true after a write without an answer. */
+  #mayHold = false;
+  /** The wall clock minus the monotonic clock, when the Lease was acquired. */
+  #wallOffset = 0;
+  #renewTime = -Infinity;
+
+  constructor(remote: RemoteLease) {
+    this.#remote = remote;
+    this.#identity = `${remote.settings.owner}_${systemLabel().slice(0, 16)}`; // not `random`: processes may share a seed
+  }
+
+  /** Whether the Lease names this identity, or may do so after a write whose outcome is unknown. */
+  get mayHold(): boolean {
+    return this.#mayHold;
+  }
+
+  /** Takes the Lease if it is missing, released or expired, or if an earlier attempt took it. Resolves with `null` otherwise. */
+  async acquire(signal: AbortSignal | undefined): Promise<Acquired | null> {
+    const { clock } = this.#remote.settings;
+    const { lease: current, holder } = await this.#remote.read(signal);
+    if (holder !== null && holder.identity !== this.#identity) return null;
+    const [sentAt, mayHaveHeld] = [clock.now(), this.#mayHold];
+    this.#wallOffset = clock.wall() - sentAt;
+    this.#mayHold = true;
+    const lease = await this.#remote.write(current, this.#held(current), signal);
+    this.#written = lease;
+    if (lease !== null) return { lease, sentAt };
+    this.#mayHold = mayHaveHeld;
+    return null;
+  }
+
+  /** Resolves with false if the Lease was deleted, or names another holder. */
+  renew(signal: AbortSignal): Promise<boolean> {
+    return this.#change((current) => this.#held(current), signal);
+  }
+
+  /** Lets others take the Lease at once, if it still names this identity. */
+  async release(): Promise<void> {
+    const { clock } = this.#remote.settings;
+    if (this.#mayHold) await this.#change((current) => releasedSpec(current, clock.wall()));
+    this.#mayHold = false;
+  }
+
+  /** @throws QuorateError with code `conflict` if others keep changing the Lease */
+  async #change(specOf: (current: Lease) => Lease['spec'], signal?: AbortSignal): Promise<boolean> {
+    const write = async (current: Lease): Promise<boolean> => {
+      const lease = await this.#remote.write(current, specOf(current), signal);
+      this.#written = lease ?? current;
+      return lease !== null;
+    };
+    if (this.#written !== null && (await write(this.#written))) return true;
+    // The version is old: the answer to a write was lost, a label was changed, or the Lease is no longer ours.
+    const { lease } = await this.#remote.read(signal);
+    this.#mayHold = lease !== null && this.#isOwn(lease);
+    if (lease === null || !this.#mayHold) return false;
+    if (await write(lease)) return true;
+    const remedy = 'stop the program that keeps writing to it';
+    throw new QuorateError('conflict', `the Lease ${this.#remote.key} changed between a read and a write; ${remedy}`);
+  }
+
+  /** A Lease that was deleted and restored has another uid. A rival may have held it in between. */
+  #isOwn({ metadata, spec }: Lease): boolean {
+    const isSameObject = this.#written === null || this.#written.metadata.uid === metadata.uid;
+    return isSameObject && spec.holderIdentity === this.#identity;
+  }
+
+  /** Each renewal must be in a later second than the one that it replaces, or client-go does not see it. */
+  #held(current: Lease | null): Lease['spec'] {
+    const { clock, ttlMs } = this.#remote.settings;
+    let time = Math.max(clock.now() + this.#wallOffset, this.#renewTime);
+    const isRenewal = current?.spec.holderIdentity === this.#identity;
+    if (isRenewal && isSameSecond(current, time)) time = (Math.floor(time / 1000) + 1) * 1000;
+    this.#renewTime = time;
+    return heldSpec(current, this.#identity, ttlMs, time);
+  }
+}

@@ -1,0 +1,227 @@
+import { ClosedError, QuorateError } from '../../base/core/errors.js';
+import { checkFunction } from '../../base/core/options.js';
+import { causesOf } from '../../base/core/reason.js';
+import type { Report } from '../../base/core/report.js';
+import {
+  after,
+  deferred,
+  onAbort,
+  pause,
+  pauseInBackground,
+  whileHeld,
+  withAnySignal,
+  withLimit,
+} from '../../base/waiting/index.js';
+import type { CallOptions } from '../../io/requests/call-options.js';
+import type { KubernetesClient } from '../../traffic/kubernetes/client.js';
+import { whenLasting } from '../coordination/background.js';
+import type { Grant } from '../coordination/recipes/grant.js';
+import { signalOf, type LockOptions } from '../coordination/waits.js';
+import { Contender } from './contender.js';
+import type { LeaseGrant } from './grant.js';
+import type { LeaseHolder } from './lease.js';
+import { checkLeaseOptions, longestPollMs, pollMs, type LeaseOptions } from './options.js';
+import { RemoteLease } from './remote-lease.js';
+
+/** The time in which this candidate leads. */
+interface Term {
+  readonly grant: LeaseGrant;
+  /** Resolves when the work of `run` has stopped. */
+  readonly stopped: Promise<void>;
+}
+
+/**
+ * Elects a leader on a Lease object of Kubernetes, by the rules of client-go: programs in Go can be candidates for the same Lease. A former
+ * leader may not know yet: send the `token` of its grant along with what it decides, and let a `Fence` check it there. It needs the verbs
+ * `get`, `create` and `update` on `leases`.
+ *
+ * One object is one candidate.
+ */
+export class LeaseElection implements AsyncDisposable {
+  readonly #remote: RemoteLease;
+  readonly #contender: Contender;
+  readonly #closing = new AbortController();
+  #closed: Promise<void> | null = null;
+  #resignation = new AbortController();
+  #term: Term | null = null;
+
+  /**
+   * @param name - of the Lease, which is created if it is missing
+   * @throws InvalidOptionError
+   */
+  constructor(client: KubernetesClient, name: string, options?: LeaseOptions) {
+    this.#remote = new RemoteLease(client, checkLeaseOptions('LeaseElection', client, name, options));
+    this.#contender = new Contender(this.#remote, { abortsOnRelease: true });
+  }
+
+  /**
+   * Calls `work` each time this process becomes the leader, until {@link close} or the signal.
+   *
+   * `work` must return soon after the signal of its grant aborts: the Lease is released only then. If it returns earlier, this process
+   * still leads. If it throws, the error is reported and the Lease is released. After each term, `run` gives the others time to take
+   * over, and campaigns again.
+   *
+   * @returns resolves after `close`, when the work has stopped and the Lease is released
+   * @throws the reason of the signal, at the same point; KubernetesError as {@link campaign}
+   */
+  async run(work: (grant: Grant) => unknown, options?: CallOptions): Promise<void> {
+    checkFunction('work', work);
+    const { settings } = this.#remote;
+    const { signal: closing } = this.#closing;
+    const given = signalOf('run', options);
+    closing.throwIfAborted();
+    const terms = withAnySignal([given, closing], async (signal) => {
+      while (!signal.aborted) {
+        await this.#serveTerm(work, signal);
+        await pauseInBackground(settings.clock, longestPollMs(settings), signal);
+      }
+    });
+    await whileHeld(settings.clock, terms);
+    given?.throwIfAborted();
+  }
+
+  /**
+   * Waits until this process leads, also while the API server is away. It leads as long as the signal of the grant has not aborted.
+   * Stop the work before you release the grant or resign.
+   *
+   * @throws TimeoutError with outcome `failed` when `timeoutMs` are over; ClosedError after `resign` or `close`
+   * @throws KubernetesError for what waiting does not mend, such as a missing right or namespace
+   */
+  campaign(options: LockOptions = {}): Promise<Grant> {
+    return this.#campaign(options, Promise.resolve());
+  }
+
+  /**
+   * Gives up the leadership, whose signal aborts at once, or a campaign that is under way. Resolves once others can lead. `run` campaigns
+   * again afterwards. Its work must not await this call, which waits for that work.
+   *
+   * @throws TimeoutError if the work of `run` has not stopped after `ttlMs`; the Lease is renewed until it does
+   */
+  resign(): Promise<void> {
+    return this.#stepDown(new ClosedError('the campaign'));
+  }
+
+  /** Who leads: that may have changed when the answer arrives. `null` for none. */
+  async leader(options?: CallOptions): Promise<LeaseHolder | null> {
+    const reading = this.#remote.read(signalOf('leader', options));
+    return (await whileHeld(this.#remote.settings.clock, reading)).holder;
+  }
+
+  /**
+   * Tells who leads: at once, and after each change; `null` for none. It polls, so a leader of a short time may be left out. Lasts until
+   * the signal aborts or the election closes, and rejects then. It needs only the verb `get`.
+   */
+  async *observe(options?: CallOptions): AsyncGenerator<LeaseHolder | null, never, undefined> {
+    const signals = [signalOf('observe', options), this.#closing.signal];
+    for (let last: LeaseHolder | null | undefined; ;) {
+      yield (last = await withAnySignal(signals, (signal) => this.#nextLeader(last, signal)));
+    }
+  }
+
+  /** Resigns for good, and ends `run` and `observe`. Waits for the work of `run` for at most `ttlMs`. Closing twice is harmless. */
+  close(): Promise<void> {
+    const reason = new ClosedError('the election');
+    this.#closing.abort(reason);
+    return (this.#closed ??= this.#stepDown(reason).catch(this.#remote.settings.report));
+  }
+
+  /** The same as {@link LeaseElection.close}. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  async #campaign({ signal: given, ...options }: LockOptions, stopped: Promise<void>): Promise<LeaseGrant> {
+    const ends = [this.#closing.signal, this.#resignation.signal];
+    const grant = await withAnySignal([signalOf('campaign', { signal: given }), ...ends], (signal) =>
+      this.#contender.acquire('campaign', { ...options, signal }),
+    );
+    this.#term = { grant, stopped };
+    const ended = ends.find(({ aborted }) => aborted); // in the moment in which it was won
+    if (ended === undefined) return grant;
+    await grant.release();
+    throw ended.reason;
+  }
+
+  async #stepDown(reason: ClosedError): Promise<void> {
+    const { clock, ttlMs } = this.#remote.settings;
+    const [term, settled] = [this.#term, this.#contender.settled()];
+    this.#resignation.abort(reason);
+    this.#resignation = new AbortController();
+    if (term !== null) {
+      term.grant.stopWork(reason);
+      const what = `the request to stop the work of the leader of ${this.#remote.key}`;
+      await withLimit({ clock, timeoutMs: ttlMs, what }, () => term.stopped);
+      await term.grant.release();
+    }
+    await whileHeld(clock, settled);
+  }
+
+  /** Campaigns, does the work, and releases the Lease when that has stopped. */
+  async #serveTerm(work: (grant: Grant) => unknown, signal: AbortSignal): Promise<void> {
+    const { signal: resigned } = this.#resignation;
+    const stopped = deferred();
+    let grant: LeaseGrant;
+    try {
+      grant = await this.#campaign({ signal }, stopped.promise);
+    } catch (error) {
+      stopped.resolve();
+      if (!signal.aborted && !resigned.aborted) throw error;
+      return this.#contender.settled();
+    }
+    const stopWork = (): void => grant.stopWork(signal.reason);
+    const unwatch = onAbort(signal, stopWork);
+    if (signal.aborted) stopWork();
+    await this.#work(work, grant);
+    unwatch();
+    stopped.resolve();
+    await grant.release();
+  }
+
+  /** Resolves when the work has thrown, or when it has returned and its signal has aborted. */
+  async #work(work: (grant: Grant) => unknown, grant: LeaseGrant): Promise<void> {
+    const { clock, report } = this.#remote.settings;
+    const { signal } = grant;
+    const unwatch = this.#reportOverrun(grant);
+    try {
+      if (!signal.aborted) await work(grant);
+    } catch (error) {
+      const isStop = signal.aborted && (error === signal.reason || causesOf(error).includes(signal.reason as Error));
+      return isStop ? undefined : report(error);
+    } finally {
+      unwatch();
+    }
+    await pauseInBackground(clock, Infinity, signal);
+  }
+
+  /** Reports work that is still running when others may take the Lease, until the returned function is called. */
+  #reportOverrun(grant: LeaseGrant): () => void {
+    const { clock, report, ttlMs, renewDeadlineMs } = this.#remote.settings;
+    const marginMs = ttlMs - renewDeadlineMs;
+    const look = (): void => {
+      const leftMs = grant.validUntil + marginMs - clock.now();
+      if (leftMs > 0) return void (cancel = after(clock, leftMs, look));
+      const what = `the work of the former leader of ${grant.key} still runs, and another process may lead by now`;
+      const remedy = `make it stop within ${marginMs} ms after its signal aborts, or raise ttlMs`;
+      report(new QuorateError('timeout', `${what}; ${remedy}`, { outcome: 'unknown' }));
+    };
+    let cancel = after(clock, marginMs, look);
+    return () => cancel();
+  }
+
+  /** Polls until the leader is not `last`. @param last - `undefined` before the first answer */
+  async #nextLeader(last: LeaseHolder | null | undefined, signal: AbortSignal): Promise<LeaseHolder | null> {
+    const { settings } = this.#remote;
+    if (last !== undefined) await pause(settings.clock, pollMs(settings), signal);
+    for (let lasting: Report | undefined; ; await pause(settings.clock, pollMs(settings), signal)) {
+      try {
+        const leader = await this.leader({ signal });
+        if (last === undefined || leader?.identity !== last?.identity) return leader;
+        lasting = undefined;
+      } catch (error) {
+        signal.throwIfAborted();
+        if (!this.#remote.mayPass(error)) throw error;
+        (lasting ??= whenLasting(settings.clock, settings.report))(error);
+      }
+    }
+  }
+}

@@ -1,0 +1,175 @@
+import type { Cancel } from '../../base/core/clock.js';
+import { isTemporary } from '../../base/core/error-meaning.js';
+import { ClosedError, isQuorateError, QuorateError } from '../../base/core/errors.js';
+import { reasonOf } from '../../base/core/reason.js';
+import type { Report } from '../../base/core/report.js';
+import { after, pauseInBackground, whileHeld } from '../../base/waiting/index.js';
+import { whenLasting } from '../coordination/background.js';
+import { SessionLostError } from '../coordination/errors.js';
+import type { Fenced } from '../coordination/recipes/fence.js';
+import type { Grant } from '../coordination/recipes/grant.js';
+import type { Acquired, Claim } from './claim.js';
+import { tokenOf } from './lease.js';
+import { retryMs } from './options.js';
+import type { RemoteLease } from './remote-lease.js';
+
+/** What a {@link LeaseGrant} is made of. */
+interface Won extends Acquired {
+  readonly remote: RemoteLease;
+  readonly claim: Claim;
+  /** Whether the signal aborts on a release, too. */
+  readonly abortsOnRelease: boolean;
+  /** Called when others can have the Lease again. */
+  readonly onReleased: () => void;
+}
+
+/** A Lease that is held. It is renewed in the background until it is released or lost. */
+export class LeaseGrant implements Grant {
+  readonly key: string;
+  readonly token: bigint;
+  readonly engine = 'kubernetes';
+  readonly isShared = false;
+  readonly #won: Won;
+  /** Stops the holder's work. */
+  readonly #work = new AbortController();
+  /** Stops the renewals, and the request that is in flight. */
+  readonly #renewals = new AbortController();
+  #validUntil = 0;
+  #cancelExpiry: Cancel = () => {};
+  /** Since the last renewal that succeeded. */
+  #outage: { readonly error: unknown; readonly report: Report } | null = null;
+  #released: Promise<void> | null = null;
+
+  /** @throws QuorateError with code `no-fencing` */
+  constructor(won: Won) {
+    this.key = won.remote.key;
+    this.token = tokenOf(this.key, won.lease);
+    this.#won = won;
+    this.#extend(won.sentAt);
+    void this.#keepRenewing();
+  }
+
+  get validUntil(): number {
+    return this.#validUntil;
+  }
+
+  get signal(): AbortSignal {
+    return this.#work.signal;
+  }
+
+  requireHeld(): void {
+    if (!this.#isHeld()) throw this.#renewals.signal.reason;
+  }
+
+  /** What a `Fence` checks. */
+  toJSON(): Fenced {
+    return { engine: this.engine, token: String(this.token), isShared: this.isShared };
+  }
+
+  /** Aborts the signal, but goes on renewing: the holder's work may need time to stop. */
+  stopWork(reason: unknown): void {
+    this.#work.abort(reason);
+  }
+
+  release(): Promise<void> {
+    if (this.#released !== null) return this.#released;
+    const { remote, claim, abortsOnRelease, onReleased } = this.#won;
+    const retryUntil = this.#validUntil;
+    if (this.#isHeld()) this.#stop(new ClosedError(`the Lease ${this.key}`));
+    // A listener of the signal may have released it, if the check above found it lost.
+    this.#released ??= whileHeld(remote.settings.clock, giveBack(remote, claim, retryUntil)).then(onReleased);
+    if (abortsOnRelease) this.stopWork(this.#renewals.signal.reason);
+    return this.#released;
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.release();
+  }
+
+  /** Looks at the clock, since the timers of a process that was paused are late. */
+  #isHeld(): boolean {
+    if (this.#won.remote.settings.clock.now() >= this.#validUntil) this.#expire();
+    return !this.#renewals.signal.aborted;
+  }
+
+  #extend(sentAt: number): void {
+    const { clock, renewDeadlineMs } = this.#won.remote.settings;
+    this.#validUntil = sentAt + renewDeadlineMs;
+    this.#outage = null;
+    this.#cancelExpiry();
+    this.#cancelExpiry = after(clock, this.#validUntil - clock.now(), () => this.#expire());
+  }
+
+  async #keepRenewing(): Promise<void> {
+    const { remote, claim } = this.#won;
+    const { clock, renewEveryMs } = remote.settings;
+    const { signal } = this.#renewals;
+    for (let dueAt = this.#won.sentAt + renewEveryMs, failures = 0; ;) {
+      await pauseInBackground(clock, dueAt - clock.now(), signal);
+      if (!this.#isHeld()) return;
+      const sentAt = clock.now();
+      try {
+        const isOwn = await claim.renew(signal);
+        if (!this.#isHeld()) return;
+        if (!isOwn) return this.#lose('it was deleted, or another holder has taken it');
+        this.#extend(sentAt);
+        [dueAt, failures] = [sentAt + renewEveryMs, 0];
+      } catch (error) {
+        if (signal.aborted) return;
+        this.#noteFailure(error);
+        dueAt = clock.now() + retryMs(remote.settings, ++failures);
+      }
+    }
+  }
+
+  /** A short outage is not reported. An error that will not pass by itself, such as a missing right, is reported at once. */
+  #noteFailure(error: unknown): void {
+    const { clock, report } = this.#won.remote.settings;
+    const lasting = this.#outage?.report ?? whenLasting(clock, report, isPassing(error) ? undefined : 0);
+    this.#outage = { error, report: lasting };
+    lasting(error);
+  }
+
+  #expire(): void {
+    const cause = this.#outage?.error;
+    const detail = cause === undefined ? ', or this process was paused' : ` (${reasonOf(cause)})`;
+    this.#lose(`no renewal succeeded within ${this.#won.remote.settings.renewDeadlineMs} ms${detail}`, cause);
+  }
+
+  #lose(why: string, cause?: unknown): void {
+    if (this.#renewals.signal.aborted) return;
+    const message = `the Lease ${this.key} is lost: ${why}; stop the work, and acquire it again`;
+    // The class that a `Grant` promises, without the words about sessions and keys that its constructor adds.
+    const error = Reflect.construct(QuorateError, ['session-lost', message, { cause }], SessionLostError);
+    this.#stop(error);
+    this.stopWork(error);
+    this.#won.remote.settings.report(error);
+  }
+
+  #stop(reason: unknown): void {
+    this.#cancelExpiry();
+    this.#validUntil = Math.min(this.#validUntil, this.#won.remote.settings.clock.now());
+    this.#renewals.abort(reason);
+  }
+}
+
+function isPassing(error: unknown): boolean {
+  return isTemporary(error) || isQuorateError(error, 'conflict');
+}
+
+/**
+ * Releases a claim: one attempt, and more until `retryUntil`. If none succeeds, that is reported, and the Lease expires by itself. Never
+ * rejects, and does not keep the process alive.
+ */
+export async function giveBack(remote: RemoteLease, claim: Claim, retryUntil: number): Promise<void> {
+  const { clock, report } = remote.settings;
+  for (let failures = 1; ; failures++) {
+    try {
+      return await claim.release();
+    } catch (error) {
+      const pauseMs = retryMs(remote.settings, failures);
+      if (!isPassing(error) || clock.now() + pauseMs >= retryUntil) return report(error);
+      await pauseInBackground(clock, pauseMs);
+    }
+  }
+}

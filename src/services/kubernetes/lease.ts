@@ -1,0 +1,104 @@
+/** The Lease object of `coordination.k8s.io/v1`, and how an election changes it. No clock and no I/O. */
+import { describeValue, MalformedError, QuorateError } from '../../base/core/errors.js';
+import { isCount } from '../../base/core/parsing.js';
+import { dateAt } from '../../base/core/system.js';
+
+/** The fields of a Lease that an election reads and writes. */
+interface LeaseSpec {
+  readonly holderIdentity?: string;
+  readonly leaseDurationSeconds?: number;
+  readonly acquireTime?: string;
+  readonly renewTime?: string;
+  readonly leaseTransitions?: number;
+}
+
+/** A Lease as the API server sent it. It also has fields that this type does not name, and each write must keep them. */
+export interface Lease {
+  readonly metadata: { readonly uid: string; readonly resourceVersion: string };
+  readonly spec: LeaseSpec;
+}
+
+/** Who holds a Lease. */
+export interface LeaseHolder {
+  /** Its option `owner`; of a Go program, usually the name of its pod. */
+  readonly owner: string;
+  /** The `holderIdentity` of the Lease: the owner and a random part. */
+  readonly identity: string;
+}
+
+/** The API server takes no larger `leaseTransitions`. */
+const MAX_INT32 = 0x7fff_ffff;
+
+/** How our identities end, and those of Kubernetes' own controllers. */
+const RANDOM_PART = /_(?:[\da-f]{16}|[\da-f]{8}-[\da-f-]{27})$/;
+
+/** Checks an answer of the API server. @throws MalformedError */
+export function parseLease(key: string, answer: unknown): Lease {
+  const { metadata, spec = {} } = Object(answer) as { readonly metadata?: unknown; readonly spec?: unknown };
+  const { uid, resourceVersion } = Object(metadata) as Record<string, unknown>;
+  const fields = Object(spec) as Record<keyof LeaseSpec, unknown>;
+  const check = (name: string, value: unknown, isValid: boolean): void => {
+    if (isValid) return;
+    const remedy = 'check that the URL is that of an API server';
+    throw new MalformedError(`the answer for the Lease ${key} has ${describeValue(value)} as ${name}; ${remedy}`);
+  };
+  check('uid', uid, typeof uid === 'string' && uid !== '');
+  check('resourceVersion', resourceVersion, typeof resourceVersion === 'string' && resourceVersion !== '');
+  check('spec', spec, fields === spec);
+  for (const name of ['holderIdentity', 'acquireTime', 'renewTime'] as const) {
+    check(name, fields[name], typeof (fields[name] ?? '') === 'string');
+  }
+  for (const name of ['leaseDurationSeconds', 'leaseTransitions'] as const) {
+    check(name, fields[name], isCount(fields[name] ?? 0));
+  }
+  return { ...(answer as Lease), spec: fields as LeaseSpec };
+}
+
+/** The holder that a Lease names; `null` if it was released. */
+export function holderOf({ spec }: Lease): LeaseHolder | null {
+  const identity = spec.holderIdentity ?? '';
+  return identity === '' ? null : { owner: identity.replace(RANDOM_PART, ''), identity };
+}
+
+/** A text that changes with each renewal, but not with labels or annotations: those do not show that the holder is alive. */
+export function recordOf({ metadata, spec }: Lease): string {
+  const { holderIdentity, leaseDurationSeconds, acquireTime, renewTime, leaseTransitions } = spec;
+  return JSON.stringify([metadata.uid, holderIdentity, leaseDurationSeconds, acquireTime, renewTime, leaseTransitions]);
+}
+
+/**
+ * The fencing token of the write that acquired a Lease. `leaseTransitions` cannot serve: it starts again after a delete.
+ *
+ * @throws QuorateError with code `no-fencing`
+ */
+export function tokenOf(key: string, { metadata: { resourceVersion } }: Lease): bigint {
+  if (/^[1-9]\d{0,19}$/.test(resourceVersion)) return BigInt(resourceVersion);
+  const found = `the Lease ${key} has the resourceVersion ${describeValue(resourceVersion)}`;
+  const remedy = 'use an API server that keeps its objects in etcd, or a Mutex of quorate/coordination';
+  throw new QuorateError('no-fencing', `${found}, but a fencing token needs a number of up to 20 digits; ${remedy}`);
+}
+
+/** A time as the API server wants it: with exactly six decimals. */
+export function microTime(wallMs: number): string {
+  return dateAt(wallMs).toISOString().replace('Z', '000Z');
+}
+
+/** Whether client-go takes this time for the `renewTime` that the Lease has: it compares whole seconds. */
+export function isSameSecond({ spec }: Lease, wallMs: number): boolean {
+  return spec.renewTime?.startsWith(microTime(wallMs).slice(0, -'.000000Z'.length)) === true;
+}
+
+/** The spec with which an identity creates, takes over or renews a Lease. */
+export function heldSpec(current: Lease | null, identity: string, ttlMs: number, wallMs: number): LeaseSpec {
+  const renewTime = microTime(wallMs);
+  const renewed = { ...current?.spec, holderIdentity: identity, leaseDurationSeconds: ttlMs / 1000, renewTime };
+  if (current?.spec.holderIdentity === identity) return renewed;
+  const leaseTransitions = current === null ? 0 : Math.min((current.spec.leaseTransitions ?? 0) + 1, MAX_INT32);
+  return { ...renewed, acquireTime: renewTime, leaseTransitions };
+}
+
+/** The spec of a Lease that anyone may take at once. The API server refuses a duration of 0. */
+export function releasedSpec({ spec }: Lease, wallMs: number): LeaseSpec {
+  const now = microTime(wallMs);
+  return { ...spec, holderIdentity: '', leaseDurationSeconds: 1, acquireTime: now, renewTime: now };
+}

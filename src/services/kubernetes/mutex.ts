@@ -1,0 +1,61 @@
+import { whileHeld } from '../../base/waiting/index.js';
+import type { CallOptions } from '../../io/requests/call-options.js';
+import type { KubernetesClient } from '../../traffic/kubernetes/client.js';
+import { runUnder, type Grant } from '../coordination/recipes/grant.js';
+import { signalOf, type LockOptions } from '../coordination/waits.js';
+import { Contender } from './contender.js';
+import type { LeaseHolder } from './lease.js';
+import { checkLeaseOptions, type LeaseOptions } from './options.js';
+import { RemoteLease } from './remote-lease.js';
+
+/**
+ * A lock on a Lease object of Kubernetes, which one call holds at a time. A holder that is paused or cut off loses it: send `token` along
+ * with what it writes, and let a `Fence` check it there. It needs the verbs `get`, `create` and `update` on `leases`.
+ *
+ * Waiting processes poll, so a handover takes seconds and follows no order. For short or busy locks use the `Mutex` of
+ * `quorate/coordination`. It is not reentrant: a holder that asks again waits for itself.
+ */
+export class LeaseMutex {
+  readonly #remote: RemoteLease;
+  readonly #contender: Contender;
+
+  /**
+   * @param name - of the Lease, which is created if it is missing
+   * @throws InvalidOptionError
+   */
+  constructor(client: KubernetesClient, name: string, options?: LeaseOptions) {
+    this.#remote = new RemoteLease(client, checkLeaseOptions('LeaseMutex', client, name, options));
+    this.#contender = new Contender(this.#remote);
+  }
+
+  /**
+   * Waits for the lock, also while the API server is away. Calls on one object wait in order, and only the first polls.
+   *
+   * @throws TimeoutError with outcome `failed` when `timeoutMs` are over
+   * @throws KubernetesError for what waiting does not mend, such as a missing right or namespace
+   */
+  lock(options: LockOptions = {}): Promise<Grant> {
+    return this.#contender.acquire('lock', options);
+  }
+
+  /**
+   * Takes the lock if it is free; otherwise resolves with `null`. Throws when the API server is away.
+   *
+   * The lock of a holder that crashed is free only after this object has seen it unchanged for its whole duration, so a first call never
+   * gets it. A program that tries only once should call `lock` with a `timeoutMs` of twice `ttlMs`.
+   */
+  async tryLock(options?: CallOptions): Promise<Grant | null> {
+    return this.#contender.tryAcquire(signalOf('tryLock', options));
+  }
+
+  /** Waits for the lock, does something under it, and releases it. Look at the signal of the grant: it may be lost meanwhile. */
+  async run<Result>(action: (grant: Grant) => Result | Promise<Result>, options?: LockOptions): Promise<Result> {
+    return runUnder(this.#remote.settings.clock, await this.lock(options), action);
+  }
+
+  /** Who holds it, for people: that may have changed when the answer arrives. `null` when it is free. */
+  async holder(options?: CallOptions): Promise<LeaseHolder | null> {
+    const reading = this.#remote.read(signalOf('holder', options));
+    return (await whileHeld(this.#remote.settings.clock, reading)).holder;
+  }
+}

@@ -1,0 +1,120 @@
+import type { Clock } from '../../base/core/clock.js';
+import { InvalidOptionError } from '../../base/core/errors.js';
+import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import { reporter, type Report, type ReportOptions } from '../../base/core/report.js';
+import { systemRandom } from '../../base/core/system.js';
+import { backOffMs } from '../../base/waiting/index.js';
+import { checkLabel } from '../../traffic/kubernetes/calls.js';
+import { checkClient, type KubernetesClient } from '../../traffic/kubernetes/client.js';
+import { podName } from './node.js';
+
+/** Options of a {@link LeaseElection} or a {@link LeaseMutex}. The defaults are those of Kubernetes' own controllers. */
+export interface LeaseOptions extends ReportOptions {
+  /** Where the Lease is. @defaultValue that of the client */
+  readonly namespace?: string | undefined;
+  /**
+   * What others see of the holder, such as its address; up to 253 characters. It need not be unique.
+   *
+   * @defaultValue the host name, which in a pod is the pod's name
+   */
+  readonly owner?: string | undefined;
+  /**
+   * How long others wait for a holder that is silent, in milliseconds: whole seconds, from 3000.
+   *
+   * @defaultValue 15,000
+   */
+  readonly ttlMs?: number | undefined;
+  /**
+   * How long a holder goes on without a renewal, in milliseconds. Its work has the rest of `ttlMs` to stop.
+   *
+   * @defaultValue two thirds of `ttlMs`
+   */
+  readonly renewDeadlineMs?: number | undefined;
+  /**
+   * How often a holder renews, in milliseconds, but at most once a second. Others read the Lease after 1 to 2.2 times this period.
+   *
+   * @defaultValue a fifth of `renewDeadlineMs`
+   */
+  readonly retryPeriodMs?: number | undefined;
+  /** Uniform in [0, 1): for the jitter of pauses. @defaultValue `Math.random` */
+  readonly random?: (() => number) | undefined;
+}
+
+/** Checked options. */
+export interface LeaseSettings {
+  readonly name: string;
+  readonly namespace: string;
+  readonly owner: string;
+  readonly ttlMs: number;
+  readonly renewDeadlineMs: number;
+  readonly retryPeriodMs: number;
+  readonly renewEveryMs: number;
+  readonly clock: Clock;
+  readonly random: () => number;
+  readonly report: Report;
+}
+
+const KEYS = 'namespace owner ttlMs renewDeadlineMs retryPeriodMs random onError log';
+
+/** A DNS subdomain, as the names of most objects are. */
+const NAME = /^[a-z\d]([a-z\d-]*[a-z\d])?(\.[a-z\d]([a-z\d-]*[a-z\d])?)*$/;
+const MAX_NAME_LENGTH = 253;
+
+/** client-go sees only one renewal in each second. */
+const MIN_RENEW_EVERY_MS = 1000;
+
+/** As in client-go: the share of the retry period that a pause may be longer, and the least room for a renewal. */
+const JITTER = 1.2;
+
+/** Clocks of two machines may differ in speed by so much. */
+const CLOCK_DRIFT = 0.01;
+
+/** @param call - the public class @throws InvalidOptionError */
+export function checkLeaseOptions(
+  call: string,
+  client: KubernetesClient,
+  name: string,
+  options: LeaseOptions = {},
+): LeaseSettings {
+  const { clock } = checkClient(client);
+  if (typeof name !== 'string' || name.length > MAX_NAME_LENGTH || !NAME.test(name)) {
+    throw new InvalidOptionError('name', name, 'up to 253 lowercase letters, digits, inner hyphens and dots');
+  }
+  checkOptionKeys(call, checkOptions('options', options), KEYS);
+  const { owner = podName(), random = systemRandom, onError, log } = options;
+  if (typeof owner !== 'string' || owner.length > MAX_NAME_LENGTH || /\p{Surrogate}/u.test(owner)) {
+    throw new InvalidOptionError('owner', owner, 'a text of up to 253 characters');
+  }
+  const namespace = checkLabel('namespace', options.namespace ?? client.namespace);
+  const report = reporter({ onError, log, clock }, `a holder or candidate of the Lease ${namespace}/${name} failed`);
+  return { name, namespace, owner, ...checkTimes(options), clock, random: checkFunction('random', random), report };
+}
+
+function checkTimes(options: LeaseOptions): Pick<LeaseSettings, keyof LeaseSettings & `${string}Ms`> {
+  const ttlMs = checkNumber('ttlMs', options.ttlMs ?? 15_000, { min: 3000, max: 86_400_000 });
+  if (ttlMs % 1000 !== 0) throw new InvalidOptionError('ttlMs', ttlMs, 'a multiple of 1000: a Lease has whole seconds');
+  const renewDeadlineMs = checkNumber('renewDeadlineMs', options.renewDeadlineMs ?? Math.floor((ttlMs * 2) / 3), {
+    min: MIN_RENEW_EVERY_MS * JITTER,
+    max: ttlMs - ttlMs * CLOCK_DRIFT,
+  });
+  const retryPeriodMs = checkNumber('retryPeriodMs', options.retryPeriodMs ?? Math.floor(renewDeadlineMs / 5), {
+    min: 50,
+    max: Math.floor(renewDeadlineMs / JITTER),
+  });
+  return { ttlMs, renewDeadlineMs, retryPeriodMs, renewEveryMs: Math.max(retryPeriodMs, MIN_RENEW_EVERY_MS) };
+}
+
+/** The pause between two reads of a candidate or an observer. */
+export function pollMs({ retryPeriodMs, random }: LeaseSettings): number {
+  return retryPeriodMs * (1 + JITTER * random());
+}
+
+/** The longest result of {@link pollMs}. */
+export function longestPollMs({ retryPeriodMs }: LeaseSettings): number {
+  return retryPeriodMs * (1 + JITTER);
+}
+
+/** The pause of a holder after so many writes in a row have failed. */
+export function retryMs({ retryPeriodMs, random }: LeaseSettings, failures: number): number {
+  return backOffMs({ backoffMs: retryPeriodMs / 4, maxBackoffMs: retryPeriodMs }, failures, random);
+}

@@ -1,0 +1,103 @@
+import { isTemporary } from '../../base/core/error-meaning.js';
+import { isQuorateError } from '../../base/core/errors.js';
+import type { ApiCall } from '../../traffic/kubernetes/calls.js';
+import type { KubernetesClient } from '../../traffic/kubernetes/client.js';
+import { holderOf, parseLease, recordOf, type Lease, type LeaseHolder } from './lease.js';
+import type { LeaseSettings } from './options.js';
+
+/** What a read has found. */
+export interface Reading {
+  /** `null` if there is no such object. */
+  readonly lease: Lease | null;
+  /** `null` if the Lease is missing, released or expired. */
+  readonly holder: LeaseHolder | null;
+}
+
+type Verb = 'get' | 'create' | 'update';
+
+const LEASES = { group: 'coordination.k8s.io', version: 'v1', plural: 'leases' };
+
+/** The answers that are a part of the protocol. A `create` that finds nothing lacks its namespace, which is an error. */
+const EXPECTED: Readonly<Record<Verb, readonly string[]>> = {
+  get: ['not-found'],
+  create: ['conflict'],
+  update: ['conflict', 'not-found'],
+};
+
+/** One Lease on the API server, and what this process has seen of it. Its requests do not keep the process alive. */
+export class RemoteLease {
+  /** `namespace/name`. */
+  readonly key: string;
+  readonly settings: LeaseSettings;
+  readonly #client: KubernetesClient;
+  /** The last record that was read, and when it was first read, by the local clock. */
+  #seen = { record: '', at: 0 };
+  readonly #verbsThatWorked = new Set<Verb>();
+  readonly #errorsOfThoseVerbs = new WeakSet();
+
+  constructor(client: KubernetesClient, settings: LeaseSettings) {
+    this.key = `${settings.namespace}/${settings.name}`;
+    this.settings = settings;
+    this.#client = client;
+  }
+
+  /**
+   * A Lease has expired when its record has not changed for its own duration. The times in it come from other clocks, and are never
+   * compared with ours.
+   */
+  async read(signal: AbortSignal | undefined): Promise<Reading> {
+    const { clock, name, ttlMs } = this.settings;
+    const sentAt = clock.now();
+    const lease = await this.#request({ verb: 'get', name }, signal);
+    if (lease === null) return { lease, holder: null };
+    const record = recordOf(lease);
+    if (record !== this.#seen.record) this.#seen = { record, at: clock.now() };
+    const durationMs = (lease.spec.leaseDurationSeconds ?? ttlMs / 1000) * 1000;
+    return { lease, holder: sentAt < this.#seen.at + durationMs ? holderOf(lease) : null };
+  }
+
+  /**
+   * Replaces the spec of `current`, or creates the Lease. Resolves with `null` if another write came first.
+   *
+   * An update sends all the metadata back. Without the `uid` it would create a Lease that was deleted, whatever its version.
+   */
+  write(current: Lease | null, spec: Lease['spec'], signal: AbortSignal | undefined): Promise<Lease | null> {
+    const { name, namespace } = this.settings;
+    if (current !== null) return this.#request({ verb: 'update', name, body: { ...current, spec } }, signal);
+    const body = {
+      apiVersion: `${LEASES.group}/${LEASES.version}`,
+      kind: 'Lease',
+      metadata: { name, namespace },
+      spec,
+    };
+    return this.#request({ verb: 'create', body }, signal);
+  }
+
+  /**
+   * Whether it is worth waiting after an error of {@link read} or {@link write}. A verb that is refused from the start shows a wrong setup.
+   * One that has worked before may work again, and a standby that has run for weeks should not end over it.
+   */
+  mayPass(error: unknown): boolean {
+    return isTemporary(error) || this.#errorsOfThoseVerbs.has(error as object);
+  }
+
+  async #request(
+    call: Pick<ApiCall, 'name' | 'body'> & { readonly verb: Verb },
+    signal: AbortSignal | undefined,
+  ): Promise<Lease | null> {
+    const { namespace, renewDeadlineMs } = this.settings;
+    // A request that hangs leaves time for another one.
+    const limit = { signal, timeoutMs: renewDeadlineMs / 2, letsProcessEnd: true };
+    let lease: Lease | null = null;
+    try {
+      lease = parseLease(this.key, await this.#client.request({ ...call, resource: LEASES, namespace }, limit));
+    } catch (error) {
+      signal?.throwIfAborted();
+      if (!isQuorateError(error) || error.code === 'closed') throw error;
+      if (this.#verbsThatWorked.has(call.verb)) this.#errorsOfThoseVerbs.add(error);
+      if (!EXPECTED[call.verb].includes(error.code)) throw error;
+    }
+    this.#verbsThatWorked.add(call.verb);
+    return lease;
+  }
+}

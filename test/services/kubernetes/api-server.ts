@@ -1,0 +1,63 @@
+/** A Lease as JSON. */
+export interface LeaseObject {
+  readonly metadata: { name?: string; uid?: string; resourceVersion?: string; [more: string]: unknown };
+  readonly spec: {
+    holderIdentity?: string;
+    leaseDurationSeconds?: number;
+    acquireTime?: string;
+    renewTime?: string;
+    leaseTransitions?: number;
+    [more: string]: unknown;
+  };
+}
+
+export interface Answer {
+  readonly status: number;
+  readonly body: object;
+}
+
+export type Method = 'GET' | 'POST' | 'PUT';
+
+export const refusal = (status: number, reason: string, message = reason): Answer => ({
+  status,
+  body: { kind: 'Status', reason, message },
+});
+
+/** What kube-apiserver does with one Lease. `real-server.system.test.ts` sends the same requests to both. */
+export class LeaseServer {
+  lease: LeaseObject | null = null;
+  /** Of the whole store. */
+  revision = 100n;
+  /** What the server makes of the revision. */
+  versionOf = (revision: bigint): string => `${revision}`;
+
+  handle(method: Method, sent?: LeaseObject): Answer {
+    const { lease } = this;
+    if (sent === undefined) return lease === null ? refusal(404, 'NotFound') : { status: 200, body: lease };
+    const { metadata, spec } = sent;
+    const isTime = (time?: string): boolean => time === undefined || /^[\d-]{10}T[\d:]{8}\.\d{6}Z$/.test(time);
+    if (!isTime(spec.acquireTime) || !isTime(spec.renewTime)) return refusal(400, 'BadRequest');
+    const isCount = (count: number | undefined): boolean => count === undefined || count === (count | 0);
+    if (!isCount(spec.leaseDurationSeconds) || !isCount(spec.leaseTransitions)) return refusal(400, 'BadRequest');
+    if (spec.leaseDurationSeconds === 0) return refusal(422, 'Invalid');
+    if (method === 'POST' && lease !== null) return refusal(409, 'AlreadyExists');
+    if (metadata.uid !== undefined && metadata.uid !== lease?.metadata.uid) return refusal(409, 'Conflict');
+    if (lease === null) return { status: 201, body: this.#store(sent, `uid-${this.revision}`) };
+    if (metadata.resourceVersion === undefined) return refusal(422, 'Invalid');
+    if (metadata.resourceVersion !== lease.metadata.resourceVersion) return refusal(409, 'Conflict');
+    const isSame = JSON.stringify(sent) === JSON.stringify(lease);
+    return { status: 200, body: isSame ? lease : this.#store(sent, lease.metadata.uid!) };
+  }
+
+  /** Changes or creates the Lease, as another program would. */
+  edit(spec: LeaseObject['spec'], metadata: LeaseObject['metadata'] = {}): void {
+    const { lease } = this;
+    const changed = { metadata: { ...lease?.metadata, ...metadata }, spec: { ...lease?.spec, ...spec } };
+    this.#store(changed, lease?.metadata.uid ?? `uid-${this.revision}`);
+  }
+
+  #store(lease: LeaseObject, uid: string): LeaseObject {
+    const resourceVersion = this.versionOf(++this.revision);
+    return (this.lease = { ...lease, metadata: { ...lease.metadata, uid, resourceVersion } });
+  }
+}

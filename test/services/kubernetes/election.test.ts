@@ -1,0 +1,222 @@
+import { describe, expect, it } from 'vitest';
+import { pause, pauseInBackground } from '../../../src/base/waiting/index.js';
+import type { Grant } from '../../../src/entries/coordination.js';
+import { refusal } from './api-server.js';
+import { forbidden, watch, World, type Pod } from './world.js';
+
+/** Runs work that takes so long to stop. */
+function running(pod: Pod, stopMs = 0, signal?: AbortSignal) {
+  const [election, grants, stopped] = [pod.election(), [] as Grant[], [] as Grant[]];
+  const work = async (grant: Grant): Promise<void> => {
+    grants.push(grant);
+    await pauseInBackground(pod, Infinity, grant.signal);
+    await pause(pod, stopMs);
+    stopped.push(grant);
+  };
+  const ended = election.run(work, { signal });
+  return { election, grants, stopped, ended, ...watch(ended) };
+}
+
+describe('campaign and resign', () => {
+  it('hand the Lease to the next candidate, with a higher token', async () => {
+    const world = new World();
+    const election = world.pod('a').election();
+    const first = await world.settled(election.campaign());
+    const next = world.pod('b').election().campaign();
+    const resigning = election.resign();
+    expect(first.signal.aborted).toBe(true);
+    await world.settled(resigning);
+    expect((await world.settled(next)).token).toBeGreaterThan(first.token);
+    expect(world.clock.now()).toBeLessThan(5000);
+  });
+
+  it('abort the signal of a leader that releases its grant', async () => {
+    const world = new World();
+    const grant = await world.settled(world.pod('a').election().campaign());
+    void grant.release();
+    expect(grant.signal.reason).toMatchObject({ code: 'closed' });
+  });
+
+  it('end a campaign whose write is on its way, and leave the Lease free', async () => {
+    const world = new World();
+    const a = world.pod('a');
+    a.once('POST', { answerMs: 1000 });
+    const election = a.election();
+    const campaign = election.campaign().catch((error: unknown) => error);
+    await world.run(500);
+    await world.settled(election.resign());
+    expect(world.spec.holderIdentity).toBe('');
+    expect(await campaign).toMatchObject({ code: 'closed' });
+    expect((await world.settled(election.campaign())).signal.aborted).toBe(false);
+  });
+
+  it('are over after close', async () => {
+    const election = new World().pod('a').election();
+    await election.close();
+    for (const call of [election.campaign(), election.run(() => {}), election.observe().next()]) {
+      await expect(call).rejects.toThrow('the election is closed');
+    }
+  });
+});
+
+describe('run', () => {
+  it('tells the work of a loss, and campaigns again', async () => {
+    const world = new World();
+    const a = world.pod('a');
+    const { grants, stopped } = running(a);
+    await world.run(1000);
+    a.isCutOff = true;
+    await world.run(40_000);
+    expect(stopped.map(({ signal }) => signal.reason as unknown)).toMatchObject([{ code: 'session-lost' }]);
+    a.isCutOff = false;
+    await world.until(() => grants.length === 2);
+    expect(grants[1]!.token).toBeGreaterThan(grants[0]!.token);
+  });
+
+  it('does not begin the next term while the work of the last one runs, and reports work that outlives the Lease', async () => {
+    const world = new World();
+    const a = world.pod('a');
+    const { grants, stopped } = running(a, 40_000);
+    await world.run(1000);
+    world.server.lease = null;
+    await world.run(30_000);
+    expect([grants.length, stopped.length]).toEqual([1, 0]);
+    expect(a.errors).toMatchObject([{ code: 'session-lost' }, { message: expect.stringContaining('still runs') }]);
+    await world.until(() => grants.length === 2);
+  });
+
+  it('keeps leading after the work has returned', async () => {
+    const world = new World();
+    const grants: Grant[] = [];
+    watch(world.pod('a').election().run((grant) => grants.push(grant)));
+    await world.run(30_000);
+    expect(grants.map(({ signal }) => signal.aborted)).toEqual([false]);
+  });
+
+  it('reports work that throws, and lets another candidate lead first', async () => {
+    const world = new World();
+    const [a, bug] = [world.pod('a'), new Error('a bug')];
+    watch(a.election().run(() => pause(a, 1000).then(() => Promise.reject(bug))));
+    await world.run(500);
+    const b = running(world.pod('b'));
+    await world.run(20_000);
+    expect([a.errors, b.grants.length]).toEqual([[bug], 1]);
+  });
+
+  it.each([
+    ['the reason of its signal', (reason: unknown) => reason],
+    ['an error that the reason caused', (cause: unknown) => new Error('aborted', { cause })],
+  ])('does not report work that stops with %s', async (_, errorOf) => {
+    const world = new World();
+    const a = world.pod('a');
+    const election = a.election();
+    const ended = election.run(async ({ signal }) => {
+      await pauseInBackground(a, Infinity, signal);
+      throw errorOf(signal.reason);
+    });
+    await world.run(1000);
+    await world.settled(Promise.all([election.close(), ended]));
+    expect(a.errors).toEqual([]);
+  });
+
+  it('campaigns again after resign, as the leader and as a candidate', async () => {
+    const world = new World();
+    const [a, b] = [running(world.pod('a')), running(world.pod('b'))];
+    await world.run(1000);
+    await world.settled(b.election.resign());
+    await world.run(5000);
+    await world.settled(a.election.resign());
+    await world.until(() => b.grants.length === 1);
+    await world.settled(b.election.close());
+    await world.until(() => a.grants.length === 2);
+    expect([a.isSettled(), b.isSettled()]).toEqual([false, true]);
+  });
+
+  it.each(['close', 'signal'])('on %s, renews until the work has stopped, and releases only then', async (end) => {
+    const world = new World();
+    const [pod, controller] = [world.pod('a'), new AbortController()];
+    const a = running(pod, 14_000, controller.signal);
+    await world.run(1000);
+    const b = running(world.pod('b'));
+    if (end === 'close') void a.election.close();
+    else controller.abort('stop');
+    await world.run(13_900);
+    expect([a.grants[0]!.signal.aborted, a.isSettled(), b.grants]).toEqual([true, false, []]);
+    expect(() => a.grants[0]!.requireHeld()).not.toThrow();
+    expect(await world.settled(a.ended.catch(String))).toBe(end === 'close' ? undefined : 'stop');
+    expect([world.spec.holderIdentity?.startsWith('a_'), pod.errors]).toEqual([false, []]);
+  });
+
+  it('lets close give up on work that does not stop, and keeps the Lease for it', async () => {
+    const world = new World();
+    const pod = world.pod('a');
+    const a = running(pod, 60_000);
+    await world.run(1000);
+    const b = running(world.pod('b'));
+    await world.settled(a.election.close());
+    expect(pod.errors).toMatchObject([{ code: 'timeout', message: expect.stringContaining('stop the work') }]);
+    await world.run(40_000);
+    expect([a.stopped, b.grants]).toEqual([[], []]);
+    await world.until(() => b.grants.length === 1);
+  });
+
+  it('ends on close while it is a candidate', async () => {
+    const world = new World();
+    world.server.edit({ holderIdentity: 'other' });
+    const a = running(world.pod('a'));
+    await world.run(1000);
+    await world.settled(Promise.all([a.election.close(), a.ended]));
+    expect([a.grants, world.spec.holderIdentity]).toEqual([[], 'other']);
+  });
+
+  it('rejects in the end when it may create the Lease, but not update it', async () => {
+    const world = new World();
+    const a = world.pod('a');
+    a.fateOf = ({ method }) => (method === 'PUT' ? { answer: forbidden('update') } : {});
+    await expect(world.settled(running(a).ended)).rejects.toThrow('verbs: ["update"]');
+  });
+});
+
+describe('observe', () => {
+  function observing(pod: Pod) {
+    const [election, seen] = [pod.election(), [] as (string | null)[]];
+    const ended = (async () => {
+      for await (const leader of election.observe()) seen.push(leader && leader.owner);
+    })();
+    watch(ended);
+    return { election, seen, ended };
+  }
+
+  it('tells each change once, also the expiry of a leader that is silent, and only reads', async () => {
+    const world = new World();
+    const [a, b, observer] = [world.pod('a'), world.pod('b'), world.pod('observer')];
+    const { seen } = observing(observer);
+    await world.run(1000);
+    const grant = await world.settled(a.election().campaign());
+    await world.run(20_000);
+    await world.settled(grant.release().then(() => b.election().campaign()));
+    await world.run(5000);
+    b.isCutOff = true;
+    await world.run(25_000);
+    expect(seen).toEqual([null, 'a', 'b', null]);
+    expect(observer.sent.filter(({ method }) => method !== 'GET')).toEqual([]);
+  });
+
+  it('reports an outage, goes on after it, and rejects on close', async () => {
+    const world = new World();
+    const a = world.pod('a');
+    a.fateOf = ({ at }) => (at < 10_000 ? { answer: refusal(503, 'ServiceUnavailable') } : {});
+    const { election, seen, ended } = observing(a);
+    await world.run(15_000);
+    await election.close();
+    await expect(ended).rejects.toThrow('the election is closed');
+    expect([seen, a.errors.length]).toEqual([[null], 1]);
+  });
+
+  it('throws without the right to read', async () => {
+    const world = new World();
+    const a = world.pod('a');
+    a.fateOf = () => ({ answer: forbidden('get') });
+    await expect(world.settled(observing(a).ended)).rejects.toThrow('verbs: ["get"]');
+  });
+});

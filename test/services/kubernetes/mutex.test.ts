@@ -1,0 +1,190 @@
+import { hostname } from 'node:os';
+import { describe, expect, it } from 'vitest';
+import { pause } from '../../../src/base/waiting/index.js';
+import { LeaseMutex, type LeaseOptions } from '../../../src/entries/kubernetes.js';
+import { refusal } from './api-server.js';
+import { forbidden, watch, World } from './world.js';
+
+describe('a LeaseMutex', () => {
+  it('serves the calls of one object in order, one at a time, without waiting for a poll', async () => {
+    const world = new World();
+    const a = world.pod('a');
+    const [mutex, events] = [a.mutex(), [] as string[]];
+    const work = (name: string) =>
+      mutex.run(async () => {
+        events.push(`${name} begins`);
+        await pause(a, 100);
+        events.push(`${name} ends`);
+      });
+    await world.settled(Promise.all(['1', '2', '3'].map(work)));
+    expect(events).toEqual(['1 begins', '1 ends', '2 begins', '2 ends', '3 begins', '3 ends']);
+    expect(world.clock.now()).toBeLessThan(2000);
+  });
+
+  it('refuses a second holder in the same process, on the same object or another', async () => {
+    const world = new World();
+    const a = world.pod('a');
+    const mutex = a.mutex();
+    await world.settled(mutex.lock());
+    expect(await world.settled(Promise.all([mutex.tryLock(), a.mutex().tryLock()]))).toEqual([null, null]);
+  });
+
+  it('polls once for all its waiting calls', async () => {
+    const world = new World();
+    await world.settled(world.pod('a').mutex().lock());
+    const b = world.pod('b');
+    const mutex = b.mutex();
+    for (let call = 0; call < 100; call++) watch(mutex.lock());
+    await world.run(1900);
+    expect(b.sent).toHaveLength(1);
+  });
+
+  it('releases when the action throws', async () => {
+    const world = new World();
+    const mutex = world.pod('a').mutex();
+    await expect(world.settled(mutex.run(() => Promise.reject(new Error('a bug'))))).rejects.toThrow('a bug');
+    expect(await world.settled(mutex.holder())).toBeNull();
+  });
+
+  it('takes only a free lock with a time limit of 0', async () => {
+    const world = new World();
+    const mutex = world.pod('a').mutex();
+    await world.settled(mutex.lock({ timeoutMs: 0 }));
+    const error = { code: 'timeout', outcome: 'failed' };
+    await expect(world.settled(mutex.lock({ timeoutMs: 0 }))).rejects.toMatchObject(error);
+  });
+
+  it('gets the lock of a crashed holder by tryLock only a duration after its first look', async () => {
+    const world = new World();
+    world.server.edit({ holderIdentity: 'crashed', leaseDurationSeconds: 5 });
+    await world.run(10_000);
+    const mutex = world.pod('a').mutex();
+    expect(await world.settled(mutex.tryLock())).toBeNull();
+    await world.run(5000);
+    expect(await world.settled(mutex.tryLock())).not.toBeNull();
+  });
+
+  it.each([
+    ['10.0.0.1:80_0123456789abcdef', '10.0.0.1:80'],
+    ['node-1_5f0c1b1e-8a0e-4c57-9d0e-3c1f6f3f7a11', 'node-1'],
+    ['my_pod', 'my_pod'],
+  ])('names the holder %s as %s', async (identity, owner) => {
+    const world = new World();
+    world.server.edit({ holderIdentity: identity });
+    expect(await world.settled(world.pod('a').mutex().holder())).toEqual({ identity, owner });
+  });
+
+  it('waits out an outage, and reports it once', async () => {
+    const world = new World();
+    const a = world.pod('a');
+    a.fateOf = () => (world.clock.now() < 30_000 ? { answer: refusal(503, 'ServiceUnavailable') } : {});
+    await world.settled(a.mutex().lock());
+    expect(a.errors).toMatchObject([{ code: 'unavailable' }]);
+  });
+
+  it('names the last error in the timeout of each waiting call', async () => {
+    const world = new World();
+    const a = world.pod('a');
+    a.fateOf = () => ({ answer: refusal(503, 'ServiceUnavailable', 'shutting down') });
+    const mutex = a.mutex();
+    const calls = [2000, 1000].map((timeoutMs) => mutex.lock({ timeoutMs }).catch(String));
+    expect(await world.settled(Promise.all(calls))).toEqual(Array(2).fill(expect.stringContaining('shutting down')));
+  });
+
+  it('throws from tryLock while the server is away', async () => {
+    const world = new World();
+    const a = world.pod('a');
+    a.isCutOff = true;
+    await expect(world.settled(a.mutex().tryLock())).rejects.toMatchObject({ code: 'timeout' });
+  });
+
+  it.each([
+    ['get', 'GET'],
+    ['create', 'POST'],
+    ['update', 'PUT'],
+  ])('throws at once without the right to %s, and names the rule to add', async (verb, refused) => {
+    const world = new World();
+    if (verb === 'update') world.server.edit({ holderIdentity: '' });
+    const a = world.pod('a');
+    a.fateOf = ({ method }) => (method === refused ? { answer: forbidden(verb) } : {});
+    await expect(world.settled(a.mutex().lock())).rejects.toThrow(`verbs: ["${verb}"]`);
+  });
+
+  it('goes on waiting when a right that it had is gone for a while, and reports that', async () => {
+    const world = new World();
+    world.server.edit({ holderIdentity: 'crashed', leaseDurationSeconds: 5 });
+    const a = world.pod('a');
+    a.fateOf = ({ at }) => (at > 1000 && at < 20_000 ? { answer: forbidden('get') } : {});
+    await world.settled(a.mutex().lock());
+    expect(a.errors).toMatchObject([{ code: 'unauthorized' }]);
+  });
+
+  it('throws when the namespace is missing', async () => {
+    const world = new World();
+    const a = world.pod('a');
+    a.fateOf = () => ({ answer: refusal(404, 'NotFound', 'namespaces "shop" not found') });
+    await expect(world.settled(a.mutex({ namespace: 'shop' }).lock())).rejects.toThrow('namespaces "shop" not found');
+  });
+
+  it('stops waiting when its client is closed', async () => {
+    const world = new World();
+    world.server.edit({ holderIdentity: 'other' });
+    const a = world.pod('a');
+    const locking = a.mutex().lock();
+    await world.run(1000);
+    await a.client.close();
+    await expect(world.settled(locking)).rejects.toMatchObject({ code: 'closed' });
+  });
+
+  const metadata = { uid: 'u', resourceVersion: '1' };
+  it.each([
+    ['uid', {}],
+    ['resourceVersion', { metadata: { uid: 'u', resourceVersion: 1 } }],
+    ['spec', { metadata, spec: 'held' }],
+    ['holderIdentity', { metadata, spec: { holderIdentity: 7 } }],
+    ['leaseDurationSeconds', { metadata, spec: { leaseDurationSeconds: '15' } }],
+    ['leaseTransitions', { metadata, spec: { leaseTransitions: -1 } }],
+  ])('refuses an answer with a wrong %s, and writes nothing', async (field, body) => {
+    const world = new World();
+    const a = world.pod('a');
+    a.fateOf = () => ({ answer: { status: 200, body } });
+    const error = { code: 'malformed', message: expect.stringContaining(`as ${field}`) as unknown };
+    await expect(world.settled(a.mutex().lock())).rejects.toMatchObject(error);
+    expect(a.sent).toHaveLength(1);
+  });
+});
+
+describe('the options of a Lease', () => {
+  const { client } = new World().pod('a');
+
+  it.each(['Jobs/x', '', 'a..b', '-a', 'a_b', 'a'.repeat(254), 7])('refuse the name %j', (name) => {
+    expect(() => new LeaseMutex(client, name as string)).toThrow(/^name is/);
+  });
+
+  it.each<LeaseOptions>([
+    { ttlMs: 0 },
+    { ttlMs: 2000 },
+    { ttlMs: 3500 },
+    { renewDeadlineMs: 15_000 },
+    { renewDeadlineMs: 1000 },
+    { retryPeriodMs: 8400 },
+    { retryPeriodMs: 0 },
+    { namespace: 'Shop' },
+    { owner: 'a'.repeat(254) },
+    { owner: '\ud800' },
+    { random: 0.5 as never },
+  ])('refuse %j', (options) => {
+    expect(() => new LeaseMutex(client, 'jobs', options)).toThrow(new RegExp(`^${Object.keys(options)[0]} is`));
+  });
+
+  it('refuse a client that was not awaited', () => {
+    expect(() => new LeaseMutex(Promise.resolve(client) as never, 'jobs')).toThrow('await connectKubernetes()');
+  });
+
+  it('have the host name as the owner', async () => {
+    const world = new World();
+    const mutex = new LeaseMutex(world.pod('a').client, 'jobs');
+    await world.settled(mutex.lock());
+    expect(await world.settled(mutex.holder())).toMatchObject({ owner: hostname() });
+  });
+});

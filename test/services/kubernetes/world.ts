@@ -1,0 +1,146 @@
+import { seededRandom } from '../../../src/base/core/random.js';
+import { LeaseElection, LeaseMutex, type LeaseOptions } from '../../../src/entries/kubernetes.js';
+import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
+import { KubernetesClient, type ApiAnswer, type ApiRequest } from '../../../src/traffic/kubernetes/client.js';
+import type { Clock } from '../../../src/entries/core.js';
+import { SimulatedProcess } from '../coordination/simulated-process.js';
+import { LeaseServer, refusal, type Answer, type LeaseObject, type Method } from './api-server.js';
+
+/** What becomes of a request. `Infinity` for a time loses the message. */
+export interface Fate {
+  readonly requestMs?: number;
+  readonly answerMs?: number;
+  /** Answered in place of the server. */
+  readonly answer?: Answer;
+}
+
+export interface Sent {
+  readonly method: Method;
+  readonly body: LeaseObject | undefined;
+  /** By the clock of the world. */
+  readonly at: number;
+  readonly signal: AbortSignal | undefined;
+}
+
+/** The answer to a service account that lacks a verb. */
+export const forbidden = (verb: string): Answer =>
+  refusal(403, 'Forbidden', `User "system:serviceaccount:default:app" cannot ${verb} resource "leases"`);
+
+/** The real client, on a function that plays the network. */
+export function clientOn(clock: Clock, exchange: (request: ApiRequest) => Promise<Answer>): KubernetesClient {
+  async function send(request: ApiRequest): Promise<ApiAnswer> {
+    const { status, body } = await exchange(request);
+    async function* pieces(): AsyncGenerator<Uint8Array> {
+      yield new TextEncoder().encode(JSON.stringify(body));
+    }
+    return { status, body: pieces() };
+  }
+  const connection = { credentials: async () => ({ token: 'secret', ca: undefined }), send, close() {} };
+  const limits = { timeoutMs: 10_000, maxAnswerBytes: 65_536 };
+  return new KubernetesClient({ url: 'https://api.invalid', namespace: 'default', connection, clock, ...limits });
+}
+
+/** A process, its clock, and its way to the API server. */
+export class Pod extends SimulatedProcess {
+  readonly client = clientOn(this, ({ method, body, signal }) =>
+    this.exchange(method as Method, body === undefined ? undefined : (JSON.parse(body) as LeaseObject), signal),
+  );
+  readonly sent: Sent[] = [];
+  readonly errors: Error[] = [];
+  fateOf: (request: Sent) => Fate = () => ({});
+  /** How far its wall clock is ahead. */
+  wallOffsetMs = 0;
+  readonly #name: string;
+  readonly #world: World;
+
+  constructor(world: World, name: string, speed: number) {
+    super(world.clock, speed);
+    this.#world = world;
+    this.#name = name;
+  }
+
+  override wall(): number {
+    return super.wall() + this.wallOffsetMs;
+  }
+
+  election(options: LeaseOptions = {}): LeaseElection {
+    return new LeaseElection(this.client, 'jobs', this.#options(options));
+  }
+
+  mutex(options: LeaseOptions = {}): LeaseMutex {
+    return new LeaseMutex(this.client, 'jobs', this.#options(options));
+  }
+
+  /** Gives the next request with this method another fate. */
+  once(method: Method, fate: Fate): void {
+    const usual = this.fateOf;
+    this.fateOf = (request) => (request.method === method ? ((this.fateOf = usual), fate) : usual(request));
+  }
+
+  /** A request that was given up may still arrive. */
+  exchange(method: Method, body?: LeaseObject, signal?: AbortSignal): Promise<Answer> {
+    const { clock, server } = this.#world;
+    const request = { method, body, at: clock.now(), signal };
+    this.sent.push(request);
+    const { requestMs = 1, answerMs = 1, answer: given } = this.fateOf(request);
+    return new Promise((resolve) => {
+      if (this.isCutOff) return;
+      clock.after(requestMs, () => {
+        const answer = given ?? server.handle(method, body);
+        clock.after(answerMs, () => void (this.isCutOff || this.receive(() => resolve(answer))));
+      });
+    });
+  }
+
+  #options(options: LeaseOptions): LeaseOptions {
+    const onError = (error: unknown): void => void this.errors.push(error as Error);
+    return { owner: this.#name, random: this.#world.random, onError, ...options };
+  }
+}
+
+/** Short, since the clock waits only for short chains of promises before it moves on. */
+const STEP_MS = 50;
+
+/** An API server with one Lease, and pods, in virtual time. */
+export class World {
+  readonly clock = new VirtualClock(0, Date.UTC(2030, 0, 1));
+  readonly server = new LeaseServer();
+  readonly random: () => number;
+
+  constructor(seed = 1) {
+    this.random = seededRandom(seed);
+  }
+
+  get spec(): LeaseObject['spec'] {
+    return this.server.lease!.spec;
+  }
+
+  pod(name: string, speed = 1): Pod {
+    return new Pod(this, name, speed);
+  }
+
+  async run(ms: number): Promise<void> {
+    for (let left = ms; left > 0; left -= STEP_MS) await this.clock.run(Math.min(left, STEP_MS));
+  }
+
+  async until(isSo: () => boolean): Promise<void> {
+    for (const end = this.clock.now() + 120_000; !isSo(); await this.clock.run(STEP_MS)) {
+      if (this.clock.now() > end) throw new Error('it never was so');
+    }
+  }
+
+  /** Moves time until a promise is settled. */
+  async settled<Result>(promise: Promise<Result>): Promise<Result> {
+    const { isSettled } = watch(promise);
+    await this.until(isSettled);
+    return promise;
+  }
+}
+
+/** Tells whether a promise is settled, and takes its rejection. */
+export function watch(promise: Promise<unknown>): { readonly isSettled: () => boolean } {
+  let isSettled = false;
+  const settle = (): void => void (isSettled = true);
+  promise.then(settle, settle);
+  return { isSettled: () => isSettled };
+}
