@@ -16,6 +16,7 @@ export default {
         'test/browser/page.ts',
         'test/loader/*.js',
         'test/services/jobs/redis/one-job.ts',
+        'test/services/kubernetes/candidate-process.ts',
         'test/services/stream/redis/one-record.ts',
         'test/{process/{file-journal-writer,shutdown-program,stopping-member,store-waiter},base/id/print-gpid,services/{jobs,stream}/kill-process,services/primary-backup/node-process,io/transport/cluster-workers,tools/supervisor/upgrading-agent}.ts',
       ],

@@ -48,6 +48,7 @@ import { sqlJobsMutants } from './services/jobs/sql/mutants.js';
 import { sqlStreamMutants } from './services/stream/sql/mutants.js';
 import { sessionTokenMutants } from './replication/session-token/mutants.js';
 import { replicasMutants } from './services/replicas/mutants.js';
+import { leaseMutants } from './services/kubernetes/mutants.js';
 import { shardsMutants } from './services/shards/mutants.js';
 import { stateMutants } from './replication/state/mutants.js';
 import { updateMutants } from './replication/state/update-mutants.js';
@@ -79,6 +80,7 @@ export const allMutants: Readonly<Record<string, readonly Mutant[]>> = {
   sessions: clientSessionMutants,
   replicas: replicasMutants,
   shards: shardsMutants,
+  leases: leaseMutants,
   state: stateMutants,
   'state-updates': updateMutants,
   merge: mergeMutants,

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { connectKubernetes } from '../../../src/entries/kubernetes.js';
 import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
 import { Authority } from '../../io/transport/certificates.js';
+import { leaseRows } from '../../services/kubernetes/house-rows.js';
 import type { Scene, Tables } from '../table.js';
 
 const { ca } = await (await Authority.create('kubernetes')).issue('apiserver');
@@ -18,6 +19,7 @@ export default {
   'quorate/kubernetes': {
     plain: `KubernetesError`,
     rows: {
+      ...leaseRows,
       connectKubernetes: {
         make: (more, scene) => connectKubernetes({ ...ofPod(scene), ...more }),
         protects: ['token'],

@@ -88,7 +88,12 @@ describe('run', () => {
   it('keeps leading after the work has returned', async () => {
     const world = new World();
     const grants: Grant[] = [];
-    watch(world.pod('a').election().run((grant) => grants.push(grant)));
+    watch(
+      world
+        .pod('a')
+        .election()
+        .run((grant) => grants.push(grant)),
+    );
     await world.run(30_000);
     expect(grants.map(({ signal }) => signal.aborted)).toEqual([false]);
   });

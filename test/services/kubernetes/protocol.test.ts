@@ -128,7 +128,13 @@ describe('acquiring a Lease', () => {
 
   it('keeps apart two processes with the same owner and the same seed', async () => {
     const world = new World();
-    const tryLock = () => world.settled(world.pod('a').mutex({ random: () => 0.5 }).tryLock());
+    const tryLock = () =>
+      world.settled(
+        world
+          .pod('a')
+          .mutex({ random: () => 0.5 })
+          .tryLock(),
+      );
     expect(await tryLock()).not.toBeNull();
     expect(await tryLock()).toBeNull();
   });
@@ -193,7 +199,8 @@ describe('holding a Lease', () => {
     const { world, a } = await held();
     const applied: string[] = [];
     a.fateOf = ({ method, body }) => {
-      if (method === 'GET' || body!.metadata.resourceVersion !== world.server.lease!.metadata.resourceVersion) return {};
+      if (method === 'GET' || body!.metadata.resourceVersion !== world.server.lease!.metadata.resourceVersion)
+        return {};
       if (applied.push(body!.spec.renewTime!.slice(17, 19)) > 1) return {};
       world.server.handle(method, body);
       return { answer: refusal(500, 'InternalError') };
@@ -246,7 +253,10 @@ describe('holding a Lease', () => {
     const { world, a, grant } = await held();
     a.fateOf = ({ method }) => (method === 'GET' ? {} : { answer: refusal(500, 'InternalError', 'etcd is full') });
     await world.run(10_000);
-    expect(grant.signal.reason).toMatchObject({ code: 'session-lost', message: expect.stringContaining('etcd is full') });
+    expect(grant.signal.reason).toMatchObject({
+      code: 'session-lost',
+      message: expect.stringContaining('etcd is full'),
+    });
   });
 
   it('is lost when each write meets a conflict, though reads still name the holder', async () => {

@@ -1,0 +1,25 @@
+/** A candidate that prints when each of its terms begins and ends. It leads at a time if `requireHeld` passes after that time. */
+import { pause } from '../../../src/base/waiting/index.js';
+import { systemClock } from '../../../src/entries/core.js';
+import { connectKubernetes, LeaseElection, type KubernetesOptions } from '../../../src/entries/kubernetes.js';
+
+const { name, ttlMs, ...options } = JSON.parse(process.argv[2]!) as KubernetesOptions & { name: string; ttlMs: number };
+const client = await connectKubernetes(options);
+const election = new LeaseElection(client, name, { owner: 'ours', ttlMs, onError: () => {} });
+process.once('SIGTERM', () => void election.close());
+
+await election.run(async (grant) => {
+  let ledAt = Date.now();
+  grant.requireHeld();
+  console.log(JSON.stringify({ from: ledAt, token: `${grant.token}` }));
+  try {
+    for (;;) {
+      await pause(systemClock, 10, grant.signal);
+      const now = Date.now();
+      grant.requireHeld();
+      ledAt = now;
+    }
+  } finally {
+    console.log(JSON.stringify({ to: ledAt }));
+  }
+});

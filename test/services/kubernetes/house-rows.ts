@@ -1,0 +1,58 @@
+import { deferred } from '../../../src/base/waiting/index.js';
+import { LeaseElection, LeaseMutex, type KubernetesClient } from '../../../src/entries/kubernetes.js';
+import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
+import type { Row, Wait, Waiting } from '../../house/table.js';
+import { LeaseServer, type LeaseObject, type Method } from './api-server.js';
+import { clientOn } from './world.js';
+
+/** A client whose server answers once `ready` has resolved. */
+function clientOf(
+  clock: KubernetesClient['clock'],
+  ready?: Promise<void>,
+  server = new LeaseServer(),
+): KubernetesClient {
+  return clientOn(clock, async ({ method, body }) => {
+    await ready;
+    return server.handle(method as Method, body === undefined ? undefined : (JSON.parse(body) as LeaseObject));
+  });
+}
+
+function unanswered(callOf: (client: KubernetesClient) => Waiting['call'], timesOut?: string): Wait {
+  const prepare: Wait['prepare'] = ({ clock, keep }) => {
+    const { promise, resolve } = deferred();
+    return { call: callOf(keep(clientOf(clock, promise))), answer: () => resolve() };
+  };
+  return { prepare, ...(timesOut !== undefined && { timesOut }) };
+}
+
+async function losing(acquire: (client: KubernetesClient) => Promise<unknown>): Promise<void> {
+  const clock = new VirtualClock();
+  await acquire(clientOf(clock));
+  clock.advance(10_000);
+}
+
+const mutex = (client: KubernetesClient, options?: object): LeaseMutex => new LeaseMutex(client, 'a', options);
+const election = (client: KubernetesClient, options?: object): LeaseElection => new LeaseElection(client, 'a', options);
+
+/** For the table of `quorate/kubernetes`. */
+export const leaseRows: Readonly<Record<string, Row>> = {
+  LeaseMutex: {
+    make: (more, { clock }) => mutex(clientOf(clock), more),
+    waits: {
+      lock: unanswered((client) => (options) => mutex(client).lock(options), 'timeout'),
+      run: unanswered((client) => (options) => mutex(client).run(() => {}, options), 'timeout'),
+      tryLock: unanswered((client) => (options) => mutex(client).tryLock(options)),
+      holder: unanswered((client) => (options) => mutex(client).holder(options)),
+    },
+    fails: (options) => losing((client) => mutex(client, options).lock()),
+  },
+  LeaseElection: {
+    make: (more, { clock }) => election(clientOf(clock), more),
+    waits: {
+      campaign: unanswered((client) => (options) => election(client).campaign(options), 'timeout'),
+      run: unanswered((client) => (options) => election(client).run(() => {}, options)),
+      leader: unanswered((client) => (options) => election(client).leader(options)),
+    },
+    fails: (options) => losing((client) => election(client, options).campaign()),
+  },
+};

@@ -1,0 +1,102 @@
+import { spawn, type ChildProcess } from 'node:child_process';
+import { once } from 'node:events';
+import { createInterface } from 'node:readline';
+import { fileURLToPath } from 'node:url';
+import { layCable, type Cable } from '../../engines/cable.js';
+import { findProgram } from '../../engines/installed.js';
+import type { KubernetesServer } from '../../engines/kubernetes.js';
+import { pause } from '../../process/pause.js';
+
+/** The duration of the Lease on both sides. */
+export const TTL_MS = 5000;
+
+/** When a process said that it led, by the wall clock of this machine. */
+export interface Term {
+  readonly from: number;
+  to: number;
+  readonly token?: bigint;
+}
+
+/** A real process that contends for a Lease, through a cable of its own. It is started again when it ends. */
+export class Rival implements AsyncDisposable {
+  readonly terms: Term[] = [];
+  readonly cable: Cable;
+  readonly #start: () => ChildProcess;
+  readonly #read: (line: string, terms: Term[]) => void;
+  #process!: ChildProcess;
+  #closed!: Promise<unknown>;
+  #isOver = false;
+
+  constructor(cable: Cable, start: () => ChildProcess, read: (line: string, terms: Term[]) => void) {
+    this.cable = cable;
+    this.#start = start;
+    this.#read = read;
+    this.#run();
+  }
+
+  /** Stops the process by SIGSTOP, or silences its cable. Resolves with the function that ends the fault. */
+  async disturb(fault: 'frozen' | 'cut off'): Promise<() => unknown> {
+    if (fault === 'frozen') return pause(this.#process.pid!);
+    this.cable.silence(true);
+    return () => this.cable.silence(false);
+  }
+
+  /** Resolves with the exit code. */
+  async stop(signal: NodeJS.Signals): Promise<number | null> {
+    this.#isOver = true;
+    this.#process.kill(signal);
+    await this.#closed;
+    return this.#process.exitCode;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.stop('SIGKILL');
+    await this.cable.close();
+  }
+
+  #run(): void {
+    const child = (this.#process = this.#start());
+    createInterface(child.stdout ?? child.stderr!).on('line', (line) => this.#read(line, this.terms));
+    this.#closed = once(child, 'close').then(() => {
+      endTerm(this.terms, Date.now());
+      if (!this.#isOver) this.#run();
+    });
+  }
+}
+
+function endTerm(terms: Term[], at: number): void {
+  const last = terms.at(-1);
+  if (last?.to === Infinity) last.to = at;
+}
+
+/** Starts `candidate-process.ts`. */
+export async function startOurs({ port, ca }: KubernetesServer, name: string, token: string): Promise<Rival> {
+  const cable = await layCable(port);
+  const program = fileURLToPath(new URL('candidate-process.ts', import.meta.url));
+  const options = JSON.stringify({ url: `https://127.0.0.1:${cable.port}`, ca, token, name, ttlMs: TTL_MS });
+  const start = () =>
+    spawn(process.execPath, ['--import', 'tsx', program, options], { stdio: ['ignore', 'pipe', 'inherit'] });
+  return new Rival(cable, start, (line, terms) => {
+    const event = JSON.parse(line) as { from: number; token: string } | { to: number };
+    if ('to' in event) endTerm(terms, event.to);
+    else terms.push({ from: event.from, to: Infinity, token: BigInt(event.token) });
+  });
+}
+
+/** Starts kube-controller-manager, whose log has its terms. It ends when it has lost the Lease. */
+export async function startGo(server: KubernetesServer, name: string): Promise<Rival> {
+  const cable = await layCable(server.port);
+  const args = [
+    `--kubeconfig=${await server.kubeconfig({ url: `https://127.0.0.1:${cable.port}` })}`,
+    ...['--secure-port=0', '--controllers=ttl-controller', '--logging-format=json'],
+    ...['--leader-elect-resource-namespace=default', `--leader-elect-resource-name=${name}`],
+    `--leader-elect-lease-duration=${TTL_MS}ms`,
+    ...['--leader-elect-renew-deadline=2s', '--leader-elect-retry-period=500ms'],
+  ];
+  const start = () => spawn(findProgram('kube-controller-manager')!, args, { stdio: ['ignore', 'ignore', 'pipe'] });
+  return new Rival(cable, start, (line, terms) => {
+    const timeOf = (): number => (JSON.parse(line) as { ts: number }).ts;
+    if (/successfully acquired lease/i.test(line)) terms.push({ from: timeOf(), to: Infinity });
+    if (/leaderelection lost/i.test(line)) endTerm(terms, timeOf());
+  });
+}
