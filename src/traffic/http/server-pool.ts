@@ -11,6 +11,7 @@ import {
   reasonForNone,
   skipsInvalid,
   sourceReporter,
+  untilAborted,
 } from '../balancer/endpoints/follow-endpoints.js';
 import type { HttpRequest } from '../balancer/keys/http-request.js';
 import { budgetOf } from '../balancer/layers/attempts.js';
@@ -115,7 +116,8 @@ export class ServerPool {
    * reported; of a source with `skipInvalid` only its invalid entries are.
    */
   async *#endpointsOf(source: Source, onError: Report): AsyncGenerator<readonly Endpoint[]> {
-    for await (const list of source) {
+    // A generator that waits cannot be returned, so without the signal the source would run until its next list.
+    for await (const list of untilAborted(source, this.#closing.signal)) {
       const errors: unknown[] = [];
       let parsed: ReturnType<typeof parseServers> = [];
       try {

@@ -92,7 +92,10 @@ export function sourceReporter(options: ReportOptions, source: object): Report {
 }
 
 /** The same values; throws the reason of the signal as soon as that aborts, even while the source does not answer. */
-async function* untilAborted<T>(source: AsyncIterable<T>, signal: AbortSignal | undefined): AsyncGenerator<T, void> {
+export async function* untilAborted<T>(
+  source: AsyncIterable<T>,
+  signal: AbortSignal | undefined,
+): AsyncGenerator<T, void> {
   checkSignal(signal);
   const iterator = source[Symbol.asyncIterator]();
   try {
