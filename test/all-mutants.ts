@@ -19,6 +19,7 @@ import { dnsMutants } from './traffic/health/dns-mutants.js';
 import { healthMutants } from './traffic/health/mutants.js';
 import { outlierMutants } from './traffic/health/outlier-mutants.js';
 import { httpMutants } from './traffic/http/mutants.js';
+import { endpointSliceMutants } from './traffic/kubernetes/mutants.js';
 import { servingMutants } from './traffic/http/serving-mutants.js';
 import { inspectMutants } from './tools/inspect/mutants.js';
 import { jobsMutants } from './services/jobs/mutants.js';
@@ -112,6 +113,7 @@ export const allMutants: Readonly<Record<string, readonly Mutant[]>> = {
   metrics: metricsMutants,
   cli: cliMutants,
   cache: cacheMutants,
+  'kubernetes-api': endpointSliceMutants,
   clock: clockMutants,
   'merge-ranges': rangesMutants,
   codec: codecMutants,

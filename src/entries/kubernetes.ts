@@ -8,5 +8,7 @@ export type { LeaseHolder } from '../services/kubernetes/lease.js';
 export { LeaseMutex } from '../services/kubernetes/mutex.js';
 export type { LeaseOptions } from '../services/kubernetes/options.js';
 export type { KubernetesClient } from '../traffic/kubernetes/client.js';
+export { kubernetesEndpoints } from '../traffic/kubernetes/endpoints.js';
+export type { KubernetesEndpoints, KubernetesEndpointsOptions } from '../traffic/kubernetes/endpoints.js';
 export { KubernetesError } from '../traffic/kubernetes/errors.js';
 export { connectKubernetes, type KubernetesOptions } from '../traffic/kubernetes/node/connect.js';

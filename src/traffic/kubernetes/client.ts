@@ -1,16 +1,10 @@
-import { Gathered } from '../../base/core/body.js';
 import type { Clock } from '../../base/core/clock.js';
 import { wasNotSent } from '../../base/core/error-meaning.js';
-import {
-  ClosedError,
-  InvalidOptionError,
-  isQuorateError,
-  MalformedError,
-  QuorateError,
-} from '../../base/core/errors.js';
+import { ClosedError, InvalidOptionError, isQuorateError, TimeoutError, QuorateError } from '../../base/core/errors.js';
 import { reasonOf } from '../../base/core/reason.js';
 import { parseRetryAfter } from '../../base/core/system.js';
-import { checkSignal, forBackground, withAnySignal, withLimit } from '../../base/waiting/index.js';
+import { checkSignal, forBackground, onDeadline, withAnySignal, withLimit } from '../../base/waiting/index.js';
+import { parseJson, parseObject, readLines, readWhole, type Fields } from './answers.js';
 import { describeCall, METHODS, pathOf, type ApiCall } from './calls.js';
 import { errorOfAnswer } from './errors.js';
 
@@ -68,6 +62,13 @@ export interface CallLimit {
   readonly letsProcessEnd?: boolean | undefined;
 }
 
+/** Gets what a watch receives. What it throws ends the watch. */
+export interface WatchListener {
+  /** The server has accepted the watch. */
+  opened(): void;
+  event(event: Fields): void;
+}
+
 /** The way to an API server, which the other parts of `quorate/kubernetes` share. `connectKubernetes` makes one. */
 export class KubernetesClient implements AsyncDisposable {
   /** Of the API server. */
@@ -99,8 +100,36 @@ export class KubernetesClient implements AsyncDisposable {
   request(call: ApiCall, limit: CallLimit = {}): Promise<Record<string, unknown>> {
     return this.#within(call, limit, async (signal) => {
       const { body } = await this.#open(call, signal);
-      return parseObject(call, await this.#read(call, body));
+      return parseObject(call, await readWhole(call, body, this.#settings.maxAnswerBytes));
     });
+  }
+
+  /**
+   * Makes one watch, in the background, and resolves when the server ends it. The server has the client's time limit to accept it, and
+   * again to end it after `seconds`: a connection can fall silent for good.
+   *
+   * @throws as {@link KubernetesClient.request}
+   * @internal
+   */
+  async watch(call: ApiCall, seconds: number, signal: AbortSignal, listener: WatchListener): Promise<void> {
+    const { timeoutMs, maxAnswerBytes } = this.#settings;
+    const late = new AbortController();
+    const cancel = onDeadline(this.clock, timeoutMs, () =>
+      late.abort(new TimeoutError(this.#describe(call), timeoutMs)),
+    );
+    const receive = async (ending: AbortSignal): Promise<void> => {
+      const { body } = await this.#open({ ...call, query: { ...call.query, timeoutSeconds: String(seconds) } }, ending);
+      cancel();
+      listener.opened();
+      for await (const line of readLines(call, body, maxAnswerBytes)) {
+        ending.throwIfAborted();
+        listener.event(parseObject(call, line));
+      }
+    };
+    const limit = { timeoutMs: seconds * 1000 + timeoutMs, letsProcessEnd: true };
+    await withAnySignal([signal, late.signal], (any) => this.#within(call, { ...limit, signal: any }, receive)).finally(
+      cancel,
+    );
   }
 
   /** Ends all calls and connections. Close the parts that use it first. May be called twice. */
@@ -122,7 +151,7 @@ export class KubernetesClient implements AsyncDisposable {
     const { timeoutMs = this.#settings.timeoutMs, letsProcessEnd = false } = limit;
     const given = checkSignal(limit.signal);
     if (this.closed.aborted) throw new ClosedError('the Kubernetes client');
-    const what = `the call to ${describeCall(call)} at ${this.url}`;
+    const what = this.#describe(call);
     return withAnySignal([given, this.closed], (signal) =>
       withLimit({ clock: this.clock, timeoutMs, signal, letsProcessEnd, what }, (ending) =>
         action(letsProcessEnd ? forBackground(ending) : ending).catch((error: unknown) => {
@@ -134,7 +163,7 @@ export class KubernetesClient implements AsyncDisposable {
 
   /** An answer with a status of success. */
   async #open(call: ApiCall, signal: AbortSignal): Promise<ApiAnswer> {
-    const { connection } = this.#settings;
+    const { connection, maxAnswerBytes } = this.#settings;
     const request = {
       method: METHODS[call.verb],
       path: pathOf(call),
@@ -147,8 +176,8 @@ export class KubernetesClient implements AsyncDisposable {
       const { token } = credentials;
       const answer = await connection.send({ ...request, ...credentials });
       if (answer.status >= 200 && answer.status < 300) return answer;
-      // The status counts, whatever becomes of the body. A proxy may quote the request in it.
-      const text = (await this.#read(call, answer.body).catch(() => '')).replaceAll(token, '[token]');
+      // The status counts, whatever becomes of the body.
+      const text = withoutToken(await readWhole(call, answer.body, maxAnswerBytes).catch(() => ''), token);
       if (answer.status === 401 && isFirst) credentials = await connection.credentials(true);
       if (credentials.token !== token) continue;
       const retryAfterMs = parseRetryAfter(answer.retryAfter ?? '', this.clock);
@@ -156,24 +185,15 @@ export class KubernetesClient implements AsyncDisposable {
     }
   }
 
-  async #read(call: ApiCall, body: AsyncIterable<Uint8Array>): Promise<string> {
-    const gathered = new Gathered();
-    for await (const piece of body) this.#gather(call, gathered, piece);
-    return new TextDecoder().decode(gathered.take());
-  }
-
-  #gather(call: ApiCall, gathered: Gathered, piece: Uint8Array): void {
-    const { maxAnswerBytes } = this.#settings;
-    if (gathered.length + piece.length <= maxAnswerBytes) return gathered.add(piece);
-    const message = `the answer to ${describeCall(call)} has more than ${maxAnswerBytes} bytes; raise maxAnswerBytes`;
-    throw new QuorateError('too-large', message, { outcome: 'unknown' });
-  }
-
   #errorOfNetwork(call: ApiCall, cause: unknown): QuorateError {
-    const what = `the Kubernetes API server at ${this.url} to ${describeCall(call)}: ${reasonOf(cause)}`;
+    const [what, why] = [this.#describe(call), reasonOf(cause)];
     return wasNotSent(cause)
-      ? new QuorateError('unreachable', `cannot reach ${what}`, { cause })
-      : new QuorateError('connection-lost', `lost the call of ${what}`, { cause, outcome: 'unknown' });
+      ? new QuorateError('unreachable', `${what} was not sent: ${why}`, { cause })
+      : new QuorateError('connection-lost', `${what} lost its connection: ${why}`, { cause, outcome: 'unknown' });
+  }
+
+  #describe(call: ApiCall): string {
+    return `the call to ${describeCall(call)} at ${this.url}`;
   }
 }
 
@@ -187,17 +207,7 @@ export function checkClient(client: KubernetesClient): KubernetesClient {
   throw new InvalidOptionError('client', client, 'the result of await connectKubernetes()');
 }
 
-function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
-}
-
-function parseObject(call: ApiCall, text: string): Record<string, unknown> {
-  const value = parseJson(text);
-  if (typeof value === 'object' && value !== null && !Array.isArray(value)) return value as Record<string, unknown>;
-  const message = `the answer to ${describeCall(call)} is not a JSON object; check that url names an API server`;
-  throw new MalformedError(message, { outcome: 'unknown' });
+/** A proxy may quote the request in its answer. A very short token, as tests have, is also a part of other words. */
+function withoutToken(text: string, token: string): string {
+  return text.replaceAll(token.length < 8 ? `Bearer ${token}` : token, '[token]');
 }

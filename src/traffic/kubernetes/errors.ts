@@ -1,6 +1,7 @@
 import type { ErrorCode } from '../../base/core/error-table.js';
 import { QuorateError, type Outcome } from '../../base/core/errors.js';
 import { parseWaitMs } from '../../base/core/reason.js';
+import { fieldsOf } from './answers.js';
 import { describeCall, type ApiCall } from './calls.js';
 
 /**
@@ -71,14 +72,14 @@ const MAX_WORDS_LENGTH = 1000;
  * @param retryAfterMs - from the header, which goes before the body
  */
 export function errorOfAnswer(call: ApiCall, status: number, body: unknown, retryAfterMs?: number): KubernetesError {
-  const { message = body, reason, details } = Object(body) as Readonly<Record<string, unknown>>;
-  const { retryAfterSeconds } = Object(details) as { readonly retryAfterSeconds?: unknown };
+  const { message = body, reason, details } = fieldsOf(body);
+  const { retryAfterSeconds: seconds } = fieldsOf(details);
   const words = typeof message === 'string' ? oneLine(message) : '';
   const answered = `the Kubernetes API server answered ${status} to ${describeCall(call)}`;
   return new KubernetesError(`${answered}${words && `: ${words}`}${remedyFor(call, status, words)}`, {
     status,
     reason: typeof reason === 'string' ? oneLine(reason) : '',
-    retryAfterMs: retryAfterMs ?? parseWaitMs(Number(retryAfterSeconds) * 1000),
+    retryAfterMs: retryAfterMs ?? (typeof seconds === 'number' ? parseWaitMs(seconds * 1000) : undefined),
   });
 }
 

@@ -1,9 +1,10 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { connectKubernetes } from '../../../src/entries/kubernetes.js';
+import { connectKubernetes, kubernetesEndpoints } from '../../../src/entries/kubernetes.js';
 import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
 import { Authority } from '../../io/transport/certificates.js';
 import { leaseRows } from '../../services/kubernetes/house-rows.js';
+import { MockApi } from '../../traffic/kubernetes/mock-api.js';
 import type { Scene, Tables } from '../table.js';
 
 const { ca } = await (await Authority.create('kubernetes')).issue('apiserver');
@@ -31,6 +32,14 @@ export default {
           const resource = { group: 'coordination.k8s.io', version: 'v1', plural: 'leases' };
           client.request({ verb: 'list', resource, namespace: 'default' }).catch(() => {});
           await client.close(); // while it reads the file
+        },
+      },
+      kubernetesEndpoints: {
+        make: (more) => kubernetesEndpoints(new MockApi().client(), { service: 'stock', ...more }),
+        fails(options, { keep }) {
+          const api = new MockApi();
+          api.answer = () => ({ status: 503 });
+          void keep(kubernetesEndpoints(api.client(), { service: 'stock', ...options })).next();
         },
       },
     },

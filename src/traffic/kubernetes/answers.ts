@@ -1,0 +1,70 @@
+import { Gathered } from '../../base/core/body.js';
+import { MalformedError, QuorateError } from '../../base/core/errors.js';
+import { describeCall, type ApiCall } from './calls.js';
+
+/** A JSON object from the server, of which nothing is checked yet. */
+export type Fields = Readonly<Record<string, unknown>>;
+
+const LINE_FEED = 10;
+
+/** The fields of a value; none if it is not an object. */
+export function fieldsOf(value: unknown): Fields {
+  return typeof value === 'object' && value !== null ? (value as Fields) : {};
+}
+
+/** The whole body. @throws QuorateError with code `too-large` */
+export async function readWhole(call: ApiCall, body: AsyncIterable<Uint8Array>, maxBytes: number): Promise<string> {
+  const whole = new Gathered();
+  for await (const piece of body) gather(call, whole, piece, maxBytes);
+  return takeText(whole);
+}
+
+/** The lines of a body as they arrive, without empty ones. @throws QuorateError with code `too-large` for a longer line */
+export async function* readLines(
+  call: ApiCall,
+  body: AsyncIterable<Uint8Array>,
+  maxBytes: number,
+): AsyncGenerator<string, void> {
+  const line = new Gathered();
+  for await (const piece of body) {
+    let start = 0;
+    for (let end; (end = piece.indexOf(LINE_FEED, start)) !== -1; start = end + 1) {
+      gather(call, line, piece.subarray(start, end), maxBytes);
+      if (line.length > 0) yield takeText(line);
+    }
+    gather(call, line, piece.subarray(start), maxBytes);
+  }
+  if (line.length > 0) yield takeText(line);
+}
+
+function gather(call: ApiCall, gathered: Gathered, piece: Uint8Array, maxBytes: number): void {
+  if (gathered.length + piece.length <= maxBytes) return gathered.add(piece);
+  const message = `the answer to ${describeCall(call)} has more than ${maxBytes} bytes; raise maxAnswerBytes`;
+  throw new QuorateError('too-large', message, { outcome: 'unknown' });
+}
+
+function takeText(gathered: Gathered): string {
+  return new TextDecoder().decode(gathered.take());
+}
+
+/** `undefined` if the text is not JSON. */
+export function parseJson(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return undefined;
+  }
+}
+
+/** @throws MalformedError */
+export function parseObject(call: ApiCall, text: string): Record<string, unknown> {
+  const value = parseJson(text);
+  if (typeof value === 'object' && value !== null && !Array.isArray(value)) return value as Record<string, unknown>;
+  throw malformedAnswer(call, 'is not a JSON object');
+}
+
+/** @param fault - such as `has no items` */
+export function malformedAnswer(call: ApiCall, fault: string): MalformedError {
+  const message = `the answer to ${describeCall(call)} ${fault}; check that url names an API server`;
+  return new MalformedError(message, { outcome: 'unknown' });
+}

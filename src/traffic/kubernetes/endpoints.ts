@@ -1,0 +1,178 @@
+import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
+import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import { reporter, type Report, type ReportOptions } from '../../base/core/report.js';
+import { systemRandom } from '../../base/core/system.js';
+import { Feed, onAbort } from '../../base/waiting/index.js';
+import type { Endpoint } from '../health/endpoint.js';
+import { checkLabel } from './calls.js';
+import { checkClient, type KubernetesClient } from './client.js';
+import { ListWatch } from './list-watch.js';
+import { Slices, type Joined, type Wanted } from './slices.js';
+
+/** Options of {@link kubernetesEndpoints}. */
+export interface KubernetesEndpointsOptions extends ReportOptions {
+  /** The name of the Service. */
+  readonly service: string;
+  /** The name of one of its ports. The servers get the number that the pods listen on. @defaultValue its only port */
+  readonly port?: string | undefined;
+  /** Of the Service. @defaultValue that of the client */
+  readonly namespace?: string | undefined;
+  /** Which addresses to take, so that a pod with both counts once. @defaultValue `IPv4` if there are any, else `IPv6` */
+  readonly family?: 'IPv4' | 'IPv6' | undefined;
+  /** How many endpoints all slices together may have. Beyond it the last list stays. @defaultValue 16384 */
+  readonly maxNodes?: number | undefined;
+  /**
+   * Each watch is renewed after one to two times this many milliseconds. That is also how long a silent one can go unnoticed.
+   *
+   * @defaultValue 300000, as in client-go
+   */
+  readonly watchMs?: number | undefined;
+  /** The longest first pause after a failure, in milliseconds. It doubles each time. @defaultValue 800, as in client-go */
+  readonly backoffMs?: number | undefined;
+  /** The longest pause of all, unless the server asks for more. @defaultValue 30000 */
+  readonly maxBackoffMs?: number | undefined;
+  /** Ends everything; a pending `next` rejects with the reason. @defaultValue none */
+  readonly signal?: AbortSignal | undefined;
+  /** Uniform in [0, 1). @defaultValue `Math.random` */
+  readonly random?: (() => number) | undefined;
+}
+
+const KEYS = 'service port namespace family maxNodes watchMs backoffMs maxBackoffMs signal random onError log';
+
+const ENDPOINT_SLICES = { group: 'discovery.k8s.io', version: 'v1', plural: 'endpointslices' };
+
+/** The servers of a Service: see {@link kubernetesEndpoints}. For one consumer. */
+export class KubernetesEndpoints implements AsyncIterable<readonly Endpoint[]>, AsyncDisposable {
+  readonly #wanted: Wanted;
+  readonly #report: Report;
+  readonly #feed: Feed<readonly Endpoint[]>;
+  /** Until the first `next` starts it. */
+  #idle: ListWatch<Slices> | undefined;
+  #joined: Joined = { servers: undefined, faults: [] };
+  #next: Promise<IteratorResult<readonly Endpoint[], undefined>> | undefined;
+
+  /** @internal */
+  constructor(client: KubernetesClient, options: KubernetesEndpointsOptions) {
+    checkClient(client);
+    checkOptionKeys('kubernetesEndpoints', checkOptions('options', options, 'an object with a service'), KEYS);
+    const wanted = (this.#wanted = checkWanted(options, client));
+    const query = { labelSelector: `kubernetes.io/service-name=${wanted.service}` };
+    const stop = new AbortController();
+    this.#report = reporter({ ...options, clock: client.clock }, 'the servers from Kubernetes were not all updated');
+    this.#idle = new ListWatch({
+      ...checkTiming(options),
+      client,
+      selection: { resource: ENDPOINT_SLICES, namespace: wanted.namespace, query },
+      newCopy: () => new Slices(wanted),
+      changed: (slices) => this.#take(slices.join()),
+      report: this.#report,
+      signal: stop.signal,
+    });
+    const { signal } = options;
+    const isAborted = signal?.aborted === true; // then `next` rejects, and this does not throw
+    this.#feed = new Feed({
+      newest: () => this.#joined.servers,
+      stop: () => stop.abort(),
+      signal: isAborted ? undefined : signal,
+    });
+    onAbort(
+      stop.signal,
+      onAbort(client.closed, () => this.#feed.end()),
+    );
+    if (isAborted) this.#feed.fail(signal.reason);
+    if (client.closed.aborted) this.#feed.end();
+  }
+
+  /**
+   * The newest list that differs from the one before. The first call sends the first request.
+   *
+   * @throws the reason of the signal
+   */
+  next(): Promise<IteratorResult<readonly Endpoint[], undefined>> {
+    void this.#idle?.run();
+    this.#idle = undefined;
+    // Shared, so that a call which its caller no longer awaits takes no list away from the next one.
+    return (this.#next ??= this.#feed.next().finally(() => (this.#next = undefined)));
+  }
+
+  /** Closes it: `break` in a `for await` does this. */
+  return(): Promise<IteratorResult<readonly Endpoint[], undefined>> {
+    return this.#feed.return();
+  }
+
+  /** Itself. */
+  [Symbol.asyncIterator](): this {
+    return this;
+  }
+
+  /** Ends the watch, and leaves the client open. May be called twice. */
+  async close(): Promise<void> {
+    this.#feed.end();
+  }
+
+  /** The same as {@link KubernetesEndpoints.close}. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  /** Reports a fault when it appears, not with each change while it lasts. */
+  #take({ servers = this.#joined.servers, faults }: Joined): void {
+    const { service, namespace } = this.#wanted;
+    const before = new Set(this.#joined.faults);
+    this.#joined = { servers, faults };
+    this.#feed.changed();
+    for (const fault of faults.filter((one) => !before.has(one)))
+      this.#report(
+        new QuorateError('endpoints-refused', `the Service ${service} in the namespace ${namespace} ${fault}`),
+      );
+  }
+}
+
+/**
+ * The pods of a Service, from its EndpointSlices: a source of servers for `followEndpoints`, `balancedFetch`, the reverse proxy and
+ * `rpcClient`. Needs the verbs `list` and `watch` on `endpointslices`.
+ *
+ * Yields the whole list whenever it differs. Servers are named `address:port`, and have the zone of their pod. A pod that is not ready is
+ * left out. One that terminates and still serves has weight 0, unless no other is left.
+ *
+ * Nothing that the API server does ends it: the last list stays, `onError` is told, and it tries again. It ends when it or its client is
+ * closed. Only its first request keeps the process alive. O(n log n) a change.
+ *
+ * @throws InvalidOptionError
+ */
+export function kubernetesEndpoints(
+  client: KubernetesClient,
+  options: KubernetesEndpointsOptions,
+): KubernetesEndpoints {
+  return new KubernetesEndpoints(client, options);
+}
+
+function checkWanted(options: KubernetesEndpointsOptions, client: KubernetesClient): Wanted {
+  const { service, namespace = client.namespace, port, family, maxNodes = 16_384 } = options;
+  if (family !== undefined && !['IPv4', 'IPv6'].includes(family))
+    throw new InvalidOptionError('family', family, "'IPv4' or 'IPv6'");
+  if (typeof port === 'number')
+    throw new InvalidOptionError(
+      'port',
+      port,
+      "the name of a port of the Service, such as 'http', or left out if it has only one",
+    );
+  return {
+    service: checkLabel('service', service),
+    namespace: checkLabel('namespace', namespace),
+    port: port === undefined ? undefined : checkLabel('port', port),
+    family,
+    maxNodes: checkNumber('maxNodes', maxNodes, { min: 1 }),
+  };
+}
+
+function checkTiming(options: KubernetesEndpointsOptions) {
+  const { watchMs = 300_000, backoffMs = 800, random = systemRandom } = options;
+  const { maxBackoffMs = Math.max(30_000, backoffMs) } = options;
+  return {
+    watchMs: checkNumber('watchMs', watchMs, { min: 1000, max: 86_400_000 }),
+    backoffMs: checkNumber('backoffMs', backoffMs, { min: 1 }),
+    maxBackoffMs: checkNumber('maxBackoffMs', maxBackoffMs, { min: 1 }),
+    random: checkFunction('random', random),
+  };
+}

@@ -1,0 +1,147 @@
+import { isQuorateError, QuorateError } from '../../base/core/errors.js';
+import { retryAfterOf } from '../../base/core/reason.js';
+import type { Report } from '../../base/core/report.js';
+import { backOffMs, pauseInBackground, type BackOff } from '../../base/waiting/index.js';
+import { fieldsOf, malformedAnswer, type Fields } from './answers.js';
+import { describeCall, type ApiCall } from './calls.js';
+import type { KubernetesClient } from './client.js';
+import { errorOfAnswer } from './errors.js';
+
+/** A local copy of some objects. A method that throws changes nothing. */
+export interface Copy {
+  put(name: string, object: Fields): void;
+  delete(name: string): void;
+}
+
+/** What a {@link ListWatch} is made of, all checked. */
+export interface ListWatchSettings<Kept extends Copy> extends BackOff {
+  readonly client: KubernetesClient;
+  /** Which objects. */
+  readonly selection: Pick<ApiCall, 'resource' | 'namespace' | 'query'>;
+  /** Each list fills a new copy, so the old one serves until the list is whole. */
+  readonly newCopy: () => Kept;
+  readonly changed: (copy: Kept) => void;
+  /** The server is asked to end each watch after one to two times this. */
+  readonly watchMs: number;
+  readonly random: () => number;
+  readonly report: Report;
+  readonly signal: AbortSignal;
+}
+
+const [PAGE_SIZE, MAX_PAGES] = [100, 1000];
+
+/** A watch that stayed open for so long was a success, however it ended: pauses are short again. */
+const STABLE_MS = 10_000;
+
+/** A longer `Retry-After` is cut to this. */
+const MAX_RETRY_AFTER_MS = 300_000;
+
+/** These errors say nothing against the version. After any other, a list is the safe way on. */
+const RESUMABLE = ['unreachable', 'connection-lost', 'rate-limited'];
+
+/** Keeps a copy of objects up to date: lists them, then watches from the version of the list. */
+export class ListWatch<Kept extends Copy> {
+  readonly #settings: ListWatchSettings<Kept>;
+  /** The copy, and the `resourceVersion` that it has reached; `undefined` when a list is due. */
+  #known: { readonly copy: Kept; version: string } | undefined;
+  /** Rounds since the last stable watch. */
+  #rounds = 0;
+
+  constructor(settings: ListWatchSettings<Kept>) {
+    this.#settings = settings;
+  }
+
+  /** Runs until the signal aborts, and never rejects. Only the first list keeps the process alive. */
+  async run(): Promise<void> {
+    const { client, signal } = this.#settings;
+    for (let isFirst = true; !signal.aborted; isFirst = false)
+      await pauseInBackground(client.clock, await this.#round(isFirst), signal);
+  }
+
+  /** A list if one is due, and one watch. Returns the pause before the next round. */
+  async #round(isFirst: boolean): Promise<number> {
+    const { random, report, signal } = this.#settings;
+    const resumes = this.#known !== undefined;
+    let askedMs = 0;
+    try {
+      if (!resumes) await this.#list(isFirst);
+      await this.#watch();
+    } catch (error) {
+      if (signal.aborted) return 0;
+      if (!RESUMABLE.some((code) => isQuorateError(error, code))) this.#known = undefined;
+      // Versions expire in the normal course of things. That of a list which has just come should not.
+      if (resumes && isQuorateError(error, 'compacted')) return backOffMs(this.#settings, 1, random);
+      report(error);
+      askedMs = Math.min(retryAfterOf(error) ?? 0, MAX_RETRY_AFTER_MS);
+    }
+    return askedMs + backOffMs(this.#settings, ++this.#rounds, random);
+  }
+
+  async #list(isFirst: boolean): Promise<void> {
+    const { client, selection, newCopy, changed, signal } = this.#settings;
+    const copy = newCopy();
+    const first = { ...selection.query, limit: String(PAGE_SIZE) };
+    let call: ApiCall = { ...selection, verb: 'list', query: first };
+    for (let pages = 0; pages < MAX_PAGES; pages++) {
+      const page = await client.request(call, { signal, letsProcessEnd: !isFirst });
+      const { items, metadata } = page;
+      if (items !== null && !Array.isArray(items)) throw malformedAnswer(call, 'has no items');
+      for (const item of items ?? []) copy.put(metadataOf(call, item, 'name'), fieldsOf(item));
+      const next = fieldsOf(metadata)['continue'];
+      if (typeof next !== 'string' || next === '') {
+        this.#known = { copy, version: metadataOf(call, page, 'resourceVersion') };
+        return changed(copy);
+      }
+      call = { ...call, query: { ...first, continue: next } };
+    }
+    throw malformedAnswer(call, `has more than ${MAX_PAGES} pages`);
+  }
+
+  async #watch(): Promise<void> {
+    const { client, selection, watchMs, random, signal } = this.#settings;
+    const query = { ...selection.query, resourceVersion: this.#known!.version, allowWatchBookmarks: 'true' };
+    const call: ApiCall = { ...selection, verb: 'watch', query };
+    let openedAt: number | undefined;
+    let events = 0;
+    // Half, so that a short watch that the server ends on time counts.
+    const isStable = (): boolean =>
+      openedAt !== undefined && client.clock.now() - openedAt >= Math.min(STABLE_MS, watchMs / 2);
+    try {
+      await client.watch(call, Math.ceil((watchMs * (1 + random())) / 1000), signal, {
+        opened: () => void (openedAt = client.clock.now()),
+        event: (event) => {
+          this.#apply(call, event);
+          events++;
+        },
+      });
+    } finally {
+      if (isStable()) this.#rounds = 0;
+      // A version from the future, as after a restore of etcd, is answered with silence.
+      if (openedAt !== undefined && events === 0) this.#known = undefined;
+    }
+    if (isStable()) return;
+    const message = `the call to ${describeCall(call)} ended early; check the proxies in front of ${client.url}`;
+    throw new QuorateError('connection-lost', message);
+  }
+
+  #apply(call: ApiCall, { type, object }: Fields): void {
+    const known = this.#known!;
+    if (type === 'ERROR') {
+      const { code } = fieldsOf(object);
+      throw errorOfAnswer(call, typeof code === 'number' ? code : 500, object);
+    }
+    const version = metadataOf(call, object, 'resourceVersion');
+    if (type === 'ADDED' || type === 'MODIFIED') known.copy.put(metadataOf(call, object, 'name'), fieldsOf(object));
+    else if (type === 'DELETED') known.copy.delete(metadataOf(call, object, 'name'));
+    else if (type !== 'BOOKMARK') throw malformedAnswer(call, 'has an event of an unknown type');
+    known.version = version;
+    if (type !== 'BOOKMARK') this.#settings.changed(known.copy);
+  }
+}
+
+/** @throws MalformedError */
+function metadataOf(call: ApiCall, object: unknown, field: 'name' | 'resourceVersion'): string {
+  const value = fieldsOf(fieldsOf(object)['metadata'])[field];
+  if (typeof value === 'string' && /^[\x21-\x7e]{1,253}$/.test(value)) return value;
+  throw malformedAnswer(call, `lacks a valid metadata.${field}`);
+}

@@ -1,0 +1,72 @@
+import { describe, expect, it } from 'vitest';
+import { followEndpoints, RoundRobin } from '../../../src/entries/balancer.js';
+import { balancedFetch } from '../../../src/entries/http.js';
+import { kubernetesEndpoints } from '../../../src/entries/kubernetes.js';
+import { defineService, implement, method, rpcClient, rpcServer, type } from '../../../src/entries/rpc.js';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
+import { MockApi, slice, turn } from './mock-api.js';
+
+function bench() {
+  const api = Object.assign(new MockApi(), { items: [slice('a', ['10.0.0.1'])] });
+  const leaving = { addresses: ['10.0.0.1'], conditions: { ready: false, serving: true, terminating: true } };
+  const replacePod = () => api.emit('MODIFIED', slice('a', [leaving, '10.0.0.2']));
+  return { api, replacePod, servers: kubernetesEndpoints(api.client(), { service: 'stock' }) };
+}
+
+/** Answers with the host that was asked, and dials nothing. */
+const fetch = async (input: string | URL | Request) =>
+  new Response(new URL(input instanceof Request ? input.url : input).host);
+
+describe('when a pod is replaced', () => {
+  it('a balancer keeps the old one, and picks the new one', async () => {
+    const { servers, replacePod } = bench();
+    const balancer = new RoundRobin();
+    const following = followEndpoints(balancer, servers);
+    await turn();
+    await replacePod();
+    expect([balancer.nodes.length, balancer.pick().node, balancer.pick().node]).toEqual([
+      2,
+      '10.0.0.2:80',
+      '10.0.0.2:80',
+    ]);
+    await servers.close();
+    await following;
+  });
+
+  it('balancedFetch, which waits for the first list, moves to the new one', async () => {
+    const { servers, replacePod } = bench();
+    await using stock = balancedFetch({ servers, fetch });
+    const ask = async () => (await stock.fetch('/')).text();
+    expect(await ask()).toBe('10.0.0.1');
+    await replacePod();
+    expect([await ask(), await ask()]).toEqual(['10.0.0.2', '10.0.0.2']);
+  });
+
+  it('rpcClient, which waits for the first list, moves to the new one', async () => {
+    const { servers, replacePod } = bench();
+    const stock = defineService('stock', { who: method({ input: type<null>(), output: type<string>() }) });
+    const network = new MemoryNetwork();
+    const pods = ['10.0.0.1:80', '10.0.0.2:80'].map((id) => {
+      const server = rpcServer({ services: [implement(stock, { who: () => id })] });
+      server.listen(network.transport(id));
+      return server;
+    });
+    await using client = rpcClient({ transport: network.transport('web'), servers });
+    const ask = () => client.service(stock).who(null);
+    expect(await ask()).toBe('10.0.0.1:80');
+    await replacePod();
+    expect([await ask(), await ask()]).toEqual(['10.0.0.2:80', '10.0.0.2:80']);
+    await Promise.all(pods.map((pod) => pod.close()));
+  });
+});
+
+describe('closing balancedFetch', () => {
+  it('ends the watch without waiting for another list', async () => {
+    const { api, servers } = bench();
+    const stock = balancedFetch({ servers, fetch });
+    await turn();
+    await stock.close();
+    await turn();
+    expect(api.watch.destroyed).toBe(true);
+  });
+});

@@ -1,0 +1,325 @@
+import { getEventListeners } from 'node:events';
+import { describe, expect, it } from 'vitest';
+import { isOfBackground } from '../../../src/base/waiting/index.js';
+import { kubernetesEndpoints } from '../../../src/entries/kubernetes.js';
+import { follow } from './bench.js';
+import { MockApi, refused, reset, slice, turn, type Reply, type Seen } from './mock-api.js';
+
+const ONE = [slice('a', ['10.0.0.1'])];
+const TWO = [slice('b', ['10.0.0.2'])];
+const errorLine = (code: number): string => `${JSON.stringify({ type: 'ERROR', object: { kind: 'Status', code } })}\n`;
+const toWatches = (reply: Reply) => (request: Seen) => (request.isWatch ? reply : undefined);
+const pausesOf = (requests: readonly Seen[]): number[] => requests.slice(1).map(({ at }, n) => at - requests[n]!.at);
+
+describe('a list', () => {
+  it('selects the slices of the Service, and its version begins the watch', async () => {
+    const item = { ...ONE[0], metadata: { name: 'a', resourceVersion: '3' } };
+    const { api } = await follow([item], { namespace: 'other' });
+    const labelSelector = 'kubernetes.io/service-name=stock';
+    expect(api.requests[0]!.path).toMatch(/^\/apis\/discovery.k8s.io\/v1\/namespaces\/other\/endpointslices\?/);
+    expect(api.requests.map(({ query }) => query)).toEqual([
+      { labelSelector, limit: '100' },
+      { labelSelector, watch: '1', resourceVersion: '10', allowWatchBookmarks: 'true', timeoutSeconds: '600' },
+    ]);
+  });
+
+  const page = (items: object[] | null, next?: string) => ({
+    body: { items, metadata: { resourceVersion: '7', continue: next } },
+  });
+
+  it('counts only with all its pages, of which some may be empty', async () => {
+    const pages: Record<string, Reply> = { first: page(ONE, 'x'), x: page(null, 'y'), y: page(TWO, '') };
+    const { lists } = await follow([], {}, ({ isWatch, query }) =>
+      isWatch ? undefined : pages[query['continue'] ?? 'first'],
+    );
+    expect(lists.map((list) => list.length)).toEqual([2]);
+  });
+
+  it('begins anew when its next page has expired, without what the first page had', async () => {
+    const replies = [page(ONE, 'x'), { status: 410 }];
+    const { api, clock, lists } = await follow(TWO, {}, () => replies.shift());
+    await clock.run(800);
+    expect(lists).toEqual([[{ node: '10.0.0.2:80', weight: 1 }]]);
+    expect(api.requests[2]!.query).not.toHaveProperty('continue');
+  });
+
+  it('is given up after 1000 pages', async () => {
+    const { api, errors } = await follow([], {}, () => page([], 'again'));
+    expect([api.requests.length, errors[0]!.message]).toEqual([1000, expect.stringContaining('more than 1000 pages')]);
+  });
+
+  it.each([
+    ['no items', { metadata: { resourceVersion: '1' } }],
+    ['no version', { items: [] }],
+    ['an item without a name', { metadata: { resourceVersion: '1' }, items: [null] }],
+    [
+      'endpoints that are not a list',
+      { metadata: { resourceVersion: '1' }, items: [slice('a', [], { endpoints: 1 })] },
+    ],
+  ])('with %s is reported, and not taken for an empty one', async (_, body) => {
+    const { lists, codes } = await follow([], {}, () => ({ body }));
+    expect([lists, codes()]).toEqual([[], ['malformed']]);
+  });
+});
+
+describe('a watch', () => {
+  it('adds, changes and removes servers', async () => {
+    const { api, lists } = await follow(ONE);
+    await api.emit('ADDED', slice('b', ['10.0.0.2']));
+    await api.emit('MODIFIED', slice('a', ['10.0.0.3']));
+    await api.emit('DELETED', slice('b', ['10.0.0.2']));
+    expect(lists.map((list) => list.map(({ node }) => node[7]).join(''))).toEqual(['1', '12', '23', '3']);
+  });
+
+  it('yields nothing for bookmarks, and for changes that leave the servers as they are', async () => {
+    const { api, lists } = await follow(ONE);
+    await api.emit('BOOKMARK');
+    await api.emit('ADDED', slice('b', ['10.0.0.1']));
+    expect(lists).toHaveLength(1);
+  });
+
+  it('reads events that are split anywhere, also within a character', async () => {
+    const { api, errors } = await follow(ONE);
+    const lines = `${api.line('BOOKMARK')}\n${api.line('ADDED', slice('b', ['zwölf']))}`;
+    for (const byte of Buffer.from(lines)) {
+      api.watch.write(Uint8Array.of(byte));
+      await turn();
+    }
+    expect(errors).toMatchObject([{ message: expect.stringContaining('address "zwölf"') }]);
+  });
+
+  it('may bring more than maxAnswerBytes in lines of up to that size', async () => {
+    const { api, nodes, errors } = await follow(ONE);
+    const full = (line: string): string => `${line.trim().padEnd(100_000)}\n`;
+    api.watch.write(full(api.line('BOOKMARK')) + full(api.line('ADDED', TWO[0])));
+    await turn();
+    expect([nodes()!.length, errors]).toEqual([2, []]);
+  });
+
+  it.each(['BOOKMARK', 'ADDED', 'MODIFIED', 'DELETED'])(
+    'is renewed quietly from the version of its last event, %s',
+    async (type) => {
+      const { api, clock, errors } = await follow(ONE);
+      await api.emit(type, TWO[0]);
+      await clock.run(600_000);
+      api.watch.end();
+      await clock.run(800);
+      expect([api.calls, errors]).toEqual([['list', 'watch 10', 'watch 11'], []]);
+    },
+  );
+
+  it('lasts between one and two times watchMs, so that clients do not renew together', async () => {
+    const { api } = await follow(ONE, { watchMs: 60_000, random: () => 0.25 });
+    expect(api.requests[1]!.query['timeoutSeconds']).toBe('75');
+  });
+
+  it('goes on from its version after an outage, which is reported and changes no server', async () => {
+    const { api, clock, lists, codes } = await follow(ONE);
+    await api.emit('BOOKMARK');
+    const replies = [refused(), { status: 429 }];
+    api.answer = () => replies.shift();
+    api.watch.destroy(reset());
+    await clock.run(10_000);
+    expect(api.calls).toEqual(['list', 'watch 10', 'watch 11', 'watch 11', 'watch 11']);
+    expect([lists.length, codes()]).toEqual([1, ['connection-lost', 'unreachable', 'rate-limited']]);
+  });
+
+  it.each([
+    ['an ERROR 500', errorLine(500), 'unavailable'],
+    ['an ERROR without a code', '{"type":"ERROR"}\n', 'unavailable'],
+    ['a line that is not JSON', '<html>\n', 'malformed'],
+    ['an event without a version', '{"type":"DELETED","object":{"metadata":{"name":"a"}}}\n', 'malformed'],
+    ['an unknown type', '{"type":"MOVED","object":{"metadata":{"resourceVersion":"99"}}}\n', 'malformed'],
+    ['a line past the limit', ' '.repeat(100_001), 'too-large'],
+  ])('is ended by %s, which is reported and followed by a list', async (_, line, code) => {
+    const { api, clock, lists, codes } = await follow(ONE);
+    await api.emit('BOOKMARK');
+    api.watch.write(line);
+    await clock.run(800);
+    expect(api.watches[0]!.destroyed).toBe(true);
+    expect([lists.length, codes(), api.calls.slice(2)]).toEqual([1, [code], ['list', 'watch 11']]);
+  });
+
+  it('does not skip an event that was cut off', async () => {
+    const { api, clock, nodes } = await follow(ONE);
+    await api.emit('BOOKMARK');
+    api.items = TWO;
+    api.watch.end(api.line('MODIFIED', TWO[0]).slice(0, -20));
+    await clock.run(800);
+    expect(nodes()).toEqual(['10.0.0.2:80']);
+  });
+
+  it('outlives the rotation of its token', async () => {
+    const { api, clock, nodes, errors } = await follow(ONE);
+    await api.emit('BOOKMARK');
+    await clock.run(600_000);
+    api.token = (wasRefused) => (wasRefused ? 'the-second-token' : 'the-first-token');
+    api.answer = ({ token }) => (token === 'the-first-token' ? { status: 401 } : undefined);
+    api.watch.end();
+    await clock.run(800);
+    await api.emit('ADDED', TWO[0]);
+    expect([nodes()!.length, errors]).toEqual([2, []]);
+  });
+});
+
+describe('an expired version', () => {
+  async function expire(reply: Reply) {
+    const bench = await follow(ONE);
+    await bench.api.emit('BOOKMARK');
+    await bench.clock.run(600_000);
+    Object.assign(bench.api, { items: TWO, version: 50 });
+    bench.api.answer = ({ query }) => (query['resourceVersion'] === '11' ? reply : undefined);
+    bench.api.watch.end();
+    await bench.clock.run(1600);
+    return bench;
+  }
+
+  it.each([
+    ['inside a 200', { body: errorLine(410) }],
+    ['as the status', { status: 410 }],
+  ])('%s leads quietly to a list, which replaces the old slices at once', async (_, reply) => {
+    const { api, lists, errors } = await expire(reply);
+    expect(api.calls.slice(2)).toEqual(['watch 11', 'list', 'watch 50']);
+    expect([lists.map((list) => list.map(({ node }) => node)), errors]).toEqual([
+      [['10.0.0.1:80'], ['10.0.0.2:80']],
+      [],
+    ]);
+  });
+
+  it('in the middle of a watch leaves the servers in place while lists fail', async () => {
+    const { api, clock, lists, codes } = await follow(ONE);
+    await api.emit('BOOKMARK');
+    api.answer = () => ({ status: 503 });
+    api.watch.write(errorLine(410));
+    await clock.run(3000);
+    expect([lists.length, api.calls.slice(2), codes().at(-1)]).toEqual([1, ['list', 'list'], 'unavailable']);
+  });
+});
+
+describe('silence', () => {
+  it('of an open watch ends 10 s after the server should have ended it', async () => {
+    const { api, clock, codes } = await follow(ONE);
+    await api.emit('BOOKMARK');
+    await clock.run(609_999);
+    expect(api.watch.destroyed).toBe(false);
+    await clock.run(801);
+    expect([codes(), api.watches.map(({ destroyed }) => destroyed)]).toEqual([['timeout'], [true, false]]);
+  });
+
+  it('of a server that does not even accept the watch ends after the time limit of a request', async () => {
+    const { api, clock, codes } = await follow(ONE, {}, toWatches('silence'));
+    await clock.run(10_000);
+    expect([codes(), api.requests[1]!.signal.aborted]).toEqual([['timeout'], true]);
+  });
+
+  it.each([
+    ['the server ends', (api: MockApi) => api.watch.end()],
+    ['a proxy cuts', (api: MockApi) => api.watch.destroy(reset())],
+  ])('of a whole watch that %s leads to a list, since its version may be from the future', async (_, end) => {
+    const { api, clock, nodes } = await follow(ONE);
+    Object.assign(api, { items: TWO, version: 4 });
+    await clock.run(600_000);
+    end(api);
+    await clock.run(800);
+    expect([nodes(), api.calls.slice(2)]).toEqual([['10.0.0.2:80'], ['list', 'watch 4']]);
+  });
+});
+
+describe('the pauses', () => {
+  const bookmark = new MockApi().line('BOOKMARK');
+
+  it.each<[string, Reply]>([
+    ['cannot connect', refused()],
+    ['are forbidden', { status: 403 }],
+    ['end at once', { body: '' }],
+    ['end after one event', { body: bookmark }],
+    ['expire at once', { body: errorLine(410) }],
+  ])('double up to 30 s while watches %s, and each is reported', async (_, reply) => {
+    const { api, clock, errors } = await follow(ONE, {}, toWatches(reply));
+    await clock.run(120_000);
+    const watches = api.requests.filter(({ isWatch }) => isWatch);
+    expect(pausesOf(watches)).toEqual([800, 1600, 3200, 6400, 12_800, 25_600, 30_000, 30_000]);
+    expect(errors).toHaveLength(watches.length);
+  });
+
+  it('are short again after a watch that lasted', async () => {
+    const { api, clock } = await follow(ONE, {}, refused);
+    await clock.run(100_000);
+    api.answer = () => undefined;
+    await clock.run(60_000);
+    api.watch.destroy(reset());
+    await clock.run(800);
+    expect(api.watches).toHaveLength(2);
+  });
+
+  it.each([
+    ['20', 20_800],
+    ['86400', 300_800],
+  ])('follow Retry-After: %s, for five minutes at most', async (retryAfter, ms) => {
+    const { api, clock } = await follow(ONE, {}, () => ({ status: 429, retryAfter }));
+    await clock.run(ms);
+    expect(pausesOf(api.requests)).toEqual([ms]);
+  });
+
+  it('end in lists where only the right to watch is missing, so that servers still follow', async () => {
+    const { api, clock, nodes } = await follow(ONE, {}, toWatches({ status: 403 }));
+    api.items = TWO;
+    await clock.run(800);
+    expect(nodes()).toEqual(['10.0.0.2:80']);
+  });
+});
+
+describe('a source', () => {
+  it('sends nothing before it is read', async () => {
+    const api = new MockApi();
+    kubernetesEndpoints(api.client(), { service: 'stock' });
+    await api.clock.run(1000);
+    expect(api.requests).toEqual([]);
+  });
+
+  it('keeps the process alive with its first request alone', async () => {
+    const { api, clock } = await follow(ONE);
+    api.watch.end();
+    await clock.run(800);
+    expect(api.requests.map(({ signal }) => isOfBackground(signal))).toEqual([false, true, true, true]);
+  });
+
+  describe.each<[string, MockApi['answer']]>([
+    ['lists', () => 'silence'],
+    ['watches', () => undefined],
+    ['pauses', (request) => (request.isWatch ? { body: errorLine(500) } : undefined)],
+  ])('that %s', (_, answer) => {
+    it.each(['source', 'client'] as const)('ends when the %s is closed, and leaves nothing behind', async (which) => {
+      const bench = await follow(ONE, {}, answer);
+      const { api, clock, errors, client } = bench;
+      const before = [api.requests.length, errors.length];
+      await bench[which].close();
+      await bench.ended;
+      await turn();
+      expect([clock.timers, getEventListeners(client.closed, 'abort')]).toEqual([0, []]);
+      expect(api.watches.filter(({ destroyed }) => !destroyed)).toEqual([]);
+      expect([api.requests.length, errors.length]).toEqual(before);
+    });
+  });
+
+  it('rejects with the reason of its signal, and ends its watch', async () => {
+    const [controller, reason] = [new AbortController(), new Error('given up')];
+    const { api, ended } = await follow(ONE, { signal: controller.signal });
+    controller.abort(reason);
+    await expect(ended).rejects.toBe(reason);
+    expect(api.watch.destroyed).toBe(true);
+  });
+
+  it('sends nothing if its signal has aborted before', async () => {
+    const [api, reason] = [new MockApi(), new Error('given up')];
+    const source = kubernetesEndpoints(api.client(), { service: 'stock', signal: AbortSignal.abort(reason) });
+    await expect(source.next()).rejects.toBe(reason);
+    expect(api.requests).toEqual([]);
+  });
+
+  it('is over at once if its client was closed before', async () => {
+    const client = new MockApi().client();
+    await client.close();
+    expect(await kubernetesEndpoints(client, { service: 'stock' }).next()).toEqual({ done: true, value: undefined });
+  });
+});

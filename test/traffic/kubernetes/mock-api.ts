@@ -1,0 +1,122 @@
+import { PassThrough } from 'node:stream';
+import type { Cancel } from '../../../src/base/core/clock.js';
+import { onAbort, unlessAborted } from '../../../src/base/waiting/index.js';
+import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
+import {
+  KubernetesClient,
+  type ApiAnswer,
+  type ApiRequest,
+  type ClientSettings,
+} from '../../../src/traffic/kubernetes/client.js';
+
+/** A request as the mock got it. */
+export interface Seen extends ApiRequest {
+  readonly at: number;
+  readonly isWatch: boolean;
+  readonly query: Readonly<Record<string, string>>;
+}
+
+/** An answer, an error of the network, or none at all. */
+export type Reply =
+  { readonly status?: number; readonly retryAfter?: string; readonly body?: unknown } | Error | 'silence';
+
+/** An EndpointSlice of the Service `stock`. A text stands for an endpoint with that address. */
+export function slice(name: string, endpoints: readonly (string | object)[] | null, more: object = {}) {
+  return {
+    metadata: { name, labels: { 'kubernetes.io/service-name': 'stock' } },
+    addressType: 'IPv4',
+    ports: [{ name: 'http', port: 80 }],
+    endpoints: endpoints?.map((one) => (typeof one === 'string' ? { addresses: [one] } : one)) ?? null,
+    ...more,
+  };
+}
+
+export const refused = (): Error => Object.assign(new Error('connect ECONNREFUSED'), { code: 'ECONNREFUSED' });
+export const reset = (): Error => Object.assign(new Error('aborted'), { code: 'ECONNRESET' });
+
+/** Lets promises and streams come to rest. */
+export const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
+
+/** A clock that lets streams come to rest between its timers. */
+class PatientClock extends VirtualClock {
+  readonly #due = new Set<{ readonly at: number }>();
+
+  override after(ms: number, callback: () => void): Cancel {
+    const timer = { at: this.now() + ms };
+    this.#due.add(timer);
+    const cancel = super.after(ms, () => (this.#due.delete(timer), callback()));
+    return () => (this.#due.delete(timer), cancel());
+  }
+
+  override async run(ms: number): Promise<void> {
+    for (const end = this.now() + ms; ;) {
+      await turn();
+      if (this.now() >= end) return;
+      this.advance(Math.min(end, ...Array.from(this.#due, ({ at }) => at)) - this.now());
+    }
+  }
+
+  get timers(): number {
+    return this.#due.size;
+  }
+}
+
+/** An API server in memory. It lists `items`, and leaves the bodies of watches to the test. */
+export class MockApi {
+  readonly clock = new PatientClock();
+  readonly requests: Seen[] = [];
+  /** The bodies of all watches that were accepted. */
+  readonly watches: PassThrough[] = [];
+  items: readonly object[] = [];
+  version = 10;
+  /** Answers in place of the mock, unless it returns `undefined`. */
+  answer: (request: Seen) => Reply | undefined = () => undefined;
+  token: (wasRefused: boolean) => string = () => 'the-first-token';
+
+  client(settings: Partial<ClientSettings> = {}): KubernetesClient {
+    const connection = {
+      credentials: async (wereRefused: boolean) => ({ token: this.token(wereRefused), ca: undefined }),
+      send: (request: ApiRequest) => this.#receive(request),
+      close() {},
+    };
+    const usual = { url: 'https://api.test', namespace: 'shop', timeoutMs: 10_000, maxAnswerBytes: 100_000 };
+    return new KubernetesClient({ ...usual, connection, clock: this.clock, ...settings });
+  }
+
+  /** The body of the newest watch. */
+  get watch(): PassThrough {
+    return this.watches.at(-1)!;
+  }
+
+  /** Each request as `list`, or as `watch` with its version. */
+  get calls(): string[] {
+    return this.requests.map(({ isWatch, query }) => (isWatch ? `watch ${query['resourceVersion']}` : 'list'));
+  }
+
+  /** The line of an event, with the next version. */
+  line(type: string, object: { readonly metadata?: object } = {}): string {
+    const metadata = { ...object.metadata, resourceVersion: String(++this.version) };
+    return `${JSON.stringify({ type, object: { ...object, metadata } })}\n`;
+  }
+
+  /** Sends an event to the newest watch. */
+  emit(type: string, object?: object): Promise<void> {
+    this.watch.write(this.line(type, object));
+    return turn();
+  }
+
+  async #receive(request: ApiRequest): Promise<ApiAnswer> {
+    const query = Object.fromEntries(new URLSearchParams(request.path.split('?')[1]));
+    const seen = { ...request, at: this.clock.now(), isWatch: 'watch' in query, query };
+    this.requests.push(seen);
+    const list = { body: { metadata: { resourceVersion: String(this.version) }, items: this.items } };
+    const reply: Reply | undefined = this.answer(seen) ?? (seen.isWatch ? undefined : list);
+    if (reply === 'silence') return unlessAborted(new Promise<never>(() => {}), request.signal);
+    if (reply instanceof Error) throw reply;
+    const body = new PassThrough();
+    onAbort(request.signal, () => body.destroy());
+    if (reply === undefined) this.watches.push(body);
+    else body.end(typeof reply.body === 'string' ? reply.body : JSON.stringify(reply.body ?? {}));
+    return { status: reply?.status ?? 200, retryAfter: reply?.retryAfter, body };
+  }
+}

@@ -1,0 +1,193 @@
+import { describe, expect, it } from 'vitest';
+import { kubernetesEndpoints } from '../../../src/entries/kubernetes.js';
+import { follow } from './bench.js';
+import { MockApi, slice } from './mock-api.js';
+
+const pod = (address: string, conditions: object | null) => ({ addresses: [address], conditions });
+const v6 = (name: string, ...addresses: string[]) => slice(name, addresses, { addressType: 'IPv6' });
+const withPorts = (name: string, addresses: string[], ports: Record<string, number>) =>
+  slice(name, addresses, { ports: Object.entries(ports).map(([name, port]) => ({ name, port })) });
+const LEAVING = { ready: false, serving: true, terminating: true };
+
+describe('the servers of a Service', () => {
+  it('are those of all its slices, each once and in order', async () => {
+    const { nodes } = await follow([slice('b', ['10.0.0.3', '10.0.0.1']), slice('a', ['10.0.0.2', '10.0.0.3'])]);
+    expect(nodes()).toEqual(['10.0.0.1:80', '10.0.0.2:80', '10.0.0.3:80']);
+  });
+
+  it('have the first address and the zone of their endpoint', async () => {
+    const { lists } = await follow([slice('a', [{ addresses: ['10.0.0.2', '10.0.0.1'], zone: 'west' }])]);
+    expect(lists).toEqual([[{ node: '10.0.0.2:80', weight: 1, zone: 'west' }]]);
+  });
+
+  it('are not disturbed by slices whose endpoints and ports are null', async () => {
+    const { nodes, errors } = await follow([slice('a', null, { ports: null }), slice('b', ['10.0.0.1'])]);
+    expect([nodes(), errors]).toEqual([['10.0.0.1:80'], []]);
+  });
+
+  it('are none, without an error, when it has no pods', async () => {
+    const { lists, errors } = await follow([slice('a', null, { ports: null })], { port: 'http' });
+    expect([lists, errors]).toEqual([[[]], []]);
+  });
+
+  it('are none, with a hint at name and namespace, when it has no slices', async () => {
+    const { lists, errors } = await follow([]);
+    expect(lists).toEqual([[]]);
+    expect(errors.map(({ message }) => message)).toEqual([
+      'the Service stock in the namespace shop has no EndpointSlices; check its name and its namespace',
+    ]);
+  });
+});
+
+describe('the conditions of an endpoint', () => {
+  it.each([
+    [null, 1],
+    [{}, 1],
+    [{ ready: true, serving: false }, 1], // publishNotReadyAddresses
+    [{ ready: false }, undefined],
+    [{ ready: false, serving: true }, undefined],
+    [LEAVING, 0],
+    [{ terminating: true }, 0],
+    [{ ready: true, serving: true, terminating: true }, 0],
+    [{ ready: true, serving: false, terminating: true }, undefined],
+  ])('%j give it the weight %s beside a ready one', async (conditions, weight) => {
+    const { lists } = await follow([slice('a', ['10.0.0.1', pod('10.0.0.2', conditions)])]);
+    expect(lists[0]!.map((server) => server.weight)).toEqual(weight === undefined ? [1] : [1, weight]);
+  });
+
+  it('let terminating pods serve while no other is left', async () => {
+    const { api, lists } = await follow([slice('a', [pod('10.0.0.1', LEAVING), pod('10.0.0.2', { ready: false })])]);
+    await api.emit('ADDED', slice('b', ['10.0.0.3']));
+    expect(lists.map((list) => list.map(({ weight }) => weight))).toEqual([[1], [0, 1]]);
+  });
+
+  it.each([
+    ['a', 'b'],
+    ['b', 'a'],
+  ])('count as ready if slice %s says so and slice %s does not', async (ready, leaving) => {
+    const { lists } = await follow([
+      slice(ready, ['10.0.0.1', '10.0.0.2']),
+      slice(leaving, [pod('10.0.0.1', LEAVING)]),
+    ]);
+    expect(lists[0]![0]).toEqual({ node: '10.0.0.1:80', weight: 1 });
+  });
+});
+
+describe('the address family', () => {
+  const dual = [v6('a', 'fd00::1'), slice('b', ['10.0.0.1'])];
+
+  it('is IPv4 where pods have both', async () => expect((await follow(dual)).nodes()).toEqual(['10.0.0.1:80']));
+
+  it('can be chosen', async () => expect((await follow(dual, { family: 'IPv6' })).nodes()).toEqual(['[fd00::1]:80']));
+
+  it('is IPv6 where there is no other, and two spellings are one address', async () => {
+    expect((await follow([v6('a', 'fd00::1', 'FD00:0::0001')])).nodes()).toEqual(['[fd00::1]:80']);
+  });
+
+  it('is reported if the Service lacks it', async () => {
+    const { lists, errors } = await follow([slice('a', ['10.0.0.1'])], { family: 'IPv6' });
+    expect([lists, errors[0]!.message]).toEqual([[], expect.stringContaining('has no IPv6 addresses')]);
+  });
+});
+
+describe('the port', () => {
+  it('is found by name in each slice, and slices without it are left out', async () => {
+    const { nodes, errors } = await follow(
+      [
+        withPorts('a', ['10.0.0.1'], { metrics: 9090, http: 80 }),
+        withPorts('b', ['10.0.0.2'], { http: 8080 }),
+        withPorts('c', ['10.0.0.3'], { metrics: 9090 }),
+      ],
+      { port: 'http' },
+    );
+    expect([nodes(), errors]).toEqual([['10.0.0.1:80', '10.0.0.2:8080'], []]);
+  });
+
+  it('needs no name if it is the only one', async () => {
+    expect((await follow([slice('a', ['10.0.0.1'], { ports: [{ port: 81 }] })])).nodes()).toEqual(['10.0.0.1:81']);
+  });
+
+  it.each([
+    ['grpc', [{ http: 80, admin: 81 }], 'has no port named grpc; set port to one of "admin", "http"'],
+    [undefined, [{ http: 80, admin: 81 }], 'has several ports; set port to one of "admin", "http"'],
+    [undefined, [{ http: 80 }, { admin: 81 }], 'has several ports'],
+    ['http', [{ '': 80 }], 'leave out the option port'],
+    [undefined, [{}], 'has no port; add one'],
+  ])('%s is not guessed among %j', async (port, ports, advice) => {
+    const slices = ports.map((one, n) => withPorts(`s${n}`, ['10.0.0.1'], one as Record<string, number>));
+    const { lists, errors } = await follow(slices, { port });
+    expect([lists, errors]).toMatchObject([
+      [],
+      [{ code: 'endpoints-refused', message: expect.stringContaining(advice) }],
+    ]);
+  });
+
+  it('leaves the last list in place when it is renamed, and is reported once', async () => {
+    const { api, lists, codes } = await follow([slice('a', ['10.0.0.1'])], { port: 'http' });
+    await api.emit('MODIFIED', withPorts('a', ['10.0.0.2'], { web: 80 }));
+    await api.emit('MODIFIED', withPorts('a', ['10.0.0.3'], { web: 80 }));
+    expect([lists.length, codes()]).toEqual([1, ['endpoints-refused']]);
+  });
+});
+
+describe('an unusable entry', () => {
+  it.each([
+    ['address "010.0.0.1"', slice('odd', ['010.0.0.1'])],
+    ['address "10.1"', slice('odd', ['10.1'])],
+    ['address "10.0.0.256"', slice('odd', ['10.0.0.256'])],
+    ['address "a.test/x"', slice('odd', ['a.test/x'])],
+    ['address "::1]/["', v6('odd', '::1]/[')],
+    ['address undefined', slice('odd', [{ addresses: null }])],
+    ['addressType "FQDN"', slice('odd', ['a.test'], { addressType: 'FQDN' })],
+    ['port null', slice('odd', ['10.0.0.2'], { ports: [{ name: 'http', port: null }] })],
+    ['port 65536', withPorts('odd', ['10.0.0.2'], { http: 65_536 })],
+    ['zone "a b"', slice('odd', [{ addresses: ['10.0.0.1'], zone: 'a b' }])],
+  ])('with the %s is left out and reported, and the others count', async (what, odd) => {
+    const { lists, errors } = await follow([odd, slice('usual', ['10.0.0.1'])]);
+    expect(lists).toEqual([[{ node: '10.0.0.1:80', weight: 1 }]]);
+    expect(errors).toMatchObject([{ message: expect.stringContaining(`${what} in the EndpointSlice odd`) }]);
+  });
+});
+
+describe('maxNodes', () => {
+  it('refuses one endpoint more, and the last list stays', async () => {
+    const { api, nodes, codes } = await follow([slice('a', ['10.0.0.1', '10.0.0.2'])], { maxNodes: 2 });
+    await api.emit('ADDED', slice('b', ['10.0.0.3']));
+    expect([nodes(), codes()]).toEqual([['10.0.0.1:80', '10.0.0.2:80'], ['too-large']]);
+  });
+
+  it('does not count what was replaced or deleted', async () => {
+    const { api, nodes, codes } = await follow([slice('a', ['10.0.0.1']), slice('b', ['10.0.0.2'])], { maxNodes: 2 });
+    await api.emit('MODIFIED', slice('a', ['10.0.0.3']));
+    await api.emit('DELETED', slice('b', ['10.0.0.2']));
+    await api.emit('ADDED', slice('c', ['10.0.0.4']));
+    expect([nodes(), codes()]).toEqual([['10.0.0.3:80', '10.0.0.4:80'], []]);
+  });
+
+  it('also limits empty slices', async () => {
+    expect((await follow([slice('a', null), slice('b', null)], { maxNodes: 1 })).codes()).toEqual(['too-large']);
+  });
+});
+
+describe('kubernetesEndpoints', () => {
+  it.each([
+    ['service', undefined],
+    ['service', 'stock,tier=web'],
+    ['service', 'stock.shop.svc'],
+    ['namespace', '..'],
+    ['port', 80],
+    ['family', 'ipv4'],
+    ['maxNodes', 0],
+    ['watchMs', 999],
+    ['backoffMs', 0],
+    ['maxBackoffMs', NaN],
+  ])('refuses the %s %j', (option, value) => {
+    const make = () => kubernetesEndpoints(new MockApi().client(), { service: 'stock', [option]: value });
+    expect(make).toThrow(expect.objectContaining({ code: 'invalid-option', option }));
+  });
+
+  it('refuses a client that was not awaited', () => {
+    const client = Promise.resolve(new MockApi().client());
+    expect(() => kubernetesEndpoints(client as never, { service: 'stock' })).toThrow('await connectKubernetes()');
+  });
+});
