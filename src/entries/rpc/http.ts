@@ -8,3 +8,4 @@ export { RequestError } from '../../io/requests/request.js';
 export { httpClient, type HttpClient, type HttpClientOptions } from '../../traffic/rpc/http/client.js';
 export { groupByContent, type ContentRule } from '../../traffic/rpc/http/group-by-content.js';
 export { httpHandler, type HttpHandlerOptions } from '../../traffic/rpc/http/handler.js';
+export { openApiOf, type OpenApiDocument, type OpenApiOptions } from '../../traffic/rpc/http/open-api/document.js';

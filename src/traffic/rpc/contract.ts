@@ -90,9 +90,12 @@ const UNCHECKED: StandardSchema = {
 /** The input of a method that takes none. */
 export const NO_INPUT: StandardSchema = /* @__PURE__ */ Object.create(UNCHECKED) as StandardSchema;
 
+/** The output of a method that returns nothing. */
+export const NO_OUTPUT: StandardSchema = /* @__PURE__ */ Object.create(UNCHECKED) as StandardSchema;
+
 /** Whether a schema checks nothing. */
 export function isUnchecked(schema: AnySchema): boolean {
-  return schema === UNCHECKED || schema === NO_INPUT;
+  return schema === UNCHECKED || schema === NO_INPUT || schema === NO_OUTPUT;
 }
 
 /**
@@ -120,7 +123,7 @@ export function method<
   if (!STREAMS.includes(stream)) throw new InvalidOptionError('stream', stream, STREAMS.join(', '));
   return Object.freeze({
     input: input === undefined ? (NO_INPUT as Input) : checkSchema('input', input),
-    output: output === undefined ? (type() as unknown as Output) : checkSchema('output', output),
+    output: output === undefined ? (NO_OUTPUT as Output) : checkSchema('output', output),
     idempotent: checkBoolean('idempotent', idempotent),
     timeoutMs: timeoutMs === undefined ? undefined : checkNumber('timeoutMs', timeoutMs, { min: 1, integer: false }),
     stream,

@@ -1,7 +1,7 @@
 import protobuf from 'protobufjs';
 import { deferred } from '../../../src/base/waiting/index.js';
 import { openGrpcServer } from '../../../src/entries/rpc/grpc.js';
-import { httpClient, httpHandler } from '../../../src/entries/rpc/http.js';
+import { httpClient, httpHandler, openApiOf } from '../../../src/entries/rpc/http.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
 import type { Scene, Tables, Wait } from '../table.js';
 import * as rpc from '../../../src/entries/rpc.js';
@@ -95,6 +95,7 @@ export default {
           }),
         },
       },
+      openApiOf: { make: (more) => openApiOf([service], { title: 'shop', version: '1', ...more }) },
       httpHandler: {
         make: (more) => httpHandler(serverOf(mistake, {}), more),
         async fails(options) {

@@ -16,7 +16,7 @@ const bugs: Readonly<Record<string, readonly (readonly [string, string, string, 
       'return at > 0 || lastEntries.length === 0',
     ],
     ['global metadata replaces that of the call', 'metadata.ts', 'to[name] ??= value', 'to[name] = value'],
-    ['a path with a third part is a call', 'http/handler.ts', 'more !== undefined || ', ''],
+    ['a path with a third part is a call', 'http/serving.ts', 'more !== undefined || ', ''],
     [
       'a server that leaves twice comes back at the first time',
       'servers.ts',

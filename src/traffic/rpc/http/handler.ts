@@ -2,14 +2,12 @@ import { readBody } from '../../../base/core/body.js';
 import type { Cancel, Clock } from '../../../base/core/clock.js';
 import type { Codec } from '../../../base/core/codec.js';
 import { httpStatusOf, meaningOf } from '../../../base/core/error-meaning.js';
-import { InvalidOptionError, isQuorateError } from '../../../base/core/errors.js';
+import { InvalidOptionError, isQuorateError, type QuorateError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { retryAfterOf } from '../../../base/core/reason.js';
 import { reporter, type LogOptions } from '../../../base/core/report.js';
 import { deferred, Interruptible, withLimit } from '../../../base/waiting/index.js';
 import { isPromise } from '../../../io/driver/check-methods.js';
 import { RequestError } from '../../../io/requests/request.js';
-import { ERROR_FIELD, formatErrorField } from '../../http/failed-calls.js';
 import type { Deliver, ServedStreams } from '../call-context.js';
 import { COMMON_CODECS, decodeValue, JSON_TYPE, unsupported } from '../codecs.js';
 import { streamsInput, streamsOutput, type StreamKind } from '../contract.js';
@@ -18,7 +16,11 @@ import type { Metadata } from '../metadata.js';
 import type { Route } from '../routes.js';
 import type { RpcServer } from '../server.js';
 import { sendEach } from '../streams/send-each.js';
+import { bodyIsGone, bodyOf, hasLength, respond, UNBUFFERED } from './bodies.js';
+import { answerConnect } from './connect/answer.js';
+import { STREAM_TYPES, VERSION } from './connect/wire.js';
 import { LineReader, LINES_TYPE, LineWriter, maxItemBytesOf } from './lines.js';
+import { asRefusal, checkPrefix, pathOf, SEND_LESS } from './serving.js';
 import { answerType, hasNoValue, parseTimeout, TIMEOUT, toldOf, typeOf, writeError, writeValue } from './wire.js';
 
 /** Options of {@link httpHandler}. */
@@ -46,6 +48,8 @@ export interface HttpHandlerOptions extends LogOptions {
  * Streams are lines of JSON (`application/x-ndjson`): an item each in requests, and `{"result": item}` in answers, of which the last line is
  * `{"end": count}` or `{"error": error}`.
  *
+ * It also speaks the Connect protocol, to requests with `connect-protocol-version` or a content type that only Connect has.
+ *
  * Returns a function as `fetch` has it. With Node.js serve it by `fetchListener` of `quorate/http/node`.
  *
  * @throws InvalidOptionError
@@ -54,28 +58,49 @@ export function httpHandler(
   server: RpcServer,
   options: HttpHandlerOptions = {},
 ): (request: Request) => Promise<Response> {
-  const { prefix = '', challenge = 'Bearer' } = checkOptions('options', options);
+  const { challenge = 'Bearer' } = checkOptions('options', options);
   checkOptionKeys('httpHandler', options, 'prefix maxBodyBytes challenge onError log');
-  if (prefix !== '' && !/^\/.*[^/]$/.test(prefix)) {
-    throw new InvalidOptionError('prefix', prefix, 'a path that begins with a slash and does not end with one');
-  }
+  const prefix = checkPrefix(options.prefix);
   if (typeof challenge !== 'string' || !/^[!-~][ -~]*$/.test(challenge)) {
     throw new InvalidOptionError('challenge', challenge, 'one line of ASCII, such as Basic realm="shop"');
   }
   const maxBodyBytes = checkNumber('maxBodyBytes', options.maxBodyBytes ?? 8 << 20, { min: 1 });
   const report = reporter(options, 'an HTTP request could not be made into a call');
+  const tell = (error: unknown, request: Request): QuorateError => {
+    if (!isQuorateError(error) && !request.signal.aborted && meaningOf(error).kind === 'other') report(error);
+    return toldOf(error);
+  };
+  const settings = { server, prefix, maxBodyBytes, challenge, tell };
+  const ownTypes = new Set([...server.routes.values()].flatMap(({ codecs }) => [...codecs.keys()]));
   return async (request) => {
     try {
+      const protocol = protocolOf(request, ownTypes);
+      if (protocol === 'grpc') throw new RequestError('unsupported-type', NOT_GRPC);
+      if (protocol === 'connect') return await answerConnect(request, settings);
       return await answer(server, request, prefix, maxBodyBytes);
     } catch (error) {
-      if (!isQuorateError(error) && !request.signal.aborted && meaningOf(error).kind === 'other') report(error);
-      return refuse(error, request, challenge);
+      return refuse(tell(error, request), request, challenge);
     }
   };
 }
 
+const NOT_GRPC = 'httpHandler cannot speak gRPC or gRPC-Web; call by Connect, or serve gRPC with openGrpcServer';
+
+/** @param ownTypes - the content types of the server's codecs, which mean what they did before it knew Connect */
+function protocolOf(request: Request, ownTypes: ReadonlySet<string>): 'own' | 'connect' | 'grpc' {
+  const { headers, method, url } = request;
+  if (headers.has(VERSION) || (method === 'GET' && new URL(url).searchParams.has('connect'))) return 'connect';
+  const type = typeOf(request) ?? JSON_TYPE;
+  if (ownTypes.has(type)) return 'own';
+  if (type === 'application/proto' || type.startsWith(STREAM_TYPES)) return 'connect';
+  return type.startsWith('application/grpc') ? 'grpc' : 'own';
+}
+
 async function answer(server: RpcServer, request: Request, prefix: string, maxBodyBytes: number): Promise<Response> {
   const path = pathOf(request, prefix);
+  if (request.method !== 'POST' && request.method !== 'PUT') {
+    throw new RequestError('method-not-allowed', 'calls are POST requests');
+  }
   const route = server.route(path);
   const { codecs, stream } = route;
   const timeoutMs = parseTimeout(request.headers.get(TIMEOUT));
@@ -99,22 +124,11 @@ async function answer(server: RpcServer, request: Request, prefix: string, maxBo
   return withLimit(waiting, (signal) => ((limit = signal), answered));
 }
 
-/** `service/method`. */
-function pathOf(request: Request, prefix: string): string {
-  const { pathname } = new URL(request.url);
-  const [, service = '', method = '', more] = pathname.startsWith(`${prefix}/`)
-    ? pathname.slice(prefix.length).split('/')
-    : [];
-  if (more !== undefined || method === '') throw new RequestError('unknown-method', 'paths are /service/method');
-  if (request.method === 'POST' || request.method === 'PUT') return `${service}/${method}`;
-  throw new RequestError('method-not-allowed', 'calls are POST requests');
-}
-
 async function readInput(request: Request, { codecs, takesInput }: Route, maxBytes: number): Promise<unknown> {
   const type = typeOf(request);
   const codec = codecs.get(type ?? JSON_TYPE)?.input;
   if (codec === undefined) throw unsupported(type!, codecs);
-  const bytes = await readBody(bodyOf(request), maxBytes, 'send less, or raise maxBodyBytes of httpHandler');
+  const bytes = await readBody(bodyOf(request), maxBytes, SEND_LESS);
   if (bytes.length > 0) {
     // Pages of other sites can have a browser send a body without a type, and with the cookies of this one.
     if (type === undefined) throw unsupported('none', codecs);
@@ -124,20 +138,6 @@ async function readInput(request: Request, { codecs, takesInput }: Route, maxByt
   const isCommon = COMMON_CODECS.has(type ?? JSON_TYPE); // a message of Protobuf may take no bytes
   if (hasLength(request) || (isCommon && takesInput && request.headers.has('transfer-encoding'))) throw bodyIsGone();
   return isCommon ? null : decodeValue(codec, bytes);
-}
-
-function bodyOf(request: Request): Request['body'] {
-  if (request.bodyUsed || (request.body === null && hasLength(request))) throw bodyIsGone();
-  return request.body;
-}
-
-function hasLength({ headers }: Request): boolean {
-  return Number(headers.get('content-length')) > 0;
-}
-
-/** A mistake of the program and not of its client, so that `onError` gets it. */
-function bodyIsGone(): TypeError {
-  return new TypeError('the body of the request was read already; call httpHandler before any body parser');
 }
 
 /** @throws RequestError with code `unsupported-type` when the client is to stream, and sends another body */
@@ -158,29 +158,12 @@ function accept(output: unknown, type: string, codec: Codec): Response {
   }
 }
 
-function refuse(error: unknown, request: Request, challenge: string): Response {
-  const told = toldOf(error);
+function refuse(told: QuorateError, request: Request, challenge: string): Response {
   const type = answerType(request, COMMON_CODECS);
   const codec = COMMON_CODECS.get(type)!;
   const bytes = writeError(told, (body) => codec.encode(body));
-  const response = respond(httpStatusOf(told), bytes, type);
-  const { status, headers } = response;
-  const retryAfterMs = retryAfterOf(told);
-  headers.set(ERROR_FIELD, formatErrorField(told));
-  if (retryAfterMs !== undefined) headers.set('retry-after', String(Math.ceil(retryAfterMs / 1000)));
-  if (status === 401) headers.set('www-authenticate', challenge);
-  if (status === 405) headers.set('allow', 'POST, PUT');
-  return response;
+  return asRefusal(respond(httpStatusOf(told), bytes, type), told, challenge, 'POST, PUT');
 }
-
-/** With its length: nginx asks by HTTP/1.0, where a body that was cut would otherwise look whole. */
-function respond(status: number, body: Uint8Array, type: string): Response {
-  const headers = { 'content-type': type, 'content-length': String(body.length) };
-  return new Response(body as Uint8Array<ArrayBuffer>, { status, headers });
-}
-
-/** Keep nginx and middleware that compresses from holding items back. */
-const STREAM_HEADERS = { 'content-type': LINES_TYPE, 'x-accel-buffering': 'no', 'cache-control': 'no-transform' };
 
 /** How often an answer has at least an empty line: proxies often give up after a minute of silence. */
 const TOUCH_MS = 15_000;
@@ -218,7 +201,7 @@ class HttpStreams implements ServedStreams {
       () => this.#output.end({ end: this.sent }),
       (error: unknown) => writeError(toldOf(error), (body) => this.#output.end({ error: body })),
     );
-    return new Response(this.#output.body, { headers: STREAM_HEADERS });
+    return new Response(this.#output.body, { headers: { 'content-type': LINES_TYPE, ...UNBUFFERED } });
   }
 
   /** Nothing to do: the request is read when its items are. */

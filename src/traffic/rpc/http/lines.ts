@@ -1,14 +1,11 @@
 import { Gathered } from '../../../base/core/body.js';
 import type { Clock } from '../../../base/core/clock.js';
 import { MalformedError, QuorateError } from '../../../base/core/errors.js';
-import { soon } from '../../../base/waiting/index.js';
 import { json } from '../json.js';
+import { BodyReader, BodyWriter } from './bodies.js';
 
 /** The content type of streams: a line of JSON for each item. */
 export const LINES_TYPE = 'application/x-ndjson';
-
-/** How much of a stream may wait to be read from a body, in bytes. One item may exceed it. */
-const BUFFERED_BYTES = 1 << 16;
 
 /** The largest item that `httpClient` takes, in bytes, as over TCP. */
 export const MAX_ITEM_BYTES = 8 << 20;
@@ -23,73 +20,33 @@ export function maxItemBytesOf({ headers }: Request): number {
 
 const NEWLINE = 10;
 
-/** A body of lines, written as fast as it is read. All that is written in one turn of the event loop is one piece. */
+/** A body of lines, written as fast as it is read. */
 export class LineWriter {
-  readonly body: ReadableStream<Uint8Array<ArrayBuffer>>;
-  readonly #clock: Clock;
-  readonly #waiting = new Gathered();
-  #controller!: ReadableStreamDefaultController<Uint8Array>;
-  #isOver = false;
-  #isFlushing = false;
-  #wake: () => void = () => {};
+  readonly body: BodyWriter['body'];
+  readonly #writer: BodyWriter;
 
   /** @param onLeft - the reader has left the body */
   constructor(clock: Clock, onLeft: () => void) {
-    this.#clock = clock;
-    const source: UnderlyingDefaultSource<Uint8Array<ArrayBuffer>> = {
-      start: (controller) => void (this.#controller = controller),
-      pull: () => this.#flushSoon(),
-      cancel: () => {
-        this.#isOver = true;
-        this.#wake();
-        onLeft();
-      },
-    };
-    this.body = new ReadableStream(source, { highWaterMark: BUFFERED_BYTES, size: ({ length }) => length });
+    this.#writer = new BodyWriter(clock, onLeft);
+    this.body = this.#writer.body;
   }
 
   /** Writes a value, and waits until there is room for the next one. @throws QuorateError with code `not-encodable` or `too-large` */
   async write(value: unknown, maxBytes = Infinity): Promise<void> {
     const line = lineOf(value);
     if (line.length - 1 > maxBytes) throw tooLarge(maxBytes);
-    this.#add(line);
-    while (this.#waiting.length >= BUFFERED_BYTES && !this.#isOver)
-      await new Promise<void>((resolve) => (this.#wake = resolve));
+    await this.#writer.write(line);
   }
 
   /** Writes an empty line, unless something waits to be read. */
   touch(): void {
-    if (this.#waiting.length === 0 && this.#controller.desiredSize === BUFFERED_BYTES)
-      this.#add(Uint8Array.of(NEWLINE));
+    this.#writer.touch(Uint8Array.of(NEWLINE));
   }
 
   /** Ends the body, after a last value if there is one. */
   end(last?: unknown): void {
-    if (this.#isOver) return;
-    if (last !== undefined) this.#waiting.add(lineOf(last));
-    if (this.#waiting.length > 0) this.#controller.enqueue(this.#waiting.take());
-    this.#isOver = true;
-    this.#controller.close();
+    this.#writer.end(last === undefined ? undefined : lineOf(last));
   }
-
-  #add(line: Uint8Array): void {
-    if (this.#isOver) return;
-    this.#waiting.add(line);
-    this.#flushSoon();
-  }
-
-  #flushSoon(): void {
-    if (this.#isFlushing || this.#waiting.length === 0) return;
-    this.#isFlushing = true;
-    soon(this.#clock, this.#flush);
-  }
-
-  readonly #flush = (): void => {
-    this.#isFlushing = false;
-    if (this.#isOver || this.#waiting.length === 0 || this.#controller.desiredSize! <= 0) return;
-    this.#controller.enqueue(this.#waiting.take());
-    this.#wake();
-  };
 }
 
 function lineOf(value: unknown): Uint8Array {
@@ -102,31 +59,25 @@ function lineOf(value: unknown): Uint8Array {
 
 /** The values in the lines of a body, each read when it is asked for. */
 export class LineReader implements AsyncIterable<unknown> {
-  readonly #reader: ReadableStreamDefaultReader<Uint8Array> | undefined;
+  readonly #reader: BodyReader;
   readonly #maxBytes: number;
-  #failure: { readonly reason: unknown } | undefined;
 
   /** @param maxBytes - how many one line may have */
   constructor(body: ReadableStream<Uint8Array> | null, maxBytes: number) {
-    this.#reader = body?.getReader();
+    this.#reader = new BodyReader(body);
     this.#maxBytes = maxBytes;
   }
 
   /** Ends the reading, also while it waits for a line. */
   fail(reason: unknown): void {
-    this.#failure ??= { reason };
-    this.#cancel();
-  }
-
-  #cancel(): void {
-    void this.#reader?.cancel().catch(() => {});
+    this.#reader.fail(reason);
   }
 
   /** @throws what it has failed with; MalformedError; QuorateError with code `too-large` */
   async *[Symbol.asyncIterator](): AsyncGenerator<unknown, void, undefined> {
     const line = new Gathered();
     try {
-      for (let chunk = await this.#read(); chunk !== undefined; chunk = await this.#read()) {
+      for (let chunk = await this.#reader.read(); chunk !== undefined; chunk = await this.#reader.read()) {
         let start = 0;
         for (let end = chunk.indexOf(NEWLINE); end !== -1; end = chunk.indexOf(NEWLINE, start)) {
           const bytes = this.#complete(line, chunk.subarray(start, end));
@@ -138,7 +89,7 @@ export class LineReader implements AsyncIterable<unknown> {
       const last = line.take();
       if (!isBlank(last)) yield valueOf(last);
     } finally {
-      this.#cancel();
+      this.#reader.cancel();
     }
   }
 
@@ -152,12 +103,6 @@ export class LineReader implements AsyncIterable<unknown> {
   #gather(line: Gathered, piece: Uint8Array): void {
     if (line.length + piece.length > this.#maxBytes) throw tooLarge(this.#maxBytes);
     line.add(piece);
-  }
-
-  async #read(): Promise<Uint8Array | undefined> {
-    const read = await this.#reader?.read();
-    if (this.#failure !== undefined) throw this.#failure.reason;
-    return read?.value;
   }
 }
 

@@ -135,8 +135,8 @@ export const TIMEOUT = 'timeout-ms';
 export const MAX_TIMEOUT = 9_999_999_999;
 
 /** How much time a caller gives, in milliseconds. @throws MalformedError */
-export function parseTimeout(text: string | null): number {
+export function parseTimeout(text: string | null, field = TIMEOUT): number {
   if (text === null) return Infinity;
   if (/^\d{1,10}$/.test(text)) return Number(text);
-  throw new MalformedError(`${TIMEOUT} must be a whole number of milliseconds`);
+  throw new MalformedError(`${field} must be a whole number of milliseconds`);
 }

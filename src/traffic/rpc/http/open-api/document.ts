@@ -1,0 +1,144 @@
+import { InvalidOptionError } from '../../../../base/core/errors.js';
+import { checkFunction, checkList, checkOptionKeys, checkOptions } from '../../../../base/core/options.js';
+import { reasonOf } from '../../../../base/core/reason.js';
+import { isUnchecked, NO_INPUT, NO_OUTPUT, type AnySchema, type ServiceDefinition } from '../../contract.js';
+import { toJsonText } from '../../json.js';
+import type { Implementation } from '../../routes.js';
+import { allowsGet } from '../connect/wire.js';
+import { checkPrefix } from '../serving.js';
+import { Components, type Part } from './components.js';
+import { connectOperations, errorSchemas, ownOperations } from './operations.js';
+
+/** Options of {@link openApiOf}. */
+export interface OpenApiOptions {
+  /** The name of your API. */
+  readonly title: string;
+  /** Its version, such as `1.4.0`. */
+  readonly version: string;
+  /** What it is for, in Markdown. @defaultValue none */
+  readonly description?: string;
+  /** What paths begin with, as clients see them, such as `/api`. @defaultValue `''` */
+  readonly prefix?: string;
+  /** Where it is served, such as `['https://shop.example']`. @defaultValue where the document is */
+  readonly servers?: Iterable<string>;
+  /**
+   * Gives the JSON Schema (draft 2020-12) of what a schema takes. It is asked first, and may return `undefined` to pass. `{}` says that
+   * any value goes. `name` is such as `stock.reserve.input`.
+   *
+   * @defaultValue the schema is asked by Standard JSON Schema, which zod 4 has
+   */
+  readonly toJsonSchema?: (schema: AnySchema, name: string) => object | undefined;
+}
+
+/** A document of OpenAPI 3.1: plain data, which is yours to change and to serve as JSON. */
+export interface OpenApiDocument {
+  openapi: string;
+  info: { title: string; version: string; description?: string };
+  servers?: { url: string }[];
+  /** The operations, by path and by method of HTTP. */
+  paths: Record<string, Record<string, Record<string, unknown>>>;
+  components: { schemas: Record<string, Record<string, unknown>> };
+}
+
+/**
+ * Describes what `httpHandler` answers for services, as a document of OpenAPI 3.1. A service from a `.proto` file is described as clients
+ * of Connect call it. Authentication is middleware, so the document does not know of it.
+ *
+ * @param services - each as `defineService`, `protobufService` or `implement` returned it
+ * @throws InvalidOptionError, also when schemas cannot give JSON Schema: it names them all
+ */
+export function openApiOf(
+  services: Iterable<ServiceDefinition | Implementation>,
+  options: OpenApiOptions,
+): OpenApiDocument {
+  const { info, servers, prefix, toJsonSchema } = checkOpenApiOptions(options);
+  const components = new Components(errorSchemas());
+  const problems = new Map<string, string>();
+  const describe = (schema: AnySchema, name: string): Part => {
+    try {
+      return components.add(name, plain(toJsonSchema?.(schema, name) ?? jsonSchemaOf(schema)));
+    } catch (error) {
+      problems.set(name, reasonOf(error));
+      return {};
+    }
+  };
+  const paths: Part = {};
+  for (const { name: service, methods, codec } of checkList('services', services, 'services').map(definitionOf)) {
+    for (const [name, method] of Object.entries(methods)) {
+      const input = method.input === NO_INPUT ? undefined : describe(method.input, `${service}.${name}.input`);
+      const output =
+        method.output === NO_OUTPUT ? { type: 'null' } : describe(method.output, `${service}.${name}.output`);
+      const described = { service, name, method, input, output };
+      const protobuf = codec?.of(service, name);
+      const path = `${prefix}/${protobuf?.path ?? `${service}/${name}`}`;
+      if (path in paths) throw new InvalidOptionError('services', path, 'there once');
+      paths[path] =
+        protobuf?.path === undefined
+          ? ownOperations(described)
+          : connectOperations(described, allowsGet(method.stream, protobuf));
+    }
+  }
+  if (problems.size > 0) throw notDescribed(problems);
+  return plain({ openapi: '3.1.0', info, servers, paths, components: { schemas: components.all() } }) as never;
+}
+
+function checkOpenApiOptions(
+  options: OpenApiOptions,
+): Pick<OpenApiOptions, 'toJsonSchema'> & { info: Part; servers: Part[] | undefined; prefix: string } {
+  const { title, version, description, servers, toJsonSchema } = checkOptions(
+    'options',
+    options,
+    'an object with title and version',
+  );
+  checkOptionKeys('openApiOf', options, 'title version description prefix servers toJsonSchema');
+  const info = { title: checkText('title', title), version: checkText('version', version) };
+  return {
+    info: description === undefined ? info : { ...info, description: checkText('description', description) },
+    servers:
+      servers && checkList('servers', servers, 'URLs').map((url) => ({ url: checkText('a URL in servers', url) })),
+    prefix: checkPrefix(options.prefix),
+    ...(toJsonSchema !== undefined && { toJsonSchema: checkFunction('toJsonSchema', toJsonSchema) }),
+  };
+}
+
+function checkText(option: string, text: unknown): string {
+  if (typeof text === 'string' && text !== '') return text;
+  throw new InvalidOptionError(option, text, 'a text that is not empty');
+}
+
+function definitionOf(given: ServiceDefinition | Implementation): ServiceDefinition {
+  const { service = given } = Object(given) as Partial<Implementation>;
+  const { name, methods } = Object(service) as Partial<ServiceDefinition>;
+  if (typeof name === 'string' && typeof methods === 'object') return service as ServiceDefinition;
+  throw new InvalidOptionError('a service in services', given, 'what defineService or implement returned');
+}
+
+/** What Standard JSON Schema adds to a schema. */
+interface Convertible {
+  readonly jsonSchema?: { readonly input: (options: { readonly target: string }) => object };
+}
+
+/** Always of what the schema takes: an output, too, travels as the handler returned it, and is converted by the client. */
+function jsonSchemaOf(schema: AnySchema): object {
+  const { jsonSchema, vendor } = schema['~standard'] as AnySchema['~standard'] & Convertible;
+  if (jsonSchema !== undefined) return jsonSchema.input({ target: 'draft-2020-12' });
+  throw new TypeError(
+    isUnchecked(schema)
+      ? 'type<T>() is known only to the compiler'
+      : `this schema of ${vendor} lacks Standard JSON Schema`,
+  );
+}
+
+/** A copy that shares nothing. @throws when JSON cannot hold it */
+function plain(value: object): Part {
+  const copy: unknown = JSON.parse(toJsonText(value));
+  if (typeof copy === 'object' && copy !== null && !Array.isArray(copy)) return copy as Part;
+  throw new TypeError('its JSON Schema is not an object');
+}
+
+function notDescribed(problems: ReadonlyMap<string, string>): Error {
+  const error = new InvalidOptionError('services', [...problems.keys()], 'described by JSON Schema');
+  const list = [...problems].map(([name, reason]) => `\n- ${name}: ${reason}`).join('');
+  error.message = `these schemas cannot give JSON Schema; change them, or describe them by the option toJsonSchema:${list}`;
+  return error;
+}
