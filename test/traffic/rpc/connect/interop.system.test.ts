@@ -1,0 +1,231 @@
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import { createServer as createHttp2Server } from 'node:http2';
+import type { AddressInfo, Socket } from 'node:net';
+import { createFileRegistry, fromBinary } from '@bufbuild/protobuf';
+import { FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt';
+import { Code, createClient, type CallOptions, type ConnectError, type Transport } from '@connectrpc/connect';
+import { createWritableIterable } from '@connectrpc/connect/protocol';
+import {
+  compressionGzip,
+  createConnectTransport,
+  createGrpcTransport,
+  Http2SessionManager,
+} from '@connectrpc/connect-node';
+import protobuf from 'protobufjs';
+import descriptor from 'protobufjs/ext/descriptor.js';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { fetchListener } from '../../../../src/entries/http/node.js';
+import { protobufCodec, rpcServer, type RpcServer } from '../../../../src/entries/rpc.js';
+import { openGrpcServer } from '../../../../src/entries/rpc/grpc.js';
+import { httpHandler } from '../../../../src/entries/rpc/http.js';
+import { errorOfStatus } from '../../../../src/traffic/rpc/status.js';
+import {
+  INITIAL,
+  INTEROP_PROTO,
+  interopHandlers,
+  interopRoot,
+  ofSize,
+  TRAILING,
+  type Message,
+} from '../grpc/interop.js';
+
+/** The descriptors that connect-es takes in place of generated code. Those of protobufjs lack full names and the names in JSON. */
+function registry() {
+  const root = protobuf.parse(INTEROP_PROTO).root.resolveAll() as unknown as { toDescriptor(syntax: string): object };
+  const set = fromBinary(
+    FileDescriptorSetSchema,
+    descriptor.FileDescriptorSet.encode(root.toDescriptor('proto3')).finish(),
+  );
+  const inFull = (name: string) => `.grpc.testing.${name.replace(/^.*\./, '')}`;
+  for (const field of set.file[0]!.messageType.flatMap((message) => message.field)) {
+    field.jsonName = protobuf.util.camelCase(field.name);
+    if (field.typeName !== '') field.typeName = inFull(field.typeName);
+  }
+  return createFileRegistry(set);
+}
+
+const services = registry();
+
+type Input = Message | AsyncIterable<Message>;
+type Client = Record<string, (input: Input, options?: CallOptions) => Promise<Message> & AsyncIterable<Message>>;
+
+const listen = { host: '127.0.0.1', port: 0 };
+
+/** Each way to serve gives its port. */
+const PORTS = {
+  'node:http': (server: RpcServer) => portOf(createServer(fetchListener(httpHandler(server)))),
+  'node:http2': (server: RpcServer) => portOf(createHttp2Server(fetchListener(httpHandler(server)))),
+  async openGrpcServer(server: RpcServer) {
+    const grpc = await openGrpcServer(server, { listen, http: httpHandler(server) });
+    onTestFinished(() => grpc.close());
+    return grpc.port;
+  },
+};
+
+async function portOf(listener: ReturnType<typeof createServer | typeof createHttp2Server>): Promise<number> {
+  const sockets: Socket[] = [];
+  listener.on('connection', (socket: Socket) => sockets.push(socket));
+  await once(listener.listen(listen), 'listening');
+  onTestFinished(() => (listener.close(), sockets.forEach((socket) => socket.destroy())));
+  return (listener.address() as AddressInfo).port;
+}
+
+type Way = readonly [protocol: 'Connect' | 'gRPC', '1.1' | '2', 'proto' | 'json' | 'gzip', keyof typeof PORTS];
+
+function transportOf([protocol, httpVersion, form]: Way, port: number): Transport {
+  const baseUrl = `http://127.0.0.1:${port}`;
+  const sessionManager = new Http2SessionManager(baseUrl);
+  onTestFinished(() => sessionManager.abort());
+  const gzip = form === 'gzip' && { sendCompression: compressionGzip, compressMinBytes: 0 };
+  const options = { baseUrl, useBinaryFormat: form !== 'json', ...gzip };
+  if (protocol === 'gRPC') return createGrpcTransport({ ...options, sessionManager });
+  return createConnectTransport(
+    httpVersion === '2' ? { ...options, httpVersion, sessionManager } : { ...options, httpVersion },
+  );
+}
+
+const clientOf = (transport: Transport, service = 'TestService') =>
+  createClient(services.getService(`grpc.testing.${service}`)!, transport) as unknown as Client;
+
+async function start(way: Way) {
+  const errors: unknown[] = [];
+  const onError = (error: unknown) => void errors.push(error);
+  const server = rpcServer({ services: [interopHandlers], codecs: [protobufCodec(interopRoot)], onError });
+  const port = await PORTS[way[3]](server);
+  const transport = transportOf(way, port);
+  return { server, errors, port, transport, client: clientOf(transport) };
+}
+
+async function* from(messages: readonly Message[]): AsyncGenerator<Message> {
+  for (const message of messages) yield await Promise.resolve(message);
+}
+
+async function sizesOf(answers: AsyncIterable<Message>): Promise<number[]> {
+  const sizes = [];
+  for await (const { payload } of answers) sizes.push(payload!.body.length);
+  return sizes;
+}
+
+const errorOf = (call: Promise<unknown>) =>
+  call.then(
+    () => expect.unreachable(),
+    (error: ConnectError) => error,
+  );
+
+const [IN, OUT] = [
+  [27_182, 8, 1828, 45_904],
+  [31_415, 9, 2653, 58_979],
+];
+
+const WAYS: readonly Way[] = [
+  ['Connect', '1.1', 'proto', 'node:http'],
+  ['Connect', '1.1', 'json', 'node:http'],
+  ['Connect', '2', 'proto', 'node:http2'],
+  ['Connect', '2', 'json', 'openGrpcServer'],
+  ['Connect', '1.1', 'gzip', 'openGrpcServer'],
+  ['gRPC', '2', 'proto', 'openGrpcServer'],
+  ['gRPC', '2', 'json', 'openGrpcServer'],
+  ['gRPC', '2', 'gzip', 'openGrpcServer'],
+];
+
+describe.each(WAYS)('the interop cases, with connect-node as the client: %s, HTTP/%s, %s, served by %s', (...way) => {
+  it('answers an empty call', async () => {
+    expect(await (await start(way)).client.emptyCall!({})).toEqual({ $typeName: 'grpc.testing.Empty' });
+  });
+
+  it('answers a large call', async () => {
+    const { payload } = await (await start(way)).client.unaryCall!({ ...ofSize(271_828), responseSize: 314_159 });
+    expect(payload!.body.length).toBe(314_159);
+  });
+
+  it('reads a stream of the client', async () => {
+    const total = await (await start(way)).client.streamingInputCall!(from(IN.map((size) => ofSize(size))));
+    expect(total.aggregatedPayloadSize).toBe(74_922);
+  });
+
+  it('sends a stream', async () => {
+    const answers = (await start(way)).client.streamingOutputCall!({
+      responseParameters: OUT.map((size) => ({ size })),
+    });
+    expect(await sizesOf(answers)).toEqual(OUT);
+  });
+
+  it('answers each item of a stream before the next is sent', async () => {
+    const [requests, sizes] = [createWritableIterable<Message>(), [] as number[]];
+    const ask = (at: number) => void requests.write({ ...ofSize(IN[at]), responseParameters: [{ size: OUT[at]! }] });
+    ask(0);
+    for await (const { payload } of (await start(way)).client.fullDuplexCall!(requests)) {
+      if (sizes.push(payload!.body.length) < OUT.length) ask(sizes.length);
+      else requests.close();
+    }
+    expect(sizes).toEqual(OUT);
+  });
+
+  it('answers an empty stream', async () => {
+    expect(await sizesOf((await start(way)).client.fullDuplexCall!(from([])))).toEqual([]);
+  });
+
+  it.each(['streamingInputCall', 'fullDuplexCall'])('ends the handler of %s when it is cancelled', async (name) => {
+    const [{ client, server, errors }, caller] = [await start(way), new AbortController()];
+    const requests = createWritableIterable<Message>();
+    requests.write({ ...ofSize(1), responseParameters: [{ size: 1 }] }).catch(() => {});
+    const call = client[name]!(requests, { signal: caller.signal });
+    const error = errorOf(name === 'fullDuplexCall' ? sizesOf(call) : call);
+    await expect.poll(() => server.status().running).toBe(1);
+    caller.abort();
+    expect((await error).code).toBe(Code.Canceled);
+    await expect.poll(() => server.status().running).toBe(0);
+    expect(errors).toEqual([]);
+  });
+
+  it('ends a silent call at its deadline, by itself', async () => {
+    const requests = createWritableIterable<Message>();
+    requests.write({}).catch(() => {});
+    const headers = way[0] === 'gRPC' ? { 'grpc-timeout': '50m' } : { 'connect-timeout-ms': '50' };
+    const { code, details } = await errorOf(sizesOf((await start(way)).client.fullDuplexCall!(requests, { headers })));
+    expect([code, details.length]).toEqual([Code.DeadlineExceeded, 1]);
+  });
+
+  it.each(['unaryCall', 'streamingOutputCall'])('sends metadata before and after the answer of %s', async (name) => {
+    const got: (string | null)[] = [];
+    const call = (await start(way)).client[name]!(
+      {},
+      {
+        headers: { [INITIAL]: 'first', [TRAILING]: 'q6ur' },
+        onHeader: (headers) => got.push(headers.get(INITIAL)),
+        onTrailer: (trailers) => got.push(trailers.get(TRAILING)),
+      },
+    );
+    await (name === 'unaryCall' ? call : sizesOf(call));
+    expect(got).toEqual(['first', 'q6ur']);
+  });
+
+  it.each(['unaryCall', 'streamingOutputCall'])('gives each status and a special message from %s', async (name) => {
+    const [{ client }, message] = [await start(way), '\t\nspace at both ends,\r\n100 % of the BMP ☺ and beyond 😈 '];
+    for (let code = 1; code <= 16; code++) {
+      const call = client[name]!({ responseStatus: { code, message } });
+      expect(await errorOf(name === 'unaryCall' ? call : sizesOf(call))).toMatchObject({ code, rawMessage: message });
+    }
+  });
+
+  it.each(['TestService', 'UnimplementedService'])('says what %s lacks, with our code and outcome', async (service) => {
+    const { code, details } = await errorOf(clientOf((await start(way)).transport, service).unimplementedCall!({}));
+    const own = errorOfStatus(
+      { code, message: '', details: details as never },
+      `grpc.testing.${service}/UnimplementedCall`,
+    );
+    expect([code, own.code, own.outcome]).toEqual([Code.Unimplemented, 'unknown-method', 'failed']);
+  });
+});
+
+describe('one port', () => {
+  it('answers gRPC, Connect and plain JSON', async () => {
+    const { port } = await start(['gRPC', '2', 'proto', 'openGrpcServer']);
+    const calls = WAYS.map((way) => clientOf(transportOf(way, port)).unaryCall!({ responseSize: 3 }));
+    expect((await Promise.all(calls)).map(({ payload }) => payload!.body.length)).toEqual(WAYS.map(() => 3));
+    expect(
+      (await fetch(`http://127.0.0.1:${port}/grpc.testing.TestService/emptyCall`, { method: 'POST' })).status,
+    ).toBe(200);
+  });
+});

@@ -1,0 +1,250 @@
+import { gzipSync } from 'node:zlib';
+import { describe, expect, it } from 'vitest';
+import { deferred } from '../../../../src/base/waiting/index.js';
+import { answerMetadata, callMetrics, jsonCodec, RequestError, type CallContext } from '../../../../src/entries/rpc.js';
+import { httpClient } from '../../../../src/entries/rpc/http.js';
+import { STATUSES } from '../../../../src/traffic/rpc/status.js';
+import { VirtualTime } from '../../../virtual-time.js';
+import { echo, openBody, refusalOf, scene } from './scene.js';
+
+const fail = (code: string, options = {}): never => {
+  throw new RequestError(code, 'no', options);
+};
+
+/** `shop.Item` with the name `a` and 5 in stock. */
+const ITEM = Uint8Array.of(10, 1, 97, 16, 5);
+
+describe('which protocol a request has', () => {
+  it('is the own one for JSON without the version of Connect', async () => {
+    const { send } = scene({ one: () => fail('sold-out') });
+    const response = await send('echo/one', '1', { 'content-type': 'application/json' });
+    expect([response.status, await response.json()]).toEqual([
+      422,
+      { code: 'sold-out', message: 'no', outcome: 'failed' },
+    ]);
+  });
+
+  it('is Connect for application/proto without the version', async () => {
+    const response = await scene().send('shop.Stock/Put', ITEM, { 'content-type': 'application/proto' });
+    expect(response.headers.get('content-type')).toBe('application/proto');
+    expect(new Uint8Array(await response.arrayBuffer())).toEqual(ITEM);
+  });
+
+  it.each(['application/proto', 'application/grpc'])('stays the own one when a codec has the type %s', async (type) => {
+    const codecs = [{ ...jsonCodec(), type }];
+    const { handler } = scene({}, {}, { codecs });
+    const fetch = (path: unknown, init?: RequestInit) => handler(new Request(`http://api${path as string}`, init));
+    expect(await httpClient({ fetch, codecs }).service(echo).one([1])).toEqual([1]);
+  });
+
+  it('names openGrpcServer to a client of gRPC', async () => {
+    const response = await scene().send('echo/one', '', { 'content-type': 'application/grpc+proto' });
+    expect([response.status, await response.text()]).toEqual([415, expect.stringContaining('openGrpcServer')]);
+  });
+
+  it('is not Connect for a call to which a handler passes all its metadata on', async () => {
+    const { unary } = scene({ one: (_, { metadata }) => metadata });
+    const response = await unary('echo/one', '1', { 'connect-timeout-ms': '9999999', 'x-plan': 'gold' });
+    expect(await response.json()).toEqual({ host: 'api', 'x-plan': 'gold' });
+  });
+});
+
+describe('a call of Connect without streams', () => {
+  it('is found below the prefix', async () => {
+    expect(await (await scene({}, { prefix: '/api' }).unary('api/echo/one', '[1]')).json()).toEqual([1]);
+  });
+
+  it.each(['', '{}'])('takes the body "%s" for a method without input', async (body) => {
+    expect((await scene().unary('echo/none', body)).status).toBe(200);
+  });
+
+  it('takes no bytes as a message of Protobuf with its defaults', async () => {
+    const response = await scene().unary('shop.Stock/Put', '', { 'content-type': 'application/proto' });
+    expect([response.status, await response.text()]).toEqual([200, '']);
+  });
+
+  it.each([
+    ['an unknown method', 'echo/other', {}, 404, 'unimplemented', 'unknown-method'],
+    ['an unknown codec', 'echo/one', { 'content-type': 'application/proto' }, 415, 'unknown', 'unsupported-type'],
+    ['the type of a form', 'echo/one', { 'content-type': 'text/plain' }, 415, 'unknown', 'unsupported-type'],
+    [
+      'the type of streams',
+      'echo/one',
+      { 'content-type': 'application/connect+json' },
+      415,
+      'unknown',
+      'unsupported-type',
+    ],
+    ['a method with streams', 'echo/down', {}, 415, 'unknown', 'unsupported-type'],
+    ['another version', 'echo/one', { 'connect-protocol-version': '2' }, 400, 'invalid_argument', 'malformed'],
+    ['a time limit with a unit', 'echo/one', { 'connect-timeout-ms': '5s' }, 400, 'invalid_argument', 'malformed'],
+    ['no time', 'echo/one', { 'connect-timeout-ms': '0' }, 504, 'deadline_exceeded', 'timeout'],
+    ['an unknown compression', 'echo/one', { 'content-encoding': 'br' }, 501, 'unimplemented', 'unsupported-type'],
+    ['a body that is not gzip', 'echo/one', { 'content-encoding': 'gzip' }, 400, 'invalid_argument', 'malformed'],
+  ])('is refused for %s, with no effect', async (_, path, headers, status, code, own) => {
+    const refusal = await refusalOf(scene().unary(path, '1', headers), path);
+    expect(refusal).toMatchObject({ status, code, own: { code: own, outcome: 'failed' } });
+  });
+
+  it.each(['', '{'])('refuses the body "%s" as the fault of the caller', async (body) => {
+    expect(await refusalOf(scene().unary('echo/one', body))).toMatchObject({ status: 400, code: 'invalid_argument' });
+  });
+
+  it('reports a body that a framework has read', async () => {
+    const { unary, errors } = scene();
+    expect(await refusalOf(unary('echo/none', '', { 'content-length': '2' }))).toMatchObject({ code: 'internal' });
+    expect(String(errors)).toContain('before any body parser');
+  });
+});
+
+describe('the errors of a call of Connect', () => {
+  it('have the status of HTTP that Connect gives to each code', async () => {
+    const { unary } = scene({ one: (code) => fail(code as string, { outcome: 'unknown' }) });
+    const all = await Promise.all(STATUSES.slice(1).map(([, code]) => refusalOf(unary('echo/one', `"${code}"`))));
+    expect(all.map(({ code, status }) => `${code} ${status}`).join(', ')).toBe(
+      'canceled 499, unknown 500, invalid_argument 400, deadline_exceeded 504, not_found 404, already_exists 409, ' +
+        'permission_denied 403, resource_exhausted 429, failed_precondition 400, aborted 409, out_of_range 400, ' +
+        'unimplemented 501, internal 500, unavailable 503, data_loss 500, unauthenticated 401',
+    );
+  });
+
+  it('carry code, outcome, details and the time to wait', async () => {
+    const more = { details: { left: 0 }, retryAfterMs: 1500 };
+    const refusal = await refusalOf(scene({ one: () => fail('sold-out', more) }).unary('echo/one', '1'));
+    expect(refusal.own).toMatchObject({ code: 'sold-out', outcome: 'failed', ...more });
+    expect(refusal.headers).toMatchObject({ 'quorate-error': 'sold-out; failed', 'retry-after': '2' });
+  });
+
+  it('have their details in base64 without padding', async () => {
+    const details = { protobuf: [{ type: 'shop.Item', value: ITEM }] };
+    const refusal = await refusalOf(scene({ one: () => fail('not-found', { details }) }).unary('echo/one', '1'));
+    expect(refusal.details[0]).toEqual({ type: 'shop.Item', value: 'CgFhEAU' });
+  });
+
+  it('leave out details of more than a megabyte, and say so', async () => {
+    const { unary } = scene({ one: () => fail('sold-out', { details: 'x'.repeat(1 << 20) }) });
+    expect((await refusalOf(unary('echo/one', '1'))).message).toContain('could not be sent');
+  });
+
+  it('say how to authenticate', async () => {
+    const { unary } = scene({ one: () => fail('unauthenticated') }, { challenge: 'Basic' });
+    expect((await refusalOf(unary('echo/one', '1'))).headers['www-authenticate']).toBe('Basic');
+  });
+
+  it('do not show the text of an error that the handler did not mean', async () => {
+    const { unary, errors } = scene({ one: () => Promise.reject(new Error('password')) });
+    expect(await (await unary('echo/one', '1')).text()).not.toContain('password');
+    expect(errors).toHaveLength(1);
+  });
+
+  it('say that the call may have happened when its output cannot be written', async () => {
+    const { own } = await refusalOf(scene({ one: () => NaN }).unary('echo/one', '1'));
+    expect(own).toMatchObject({ code: 'internal', outcome: 'unknown' });
+  });
+});
+
+describe('the metadata of an answer of Connect', () => {
+  const withMetadata = (value: string, then: () => unknown) => {
+    const one = (_: unknown, context: CallContext) => {
+      answerMetadata(context).headers['region'] = 'west';
+      answerMetadata(context).trailers['cost'] = value;
+      return then();
+    };
+    return scene({ one }).unary('echo/one', '1');
+  };
+
+  it.each([
+    ['an output', () => 1],
+    ['an error', () => fail('sold-out')],
+  ])('is in the header fields of %s', async (_, then) => {
+    const { headers } = await withMetadata('3', then);
+    expect([headers.get('region'), headers.get('trailer-cost')]).toEqual(['west', '3']);
+  });
+
+  it('fails the call when it is not valid', async () => {
+    const { own } = await refusalOf(withMetadata('a\nb', () => 1));
+    expect(own).toMatchObject({ code: 'internal', outcome: 'unknown' });
+  });
+
+  it('does not replace an error when it is not valid', async () => {
+    expect((await refusalOf(withMetadata('a\nb', () => fail('sold-out')))).own.code).toBe('sold-out');
+  });
+});
+
+describe('the limits of a call of Connect', () => {
+  const text = (bytes: number) => `"${'x'.repeat(bytes - 2)}"`;
+
+  it.each([
+    ['identity', (body: string) => body],
+    ['gzip', gzipSync],
+  ])('take maxBodyBytes and no more, in %s', async (encoding, compress) => {
+    const { unary } = scene({}, { maxBodyBytes: 1000 });
+    const send = (bytes: number) => unary('echo/one', compress(text(bytes)), { 'content-encoding': encoding });
+    expect((await send(1000)).status).toBe(200);
+    expect(await refusalOf(send(1001))).toMatchObject({ code: 'resource_exhausted', own: { code: 'too-large' } });
+  });
+
+  it('end it at its deadline, and abort the signal of a handler that goes on', async () => {
+    const [time, begun] = [new VirtualTime(), deferred<AbortSignal>()];
+    const { unary } = scene(
+      { one: (_, { signal }) => (begun.resolve(signal), deferred().promise) },
+      {},
+      { clock: time.clock },
+    );
+    const refusal = refusalOf(unary('echo/one', '1', { 'connect-timeout-ms': '500' }));
+    const signal = await begun.promise;
+    expect(await time.settled(refusal)).toMatchObject({ status: 504, own: { code: 'timeout', outcome: 'unknown' } });
+    expect(signal.aborted).toBe(true);
+  });
+
+  it('end it with no effect when its body does not come in time', async () => {
+    const time = new VirtualTime();
+    const answered = scene({}, {}, { clock: time.clock }).unary('echo/one', openBody().body, {
+      'connect-timeout-ms': '500',
+    });
+    expect((await refusalOf(time.settled(answered))).own).toMatchObject({ code: 'timeout', outcome: 'failed' });
+  });
+
+  it('count it as cancelled when its caller has left', async () => {
+    const [caller, metrics] = [new AbortController(), callMetrics()];
+    const { unary, server } = scene({ one: () => caller.abort() }, {}, { middleware: [metrics] });
+    await unary('echo/one', '1', {}, { signal: caller.signal });
+    expect(server.status().running).toBe(0);
+    expect(JSON.stringify(metrics.status())).toContain('cancelled');
+  });
+
+  it('do not begin it for a caller that has left', async () => {
+    const calls: unknown[] = [];
+    await scene({ one: (input) => calls.push(input) }).unary('echo/one', '1', {}, { signal: AbortSignal.abort() });
+    expect(calls).toEqual([]);
+  });
+});
+
+describe('a call of Connect by GET', () => {
+  const get = (path: string, query: string, options = {}) =>
+    scene({}, options).send(`${path}?connect=v1&${query}`, null, {}, { method: 'GET' });
+  const base64 = (bytes: Uint8Array) => `encoding=proto&base64=1&message=${Buffer.from(bytes).toString('base64url')}`;
+
+  it.each([
+    ['base64', base64(ITEM)],
+    ['gzip', `compression=gzip&${base64(gzipSync(ITEM))}`],
+    ['percent signs', 'encoding=proto&message=%0A%01a%10%05'],
+  ])('has its message in the URL, with %s', async (_, query) => {
+    expect(new Uint8Array(await (await get('shop.Stock/Get', query)).arrayBuffer())).toEqual(ITEM);
+  });
+
+  it.each(['shop.Stock/Put', 'shop.Stock/Watch', 'echo/one'])('is refused for %s', async (path) => {
+    expect(await refusalOf(get(path, 'encoding=json&message={}'))).toMatchObject({
+      status: 405,
+      headers: { allow: 'POST' },
+    });
+  });
+
+  it.each(['', '&message=%0A%01%FF', '&base64=1&message=!'])('refuses the query "%s"', async (query) => {
+    expect((await get('shop.Stock/Get', `encoding=proto${query}`)).status).toBe(400);
+  });
+
+  it('refuses more than maxBodyBytes', async () => {
+    expect((await get('shop.Stock/Get', base64(ITEM), { maxBodyBytes: 4 })).status).toBe(429);
+  });
+});

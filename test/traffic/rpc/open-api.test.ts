@@ -1,0 +1,208 @@
+import { describe, expect, it } from 'vitest';
+import { z } from 'zod';
+import { defineService, implement, method, RequestError, rpcServer, type } from '../../../src/entries/rpc.js';
+import { httpHandler, openApiOf, type OpenApiDocument, type OpenApiOptions } from '../../../src/entries/rpc/http.js';
+
+const INFO = { title: 'Shop', version: '1.0.0' };
+const [JSON_TYPE, LINES] = ['application/json', 'application/x-ndjson'];
+
+const Tree = z.object({
+  name: z.string(),
+  get children() {
+    return z.array(Tree);
+  },
+});
+
+const shop = defineService('shop', {
+  order: method({ input: z.object({ count: z.number().default(1) }), output: z.string().transform(Number) }),
+  ping: method({ idempotent: true }),
+  plant: method({ input: Tree, output: z.object({ trees: z.array(Tree) }) }),
+  count: method({ input: z.number(), output: z.number(), stream: 'server' }),
+  sum: method({ input: z.number(), output: z.number(), stream: 'client' }),
+});
+
+const implemented = implement(shop, {
+  order({ count }) {
+    if (count > 9) throw new RequestError('sold-out', 'no', { details: [1], retryAfterMs: 5 });
+    return String(count);
+  },
+  ping() {},
+  plant: (tree) => ({ trees: [tree] }),
+  *count(last) {
+    yield last;
+    if (last < 0) throw new RequestError('negative', 'no');
+  },
+  sum: () => 0,
+});
+
+const document = openApiOf([implemented], { ...INFO, prefix: '/api' });
+
+/** What is at the end of some keys. */
+const at = (part: unknown, ...keys: string[]): unknown =>
+  keys.reduce((inner, key) => (Object(inner) as Record<string, unknown>)[key], part);
+
+/** Whether a value fits a schema of the document, as zod reads it. */
+function fits(schema: unknown, value: unknown): boolean {
+  const text = JSON.stringify({ allOf: [schema], $defs: document.components.schemas });
+  return z.fromJSONSchema(JSON.parse(text.replaceAll('#/components/schemas/', '#/$defs/')) as never).safeParse(value)
+    .success;
+}
+
+/** The schemas of a document for methods whose inputs have these. */
+function schemasFor(...inputs: object[]): OpenApiDocument['components']['schemas'] {
+  const methods = Object.fromEntries(inputs.map((_, index) => [`m${index}`, method({ input: type() })]));
+  return openApiOf([defineService('s', methods)], { ...INFO, toJsonSchema: () => inputs.shift() }).components.schemas;
+}
+
+const ref = (name: string) => ({ $ref: `#/components/schemas/${name}` });
+
+describe('the document of openApiOf', () => {
+  const tree = { name: 'a', children: [{ name: 'b', children: [] }] };
+
+  it.each([
+    ['order', 'post', JSON_TYPE, {}, '200'],
+    ['order', 'put', JSON_TYPE, { count: 2 }, '200'],
+    ['order', 'post', JSON_TYPE, { count: 10 }, 'default'],
+    ['plant', 'post', JSON_TYPE, tree, '200'],
+    ['count', 'post', JSON_TYPE, 1, '200'],
+    ['count', 'post', JSON_TYPE, -1, '200'],
+    ['sum', 'put', LINES, 1, '200'],
+    ['ping', 'post', undefined, undefined, '200'],
+  ])(
+    'says what httpHandler takes and answers for %s by %s, in %s: %j',
+    async (name, verb, contentType, input, status) => {
+      const operation = document.paths[`/api/shop/${name}`]![verb]!;
+      const headers = {
+        [at(operation, 'parameters', '0', 'name') as string]: '600000',
+        ...(contentType && { 'content-type': contentType }),
+      };
+      const request = new Request(`http://api/api/shop/${name}`, {
+        method: verb,
+        headers,
+        body: JSON.stringify(input),
+      });
+      const response = await httpHandler(rpcServer({ services: [implemented] }), { prefix: '/api' })(request);
+      const schema = at(operation, 'responses', status, 'content', response.headers.get('content-type')!, 'schema');
+      const values = (await response.text())
+        .trim()
+        .split('\n')
+        .map((line): unknown => JSON.parse(line));
+      expect(response.ok).toBe(status === '200');
+      expect(
+        contentType
+          ? fits(at(operation, 'requestBody', 'content', contentType, 'schema'), input)
+          : !('requestBody' in operation),
+      ).toBe(true);
+      expect(values.filter((value) => !fits(schema, value))).toEqual([]);
+      expect(fits(schema, { other: 1 })).toBe(false);
+    },
+  );
+
+  it('follows a recursive schema to any depth', () => {
+    const bad = { name: 'a', children: [{ name: 'b', children: [{ name: 1, children: [] }] }] };
+    expect([fits(ref('shop.plant.input'), bad), fits(ref('shop.plant.output'), { trees: [bad] })]).toEqual([
+      false,
+      false,
+    ]);
+  });
+
+  it('names the field of the time limit, and says which methods are idempotent', () => {
+    const expected = { 'x-idempotent': true, parameters: [{ name: 'timeout-ms', in: 'header' }] };
+    expect(document.paths['/api/shop/ping']!.post).toMatchObject(expected);
+  });
+
+  it('gives each operation an id of its own', () => {
+    const ids = Object.values(document.paths).flatMap((path) => Object.values(path).map((one) => one.operationId));
+    expect(new Set(ids).size).toBe(10);
+  });
+
+  it('has the description and the servers', () => {
+    const more = { description: 'Sells.', servers: ['https://shop.example'] };
+    expect(openApiOf([], { ...INFO, ...more })).toMatchObject({
+      openapi: '3.1.0',
+      info: { ...INFO, description: 'Sells.' },
+      servers: [{ url: 'https://shop.example' }],
+    });
+  });
+});
+
+describe('the schemas of openApiOf', () => {
+  const using = (definition: object) => ({ items: { $ref: '#/$defs/Item' }, $defs: { Item: definition } });
+
+  it('share a definition that is the same', () => {
+    const schemas = schemasFor(using({ type: 'string' }), using({ type: 'string' }));
+    expect(schemas['s.m1.input']).toEqual({ items: ref('Item') });
+  });
+
+  it('keep definitions apart that have only their name in common', () => {
+    expect(schemasFor(using({ type: 'string' }), using({ type: 'number' }))).toMatchObject({
+      Item: { type: 'string' },
+      's.m1.input': { items: ref('s.m1.input.Item') },
+      's.m1.input.Item': { type: 'number' },
+    });
+  });
+
+  it('give definitions names that OpenAPI allows', () => {
+    const schema = {
+      anyOf: [{ $ref: '#/$defs/a~1b' }, { $ref: '#/$defs/a%20b/items' }],
+      $defs: { 'a/b': {}, 'a b': { items: {} } },
+    };
+    expect(schemasFor(schema)['s.m0.input']).toEqual({ anyOf: [ref('a_b'), ref('a_b_/items')] });
+  });
+
+  it('tell references from data that looks like one', () => {
+    const data = { $ref: '#' };
+    const schemas = schemasFor({ default: data, properties: { $ref: { const: data }, default: data } });
+    expect(schemas['s.m0.input']).toEqual({
+      default: data,
+      properties: { $ref: { const: data }, default: ref('s.m0.input') },
+    });
+  });
+
+  it.each([
+    [{ $ref: '#/$defs/Lost' }, '#/$defs/Lost'],
+    [{ $ref: 'other.json' }, 'other.json'],
+    [{ items: { $id: 'inner' } }, '$id'],
+    [{ $schema: 'http://json-schema.org/draft-07/schema#' }, 'draft-07'],
+    [{ maximum: 1n }, 'bigint'],
+  ])('refuse %o', (schema, reason) => {
+    expect(() => schemasFor(schema)).toThrow(reason);
+  });
+
+  const vague = defineService('vague', {
+    typed: method({ input: z.string(), output: type<number>() }),
+    dated: method({ input: z.date() }),
+    foreign: method({
+      input: { '~standard': { version: 1, vendor: 'other', validate: (value: unknown) => ({ value }) } },
+    }),
+  });
+
+  it('are all named when they cannot give JSON Schema', () => {
+    expect(() => openApiOf([vague], INFO)).toThrow(
+      /toJsonSchema:\n- vague.typed.output: type<T>.*\n- vague.dated.input: Date.*\n- vague.foreign.input: .* other .*$/,
+    );
+  });
+
+  it('come from toJsonSchema, unless it passes', () => {
+    const toJsonSchema = (_: unknown, name: string) => (name === 'vague.typed.input' ? undefined : { title: name });
+    expect(openApiOf([vague], { ...INFO, toJsonSchema }).components.schemas).toMatchObject({
+      'vague.typed.input': { type: 'string' },
+      'vague.dated.input': { title: 'vague.dated.input' },
+    });
+  });
+});
+
+describe('the arguments of openApiOf', () => {
+  it.each([
+    ['title', [shop], { title: '' }],
+    ['version', [shop], { version: 1 }],
+    ['prefix', [shop], { prefix: 'api/' }],
+    ['servers', [shop], { servers: 'https://shop.example' }],
+    ['toJsonSchema', [shop], { toJsonSchema: {} }],
+    ['a service in services', [null], {}],
+    ['services', [shop, shop], {}],
+  ])('are refused for a wrong %s', (option, services, options) => {
+    const make = () => openApiOf(services as never, { ...INFO, ...options } as OpenApiOptions);
+    expect(make).toThrow(expect.objectContaining({ option }));
+  });
+});
