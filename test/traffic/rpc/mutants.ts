@@ -136,6 +136,20 @@ const bugs: Readonly<Record<string, readonly (readonly [string, string, string, 
       "(later) => begin(later ?? 'anybody',",
     ],
   ],
+  status: [
+    ['a status that another server passes on still says failed', 'status.ts', " && own.get('method') === path", ''],
+    ['details of another status are believed', 'grpc/fields.ts', 'status?.code !== code', 'status === undefined'],
+    ['a length with its highest bit set is negative', 'envelopes.ts', 'prefix[1]! * 2 ** 24', '(prefix[1]! << 24)'],
+  ],
+  'grpc/server.system': [
+    ['a stream that ends inside a message is whole', 'grpc/messages.ts', '        reader.end();\n', ''],
+    ['gzip may grow without a limit', 'grpc/messages.ts', ', { maxOutputLength: maxBytes }', ''],
+    ['a client is never held back', 'grpc/messages.ts', 'if (this.#arrived.length > 0) stream.pause();', ''],
+    ['cancelled calls do not count', 'grpc/calls.ts', ' || this.#running >= this.#maxCalls', ''],
+    ['a closed call keeps its bytes', 'grpc/incoming-call.ts', 'this.#hold(-this.#heldBytes);', ''],
+    ['a call that is cut at the close says failed', 'grpc/incoming-call.ts', 'this.#hasBegun = true;', ''],
+    ['the health says SERVING during the close', 'grpc/health.ts', ' && this.#isOpen()', ''],
+  ],
 };
 
 /** Bugs that clients and servers of calls have had, or might. Each must be found by its suite. */

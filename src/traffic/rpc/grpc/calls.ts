@@ -24,6 +24,8 @@ export class Calls {
   readonly #settings: CallSettings;
   readonly #maxCalls: number;
   #heldBytes = 0;
+  /** Calls whose handlers have not ended. A client that cancels at once could else begin any number. */
+  #running = 0;
 
   constructor({ maxCalls, ...settings }: CallLimits, clock: Clock) {
     const maxHeldBytes = Math.max(MAX_HELD_BYTES, 4 * settings.maxMessageBytes);
@@ -51,14 +53,15 @@ export class Calls {
       call.closed();
     });
     try {
-      if (this.#open.size > this.#maxCalls) throw tooMany(this.#maxCalls);
+      if (this.#open.size > this.#maxCalls || this.#running >= this.#maxCalls) throw tooMany(this.#maxCalls);
       call.timeoutMs = parseTimeout(fields['grpc-timeout']);
     } catch (error) {
       return call.end(toldOf(error));
     }
     const deadline = this.#clock.now() + call.timeoutMs;
     if (deadline < Infinity) this.#deadlines.add(call, deadline);
-    void call.answer(server, deadline);
+    this.#running++;
+    void call.answer(server, deadline).then(() => this.#running--);
   }
 
   /** Ends all calls, whatever their handlers do. */

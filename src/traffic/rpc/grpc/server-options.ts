@@ -22,7 +22,7 @@ export interface GrpcServerOptions extends ReportOptions {
   readonly http?: FetchHandler | undefined;
   /** The largest message that it takes, in bytes, also once it is decompressed. @defaultValue 4 MiB, as in all of gRPC */
   readonly maxMessageBytes?: number;
-  /** How many calls may be open. More are refused with the code `overloaded`. @defaultValue 10000 */
+  /** How many calls may be open, or cancelled with their handlers still at work. More are refused with the code `overloaded`. @defaultValue 10000 */
   readonly maxCalls?: number;
   /** Compresses what it sends to clients that take gzip. It always reads gzip. @defaultValue none */
   readonly compression?: 'gzip' | undefined;

@@ -24,12 +24,16 @@ export const SESSION_MEMORY = 2 ** 32 - 1;
 /** More streams wait in the client. */
 const MAX_STREAMS = 10_000;
 
+/** How many calls a client may cancel, at once and each second, before it loses its connection. Node.js 20 stays at 1000 and 33. */
+const RESETS = { streamResetBurst: 10 * MAX_STREAMS, streamResetRate: MAX_STREAMS };
+
 /** The connections of HTTP/2 that a server has. */
 export class Sessions {
   readonly #options: SessionsOptions;
   readonly #open = new Set<ServerHttp2Session>();
   readonly #server = createServer({
     maxSessionMemory: SESSION_MEMORY,
+    ...RESETS,
     settings: { initialWindowSize: STREAM_WINDOW, maxConcurrentStreams: MAX_STREAMS },
   });
   #isDraining = false;

@@ -145,7 +145,7 @@ describe('messages', () => {
 
 describe('limits', () => {
   it('refuses a call past maxCalls as one without effect, and takes one again afterwards', async () => {
-    const { session, begun, grpc } = await start({ maxCalls: 1 });
+    const { session, begun, grpc } = await start({ maxCalls: 1 }, (_, context) => aborted(context));
     const left = new AbortController();
     begin(session, 's/run', {}, left.signal).end(frame(1));
     await begun;
@@ -153,6 +153,16 @@ describe('limits', () => {
     left.abort();
     await expect.poll(() => grpc.status().calls).toBe(0);
     expect((await roundTrip(session)).status).toBe(0);
+  });
+
+  it('counts a cancelled call against maxCalls while its handler goes on', async () => {
+    const { session, begun, grpc } = await start({ maxCalls: 1 });
+    const left = new AbortController();
+    begin(session, 's/run', {}, left.signal).end(frame(1));
+    await begun;
+    left.abort();
+    await expect.poll(() => grpc.status().calls).toBe(0);
+    expect((await roundTrip(session)).error?.code).toBe('overloaded');
   });
 
   it('refuses messages while 256 MiB of unfinished ones wait, and takes them again afterwards', async () => {
