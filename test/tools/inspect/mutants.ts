@@ -56,8 +56,8 @@ export const inspectMutants: readonly Mutant[] = [
     name: 'a page reads from the gateway by a name of its own that leads here',
     suite: 'test/services/coordination/etcd-gateway/guard.test.ts',
     file: 'services/coordination/etcd-gateway/guard.ts',
-    find: '(checksEveryHost || isFromBrowser(request))',
-    replace: 'checksEveryHost',
+    find: '(this.#checksEveryHost || isBrowser)',
+    replace: 'this.#checksEveryHost',
   },
   {
     name: 'a command gets a number above the maximum of its argument',

@@ -13,15 +13,21 @@ import { unlessRefused } from '../errors.js';
 import type { CoordinationStore } from '../store.js';
 import { retryCall, signalOf } from '../waits.js';
 import { EmbeddedEngine } from './engine.js';
+import type { Row } from './rows.js';
 import type { StoreStatus } from './service.js';
 import type { storeState } from './state.js';
 import type { WatchAnswer, WatchRequest } from './watch-hub.js';
 
+/** The commands and queries of a store. */
+export type StoreCalls = Calls<typeof storeState>;
+
 /** The way of a member or of a client to an embedded store. */
 export interface StoreAccess extends WithNews {
   readonly clock: Clock;
-  with(settings: CallSettings): Calls<typeof storeState>;
+  with(settings: CallSettings): StoreCalls;
   watch(request: WatchRequest, signal?: AbortSignal): Promise<WatchAnswer>;
+  /** What the changes of some revisions replaced: see `rowsBefore`. Only a member has it. */
+  readonly rowsBefore?: (after: number, last: number) => readonly (Row | null)[] | null;
   /** Grants a lease, and resolves with its id. */
   grant(ttlMs: number, signal?: AbortSignal): Promise<string>;
   /** Renews leases. Resolves with the TTL of each in milliseconds; 0 for one that is gone. */

@@ -75,6 +75,24 @@ export function changesAfter(state: ReadableStore, revision: number, range: KeyR
   return found.reverse();
 }
 
+/**
+ * For each change of the revisions after `after` up to `last`, in order: the row that its key had before that revision. `null` when some of
+ * them are forgotten.
+ */
+export function rowsBefore(state: ReadableStore, after: number, last: number): (Row | null)[] | null {
+  const rows: (Row | null)[] = [];
+  for (let revision = after + 1; revision <= last; revision++) {
+    const changes = state.history.get(revision);
+    if (changes === undefined) return null;
+    if (changes.length === 2) rows.push(changes[1] as Row | null);
+    else {
+      const first = new Map(lastFirst(changes)); // a revision can put a key and delete it
+      for (let at = 0; at < changes.length; at += 2) rows.push(first.get(changes[at] as string) ?? null);
+    }
+  }
+  return rows;
+}
+
 /** Up to which revision changes must go for the history to take half of so many bytes; `null` while it has no more. The last one stays. */
 export function excessOf(state: ReadableStore, mostBytes: number): number | null {
   let left = state.historyBytes.value;

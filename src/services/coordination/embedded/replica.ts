@@ -122,6 +122,7 @@ export async function openMemberBy<Node extends ReplicaNode>(
     news: (replica as WithNews).news,
     with: (settings) => replica.with(settings),
     watch: (request, signal) => opened.watch(request, signal),
+    rowsBefore: (after, last) => replica.local.rowsBefore(after, last),
     grant: granting(replica, random),
     renew: (renew, signal) => replica.ask({ renew }, { signal, idempotent: true }) as Promise<readonly number[]>,
     left: (left) => replica.ask({ left }, { idempotent: true }) as Promise<readonly number[]>,

@@ -4,6 +4,7 @@ import {
   changesAfter,
   excessOf,
   readRange,
+  rowsBefore,
   type Change,
   type KeyRange,
   type KeyRow,
@@ -96,6 +97,8 @@ export const storeState = defineState(
     /** The row of a prefix that was written last before a revision. */
     previous: ({ rows }, prefix: string, revision: number): KeyRow | null => lastBefore(rows, prefix, revision),
     changesAfter: (state, revision: number, range?: KeyRange): Change[] | null => changesAfter(state, revision, range),
+    /** Members of former versions lack it, so each member asks only itself. */
+    rowsBefore: (state, after: number, last: number): (Row | null)[] | null => rowsBefore(state, after, last),
     /** The TTL of each of these leases; 0 for one that is not there. */
     ttls: (state, ids: readonly string[]): number[] => ids.map((id) => ttlOf(state, id)),
     /** Leases that were granted after the one with this number, a few at a time, with their numbers. */

@@ -1,7 +1,7 @@
 import { QuorateError } from '../../../base/core/errors.js';
 import { isIn, type KeyRange } from '../embedded/read.js';
 import { MAX_OPERATIONS, type Operation, type Transaction } from '../embedded/transaction.js';
-import { malformed } from './json.js';
+import { malformed } from './errors.js';
 
 /** What the keys and values of a request may take, in bytes: as in etcd. */
 export const MAX_REQUEST_BYTES = 1.5 * 1024 * 1024;
@@ -11,7 +11,12 @@ export function checkTransaction(transaction: Transaction): void {
   checkLength(transaction, MAX_OPERATIONS);
   writesOf(transaction.success);
   writesOf(transaction.failure);
-  if (bytesOf(transaction) > MAX_REQUEST_BYTES) throw new QuorateError('too-large', 'send less at once');
+  checkBytes(bytesOf(transaction));
+}
+
+/** Refuses a request whose keys and values take too many bytes. */
+export function checkBytes(bytes: number): void {
+  if (bytes > MAX_REQUEST_BYTES) throw new QuorateError('too-large', 'send less at once');
 }
 
 /** A nested transaction may have as many steps as those around it leave. */

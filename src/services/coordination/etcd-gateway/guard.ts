@@ -1,5 +1,4 @@
 import { QuorateError } from '../../../base/core/errors.js';
-import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { Hosts } from '../../../traffic/http/hosts.js';
 import { checkOrigin, hostOf, isFromBrowser } from '../../../traffic/http/other-sites.js';
 import { Tokens, type Token } from '../../../traffic/http/tokens.js';
@@ -22,24 +21,45 @@ export interface GatewayOptions {
   readonly token?: Token | undefined;
 }
 
-/** Throws a `QuorateError` with code `wrong-host`, `cross-site` or `unauthorized` for a request that must not be answered. */
-type Guard = (request: Request) => Promise<void>;
+/** Decides who is answered. */
+export class Guard {
+  readonly #hosts: Hosts;
+  readonly #tokens: Tokens;
+  readonly #checksEveryHost: boolean;
+  /** The tokens that were found right. To compare one in constant time takes longer than a put. */
+  readonly #accepted = new Set<string>();
 
-/** @throws InvalidOptionError; QuorateError with code `unknown-option` for a misspelt `token` */
-export function createGuard(options: GatewayOptions): Guard {
-  checkOptionKeys('etcdGateway', checkOptions('options', options), 'hosts token');
-  const [hosts, tokens] = [new Hosts(options.hosts), new Tokens(options.token)];
-  const checksEveryHost = options.hosts !== undefined;
-  return async (request) => {
-    const host = hostOf(request);
-    if ((checksEveryHost || isFromBrowser(request)) && !hosts.allow(host)) {
-      const remedy = 'add the name to the hosts of the gateway, or use the address';
-      throw new QuorateError('wrong-host', `requests for the host ${host} are not answered; ${remedy}`);
-    }
+  /** @throws InvalidOptionError */
+  constructor({ hosts, token }: GatewayOptions) {
+    this.#hosts = new Hosts(hosts);
+    this.#tokens = new Tokens(token);
+    this.#checksEveryHost = hosts !== undefined;
+  }
+
+  get needsToken(): boolean {
+    return this.#tokens.exist;
+  }
+
+  /** @throws QuorateError with code `wrong-host`, `cross-site` or `unauthorized` for a request that must not be answered */
+  async check(request: Request): Promise<void> {
+    this.checkHost(hostOf(request), isFromBrowser(request));
     checkOrigin(request);
-    if (!tokens.exist || request.method === 'GET') return;
-    const given = request.headers.get('authorization')?.replace(/^Bearer /i, '') ?? ''; // clients of etcd send the token alone
-    if ((await tokens.ownerOf(`Bearer ${given}`)) !== null) return;
+    if (!this.needsToken || request.method === 'GET') return;
+    if (await this.accepts(request.headers.get('authorization') ?? '')) return;
     throw new QuorateError('unauthorized', 'send the token of the gateway in the header Authorization');
-  };
+  }
+
+  /** @throws QuorateError with code `wrong-host` */
+  checkHost(host: string, isBrowser: boolean): void {
+    if (!(this.#checksEveryHost || isBrowser) || this.#hosts.allow(host)) return;
+    const remedy = 'add the name to the hosts of the gateway, or use the address';
+    throw new QuorateError('wrong-host', `requests for the host ${host} are not answered; ${remedy}`);
+  }
+
+  /** Whether a text is a token. Clients of etcd send it without `Bearer`. */
+  async accepts(text: string): Promise<boolean> {
+    const given = text.replace(/^Bearer /i, '');
+    if (!this.#accepted.has(given) && (await this.#tokens.ownerOf(`Bearer ${given}`)) !== null) this.#accepted.add(given);
+    return this.#accepted.has(given);
+  }
 }

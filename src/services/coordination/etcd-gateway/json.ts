@@ -1,23 +1,23 @@
 import { QuorateError } from '../../../base/core/errors.js';
-import type { KeyRow } from '../embedded/read.js';
+import { malformed } from './errors.js';
+import { Fields } from './fields.js';
 
 /** The fields of a request. JSON of protocol buffers may have them in snake case or in camel case. */
-export class Fields {
+export class JsonFields extends Fields {
   readonly #fields: Readonly<Record<string, unknown>>;
 
   /** @throws QuorateError with code `malformed` */
   constructor(value: unknown) {
+    super();
     if (typeof value !== 'object' || value === null || Array.isArray(value)) throw malformed('an object is expected');
     this.#fields = value as Readonly<Record<string, unknown>>;
   }
 
-  /** The value of a field; `undefined` when it is absent. */
-  get(name: string): unknown {
+  protected get(name: string): unknown {
     const camel = name.replace(/_(\w)/g, (_, letter: string) => letter.toUpperCase());
     return this.#fields[name] ?? this.#fields[camel] ?? undefined;
   }
 
-  /** Bytes in base64, as a binary text. */
   bytes(name: string): string {
     const value = this.get(name) ?? '';
     if (typeof value !== 'string') throw malformed(`${name} must be base64`);
@@ -28,17 +28,6 @@ export class Fields {
     }
   }
 
-  /** A number of 64 bits, which may come as a text. Beyond 2^53 it is taken for that: no revision or count gets so far. */
-  number(name: string): number {
-    return Math.min(Math.max(Number(this.integer(name)), Number.MIN_SAFE_INTEGER), Number.MAX_SAFE_INTEGER);
-  }
-
-  /** The id of a lease: a number of 64 bits; `''` for 0 or none. */
-  id(name: string): string {
-    const id = this.integer(name);
-    return id === 0n ? '' : `${id}`;
-  }
-
   integer(name: string): bigint {
     const value = this.get(name) ?? 0;
     const isWhole = typeof value === 'string' ? /^-?\d{1,19}$/.test(value) : Number.isSafeInteger(value);
@@ -47,33 +36,8 @@ export class Fields {
     throw malformed(`${name} must be a whole number of 64 bits`);
   }
 
-  flag(name: string): boolean {
-    const value = this.get(name) ?? false;
-    if (typeof value === 'boolean') return value;
-    throw malformed(`${name} must be true or false`);
-  }
-
-  /** One of some names, which may come as its number. */
-  choice<Name extends string>(name: string, names: readonly Name[]): Name {
-    const value = this.get(name) ?? 0;
-    const found = typeof value === 'number' ? names[value] : names.find((one) => one === value);
-    if (found !== undefined) return found;
-    throw malformed(`${name} must be one of ${names.join(', ')}`);
-  }
-
-  list(name: string): readonly unknown[] {
-    const value = this.get(name) ?? [];
-    if (Array.isArray(value)) return value as readonly unknown[];
-    throw malformed(`${name} must be a list`);
-  }
-
-  /** The fields of an object in a field. */
-  object(name: string): Fields {
-    return new Fields(this.get(name) ?? {});
-  }
-
-  has(name: string): boolean {
-    return this.get(name) !== undefined;
+  protected nested(value: unknown): Fields {
+    return new JsonFields(value);
   }
 }
 
@@ -94,7 +58,7 @@ export function parseObjects(body: string): Fields[] {
     else if (token === '}' && --depth === 0) texts.push(exact.slice(begin, (begin = index + 1)));
   }
   if (exact.slice(begin).trim() !== '') texts.push(exact.slice(begin));
-  return texts.map((text) => new Fields(parseJson(text)));
+  return texts.map((text) => new JsonFields(parseJson(text)));
 }
 
 function parseJson(text: string): unknown {
@@ -105,34 +69,24 @@ function parseJson(text: string): unknown {
   }
 }
 
-/** The request is wrong. Code `malformed`. */
-export function malformed(message: string): QuorateError {
-  return new QuorateError('malformed', `etcdserver: ${message}`);
+/** The fields of answers that hold bytes. */
+const BYTES = new Set(['key', 'value', 'keys']);
+
+/** An answer as etcd writes it: bytes in base64, numbers as texts, and without 0, false, and what is empty. */
+export function toJson(answer: object): Record<string, unknown> {
+  const fields = Object.entries(answer).map(([name, value]) => [name, jsonOf(name, value)] as const);
+  return Object.fromEntries(fields.filter(([, value]) => !isEmpty(value)));
 }
 
-/** An answer without what etcd leaves out: 0, false, and what is empty. */
-export function compact(fields: Readonly<Record<string, unknown>>): Record<string, unknown> {
-  return Object.fromEntries(Object.entries(fields).filter(([, value]) => !isEmpty(value)));
+function jsonOf(name: string, value: unknown): unknown {
+  if (Array.isArray(value)) return value.map((item) => jsonOf(name, item));
+  if (typeof value === 'object' && value !== null) return toJson(value);
+  if (typeof value === 'string') return BYTES.has(name) ? btoa(value) : value;
+  if (typeof value !== 'number' && typeof value !== 'bigint') return value;
+  return name === 'type' ? 'DELETE' : String(value); // the type of a put is left out
 }
 
 function isEmpty(value: unknown): boolean {
   if (Array.isArray(value)) return value.length === 0;
-  return value === undefined || value === null || value === '' || value === '0' || value === false;
-}
-
-/** A row as etcd shows it. */
-export function keyValue([key, [value, created, modified, version, lease]]: KeyRow): Record<string, unknown> {
-  return compact({
-    key: btoa(key),
-    create_revision: String(created),
-    mod_revision: String(modified),
-    version: String(version),
-    value: btoa(value),
-    lease,
-  });
-}
-
-/** The header of an answer. */
-export function headerOf(revision: number): Record<string, string> {
-  return { revision: String(revision) };
+  return value === undefined || value === '' || value === '0' || value === false;
 }

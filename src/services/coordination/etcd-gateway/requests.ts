@@ -1,13 +1,7 @@
-import type { KeyRange, RangeRequest, RangeResult } from '../embedded/read.js';
-import {
-  MAX_OPERATIONS,
-  type Comparison,
-  type Operation,
-  type OperationResult,
-  type Transaction,
-  type TransactionResult,
-} from '../embedded/transaction.js';
-import { compact, Fields, headerOf, keyValue, malformed } from './json.js';
+import type { KeyRange, RangeRequest } from '../embedded/read.js';
+import { MAX_OPERATIONS, type Comparison, type Operation, type Transaction } from '../embedded/transaction.js';
+import { malformed } from './errors.js';
+import { choiceOf, type Fields } from './fields.js';
 
 /** An empty key is refused: it is more often a variable that was not set than a wish for all keys. */
 function keyOf(fields: Fields): string {
@@ -17,7 +11,7 @@ function keyOf(fields: Fields): string {
 }
 
 /** `range_end`: absent for one key, a NUL for all from there on. */
-export function toRange(fields: Fields, from = keyOf(fields)): KeyRange {
+function toRange(fields: Fields, from = keyOf(fields)): KeyRange {
   const end = fields.bytes('range_end');
   if (end === '') return { from, to: `${from}\0` };
   return end === '\0' ? { from: from === '\0' ? '' : from } : { from, to: end };
@@ -44,11 +38,7 @@ export function toRangeRequest(fields: Fields): RangeRequest {
   };
 }
 
-export function fromRange({ rows, count, more }: RangeResult): Record<string, unknown> {
-  return compact({ kvs: rows.map(keyValue), more: more && rows.length > 0, count: String(count) });
-}
-
-export function toPut(fields: Fields): Operation {
+export function toPut(fields: Fields): Extract<Operation, { type: 'put' }> {
   const key = keyOf(fields);
   const [given, leaseId] = [fields.bytes('value'), fields.id('lease')];
   const value = fields.flag('ignore_value') ? null : given;
@@ -65,14 +55,13 @@ export function toDelete(fields: Fields): Operation {
 export function toTransaction(fields: Fields, depth = 0): Transaction {
   if (depth > MAX_OPERATIONS) throw malformed('too many operations in txn request');
   return {
-    compare: fields.list('compare').map(toComparison),
-    success: fields.list('success').map((step) => toOperation(step, depth)),
-    failure: fields.list('failure').map((step) => toOperation(step, depth)),
+    compare: fields.objects('compare').map(toComparison),
+    success: fields.objects('success').map((step) => toOperation(step, depth)),
+    failure: fields.objects('failure').map((step) => toOperation(step, depth)),
   };
 }
 
-function toOperation(value: unknown, depth: number): Operation {
-  const fields = new Fields(value);
+function toOperation(fields: Fields, depth: number): Operation {
   if (fields.has('request_range')) return { type: 'range', request: toRangeRequest(fields.object('request_range')) };
   if (fields.has('request_put')) return toPut(fields.object('request_put'));
   if (fields.has('request_delete_range')) return toDelete(fields.object('request_delete_range'));
@@ -83,8 +72,7 @@ function toOperation(value: unknown, depth: number): Operation {
 
 const signs = { EQUAL: '=', GREATER: '>', LESS: '<', NOT_EQUAL: '!=' } as const;
 
-function toComparison(value: unknown): Comparison {
-  const fields = new Fields(value);
+function toComparison(fields: Fields): Comparison {
   const is = signs[fields.choice('result', ['EQUAL', 'GREATER', 'LESS', 'NOT_EQUAL'])];
   const range = toRange(fields);
   switch (fields.choice('target', ['VERSION', 'CREATE', 'MOD', 'VALUE', 'LEASE'])) {
@@ -101,28 +89,40 @@ function toComparison(value: unknown): Comparison {
   }
 }
 
-export function fromTransaction({ succeeded, results, revision }: TransactionResult): Record<string, unknown> {
-  return compact({ succeeded, responses: results.map((result) => fromOperation(result, revision)) });
+/** A watch that a client asks for. */
+export interface WantedWatch {
+  /** `0n`: the server chooses one. */
+  readonly id: bigint;
+  readonly range: KeyRange;
+  /** It may be yet to come; 0 for the next revision. */
+  readonly start: number;
+  readonly withPrevious: boolean;
+  readonly leftOut: ReadonlySet<'NOPUT' | 'NODELETE'>;
+  readonly notesProgress: boolean;
+  /** Whether a large revision may come in several answers. */
+  readonly takesFragments: boolean;
 }
 
-function fromOperation(result: OperationResult, revision: number): Record<string, unknown> {
-  const header = headerOf(revision);
-  switch (result.type) {
-    case 'range':
-      return { response_range: { header, ...fromRange(result.result) } };
-    case 'put':
-      return { response_put: { header, ...fromPut(result) } };
-    case 'delete':
-      return { response_delete_range: { header, ...fromDelete(result) } };
-    case 'transaction':
-      return { response_txn: { header, ...fromTransaction(result.result) } };
-  }
+/** What a client sends on a stream of watches. */
+export type WatchStreamRequest = { readonly create: WantedWatch } | { readonly cancel: bigint } | 'progress';
+
+/** `undefined` for a request of no known kind, which etcd passes over. */
+export function toWatchRequest(fields: Fields, hasFragments: boolean): WatchStreamRequest | undefined {
+  if (fields.has('create_request')) return { create: toWatch(fields.object('create_request'), hasFragments) };
+  if (fields.has('cancel_request')) return { cancel: fields.object('cancel_request').integer('watch_id') };
+  return fields.has('progress_request') ? 'progress' : undefined;
 }
 
-export function fromPut({ previous }: Extract<OperationResult, { type: 'put' }>): Record<string, unknown> {
-  return previous === null ? {} : { prev_kv: keyValue(previous) };
+function toWatch(fields: Fields, hasFragments: boolean): WantedWatch {
+  return {
+    id: fields.integer('watch_id'),
+    range: toRange(fields, fields.bytes('key') || '\0'),
+    start: fields.number('start_revision'),
+    withPrevious: fields.flag('prev_kv'),
+    leftOut: new Set(fields.list('filters').map((filter) => choiceOf('filter', filter, FILTERS))),
+    notesProgress: fields.flag('progress_notify'),
+    takesFragments: hasFragments && fields.flag('fragment'),
+  };
 }
 
-export function fromDelete({ count, previous }: Extract<OperationResult, { type: 'delete' }>): Record<string, unknown> {
-  return compact({ deleted: String(count), prev_kvs: previous.map(keyValue) });
-}
+const FILTERS = ['NOPUT', 'NODELETE'] as const;

@@ -1,5 +1,5 @@
 import { QuorateError } from '../../../base/core/errors.js';
-import { accessOf, type StoreAccess } from '../embedded/access.js';
+import type { StoreCalls } from '../embedded/access.js';
 import type { KeyRow } from '../embedded/read.js';
 import { FIRST_REVISION, type Head } from '../embedded/rows.js';
 import {
@@ -26,13 +26,12 @@ import { checkTransaction } from './checks.js';
 const MAX_ATTEMPTS = 20;
 
 /** Runs a transaction as etcd does. */
-export async function runTransaction(store: CoordinationStore, transaction: Transaction): Promise<TransactionResult> {
+export async function runTransaction(store: CoordinationStore, calls: StoreCalls, transaction: Transaction): Promise<TransactionResult> {
   checkTransaction(transaction);
-  const access = accessOf(store);
-  if (isPlain(transaction)) return access.with({}).transact(transaction);
+  if (isPlain(transaction)) return calls.transact(transaction);
   for (let attempt = 1; attempt <= MAX_ATTEMPTS; attempt++) {
     const conditions: Comparison[] = [];
-    const result = await follow(access, await pathOf(access, transaction, conditions), conditions);
+    const result = await follow(calls, await pathOf(calls, transaction, conditions), conditions);
     if (result !== null) return result;
     await pauseAfter(store, attempt, undefined);
   }
@@ -43,7 +42,7 @@ export async function runTransaction(store: CoordinationStore, transaction: Tran
 /**
  * The revision that etcd would call compacted. It can still be read and watched, so the store has forgotten only the changes before it.
  */
-export function compactedOf({ compacted }: Head): number {
+export function compactedOf({ compacted }: Pick<Head, 'compacted'>): number {
   return compacted === FIRST_REVISION ? 0 : compacted + 1;
 }
 
@@ -79,20 +78,20 @@ interface Path {
 }
 
 /** @param conditions - gets comparisons under which the path stays the same */
-async function pathOf(access: StoreAccess, transaction: Transaction, conditions: Comparison[]): Promise<Path> {
+async function pathOf(calls: StoreCalls, transaction: Transaction, conditions: Comparison[]): Promise<Path> {
   let succeeded = true;
-  for (const comparison of transaction.compare) succeeded &&= await holds(access, comparison, conditions);
+  for (const comparison of transaction.compare) succeeded &&= await holds(calls, comparison, conditions);
   const steps: (Operation | Path)[] = [];
   for (const step of succeeded ? transaction.success : transaction.failure) {
-    steps.push(step.type === 'transaction' ? await pathOf(access, step.transaction, conditions) : step);
+    steps.push(step.type === 'transaction' ? await pathOf(calls, step.transaction, conditions) : step);
   }
   return { succeeded, steps };
 }
 
-async function holds(access: StoreAccess, comparison: Comparison, conditions: Comparison[]): Promise<boolean> {
+async function holds(calls: StoreCalls, comparison: Comparison, conditions: Comparison[]): Promise<boolean> {
   const { from, to, what } = comparison;
   const range = { from, ...(to !== undefined && { to }) };
-  const { rows, revision } = await access.with({}).range({ ...range, keysOnly: what !== 'value' });
+  const { rows, revision } = await calls.range({ ...range, keysOnly: what !== 'value' });
   const isMet = (row: KeyRow[1] | undefined): boolean => {
     if (!ordersLeases(comparison)) return satisfies(row, comparison);
     const [lease, than] = [BigInt(row?.[4] ?? ''), BigInt(comparison.than)];
@@ -117,15 +116,15 @@ async function holds(access: StoreAccess, comparison: Comparison, conditions: Co
 }
 
 /** Runs the steps of a path, first those that read at a revision. `null` when a condition does not hold: then nothing has happened. */
-async function follow(access: StoreAccess, path: Path, conditions: Comparison[]): Promise<TransactionResult | null> {
+async function follow(calls: StoreCalls, path: Path, conditions: Comparison[]): Promise<TransactionResult | null> {
   const all = stepsOf(path);
   const past = all.filter((step) => revisionOf(step) !== undefined);
   if (past.length > 0) {
-    const head = await access.with({}).head();
+    const head = await calls.head();
     for (const step of past) checkReadable(head, revisionOf(step)!);
   }
   const steps = [...past, ...all.filter((step) => revisionOf(step) === undefined)];
-  const answer = await access.with({}).transact(guarded(conditions, steps));
+  const answer = await calls.transact(guarded(conditions, steps));
   const results = resultsOf(answer);
   if (results === null) return null;
   const byStep = new Map(steps.map((step, at) => [step, results[at]!]));

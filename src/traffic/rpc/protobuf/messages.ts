@@ -22,7 +22,8 @@ export interface MessageCodec<Value> extends Codec {
  * `protobufjs`.
  *
  * A field is written unless it is `undefined`, and a field that did not arrive is `undefined`, also a list. 64-bit integers are read as
- * `bigint`, and may be written as numbers. Bytes that are read share their memory with the input. Unknown fields are skipped.
+ * `bigint`, and may be written as numbers or decimal texts. Bytes may be written as a text with one character for each; those that are read
+ * share their memory with the input. Unknown fields are skipped.
  */
 export function messageCodec<Value extends object>(fields: Fields): MessageCodec<Value> {
   return {
@@ -60,9 +61,9 @@ class Writer {
   #field([number, type]: Field, value: unknown): void {
     this.#varint(8 * number + (isVarint(type) ? VARINT : DELIMITED));
     if (type === 'string') this.#delimited(encoder.encode(value as string));
-    else if (type === 'bytes') this.#delimited(value as Uint8Array);
+    else if (type === 'bytes') this.#delimited(value as Uint8Array | string);
     else if (type === 'bool') this.#varint(value === true ? 1 : 0);
-    else if (typeof type === 'string') this.#integer(value as number | bigint);
+    else if (typeof type === 'string') this.#integer(typeof value === 'string' ? BigInt(value) : (value as number | bigint));
     else this.#nested(typeof type === 'function' ? type() : type, value as object);
   }
 
@@ -79,9 +80,11 @@ class Writer {
     this.#length = after;
   }
 
-  #delimited(bytes: Uint8Array): void {
+  #delimited(bytes: Uint8Array | string): void {
     this.#varint(bytes.length, 10 + bytes.length);
-    this.#bytes.set(bytes, this.#length);
+    const [target, start] = [this.#bytes, this.#length];
+    if (typeof bytes !== 'string') target.set(bytes, start);
+    else for (let at = 0; at < bytes.length; at++) target[start + at] = bytes.charCodeAt(at);
     this.#length += bytes.length;
   }
 

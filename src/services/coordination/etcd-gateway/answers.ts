@@ -1,0 +1,50 @@
+import type { KeyRow, RangeResult } from '../embedded/read.js';
+import type { OperationResult, TransactionResult } from '../embedded/transaction.js';
+
+/**
+ * An answer with the fields of etcd's `.proto` file, in their order, ready to be written as JSON or as Protobuf. Bytes are binary texts,
+ * and the ids of leases are decimal texts.
+ */
+export interface Answer {
+  readonly header: { readonly revision: number };
+  readonly [field: string]: unknown;
+}
+
+/** An answer at a revision. */
+export function answerAt(revision: number, fields?: object): Answer {
+  return { header: { revision }, ...fields };
+}
+
+/** A row as etcd shows it. */
+export function keyValue([key, [value, created, modified, version, lease]]: KeyRow): object {
+  return { key, create_revision: created, mod_revision: modified, version, value, lease: lease || undefined };
+}
+
+export function fromRange({ rows, count, more }: RangeResult, revision: number): Answer {
+  return answerAt(revision, { kvs: rows.map(keyValue), more: more && rows.length > 0, count });
+}
+
+export function fromTransaction({ succeeded, results, revision }: TransactionResult): Answer {
+  const responses = results.map((result) => ({ [responseNames[result.type]]: fromOperation(result, revision) }));
+  return answerAt(revision, { succeeded, responses });
+}
+
+const responseNames = {
+  range: 'response_range',
+  put: 'response_put',
+  delete: 'response_delete_range',
+  transaction: 'response_txn',
+};
+
+export function fromOperation(result: OperationResult, revision: number): Answer {
+  switch (result.type) {
+    case 'range':
+      return fromRange(result.result, revision);
+    case 'put':
+      return answerAt(revision, result.previous === null ? {} : { prev_kv: keyValue(result.previous) });
+    case 'delete':
+      return answerAt(revision, { deleted: result.count, prev_kvs: result.previous.map(keyValue) });
+    case 'transaction':
+      return { ...fromTransaction(result.result), header: { revision } };
+  }
+}

@@ -1,0 +1,43 @@
+import { meaningOf } from '../../../base/core/error-meaning.js';
+import { QuorateError } from '../../../base/core/errors.js';
+
+/** The request is wrong. Code `malformed`. */
+export function malformed(message: string): QuorateError {
+  return new QuorateError('malformed', `etcdserver: ${message}`);
+}
+
+/** An error as clients of etcd get it. */
+export interface Refusal {
+  /** A status of gRPC. */
+  readonly code: number;
+  readonly text: string;
+}
+
+/** What etcd says, by our codes. Its clients compare these texts. */
+const etcdTexts = new Map([
+  ['too-large', 'etcdserver: request is too large'],
+  ['duplicate-key', 'etcdserver: duplicate key given in txn request'],
+  ['no-such-key', 'etcdserver: key not found'],
+  ['session-lost', 'etcdserver: requested lease not found'],
+  ['lease-exists', 'etcdserver: lease already exists'],
+  ['store-full', 'etcdserver: mvcc: database space exceeded'],
+  ['compacted', 'etcdserver: mvcc: required revision has been compacted'],
+  ['future-revision', 'etcdserver: mvcc: required revision is a future revision'],
+]);
+
+/** The statuses of the errors whose messages are sent as they are. */
+const statuses = new Map([
+  ['malformed', 3],
+  ['wrong-host', 7],
+  ['cross-site', 7],
+  ['out-of-range', 11],
+  ['unauthorized', 16],
+]);
+
+/** What to answer for an error that says no to a request; `undefined` for one that says that the store cannot answer. */
+export function refusalOf(error: unknown): Refusal | undefined {
+  const { code: name = '', message = '' } = Object(error) as Partial<QuorateError>;
+  const [text, code] = [etcdTexts.get(name), statuses.get(name)];
+  if (text !== undefined) return { code: meaningOf(error).grpc, text };
+  return code === undefined ? undefined : { code, text: message };
+}

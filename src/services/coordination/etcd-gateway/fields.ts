@@ -1,0 +1,63 @@
+import { malformed } from './errors.js';
+
+/** The fields of a request, by their names in etcd's `.proto` file, whether it came as JSON or as Protobuf. An absent field is 0 or empty. */
+export abstract class Fields {
+  /** The value of a field; `undefined` when it is absent. */
+  protected abstract get(name: string): unknown;
+
+  /** The fields of a message within this one. */
+  protected abstract nested(value: unknown): Fields;
+
+  /** Bytes, as a binary text. */
+  abstract bytes(name: string): string;
+
+  /** A number of 64 bits. */
+  abstract integer(name: string): bigint;
+
+  /** A number of 64 bits. Beyond 2^53 it is taken for that: no revision or count gets so far. */
+  number(name: string): number {
+    return Math.min(Math.max(Number(this.integer(name)), Number.MIN_SAFE_INTEGER), Number.MAX_SAFE_INTEGER);
+  }
+
+  /** The id of a lease: a number of 64 bits; `''` for 0 or none. */
+  id(name: string): string {
+    const id = this.integer(name);
+    return id === 0n ? '' : `${id}`;
+  }
+
+  flag(name: string): boolean {
+    const value = this.get(name) ?? false;
+    if (typeof value === 'boolean') return value;
+    throw malformed(`${name} must be true or false`);
+  }
+
+  choice<Name extends string>(name: string, names: readonly Name[]): Name {
+    return choiceOf(name, this.get(name), names);
+  }
+
+  list(name: string): readonly unknown[] {
+    const value = this.get(name) ?? [];
+    if (Array.isArray(value)) return value as readonly unknown[];
+    throw malformed(`${name} must be a list`);
+  }
+
+  object(name: string): Fields {
+    return this.nested(this.get(name) ?? {});
+  }
+
+  objects(name: string): Fields[] {
+    return this.list(name).map((value) => this.nested(value));
+  }
+
+  has(name: string): boolean {
+    return this.get(name) !== undefined;
+  }
+}
+
+/** One of some names, which may come as its number. */
+export function choiceOf<Name extends string>(field: string, given: unknown, names: readonly Name[]): Name {
+  const value = given ?? 0;
+  const found = typeof value === 'number' ? names[value] : names.find((one) => one === value);
+  if (found !== undefined) return found;
+  throw malformed(`${field} must be one of ${names.join(', ')}`);
+}

@@ -1,0 +1,59 @@
+import { ROW_BYTES } from '../embedded/history.js';
+import { PAGE_BYTES } from '../embedded/pages.js';
+import { isIn } from '../embedded/read.js';
+import type { Row } from '../embedded/rows.js';
+import { keyValue } from './answers.js';
+import type { WantedWatch } from './requests.js';
+import type { WatchEvent } from './watch-feed.js';
+
+/** The events of one answer to a watch. */
+export interface EventPage {
+  readonly events: readonly WatchEvent[];
+  readonly bytes: number;
+  /** The watch has all its events up to here. */
+  readonly revision: number;
+}
+
+/** The first events that a watch wants, of those after one revision up to another: whole revisions, as far as they fit a page. */
+export function firstPage(watch: WantedWatch, all: readonly WatchEvent[], after: number, last: number): EventPage {
+  const events: WatchEvent[] = [];
+  let [bytes, wholeBytes, whole] = [0, 0, 0];
+  for (const event of all) {
+    const [key, revision, row] = event;
+    if (revision <= after || !isIn(watch.range, key) || watch.leftOut.has(row === null ? 'NODELETE' : 'NOPUT')) continue;
+    if (revision !== events.at(-1)?.[1]) [wholeBytes, whole] = [bytes, events.length];
+    bytes += bytesOf(watch, event);
+    if (bytes > PAGE_BYTES && whole > 0) return { events: events.slice(0, whole), bytes: wholeBytes, revision: revision - 1 };
+    events.push(event);
+  }
+  return { events, bytes, revision: last };
+}
+
+/** The events of a page in parts that each fit one, for a watch that takes fragments. */
+export function fragmentsOf(watch: WantedWatch, events: readonly WatchEvent[]): (readonly WatchEvent[])[] {
+  if (!watch.takesFragments) return [events];
+  const fragments: WatchEvent[][] = [];
+  let bytes = Infinity;
+  for (const event of events) {
+    bytes += bytesOf(watch, event);
+    if (bytes <= PAGE_BYTES) fragments.at(-1)!.push(event);
+    else {
+      fragments.push([event]);
+      bytes = bytesOf(watch, event);
+    }
+  }
+  return fragments;
+}
+
+function bytesOf({ withPrevious }: WantedWatch, [key, , row, before]: WatchEvent): number {
+  const bytes = key.length + (row?.[0].length ?? 0) + ROW_BYTES;
+  return withPrevious && before ? bytes + key.length + before[0].length + ROW_BYTES : bytes;
+}
+
+const DELETE = 1;
+
+/** An event as etcd shows it. */
+export function fromEvent([key, revision, row]: WatchEvent, before: Row | null): object {
+  const prev_kv = before === null ? undefined : keyValue([key, before]);
+  return row === null ? { type: DELETE, kv: { key, mod_revision: revision }, prev_kv } : { kv: keyValue([key, row]), prev_kv };
+}

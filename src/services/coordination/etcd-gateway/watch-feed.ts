@@ -1,0 +1,130 @@
+import type { Clock } from '../../../base/core/clock.js';
+import { reporterOf, WATCH_FAILED } from '../background.js';
+import { accessOf, type StoreAccess } from '../embedded/access.js';
+import { RangeIndex } from '../embedded/range-index.js';
+import type { KeyRange } from '../embedded/read.js';
+import type { Head, Row } from '../embedded/rows.js';
+import { unlessRefused } from '../errors.js';
+import type { CoordinationStore } from '../store.js';
+import { retryWatch } from '../waits.js';
+
+/** A change, with the row that was there before its revision: `undefined` where {@link WatchFeed.rowBefore} must read that. */
+export type WatchEvent = readonly [key: string, revision: number, row: Row | null, before?: Row | null | undefined];
+
+/** The changes of all keys up to a revision; `null` when some of them are forgotten. */
+export interface Events {
+  readonly events: readonly WatchEvent[] | null;
+  readonly revision: number;
+}
+
+/** A watch, as the feed sees it. */
+export interface Listener extends KeyRange {
+  /** Gets the changes of its range after one revision up to another. `null`: the feed has missed them. */
+  hear(events: readonly WatchEvent[] | null, after: number, revision: number): void;
+}
+
+/** A stream of watches, as the feed sees it. */
+export interface Reader {
+  /** The feed has come to a later revision. */
+  advanced(): void;
+  fail(error: unknown): void;
+}
+
+/** How many watches a server has, and how many bytes their keys take. */
+export const [MAX_WATCHES, MAX_KEY_BYTES] = [100_000, 64 * 1024 ** 2];
+
+/** Follows the changes of a store once for all watches of a server, while it has streams. A change costs only the watches of its key. */
+export class WatchFeed {
+  readonly clock: Clock;
+  /** The watches that have all changes up to {@link WatchFeed.revision}. The others read the history until they do. */
+  readonly listeners = new RangeIndex<Listener>();
+  /** The streams that wait for a later revision. Each is called once. */
+  readonly waiting = new Set<Reader>();
+  readonly #store: CoordinationStore;
+  readonly #access: StoreAccess;
+  readonly #readers = new Set<Reader>();
+  #following: AbortController | undefined;
+  #revision = 0;
+  #watches = 0;
+  #keyBytes = 0;
+
+  constructor(store: CoordinationStore) {
+    this.clock = store.clock;
+    this.#store = store;
+    this.#access = accessOf(store);
+  }
+
+  get revision(): number {
+    return this.#revision;
+  }
+
+  /** @param revision - one that the store has: the first reader starts the feed there */
+  attach(reader: Reader, revision: number): void {
+    this.#readers.add(reader);
+    if (this.#following !== undefined) return;
+    const { signal } = (this.#following = new AbortController());
+    this.#revision = revision;
+    this.#follow(signal).catch((error: unknown) => {
+      if (!signal.aborted) for (const failed of [...this.#readers]) failed.fail(error);
+    });
+  }
+
+  detach(reader: Reader): void {
+    this.waiting.delete(reader);
+    if (!this.#readers.delete(reader) || this.#readers.size > 0) return;
+    this.#following?.abort();
+    this.#following = undefined;
+  }
+
+  /** Counts a watch against the limits; `false` when there is no room for it. */
+  reserve(range: KeyRange): boolean {
+    if (this.#watches === MAX_WATCHES || this.#keyBytes + bytesOf(range) > MAX_KEY_BYTES) return false;
+    this.#watches++;
+    this.#keyBytes += bytesOf(range);
+    return true;
+  }
+
+  release(range: KeyRange): void {
+    this.#watches--;
+    this.#keyBytes -= bytesOf(range);
+  }
+
+  /** Where the store is, with all that was acknowledged by now. Waits while there is no leader. */
+  head(signal: AbortSignal): Promise<Head> {
+    return this.#retry(signal, () => this.#access.with({ signal }).head());
+  }
+
+  /** The changes after a revision, as soon as there are some. */
+  async read(after: number, signal: AbortSignal): Promise<Events> {
+    const { changes, revision } = await this.#retry(signal, () => this.#access.watch({ from: '', after }, signal));
+    const before = changes && this.#access.rowsBefore?.(after, revision);
+    return { events: before ? changes.map(([key, at, row], place) => [key, at, row, before[place]]) : changes, revision };
+  }
+
+  /** What was there before a change; `null` also when that is forgotten, as in etcd. */
+  async rowBefore([key, revision]: WatchEvent, signal: AbortSignal): Promise<Row | null> {
+    const range = this.#access.with({ signal }).range({ from: key, to: `${key}\0`, revision: revision - 1 });
+    return (await unlessRefused('compacted', range))?.rows[0]?.[1] ?? null;
+  }
+
+  async #follow(signal: AbortSignal): Promise<void> {
+    for (;;) {
+      const after = this.#revision;
+      const { events, revision } = await this.read(after, signal);
+      if (signal.aborted) return;
+      this.#revision = revision;
+      if (events === null) for (const listener of this.listeners.all()) listener.hear(null, after, revision);
+      else for (const [listener, own] of this.listeners.share(events)) listener.hear(own, after, revision);
+      for (const reader of this.waiting) reader.advanced();
+      this.waiting.clear();
+    }
+  }
+
+  #retry<Result>(signal: AbortSignal, attempt: () => Promise<Result>): Promise<Result> {
+    return retryWatch(this.#store, signal, reporterOf(this.#store, {}, WATCH_FAILED), attempt);
+  }
+}
+
+function bytesOf({ from, to = '' }: KeyRange): number {
+  return from.length + to.length;
+}

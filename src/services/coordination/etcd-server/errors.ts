@@ -1,0 +1,41 @@
+import { meaningOf } from '../../../base/core/error-meaning.js';
+import { isQuorateError, type Outcome } from '../../../base/core/errors.js';
+import { RequestError } from '../../../io/requests/request.js';
+import { refusalOf } from '../etcd-gateway/errors.js';
+import { STATUSES } from '../../../traffic/rpc/status.js';
+
+/** The statuses of gRPC that the server chooses itself. */
+export const [INVALID_ARGUMENT, FAILED_PRECONDITION, UNIMPLEMENTED, UNAUTHENTICATED] = [3, 9, 12, 16];
+const [RESOURCE_EXHAUSTED, UNAVAILABLE] = [8, 14];
+
+export const NO_LEADER = 'etcdserver: no leader';
+
+/** An error that reaches the client with exactly this status and text. */
+export class EtcdError extends RequestError {
+  constructor(status: number, text: string, outcome: Outcome = 'failed') {
+    super(STATUSES[status]![1], text, { outcome });
+  }
+}
+
+export function noLeader(): EtcdError {
+  return new EtcdError(UNAVAILABLE, NO_LEADER);
+}
+
+export function stopped(): EtcdError {
+  return new EtcdError(UNAVAILABLE, 'etcdserver: server stopped');
+}
+
+/**
+ * An error in the words of etcd. Clients take some texts, such as `no leader`, for proof that a write did not happen, and send it again.
+ * So every unknown outcome gets the text that etcd has for one.
+ */
+export function inEtcdsWords(error: unknown): unknown {
+  if (error instanceof EtcdError || !isQuorateError(error)) return error;
+  if (error.outcome === 'unknown' || error.code === 'timeout')
+    return new EtcdError(UNAVAILABLE, 'etcdserver: request timed out', error.outcome);
+  const refusal = refusalOf(error);
+  if (refusal !== undefined) return new EtcdError(refusal.code, refusal.text);
+  if (error.code === 'not-leader') return noLeader();
+  if (error.code === 'overloaded') return new EtcdError(RESOURCE_EXHAUSTED, 'etcdserver: too many requests');
+  return meaningOf(error).kind === 'stopped' ? stopped() : new EtcdError(UNAVAILABLE, error.message);
+}

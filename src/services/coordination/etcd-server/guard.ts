@@ -1,0 +1,49 @@
+import { QuorateError } from '../../../base/core/errors.js';
+import type { CallContext } from '../../../traffic/rpc/call-context.js';
+import type { Metadata } from '../../../traffic/rpc/metadata.js';
+import type { Middleware } from '../../../traffic/rpc/middleware.js';
+import type { Guard } from '../etcd-gateway/guard.js';
+import { EtcdError, FAILED_PRECONDITION, inEtcdsWords, INVALID_ARGUMENT, noLeader, UNAUTHENTICATED } from './errors.js';
+
+/** Whether the client wants no service from a member without a leader. */
+export function needsLeader(metadata: Metadata): boolean {
+  return metadata['hasleader'] === 'true';
+}
+
+/** Holds calls of gRPC to the rules of the JSON gateway, and to `hasleader`. */
+export function guarded(guard: Guard, hasLeader: () => boolean): Middleware<CallContext> {
+  return (next) => {
+    const begin: typeof next = (input, context) => {
+      if (needsLeader(context.metadata) && !hasLeader()) throw noLeader();
+      return next(input, context);
+    };
+    return (input, context) => {
+      checkSender(guard, context.metadata);
+      if (!guard.needsToken || context.method === 'Authenticate') return begin(input, context);
+      return checkToken(guard, context.metadata).then(() => begin(input, context));
+    };
+  };
+}
+
+function checkSender(guard: Guard, metadata: Metadata): void {
+  try {
+    guard.checkHost(metadata['host'] ?? '', false);
+    if ('origin' in metadata || 'sec-fetch-site' in metadata)
+      throw new QuorateError('cross-site', 'web pages must not make calls of gRPC; use the JSON gateway');
+  } catch (error) {
+    throw inEtcdsWords(error);
+  }
+}
+
+async function checkToken(guard: Guard, metadata: Metadata): Promise<void> {
+  const token = metadata['token'] ?? metadata['authorization'];
+  if (token === undefined) throw new EtcdError(INVALID_ARGUMENT, 'etcdserver: user name is empty');
+  if (!(await guard.accepts(token))) throw new EtcdError(UNAUTHENTICATED, 'etcdserver: invalid auth token');
+}
+
+/** Takes the token as the password of any user. The client gets it back to send with each call, so all members accept it. */
+export async function authenticate(guard: Guard, password: string): Promise<string> {
+  if (!guard.needsToken) throw new EtcdError(FAILED_PRECONDITION, 'etcdserver: authentication is not enabled');
+  if (await guard.accepts(password)) return password;
+  throw new EtcdError(INVALID_ARGUMENT, 'etcdserver: authentication failed, invalid user ID or password');
+}

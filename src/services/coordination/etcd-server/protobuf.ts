@@ -1,0 +1,49 @@
+import { PROTOBUF_TYPE, type CallCodec } from '../../../traffic/rpc/codecs.js';
+import { messageCodec } from '../../../traffic/rpc/protobuf/messages.js';
+import type { Answer } from '../etcd-gateway/answers.js';
+import { Fields } from '../etcd-gateway/fields.js';
+import { MESSAGES } from './messages.js';
+
+/** The fields of a request that came as Protobuf. The codec has checked their types. */
+export class ProtobufFields extends Fields {
+  readonly #message: Readonly<Record<string, unknown>>;
+
+  constructor(message: unknown) {
+    super();
+    this.#message = message as Readonly<Record<string, unknown>>;
+  }
+
+  protected get(name: string): unknown {
+    return this.#message[name];
+  }
+
+  protected nested(value: unknown): Fields {
+    return new ProtobufFields(value);
+  }
+
+  bytes(name: string): string {
+    const bytes = this.#message[name] as Uint8Array | undefined;
+    return bytes === undefined ? '' : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('latin1');
+  }
+
+  integer(name: string): bigint {
+    return (this.#message[name] as bigint | undefined) ?? 0n;
+  }
+}
+
+/** Reads requests as {@link ProtobufFields}, and writes answers. @param headerAt - makes the whole header for a revision */
+export function etcdCodec(headerAt: (revision: number) => object): CallCodec {
+  return {
+    type: PROTOBUF_TYPE,
+    of(_, method) {
+      const [request, answer] = (MESSAGES[method] ?? [{}, {}]).map((fields) => messageCodec(fields));
+      return {
+        input: { ...request!, decode: (bytes) => new ProtobufFields(request!.decode(bytes)) },
+        output: {
+          ...answer!,
+          encode: (value: Answer) => answer!.encode({ ...value, header: headerAt(value.header.revision) }),
+        },
+      };
+    },
+  };
+}

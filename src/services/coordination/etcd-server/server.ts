@@ -1,0 +1,98 @@
+import { isIP } from 'node:net';
+import type { HostPort } from '../../../base/core/address.js';
+import { InvalidOptionError } from '../../../base/core/errors.js';
+import { checkNodeId } from '../../../base/core/node-id.js';
+import { checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
+import type { ReportOptions } from '../../../base/core/report.js';
+import { checkListen } from '../../../io/transport/tcp/address.js';
+import type { ReplicaNode } from '../../../replication/state/replica.js';
+import { openGrpcServer } from '../../../traffic/rpc/grpc/server.js';
+import type { GrpcTlsOptions } from '../../../traffic/rpc/grpc/tls.js';
+import { rpcServer } from '../../../traffic/rpc/server.js';
+import type { StoreMember } from '../embedded/replica.js';
+import { EtcdCalls } from '../etcd-gateway/calls.js';
+import { jsonGateway } from '../etcd-gateway/gateway.js';
+import { Guard, type GatewayOptions } from '../etcd-gateway/guard.js';
+import { stopped } from './errors.js';
+import { guarded } from './guard.js';
+import { EtcdMember } from './member.js';
+import { etcdServices } from './services.js';
+import { StreamEnds } from './streams.js';
+
+/** Options of {@link openEtcdServer}. Clients of gRPC send the `token` as the password of any user. */
+export interface EtcdServerOptions extends GatewayOptions, ReportOptions {
+  /** Where it listens, such as `{ host: '127.0.0.1', port: 2379 }`. Any host but loopback needs `token` or `tls.ca`. */
+  readonly listen: HostPort;
+  /** Its certificate and key; with `ca`, clients need a certificate too. @defaultValue none: plain text */
+  readonly tls?: GrpcTlsOptions | undefined;
+  /** The name of which `cluster_id` in the answers is a hash. Give all members the same. @defaultValue `'quorate'` */
+  readonly cluster?: string | undefined;
+}
+
+/** A port that answers clients of etcd. Made by {@link openEtcdServer}. */
+export interface EtcdServer extends AsyncDisposable {
+  /** The port on which it listens. */
+  readonly port: number;
+  /** The same as `host:port`. */
+  readonly address: string;
+  /** Uses other certificates for the connections to come. @throws InvalidOptionError */
+  setTls(tls: GrpcTlsOptions): void;
+  /** Ends all streams with `UNAVAILABLE`, and gives other calls 3 s. Close the store afterwards. Closing twice is harmless. */
+  close(): Promise<void>;
+}
+
+/** As in etcd: the largest request, and room for its encoding. */
+const MAX_MESSAGE_BYTES = 2 * 1024 ** 2;
+
+/** How long calls may take when the server closes, in milliseconds: long enough for an election. */
+const CLOSE_MS = 3000;
+
+/**
+ * Serves etcd's gRPC API (KV, Lease, Watch, the status and the list of members) and its JSON gateway on one port, from a member of an
+ * embedded store. All other methods answer `UNIMPLEMENTED`.
+ *
+ * @param store - of `openStore` or `openStoreReplica`
+ * @throws InvalidOptionError
+ * @throws QuorateError with code `address-in-use` or `address-unavailable`, and `unknown-option` for a misspelt `token` or `tls`
+ */
+export async function openEtcdServer(store: StoreMember<ReplicaNode>, options: EtcdServerOptions): Promise<EtcdServer> {
+  checkOptions('options', options, 'an object with listen');
+  const { tls, cluster = 'quorate' } = checkOptionKeys('openEtcdServer', options, 'listen tls hosts token cluster onError log');
+  if (!('contents' in Object(store)))
+    throw new InvalidOptionError('store', store, 'a member, as openStore or openStoreReplica returns it');
+  const [guard, listen] = [new Guard(options), checkGuarded(options)];
+  const [calls, member] = [new EtcdCalls(store), new EtcdMember(store, checkNodeId('cluster', cluster))];
+  const [reporting, stopping] = [pickOptions(options, 'onError log'), new AbortController()];
+  const hasLeader = (): boolean => member.hasLeader;
+  const ends = new StreamEnds(store.clock, hasLeader, stopping.signal);
+  try {
+    const services = etcdServices({ store, calls, member, guard, ends, scheme: tls === undefined ? 'http' : 'https' });
+    const rpc = rpcServer({ services, middleware: [guarded(guard, hasLeader)], ...reporting });
+    const http = jsonGateway(calls, guard, stopping.signal);
+    const limits = { maxMessageBytes: MAX_MESSAGE_BYTES, timeoutMs: CLOSE_MS, reflection: false };
+    const grpc = await openGrpcServer(rpc, { listen, tls, http, ...limits, ...reporting });
+    const close = async (): Promise<void> => {
+      const closed = grpc.close();
+      stopping.abort(stopped());
+      ends.close();
+      await closed;
+      await rpc.close({ timeoutMs: 0 });
+    };
+    return { port: grpc.port, address: grpc.address, setTls: (next) => grpc.setTls(next), close, [Symbol.asyncDispose]: close };
+  } catch (error) {
+    ends.close();
+    throw error;
+  }
+}
+
+/** Without a token or a certificate, every program that reaches the port may read and write. */
+function checkGuarded({ listen: given, token, tls }: EtcdServerOptions): HostPort {
+  const listen = checkListen(given, "such as { host: '127.0.0.1', port: 2379 }");
+  if (token !== undefined || tls?.ca !== undefined || isLoopback(listen.host)) return listen;
+  const allowed = 'a loopback address, unless token or tls.ca is given: other machines could read and write all keys';
+  throw new InvalidOptionError('listen.host', listen.host, allowed);
+}
+
+function isLoopback(host: string): boolean {
+  return host === 'localhost' || host === '::1' || (isIP(host) === 4 && host.startsWith('127.'));
+}
