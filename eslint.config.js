@@ -13,7 +13,7 @@ const nodeFiles = [
   'src/io/transport/websocket/node{.ts,/**/*.ts}',
   'src/io/storage/!(memory){.ts,/**/*.ts}',
   'src/traffic/rpc/grpc/**/*.ts',
-  'src/services/coordination/{zookeeper/**/*,redis/connections,nats/dial}.ts',
+  'src/services/coordination/{etcd-server/**/*,zookeeper/**/*,redis/connections,nats/dial}.ts',
   'src/services/transaction/rabbitmq/publisher.ts',
   'src/tools/{cli,supervisor/run,supervisor/agent}/**/*.ts',
   'src/tools/{supervisor/notify,inspect/page/files}.ts',

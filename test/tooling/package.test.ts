@@ -32,6 +32,7 @@ const needNode = [
   'quorate/coordination/node',
   'quorate/coordination/nats',
   'quorate/coordination/redis',
+  'quorate/coordination/etcd-server',
   'quorate/coordination/zookeeper',
   'quorate/jobs/redis',
   'quorate/stream/redis',

@@ -3,4 +3,8 @@
  *
  * @module coordination/etcd-server
  */
-export { openEtcdServer, type EtcdServer, type EtcdServerOptions } from '../../services/coordination/etcd-server/server.js';
+export {
+  openEtcdServer,
+  type EtcdServer,
+  type EtcdServerOptions,
+} from '../../services/coordination/etcd-server/server.js';

@@ -9,7 +9,11 @@ const CLUSTER = `  quorate cluster start --id ID --directory DIRECTORY --member 
       --max-bytes NUMBER      how large the store may grow; default: what fits into the heap
       --http-port PORT        serves the page, /livez, /readyz and /metrics, on loopback
       --http-host ADDRESS     serves them there, such as at 0.0.0.0; needs --token-file
-      --etcd-port PORT        answers clients of etcd too, on loopback
+      --etcd-port PORT        answers clients of etcd too, by gRPC and JSON, on loopback
+      --etcd-host ADDRESS     answers them there, such as at 0.0.0.0; needs --token-file or --etcd-ca-file
+      --etcd-cert-file FILE   answers them over TLS with this certificate; needs --etcd-key-file
+      --etcd-key-file FILE    the private key of that certificate
+      --etcd-ca-file FILE     clients of etcd need a certificate of this authority, in place of the token
       --token-file FILE       a token that the page and clients of etcd need; the page takes commands only with it
       --allow-host NAME       a DNS name by which these ports are asked; repeated
   quorate cluster status

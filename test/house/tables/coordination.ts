@@ -2,6 +2,7 @@ import { unlessAborted } from '../../../src/base/waiting/index.js';
 import { connectConsul } from '../../../src/entries/coordination/consul.js';
 import { connectEtcd, type Fetch } from '../../../src/entries/coordination/etcd.js';
 import { etcdGateway } from '../../../src/entries/coordination/etcd-gateway.js';
+import { openEtcdServer } from '../../../src/entries/coordination/etcd-server.js';
 import { connectNats } from '../../../src/entries/coordination/nats.js';
 import { connectStore, openStore } from '../../../src/entries/coordination/node.js';
 import { connectPostgres, type PostgresRow } from '../../../src/entries/coordination/postgres.js';
@@ -338,6 +339,20 @@ export default {
       etcdGateway: {
         make: async (more, scene) => etcdGateway(scene.keep(await asClient({}, scene)), more),
         protects: ['token'],
+      },
+    },
+  },
+  'quorate/coordination/etcd-server': {
+    plain: ``,
+    rows: {
+      openEtcdServer: {
+        make: async (more, scene) =>
+          openEtcdServer(scene.keep(await asReplica({}, scene)) as embedded.StoreMember, {
+            listen: { host: '127.0.0.1', port: 0 },
+            ...more,
+          }),
+        protects: ['token', 'tls'],
+        fails: 'as openGrpcServer, which gets onError and log',
       },
     },
   },

@@ -107,7 +107,7 @@ describe('the commands that use a store', () => {
     for (let i = 0; i < 2; i++) {
       let error = '';
       expect(await runCommand([...args, '--etcd-port', taken], { out() {}, error: (text) => (error += text) })).toBe(1);
-      expect(error).toContain(`EADDRINUSE: address already in use 127.0.0.1:${taken}`);
+      expect(error).toContain(`127.0.0.1:${taken} is in use`);
     }
   });
 

@@ -131,7 +131,11 @@ function lineOf(result: Answer): string {
 }
 
 /** Streams answers as lines of JSON. The signal that `open` gets aborts with the others, and when the client stops reading. */
-function lines(open: (signal: AbortSignal) => AsyncGenerator<Answer>, signal: AbortSignal, stopping?: AbortSignal): Response {
+function lines(
+  open: (signal: AbortSignal) => AsyncGenerator<Answer>,
+  signal: AbortSignal,
+  stopping?: AbortSignal,
+): Response {
   const over = new AbortController();
   const unlink = linkAbort(over, stopping === undefined ? [signal] : [signal, stopping]);
   const answers = open(over.signal);

@@ -59,7 +59,8 @@ export class Guard {
   /** Whether a text is a token. Clients of etcd send it without `Bearer`. */
   async accepts(text: string): Promise<boolean> {
     const given = text.replace(/^Bearer /i, '');
-    if (!this.#accepted.has(given) && (await this.#tokens.ownerOf(`Bearer ${given}`)) !== null) this.#accepted.add(given);
+    if (!this.#accepted.has(given) && (await this.#tokens.ownerOf(`Bearer ${given}`)) !== null)
+      this.#accepted.add(given);
     return this.#accepted.has(given);
   }
 }

@@ -26,7 +26,11 @@ import { checkTransaction } from './checks.js';
 const MAX_ATTEMPTS = 20;
 
 /** Runs a transaction as etcd does. */
-export async function runTransaction(store: CoordinationStore, calls: StoreCalls, transaction: Transaction): Promise<TransactionResult> {
+export async function runTransaction(
+  store: CoordinationStore,
+  calls: StoreCalls,
+  transaction: Transaction,
+): Promise<TransactionResult> {
   checkTransaction(transaction);
   if (isPlain(transaction)) return calls.transact(transaction);
   for (let attempt = 1; attempt <= MAX_ATTEMPTS; attempt++) {

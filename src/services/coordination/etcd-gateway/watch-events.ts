@@ -20,10 +20,12 @@ export function firstPage(watch: WantedWatch, all: readonly WatchEvent[], after:
   let [bytes, wholeBytes, whole] = [0, 0, 0];
   for (const event of all) {
     const [key, revision, row] = event;
-    if (revision <= after || !isIn(watch.range, key) || watch.leftOut.has(row === null ? 'NODELETE' : 'NOPUT')) continue;
+    if (revision <= after || !isIn(watch.range, key) || watch.leftOut.has(row === null ? 'NODELETE' : 'NOPUT'))
+      continue;
     if (revision !== events.at(-1)?.[1]) [wholeBytes, whole] = [bytes, events.length];
     bytes += bytesOf(watch, event);
-    if (bytes > PAGE_BYTES && whole > 0) return { events: events.slice(0, whole), bytes: wholeBytes, revision: revision - 1 };
+    if (bytes > PAGE_BYTES && whole > 0)
+      return { events: events.slice(0, whole), bytes: wholeBytes, revision: revision - 1 };
     events.push(event);
   }
   return { events, bytes, revision: last };
@@ -55,5 +57,7 @@ const DELETE = 1;
 /** An event as etcd shows it. */
 export function fromEvent([key, revision, row]: WatchEvent, before: Row | null): object {
   const prev_kv = before === null ? undefined : keyValue([key, before]);
-  return row === null ? { type: DELETE, kv: { key, mod_revision: revision }, prev_kv } : { kv: keyValue([key, row]), prev_kv };
+  return row === null
+    ? { type: DELETE, kv: { key, mod_revision: revision }, prev_kv }
+    : { kv: keyValue([key, row]), prev_kv };
 }

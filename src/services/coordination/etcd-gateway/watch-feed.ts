@@ -98,7 +98,10 @@ export class WatchFeed {
   async read(after: number, signal: AbortSignal): Promise<Events> {
     const { changes, revision } = await this.#retry(signal, () => this.#access.watch({ from: '', after }, signal));
     const before = changes && this.#access.rowsBefore?.(after, revision);
-    return { events: before ? changes.map(([key, at, row], place) => [key, at, row, before[place]]) : changes, revision };
+    return {
+      events: before ? changes.map(([key, at, row], place) => [key, at, row, before[place]]) : changes,
+      revision,
+    };
   }
 
   /** What was there before a change; `null` also when that is forgotten, as in etcd. */

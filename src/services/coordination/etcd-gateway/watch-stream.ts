@@ -7,7 +7,14 @@ import { answerAt, type Answer } from './answers.js';
 import type { WantedWatch, WatchStreamRequest } from './requests.js';
 import { compactedOf } from './transactions.js';
 import { firstPage, fragmentsOf, fromEvent, type EventPage } from './watch-events.js';
-import { MAX_KEY_BYTES, MAX_WATCHES, type Listener, type Reader, type WatchEvent, type WatchFeed } from './watch-feed.js';
+import {
+  MAX_KEY_BYTES,
+  MAX_WATCHES,
+  type Listener,
+  type Reader,
+  type WatchEvent,
+  type WatchFeed,
+} from './watch-feed.js';
 
 interface Watch extends Listener {
   readonly id: bigint;
@@ -234,7 +241,9 @@ export class WatchStream implements Reader {
       const events: object[] = [];
       for (const event of fragment) {
         const known = wanted.withPrevious ? event[3] : null;
-        events.push(fromEvent(event, known === undefined ? await this.#feed.rowBefore(event, this.#over.signal) : known));
+        events.push(
+          fromEvent(event, known === undefined ? await this.#feed.rowBefore(event, this.#over.signal) : known),
+        );
       }
       yield answerAt(page.revision, { watch_id: id, fragment: fragment !== fragments.at(-1), events });
     }

@@ -3,7 +3,7 @@ import type { HostPort } from '../../../base/core/address.js';
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkNodeId } from '../../../base/core/node-id.js';
 import { checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
-import type { ReportOptions } from '../../../base/core/report.js';
+import { reporter, type ReportOptions } from '../../../base/core/report.js';
 import { checkListen } from '../../../io/transport/tcp/address.js';
 import type { ReplicaNode } from '../../../replication/state/replica.js';
 import { openGrpcServer } from '../../../traffic/rpc/grpc/server.js';
@@ -57,17 +57,22 @@ const CLOSE_MS = 3000;
  */
 export async function openEtcdServer(store: StoreMember<ReplicaNode>, options: EtcdServerOptions): Promise<EtcdServer> {
   checkOptions('options', options, 'an object with listen');
-  const { tls, cluster = 'quorate' } = checkOptionKeys('openEtcdServer', options, 'listen tls hosts token cluster onError log');
+  const { tls, cluster = 'quorate' } = checkOptionKeys(
+    'openEtcdServer',
+    options,
+    'listen tls hosts token cluster onError log',
+  );
   if (!('contents' in Object(store)))
     throw new InvalidOptionError('store', store, 'a member, as openStore or openStoreReplica returns it');
   const [guard, listen] = [new Guard(options), checkGuarded(options)];
   const [calls, member] = [new EtcdCalls(store), new EtcdMember(store, checkNodeId('cluster', cluster))];
   const [reporting, stopping] = [pickOptions(options, 'onError log'), new AbortController()];
+  const onError = reporter(options, 'a call of a client of etcd failed');
   const hasLeader = (): boolean => member.hasLeader;
   const ends = new StreamEnds(store.clock, hasLeader, stopping.signal);
   try {
     const services = etcdServices({ store, calls, member, guard, ends, scheme: tls === undefined ? 'http' : 'https' });
-    const rpc = rpcServer({ services, middleware: [guarded(guard, hasLeader)], ...reporting });
+    const rpc = rpcServer({ services, middleware: [guarded(guard, hasLeader)], onError });
     const http = jsonGateway(calls, guard, stopping.signal);
     const limits = { maxMessageBytes: MAX_MESSAGE_BYTES, timeoutMs: CLOSE_MS, reflection: false };
     const grpc = await openGrpcServer(rpc, { listen, tls, http, ...limits, ...reporting });
@@ -78,7 +83,13 @@ export async function openEtcdServer(store: StoreMember<ReplicaNode>, options: E
       await closed;
       await rpc.close({ timeoutMs: 0 });
     };
-    return { port: grpc.port, address: grpc.address, setTls: (next) => grpc.setTls(next), close, [Symbol.asyncDispose]: close };
+    return {
+      port: grpc.port,
+      address: grpc.address,
+      setTls: (next) => grpc.setTls(next),
+      close,
+      [Symbol.asyncDispose]: close,
+    };
   } catch (error) {
     ends.close();
     throw error;

@@ -94,7 +94,9 @@ function otherServices({ calls, member, guard, scheme }: ServiceParts): Record<s
       ...missing('Defragment Hash HashKV Downgrade', 'it has no database file of etcd, so leave this step out'),
     },
     'etcdserverpb.Auth': {
-      Authenticate: unary(async (fields) => member.answer({ token: await authenticate(guard, fields.bytes('password')) })),
+      Authenticate: unary(async (fields) =>
+        member.answer({ token: await authenticate(guard, fields.bytes('password')) }),
+      ),
       ...missing(USERS, 'it has no users or roles; give the server a token, and send that as the password'),
     },
     'v3lockpb.Lock': missing('Lock Unlock', 'use the lock of your client, which needs only KV, Lease and Watch'),

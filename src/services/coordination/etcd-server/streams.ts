@@ -48,7 +48,11 @@ export class StreamEnds {
 export const MAX_BATCH = 1000;
 
 /** The requests of a stream in batches: all that came while the last one was answered. */
-export async function* inBatches(requests: AsyncIterable<Fields>, clock: Clock, signal: AbortSignal): AsyncGenerator<Fields[]> {
+export async function* inBatches(
+  requests: AsyncIterable<Fields>,
+  clock: Clock,
+  signal: AbortSignal,
+): AsyncGenerator<Fields[]> {
   const [arrival, room] = [new WakeablePause(clock), new WakeablePause(clock)];
   const arrived: Fields[] = [];
   const state = { isOver: false };

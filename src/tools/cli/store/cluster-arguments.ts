@@ -3,6 +3,7 @@ import { GROUP as STREAMS } from '../../../services/stream/embedded/replica.js';
 import { journalKeysOf, KEY_OPTIONS, type JournalKeys } from '../journal-keys.js';
 import { numberOf, parseOptions, shown, wrong } from '../shell.js';
 import { memberOf, STORE_OPTIONS, storeChoice, type StoreChoice } from './choice.js';
+import { ETCD_OPTIONS, etcdAccessOf, type EtcdAccess } from './etcd-arguments.js';
 
 const START_OPTIONS = {
   id: { type: 'string' },
@@ -14,6 +15,7 @@ const START_OPTIONS = {
   moved: { type: 'boolean' },
   'max-bytes': { type: 'string' },
   'etcd-port': { type: 'string' },
+  ...ETCD_OPTIONS,
   'http-port': { type: 'string' },
   'http-host': { type: 'string' },
   'allow-host': { type: 'string', multiple: true },
@@ -47,6 +49,7 @@ export interface StartCommand {
   readonly moved: boolean;
   readonly maxBytes: number | null;
   readonly etcdPort: number | null;
+  readonly etcd: EtcdAccess;
   /** Where the page, the probes and the metrics are served. */
   readonly http: { readonly port: number; readonly host: string } | null;
   /** The names by which the page and the gateway are asked. */
@@ -155,7 +158,7 @@ function startCommand(values: Values, store: StoreChoice): StartCommand {
   if (http === null && limits.etcdPort === null && (guards.hosts.length > 0 || guards.tokenFile !== null))
     throw wrong('--token-file and --allow-host need --http-port or --etcd-port');
   const member = { keeps, id, directory, keys, listen, join, rejoin, moved };
-  return { type: 'start', json, store, ...member, http, ...limits, ...guards };
+  return { type: 'start', json, store, ...member, http, etcd: etcdAccessOf(values), ...limits, ...guards };
 }
 
 function keptBy(values: Values): StartCommand['keeps'] {

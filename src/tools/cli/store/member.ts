@@ -1,4 +1,3 @@
-import { once } from 'node:events';
 import { readTextFile } from '../../../base/config/node/text-file.js';
 import { parseAddress } from '../../../base/core/address.js';
 import { systemClock } from '../../../base/core/system.js';
@@ -23,7 +22,7 @@ import { untilSignal, type Streams } from '../shell.js';
 import { asText } from '../terminal.js';
 import { KEPT, type StartCommand } from './cluster-arguments.js';
 import { connectionOf } from './connect.js';
-import { serveGateway } from './gateway.js';
+import { serveEtcd } from './etcd.js';
 
 /** Prints what happens: as data, or for people. */
 type Tell = (data: object, text: string) => void;
@@ -58,8 +57,7 @@ export async function runMember(call: StartCommand, { out, error }: Streams): Pr
     for (const group of KEPT)
       if (group !== call.keeps && (await hasHistory(member.journal, group)))
         error(`quorate: PROBLEM ${id} runs ${runs}, but its directory has ${group}; start it with --group ${group}\n`);
-    if (call.etcdPort !== null && !('member' in kept))
-      opened.push(closing(await serveGateway(kept, call.etcdPort, guards)));
+    if (call.etcdPort !== null && !('member' in kept)) opened.push(await serveEtcd(kept, call.etcdPort, call, guards));
     const page = call.http && (await openPage(kept, { ...call.http, ...guards }, tell));
     if (page !== null) opened.push(page);
     const where = `${id} listens on ${listen ?? store.members[id]}${page === null ? '' : `, with its page at ${page.url}`}`;
@@ -84,10 +82,6 @@ async function open(call: StartCommand): Promise<Kept> {
     ...(maxBytes !== null && { maxBytes }),
   };
   return { store: openStore, [JOBS]: openJobs, [STREAMS]: openStreams }[keeps](options);
-}
-
-function closing(server: Awaited<ReturnType<typeof serveGateway>>): { close(): Promise<unknown> } {
-  return { close: () => (server.close().closeAllConnections(), once(server, 'close')) };
 }
 
 function openPage(kept: Kept, options: OpenInspectionOptions, tell: Tell): Promise<OpenInspection> {

@@ -63,7 +63,8 @@ class Writer {
     if (type === 'string') this.#delimited(encoder.encode(value as string));
     else if (type === 'bytes') this.#delimited(value as Uint8Array | string);
     else if (type === 'bool') this.#varint(value === true ? 1 : 0);
-    else if (typeof type === 'string') this.#integer(typeof value === 'string' ? BigInt(value) : (value as number | bigint));
+    else if (typeof type === 'string')
+      this.#integer(typeof value === 'string' ? BigInt(value) : (value as number | bigint));
     else this.#nested(typeof type === 'function' ? type() : type, value as object);
   }
 

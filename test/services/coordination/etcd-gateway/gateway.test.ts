@@ -91,7 +91,7 @@ describe('the gateway for clients of etcd', () => {
     const { body } = await ask('/v3/watch', '{"create_request":{}}'.repeat(2));
     const reader = body!.getReader();
     for (const _ of [1, 2]) await reader.read();
-    await expect.poll(watches).toBe(2);
+    await expect.poll(watches).toBe(1); // they share one
     await reader.cancel();
     await expect.poll(watches).toBe(0);
   });

@@ -1,11 +1,7 @@
-import { once } from 'node:events';
-import { request, type IncomingMessage } from 'node:http';
-import type { AddressInfo } from 'node:net';
-import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { StoreMember } from '../../../../src/entries/coordination/embedded.js';
 import { etcdGateway, type GatewayOptions } from '../../../../src/entries/coordination/etcd-gateway.js';
 import type { StorePlace } from '../../../../src/entries/testing.js';
-import { serveGateway } from '../../../../src/tools/cli/store/gateway.js';
 import { embeddedPlace } from '../embedded/place.js';
 import { base64 } from './requests.js';
 
@@ -64,16 +60,4 @@ it('wants its token for all but health and version', async () => {
   for (const authorization of sent) statuses.push(await put({ authorization }, { token }));
   expect(statuses).toEqual([401, 200, 200, 401, 401]);
   expect((await etcdGateway(store, { token })(new Request('http://localhost/health'))).status).toBe(200);
-});
-
-it('answers no other name when the command line serves it', async () => {
-  const server = await serveGateway(store, 0);
-  onTestFinished(() => void server.close());
-  const { port } = server.address() as AddressInfo;
-  const statusFor = async (host: string): Promise<number | undefined> => {
-    const target = { host: '127.0.0.1', port, path: '/v3/kv/range', method: 'POST', headers: { host }, agent: false };
-    const [answer] = (await once(request(target).end('{"key":"YQ=="}'), 'response')) as [IncomingMessage];
-    return answer.resume().statusCode;
-  };
-  expect([await statusFor(`localhost:${port}`), await statusFor(`other.example:${port}`)]).toEqual([200, 403]);
 });

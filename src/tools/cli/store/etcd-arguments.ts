@@ -1,0 +1,34 @@
+import { wrong, type parseOptions } from '../shell.js';
+
+/** The options of `cluster start` that say who may use `--etcd-port`. */
+export const ETCD_OPTIONS = {
+  'etcd-host': { type: 'string' },
+  'etcd-cert-file': { type: 'string' },
+  'etcd-key-file': { type: 'string' },
+  'etcd-ca-file': { type: 'string' },
+} as const;
+
+/** Where clients of etcd are answered, and the files for TLS. */
+export interface EtcdAccess {
+  readonly host: string;
+  readonly tls: { readonly cert: string; readonly key: string; readonly ca: string | undefined } | null;
+}
+
+type Values = ReturnType<typeof parseOptions<typeof ETCD_OPTIONS>>['values'] & {
+  readonly [Name in 'etcd-port' | 'http-port' | 'token-file']?: string | undefined;
+};
+
+/** @throws UsageError */
+export function etcdAccessOf(values: Values): EtcdAccess {
+  const { 'etcd-host': host, 'etcd-cert-file': cert, 'etcd-key-file': key, 'etcd-ca-file': ca } = values;
+  const [given, hasToken] = [Object.keys(ETCD_OPTIONS).find((name) => name in values), 'token-file' in values];
+  if (given !== undefined && !('etcd-port' in values)) throw wrong(`--${given} needs --etcd-port`);
+  const tls = cert !== undefined && key !== undefined ? { cert, key, ca } : null;
+  if (tls === null && (cert ?? key ?? ca) !== undefined)
+    throw wrong('TLS for clients of etcd needs both --etcd-cert-file and --etcd-key-file');
+  if (host !== undefined && !hasToken && ca === undefined)
+    throw wrong('--etcd-host needs --token-file or --etcd-ca-file, since other machines may reach the port');
+  if (ca !== undefined && hasToken && !('http-port' in values))
+    throw wrong('with --etcd-ca-file, clients of etcd need a certificate and no token; leave out --token-file');
+  return { host: host ?? '127.0.0.1', tls };
+}

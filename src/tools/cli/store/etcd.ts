@@ -1,0 +1,27 @@
+import { readTextFile } from '../../../base/config/node/text-file.js';
+import type { StoreMember } from '../../../services/coordination/embedded/replica.js';
+import type { GatewayOptions } from '../../../services/coordination/etcd-gateway/guard.js';
+import { openEtcdServer, type EtcdServer } from '../../../services/coordination/etcd-server/server.js';
+import type { StartCommand } from './cluster-arguments.js';
+
+/**
+ * Answers clients of etcd, for no other host name than those given. A certificate stands in for the token: the API server of Kubernetes
+ * cannot send one, and the page may still need it.
+ */
+export async function serveEtcd(
+  member: StoreMember,
+  port: number,
+  { etcd: { host, tls: files }, store: { cluster } }: Pick<StartCommand, 'etcd' | 'store'>,
+  { hosts = [], token }: GatewayOptions,
+): Promise<EtcdServer> {
+  const ca = files?.ca === undefined ? undefined : await readTextFile(files.ca);
+  const tls =
+    files === null ? undefined : { cert: await readTextFile(files.cert), key: await readTextFile(files.key), ca };
+  return openEtcdServer(member, {
+    listen: { host, port },
+    hosts,
+    token: ca === undefined ? token : undefined,
+    tls,
+    cluster,
+  });
+}
