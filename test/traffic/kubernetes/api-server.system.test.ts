@@ -1,7 +1,9 @@
 import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { parseAllDocuments } from 'yaml';
 import type { QuorateError } from '../../../src/entries/core.js';
 import { reverseProxy } from '../../../src/entries/http/node.js';
 import {
@@ -118,6 +120,25 @@ describe.runIf(isInstalled('kubernetes'))('kubernetesEndpoints on a real API ser
       await server.grant('new', may(verb));
     }
     expect((await first).value).toEqual([{ node: `${A}:80`, weight: 1 }]);
+  });
+
+  it('works with the role of the guide', async () => {
+    const [, yaml] = /^## Roles$[^]*?^```yaml\n([^]*?)^```/m.exec(readFileSync('docs/guide/kubernetes.md', 'utf8'))!;
+    for (const document of parseAllDocuments(yaml!)) {
+      const object = document.toJS() as { apiVersion: string; kind: string };
+      await server.request(
+        'POST',
+        `/apis/${object.apiVersion}/namespaces/default/${object.kind.toLowerCase()}s`,
+        object,
+      );
+    }
+    const web = await server.serviceAccount('web');
+    await expect.poll(async () => (await server.request('GET', SLICES, undefined, web)).status).toBe(200);
+    await put('guide', slice('a', [A]));
+    const { nextNodes, errors } = await follow({ service: 'guide' }, { token: web });
+    await nextNodes();
+    await put('guide', slice('a', [B]));
+    expect([await nextNodes(), errors]).toEqual([[`${B}:80`], []]);
   });
 
   it('takes a new token when the server refuses the old one', async () => {
