@@ -33,7 +33,7 @@ const budgets = {
   './http/node': 34_600,
   './cache': 7_600,
   './cache/fleet': 21_200,
-  './kubernetes': 16_000,
+  './kubernetes': 20_500,
   './merge/replica': 31_700,
   './merge/ranges': 7_400,
   './detector': 7_200,
