@@ -4,28 +4,40 @@ import { isQuorateError } from '../../base/core/errors.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import { retryAfterOf } from '../../base/core/reason.js';
 import type { Waiter } from '../../io/requests/request.js';
-import { tracesRequests } from '../../io/requests/traced.js';
 import { NoNodeError, type Balancer, type Lease } from '../balancer/balancer.js';
 import { AttemptNodes, type Send } from '../balancer/layers/attempts.js';
 import { Hedge } from '../balancer/layers/hedge.js';
 import { isAnswer, mayRepeatCall } from '../http/failed-calls.js';
 import type { RetryBudget } from '../resilience/retry-budget.js';
-import { decodeOutput, encodeValue } from './codecs.js';
-import { streamsInput, streamsOutput } from './contract.js';
-import type { Endpoint } from './endpoint.js';
 import { afterEffect, noteCallError } from './errors.js';
-import type { Negotiation } from './negotiation.js';
 import type { OutgoingCall } from './outgoing-call.js';
-import { checkTexts } from './whole-texts.js';
-import type { CallBody } from './wire.js';
 
 /** A balancer of any kind; the key of the call is its context. */
 // eslint-disable-next-line @typescript-eslint/no-explicit-any -- most take no context, others a text
 export type AnyBalancer = Balancer<any>;
 
+/** One attempt of a call. */
+export interface Attempt {
+  /** The server that gets it. */
+  readonly to: NodeId;
+  readonly input: unknown;
+  readonly call: OutgoingCall;
+  /** What is left of the time of the call; may be `Infinity`. */
+  readonly leftMs: number;
+  readonly signal: AbortSignal | undefined;
+}
+
+/** How an attempt reaches its server. Both methods may throw at once. An error says `failed` only if the attempt had no effect. */
+export interface Sender {
+  /** Resolves with the output. */
+  request(attempt: Attempt): Promise<unknown>;
+  /** The same without a promise, for first attempts. Returns false if it has left this one to `request`. */
+  begin?(attempt: Attempt, waiter: Waiter): boolean;
+}
+
 /** What the calls of a client share. */
 export interface AttemptsOptions {
-  readonly endpoint: Endpoint;
+  readonly sender: Sender;
   readonly balancer: AnyBalancer;
   readonly budget: RetryBudget;
   readonly clock: Clock;
@@ -33,8 +45,6 @@ export interface AttemptsOptions {
   readonly maxAttempts: number;
   /** When an idempotent call is also sent to a second server; `undefined` for never. */
   readonly hedgeMs: number | undefined;
-  /** Finds how values are written; `undefined` when all go as MessagePack. */
-  readonly negotiation: Negotiation | undefined;
   /** No server could be picked. */
   readonly onNoServer: () => void;
 }
@@ -46,7 +56,7 @@ const START_MS = 5000;
 const FOR_EVER_MS = Number.MAX_SAFE_INTEGER;
 
 /** What an attempt gets that begins in the last moment: time passes between two looks at the clock. */
-const LEAST_MS = 1;
+export const LEAST_MS = 1;
 
 /** Between two rounds of all servers. */
 const PAUSES = { backoffMs: 10, maxBackoffMs: 500 };
@@ -99,14 +109,11 @@ export class Attempts implements Waiter {
   }
 
   #first(lease: Lease, leftMs: number): void {
-    const { endpoint, negotiation } = this.#options;
-    const { head, metadata, signal, stream } = this.#call;
+    const { sender } = this.#options;
+    const attempt = this.#attemptOn(lease.node, this.#call.signal, leftMs);
     this.#lease = lease;
-    if (stream === 'none' && negotiation === undefined && !tracesRequests()) {
-      const timeoutMs = wholeMs(leftMs);
-      const body: CallBody = [head.with(metadata), checkTexts(this.#input ?? null), timeoutMs];
-      endpoint.requests.begin(lease.node, body, { timeoutMs, signal }, this);
-    } else this.#request(lease.node, signal, leftMs).then(this.resolve.bind(this), this.reject.bind(this));
+    if (sender.begin?.(attempt, this) === true) return;
+    sender.request(attempt).then(this.resolve.bind(this), this.reject.bind(this));
   }
 
   resolve(output: unknown): void {
@@ -161,7 +168,7 @@ export class Attempts implements Waiter {
   async #attempt(to: NodeId, signal: AbortSignal | undefined): Promise<unknown> {
     this.#doubtful++;
     try {
-      return await this.#request(to, signal);
+      return await this.#options.sender.request(this.#attemptOn(to, signal, this.#leftMs));
     } catch (error) {
       this.#failed(error);
       throw error;
@@ -189,32 +196,13 @@ export class Attempts implements Waiter {
     return Math.max(LEAST_MS, this.#start + this.#call.timeoutMs - this.#options.clock.now());
   }
 
-  /** Sends the call to a server, in the best way that this one is known to take. */
-  #request(to: NodeId, signal: AbortSignal | undefined, leftMs = this.#leftMs): Promise<unknown> {
-    const { endpoint, negotiation } = this.#options;
-    const [input, call] = [this.#input, this.#call];
-    const { metadata, stream } = call;
-    const codecs = negotiation?.choose(to, call);
-    const options = { timeoutMs: wholeMs(leftMs), signal };
-    const value = streamsInput(stream) ? null : (input ?? null);
-    const sent = codecs === undefined ? checkTexts(value) : encodeValue(codecs.input, value);
-    const body: CallBody = [(codecs ?? call).head.with(metadata), sent, options.timeoutMs];
-    const answer =
-      stream === 'none'
-        ? endpoint.requests.request(to, body, options)
-        : endpoint.streams.request(endpoint.requests, to, { body, input, call, options, codecs });
-    if (codecs === undefined) return answer;
-    return answer.then(
-      (output) => (streamsOutput(stream) ? output : decodeOutput(codecs.output, output)),
-      (error: unknown) => {
-        if (!negotiation!.isRefusal(error, to, call, codecs)) throw error;
-        return this.#request(to, signal);
-      },
-    );
+  #attemptOn(to: NodeId, signal: AbortSignal | undefined, leftMs: number): Attempt {
+    return { to, input: this.#input, call: this.#call, leftMs, signal };
   }
 }
 
-function wholeMs(leftMs: number): number {
+/** A time limit as it can be sent. */
+export function wholeMs(leftMs: number): number {
   return Math.min(Math.ceil(leftMs), FOR_EVER_MS);
 }
 

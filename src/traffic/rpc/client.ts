@@ -1,21 +1,19 @@
 import type { Clock } from '../../base/core/clock.js';
 import type { NodeId } from '../../base/core/node-id.js';
-import { checkList, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import { checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import type { LogOptions } from '../../base/core/report.js';
-import { checkClock, systemRandom } from '../../base/core/system.js';
 import type { Transport } from '../../base/core/transport.js';
-import { budgetOf } from '../balancer/layers/attempts.js';
-import { TwoChoicesByWeight } from '../balancer/power-of-two-choices.js';
 import type { RetryBudget } from '../resilience/retry-budget.js';
 import { Attempts, type AnyBalancer } from './attempts.js';
-import { checkCodecs, type CallCodec } from './codecs.js';
+import { checkClientOptions } from './client-options.js';
+import type { CallCodec } from './codecs.js';
 import type { Methods, ServiceDefinition } from './contract.js';
 import { Endpoint } from './endpoint.js';
 import type { Middleware } from './middleware.js';
-import { Negotiation } from './negotiation.js';
 import type { OutgoingCall } from './outgoing-call.js';
 import { Servers, type RpcServers } from './servers.js';
 import { serviceClient, type ClientSettings, type ServiceClient } from './service-client.js';
+import { TransportAddresses, TransportSender } from './transport-sender.js';
 
 /** What {@link rpcClient} takes. */
 export interface RpcClientOptions extends LogOptions {
@@ -68,6 +66,7 @@ const KEYS =
 /** Calls services: see {@link rpcClient}. */
 export class RpcClient implements AsyncDisposable {
   readonly #endpoint: Endpoint;
+  readonly #addresses: TransportAddresses;
   readonly #servers: Servers;
   /** Of the calls of a service, which may have a codec of its own. */
   readonly #settingsWith: (own: CallCodec | undefined) => ClientSettings;
@@ -76,29 +75,21 @@ export class RpcClient implements AsyncDisposable {
   constructor(options: RpcClientOptions) {
     const { transport } = checkOptions('options', options, 'an object with transport and servers');
     checkOptionKeys('rpcClient', options, KEYS);
-    const { random = systemRandom, hedgeMs } = options;
-    const clock = checkClock(options.clock);
-    const balancer = options.balancer ?? new TwoChoicesByWeight([], random);
-    const maxAttempts = checkNumber('maxAttempts', options.maxAttempts ?? 3, { min: 1 });
-    const timeoutMs = checkNumber('timeoutMs', options.timeoutMs ?? 5000, { min: 1, integer: false });
-    if (hedgeMs !== undefined) checkNumber('hedgeMs', hedgeMs, { min: 0, integer: false });
-    const middleware = checkList('middleware', options.middleware ?? [], 'functions');
-    const codecs = checkCodecs(options.codecs);
-    const common = codecs.length === 0 ? undefined : new Negotiation(codecs, clock);
-    const budget = budgetOf(this, clock, options.budget);
+    const { middleware, timeoutMs, codecs, ...rules } = checkClientOptions(options, this);
+    const { clock, balancer } = rules;
     this.#endpoint = Endpoint.of(transport, clock);
+    this.#addresses = new TransportAddresses(transport);
     try {
-      this.#servers = new Servers(options, balancer, clock);
+      this.#servers = new Servers(options, this.#addresses, balancer, clock);
     } catch (error) {
       void this.#endpoint.removeClient(this);
       throw error;
     }
     this.#endpoint.addClient(this);
-    const onNoServer = this.#servers.takeAll;
-    const endpoint = this.#endpoint;
+    const common = new TransportSender(this.#endpoint, codecs, clock);
     this.#settingsWith = (own) => {
-      const negotiation = own === undefined ? common : new Negotiation([own, ...codecs], clock);
-      const shared = { endpoint, balancer, budget, clock, random, maxAttempts, hedgeMs, negotiation, onNoServer };
+      const sender = own === undefined ? common : new TransportSender(this.#endpoint, [own, ...codecs], clock);
+      const shared = { ...rules, sender, onNoServer: this.#servers.takeAll };
       const send: ClientSettings['send'] = (input, call) => new Attempts(shared, input, call).send();
       return { middleware, timeoutMs, send: this.#servers.explaining(send) };
     };
@@ -117,6 +108,7 @@ export class RpcClient implements AsyncDisposable {
   /** Ends the client. Calls under way reject when no other client or server uses the transport. Closing twice is harmless. */
   async close(): Promise<void> {
     this.#servers.close();
+    this.#addresses.close();
     await this.#endpoint.removeClient(this);
   }
 

@@ -1,10 +1,8 @@
 import type { Cancel, Clock } from '../../base/core/clock.js';
 import { InvalidOptionError } from '../../base/core/errors.js';
-import { checkNodeId, type NodeId } from '../../base/core/node-id.js';
+import type { NodeId } from '../../base/core/node-id.js';
 import { checkList } from '../../base/core/options.js';
 import type { Report, ReportOptions } from '../../base/core/report.js';
-import type { Transport } from '../../base/core/transport.js';
-import { MemberAddresses } from '../../io/driver/member-addresses.js';
 import { NoNodeError } from '../balancer/balancer.js';
 import {
   followEndpoints,
@@ -24,13 +22,23 @@ import type { ClientSettings } from './service-client.js';
 export type RpcServers =
   Iterable<NodeId> | Readonly<Record<NodeId, string>> | AsyncIterable<readonly Endpoint[] | readonly string[]>;
 
+/** Knows where the servers of a client are. */
+export interface Addresses {
+  /** Returns a name to which calls can be sent. @throws InvalidOptionError */
+  check(option: string, name: unknown): NodeId;
+  /** The program has given the address of a server. */
+  set?(id: NodeId, address: string): void;
+  /** A source lists these now, and no others. If it throws, the list is not used. */
+  replace(ids: readonly NodeId[]): void;
+}
+
 /** How long a server that said that it stops gets no calls, if there are others: longer than the rest of its life. */
 const LEAVING_MS = 15_000;
 
-/** Keeps the servers of a balancer, and tells the transport where they are. */
+/** Keeps the servers of a balancer, and tells its {@link Addresses} of them. */
 export class Servers {
   readonly #balancer: AnyBalancer;
-  readonly #addresses: MemberAddresses;
+  readonly #addresses: Addresses;
   readonly #clock: Clock;
   readonly #stop = new AbortController();
   readonly #leaving = new Map<NodeId, Cancel>();
@@ -43,13 +51,14 @@ export class Servers {
 
   /** @throws InvalidOptionError */
   constructor(
-    options: ReportOptions & { readonly servers: RpcServers; readonly transport: Transport },
+    options: ReportOptions & { readonly servers: RpcServers },
+    addresses: Addresses,
     balancer: AnyBalancer,
     clock: Clock,
   ) {
-    const { servers, transport } = options;
+    const { servers } = options;
     this.#balancer = balancer;
-    this.#addresses = new MemberAddresses(transport);
+    this.#addresses = addresses;
     this.#clock = clock;
     if (typeof servers !== 'object' || (servers as object | null) === null) {
       throw new InvalidOptionError('servers', servers, "a list of node ids, such as ['a'], or a source of servers");
@@ -60,17 +69,15 @@ export class Servers {
     }
     const isList = Symbol.iterator in servers;
     const ids = isList ? checkList('servers', servers as Iterable<NodeId>, 'node ids') : Object.keys(servers);
-    for (const id of ids) balancer.add(checkNodeId('servers', id));
+    for (const id of ids) balancer.add(addresses.check('servers', id));
     if (!isList)
-      for (const [id, address] of Object.entries(servers as Record<NodeId, string>)) transport.setAddress(id, address);
+      for (const [id, address] of Object.entries(servers as Record<NodeId, string>)) addresses.set?.(id, address);
   }
 
   /** The last good list stays when the source fails. */
   #follow(source: AsyncIterable<readonly Endpoint[] | readonly string[]>, report: Report): void {
     const onEndpoints = (endpoints: readonly Endpoint[]): void => {
-      const ids = endpoints.map(({ node }) => node);
-      this.#addresses.add(ids.map((id) => ({ id, address: id, role: 'voter' })));
-      this.#addresses.keep(ids);
+      this.#addresses.replace(endpoints.map(({ node }) => node));
       this.#mayHaveNone = this.#areDraining = endpoints.every(({ weight }) => weight === 0);
     };
     const onError = (error: unknown): void => {
@@ -79,7 +86,7 @@ export class Servers {
       this.#mayHaveNone ||= this.#balancer.nodes.length === 0;
     };
     this.#mayHaveNone = true;
-    const balancer = skipsInvalid(source) ? onlyNodeIds(this.#balancer) : this.#balancer;
+    const balancer = skipsInvalid(source) ? onlyValid(this.#balancer, this.#addresses) : this.#balancer;
     followEndpoints(balancer, source, { signal: this.#stop.signal, onEndpoints, onError }).catch(onError);
   }
 
@@ -128,18 +135,17 @@ export class Servers {
 
   close(): void {
     this.#stop.abort();
-    this.#addresses.close();
     for (const cancel of this.#leaving.values()) cancel();
   }
 }
 
 /** The balancer, refusing names to which no call can be sent. */
-function onlyNodeIds(balancer: AnyBalancer): Omit<AnyBalancer, 'pick' | 'pickNode'> {
+function onlyValid(balancer: AnyBalancer, addresses: Addresses): Omit<AnyBalancer, 'pick' | 'pickNode'> {
   return {
     get nodes() {
       return balancer.nodes;
     },
-    add: (node, weight) => balancer.add(checkNodeId('node', node), weight),
+    add: (node, weight) => balancer.add(addresses.check('node', node), weight),
     remove: (node) => balancer.remove(node),
     setAvailable: (node, available) => balancer.setAvailable(node, available),
     stateOf: (node) => balancer.stateOf?.(node),

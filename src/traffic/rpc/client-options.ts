@@ -1,0 +1,33 @@
+import { checkList, checkNumber } from '../../base/core/options.js';
+import { checkClock, systemRandom } from '../../base/core/system.js';
+import { budgetOf } from '../balancer/layers/attempts.js';
+import { TwoChoicesByWeight } from '../balancer/power-of-two-choices.js';
+import type { AttemptsOptions } from './attempts.js';
+import type { RpcClientOptions } from './client.js';
+import { checkCodecs, type CallCodec } from './codecs.js';
+import type { ClientSettings } from './service-client.js';
+
+/** The options that all clients with a balancer have, checked. */
+export interface ClientRules extends Omit<AttemptsOptions, 'sender' | 'onNoServer'>, Omit<ClientSettings, 'send'> {
+  readonly codecs: readonly CallCodec[];
+}
+
+/** @param client - owns the default budget @throws InvalidOptionError */
+export function checkClientOptions(
+  options: Omit<RpcClientOptions, 'transport' | 'servers'>,
+  client: object,
+): ClientRules {
+  const { random = systemRandom, hedgeMs } = options;
+  const clock = checkClock(options.clock);
+  return {
+    clock,
+    random,
+    balancer: options.balancer ?? new TwoChoicesByWeight([], random),
+    maxAttempts: checkNumber('maxAttempts', options.maxAttempts ?? 3, { min: 1 }),
+    timeoutMs: checkNumber('timeoutMs', options.timeoutMs ?? 5000, { min: 1, integer: false }),
+    hedgeMs: hedgeMs === undefined ? undefined : checkNumber('hedgeMs', hedgeMs, { min: 0, integer: false }),
+    middleware: checkList('middleware', options.middleware ?? [], 'functions'),
+    codecs: checkCodecs(options.codecs),
+    budget: budgetOf(client, clock, options.budget),
+  };
+}

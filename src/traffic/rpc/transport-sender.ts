@@ -1,0 +1,86 @@
+import type { Clock } from '../../base/core/clock.js';
+import { checkNodeId, type NodeId } from '../../base/core/node-id.js';
+import type { Transport } from '../../base/core/transport.js';
+import { MemberAddresses } from '../../io/driver/member-addresses.js';
+import type { Waiter } from '../../io/requests/request.js';
+import { tracesRequests } from '../../io/requests/traced.js';
+import { LEAST_MS, wholeMs, type Attempt, type Sender } from './attempts.js';
+import { decodeOutput, encodeValue, type CallCodec } from './codecs.js';
+import { streamsInput, streamsOutput } from './contract.js';
+import type { Endpoint } from './endpoint.js';
+import { Negotiation } from './negotiation.js';
+import type { Addresses } from './servers.js';
+import { checkTexts } from './whole-texts.js';
+import type { CallBody } from './wire.js';
+
+/** Sends attempts as requests on a transport. */
+export class TransportSender implements Sender {
+  readonly #endpoint: Endpoint;
+  readonly #clock: Clock;
+  /** Finds how values are written; `undefined` when all go as MessagePack. */
+  readonly #negotiation: Negotiation | undefined;
+
+  constructor(endpoint: Endpoint, codecs: readonly CallCodec[], clock: Clock) {
+    this.#endpoint = endpoint;
+    this.#clock = clock;
+    this.#negotiation = codecs.length === 0 ? undefined : new Negotiation(codecs, clock);
+  }
+
+  begin({ to, input, call, leftMs, signal }: Attempt, waiter: Waiter): boolean {
+    if (call.stream !== 'none' || this.#negotiation !== undefined || tracesRequests()) return false;
+    const timeoutMs = wholeMs(leftMs);
+    const body: CallBody = [call.head.with(call.metadata), checkTexts(input ?? null), timeoutMs];
+    this.#endpoint.requests.begin(to, body, { timeoutMs, signal }, waiter);
+    return true;
+  }
+
+  /** Sends the call in the best way that its server is known to take. */
+  request(attempt: Attempt): Promise<unknown> {
+    const { to, input, call, leftMs, signal } = attempt;
+    const [endpoint, negotiation] = [this.#endpoint, this.#negotiation];
+    const { metadata, stream } = call;
+    const codecs = negotiation?.choose(to, call);
+    const options = { timeoutMs: wholeMs(leftMs), signal };
+    const value = streamsInput(stream) ? null : (input ?? null);
+    const sent = codecs === undefined ? checkTexts(value) : encodeValue(codecs.input, value);
+    const body: CallBody = [(codecs ?? call).head.with(metadata), sent, options.timeoutMs];
+    const answer =
+      stream === 'none'
+        ? endpoint.requests.request(to, body, options)
+        : endpoint.streams.request(endpoint.requests, to, { body, input, call, options, codecs });
+    if (codecs === undefined) return answer;
+    const deadline = this.#clock.now() + leftMs;
+    return answer.then(
+      (output) => (streamsOutput(stream) ? output : decodeOutput(codecs.output, output)),
+      (error: unknown) => {
+        if (!negotiation!.isRefusal(error, to, call, codecs)) throw error;
+        return this.request({ ...attempt, leftMs: Math.max(LEAST_MS, deadline - this.#clock.now()) });
+      },
+    );
+  }
+}
+
+/** Tells a transport where servers are. */
+export class TransportAddresses implements Addresses {
+  readonly check = checkNodeId;
+  readonly #transport: Transport;
+  readonly #members: MemberAddresses;
+
+  constructor(transport: Transport) {
+    this.#transport = transport;
+    this.#members = new MemberAddresses(transport);
+  }
+
+  set(id: NodeId, address: string): void {
+    this.#transport.setAddress(id, address);
+  }
+
+  replace(ids: readonly NodeId[]): void {
+    this.#members.add(ids.map((id) => ({ id, address: id, role: 'voter' })));
+    this.#members.keep(ids);
+  }
+
+  close(): void {
+    this.#members.close();
+  }
+}
