@@ -26,6 +26,13 @@ export interface CallOptions {
   readonly within?: Within | undefined;
   /** What a balancer that hashes chooses the server by. @defaultValue none */
   readonly key?: string | undefined;
+  /**
+   * Gets the metadata of the answer over gRPC: first its headers, if it has any, then its trailers, also with an error. If the call is
+   * repeated, the last ones belong to its result. Other clients never call it.
+   *
+   * @defaultValue none
+   */
+  readonly onMetadata?: ((metadata: Metadata, part: 'headers' | 'trailers') => void) | undefined;
 }
 
 /** What a call takes over from the one that it belongs to. */
@@ -66,6 +73,8 @@ export class OutgoingCall implements Call {
   readonly idempotent: boolean;
   /** Which side sends a stream. */
   readonly stream: StreamKind;
+  /** @internal */
+  readonly onMetadata: CallOptions['onMetadata'];
   /** Takes what the server streams. @internal */
   reader: ItemReader | undefined = undefined;
   /** Whether a server has begun with its streams, so that it cannot be repeated. @internal */
@@ -83,6 +92,7 @@ export class OutgoingCall implements Call {
     this.timeoutMs = within?.timeLeftMs === undefined ? ownMs : Math.min(ownMs, within.timeLeftMs);
     this.signal = checkSignal(options.signal ?? within?.signal);
     this.key = key;
+    this.onMetadata = options.onMetadata;
     this.idempotent = method.idempotent;
     if (within?.metadata !== undefined) passOn(within.metadata, this.metadata);
     if (this.timeoutMs > 0) return;

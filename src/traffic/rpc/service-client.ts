@@ -52,7 +52,7 @@ export function serviceClient<M extends Methods>(
   return Object.freeze(Object.fromEntries(calls)) as ServiceClient<M>;
 }
 
-const CALL_KEYS = 'signal timeoutMs metadata within key';
+const CALL_KEYS = 'signal timeoutMs metadata within key onMetadata';
 
 type AnyCall = (input: unknown, options?: CallOptions) => unknown;
 

@@ -1,6 +1,6 @@
 import protobuf from 'protobufjs';
 import { deferred } from '../../../src/base/waiting/index.js';
-import { openGrpcServer } from '../../../src/entries/rpc/grpc.js';
+import { grpcClient, openGrpcServer } from '../../../src/entries/rpc/grpc.js';
 import { httpClient, httpHandler, openApiOf } from '../../../src/entries/rpc/http.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
 import type { Scene, Tables, Wait } from '../table.js';
@@ -70,6 +70,28 @@ export default {
   'quorate/rpc/grpc': {
     plain: '',
     rows: {
+      grpcClient: {
+        make: (more) => grpcClient({ servers: [], ...more }),
+        protects: ['tls'],
+        fails: (options, { keep }) => keep(grpcClient({ servers: invalid(), ...options })),
+        waits: {
+          service: {
+            timesOut: 'timeout',
+            async prepare({ clock, keep }) {
+              const { promise, resolve } = deferred();
+              const server = keep(
+                await openGrpcServer(
+                  serverOf(() => promise, {}),
+                  { listen },
+                ),
+              );
+              const { run } = keep(grpcClient({ servers: [server.address], clock })).service(service);
+              keep({ close: resolve });
+              return { call: (options) => run(undefined, options) }; // an answer needs several turns
+            },
+          },
+        },
+      },
       openGrpcServer: {
         make: (more) => openGrpcServer(serverOf(mistake, {}), { listen, ...more }),
         protects: ['tls'],

@@ -142,7 +142,7 @@ const bugs: Readonly<Record<string, readonly (readonly [string, string, string, 
     ['a length with its highest bit set is negative', 'envelopes.ts', 'prefix[1]! * 2 ** 24', '(prefix[1]! << 24)'],
   ],
   'grpc/server.system': [
-    ['a stream that ends inside a message is whole', 'grpc/messages.ts', '        reader.end();\n', ''],
+    ['a stream that ends inside a message is whole', 'grpc/messages.ts', '      this.#reader.end();\n', ''],
     ['gzip may grow without a limit', 'grpc/messages.ts', ', { maxOutputLength: maxBytes }', ''],
     ['a client is never held back', 'grpc/messages.ts', 'if (this.#arrived.length > 0) stream.pause();', ''],
     ['cancelled calls do not count', 'grpc/calls.ts', ' || this.#running >= this.#maxCalls', ''],

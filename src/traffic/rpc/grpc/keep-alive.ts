@@ -14,19 +14,28 @@ export interface KeepAlive {
   readonly isNeeded?: () => boolean;
 }
 
-/** Pings the peer of a session until that closes, and destroys it when the peer does not answer. */
-export function keepAlive(session: Http2Session, { clock, intervalMs, timeoutMs, isNeeded }: KeepAlive): void {
+/**
+ * Pings the peer of a session until that closes, and destroys it when the peer does not answer.
+ *
+ * @returns a function that sends the next ping at once, unless one is under way
+ */
+export function keepAlive(session: Http2Session, { clock, intervalMs, timeoutMs, isNeeded }: KeepAlive): () => void {
   let cancel: Cancel;
-  const wait = (): void => void (cancel = onDeadline(clock, intervalMs, ping));
+  let isUnderWay = false;
+  const wait = (): void =>
+    void (cancel = onDeadline(clock, intervalMs, () => (isNeeded?.() === false ? wait() : ping())));
   const ping = (): void => {
-    if (session.destroyed) return;
-    if (isNeeded?.() === false || session.closed) return wait(); // Node.js sends no ping after a GOAWAY
+    if (isUnderWay || session.destroyed || session.closed) return; // Node.js sends no ping after a GOAWAY
+    isUnderWay = true;
+    cancel();
     cancel = onDeadline(clock, timeoutMs, () => session.destroy(new TimeoutError('the ping', timeoutMs)));
     session.ping(() => {
+      isUnderWay = false;
       cancel();
       if (!session.destroyed) wait();
     });
   };
   wait();
   session.once('close', () => cancel());
+  return ping;
 }

@@ -42,6 +42,7 @@ export class IncomingMessages {
   readonly #stream: Http2Stream;
   readonly #encoding: unknown;
   readonly #limits: MessageLimits;
+  readonly #reader: EnvelopeReader;
   readonly #arrived: Envelope[] = [];
   /** How many of them were read. */
   #read = 0;
@@ -53,7 +54,7 @@ export class IncomingMessages {
     this.#stream = stream;
     this.#encoding = encoding;
     this.#limits = limits;
-    const reader = new EnvelopeReader(limits.maxBytes, limits.remedy);
+    const reader = (this.#reader = new EnvelopeReader(limits.maxBytes, limits.remedy));
     const add = (found: Envelope): number => this.#arrived.push(found);
     stream.on('data', (piece: Buffer) =>
       this.#step(() => {
@@ -62,12 +63,16 @@ export class IncomingMessages {
         reader.push(piece, add);
       }),
     );
-    stream.on('end', () =>
-      this.#step(() => {
-        reader.end();
-        this.#state = 'ended';
-      }),
-    );
+    stream.on('end', () => this.end());
+  }
+
+  /** No more comes. Takes what the stream still holds, which would be lost when its connection closes. */
+  end(): void {
+    while (this.#stream.readableLength > 0 && this.#stream.read() !== null); // each piece is an event `data`
+    this.#step(() => {
+      this.#reader.end();
+      this.#state = 'ended';
+    });
   }
 
   /**

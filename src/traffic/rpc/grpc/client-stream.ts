@@ -1,0 +1,242 @@
+import { constants, type ClientHttp2Session, type ClientHttp2Stream, type IncomingHttpHeaders } from 'node:http2';
+import { tell } from '../../../base/core/call-listener.js';
+import type { Cancel, Clock } from '../../../base/core/clock.js';
+import { QuorateError, TimeoutError } from '../../../base/core/errors.js';
+import { deferred, onAbort } from '../../../base/waiting/index.js';
+import { RequestError } from '../../../io/requests/request.js';
+import { LEAST_MS, type Attempt } from '../attempts.js';
+import { decodeOutput, type MethodCodecs } from '../codecs.js';
+import { afterEffect } from '../errors.js';
+import { errorOfStatus, type Status } from '../status.js';
+import type { GrpcSettings } from './client-options.js';
+import type { Carried, Connection } from './connection.js';
+import { formatTimeout, metadataOf, parseStatus } from './fields.js';
+import { framed, IncomingMessages, writeMessage } from './messages.js';
+import { errorOfEnd, errorOfHead, refusalOf } from './no-status.js';
+import { OutgoingItems } from './outgoing-items.js';
+
+/** How a method is called. */
+export interface Target {
+  /** `service/method`, as the server knows it. */
+  readonly path: string;
+  readonly contentType: string;
+  readonly codecs: MethodCodecs;
+}
+
+/** What a {@link ClientStream} sends. */
+export interface Request {
+  readonly attempt: Attempt;
+  readonly target: Target;
+  /** All but the time limit. */
+  readonly fields: Record<string, string>;
+  readonly body: Uint8Array | OutgoingItems;
+  readonly connection: Connection;
+}
+
+/** What the streams of a client share. */
+export interface StreamOwner {
+  readonly settings: GrpcSettings;
+  readonly clock: Clock;
+  /** Called once for each, when it needs its connection no more. */
+  release(stream: ClientStream): void;
+}
+
+const REMEDY = 'ask for less at once, or raise maxMessageBytes of the client';
+
+/** One attempt of a call on a stream of HTTP/2, from its wait for a connection to its status. */
+export class ClientStream implements Carried {
+  readonly deadline: number;
+  readonly #request: Request;
+  readonly #owner: StreamOwner;
+  readonly #output = deferred<unknown>();
+  readonly #unwatch: Cancel | undefined;
+  #stream: ClientHttp2Stream | undefined;
+  /** Resets a stream whose request is not whole. Its `close` would end the request first, so that the server took a part for all. */
+  #reset: AbortController | undefined;
+  #head: IncomingHttpHeaders | undefined;
+  #answer: IncomingMessages | undefined;
+  #isOver = false;
+  #failure: { readonly reason: unknown } | undefined;
+  /** What Node.js destroyed the stream with. */
+  #cause: unknown;
+
+  constructor(request: Request, owner: StreamOwner) {
+    const { leftMs, signal } = request.attempt;
+    this.#request = request;
+    this.#owner = owner;
+    this.deadline = owner.clock.now() + leftMs;
+    this.#unwatch = signal && onAbort(signal, () => this.#cancel(signal.reason));
+  }
+
+  /** Resolves with the output, or after the last item has arrived. */
+  get output(): Promise<unknown> {
+    return this.#output.promise;
+  }
+
+  start(session: ClientHttp2Session): number | undefined {
+    const { fields, body } = this.#request;
+    const { clock, settings } = this.#owner;
+    const timeout = formatTimeout(Math.max(LEAST_MS, this.deadline - clock.now()));
+    if (timeout !== undefined) fields['grpc-timeout'] = timeout;
+    const whole = body instanceof OutgoingItems ? body : framed(body, settings.compresses);
+    if (!(whole instanceof Uint8Array)) this.#reset = new AbortController();
+    try {
+      this.#stream = session.request(fields, this.#reset && { signal: this.#reset.signal });
+    } catch (cause) {
+      this.#cancel(
+        new QuorateError('unreachable', `no stream to ${this.#request.attempt.to} can be opened`, { cause }),
+      );
+      return undefined;
+    }
+    const ended = (): void => this.#endedWithoutTrailers();
+    const stream = this.#stream
+      .on('response', (head, flags) => this.#takeHead(head, (flags & constants.NGHTTP2_FLAG_END_STREAM) !== 0))
+      .on('trailers', (trailers: IncomingHttpHeaders) => this.#takeTrailers(trailers))
+      .on('error', (cause: unknown) => (this.#cause = cause))
+      .on('end', ended)
+      .on('close', ended);
+    if (whole instanceof Uint8Array) stream.end(whole);
+    else this.#send(stream, whole).catch((error: unknown) => this.#isOver || this.#cancel(afterEffect(error)));
+    return stream.id;
+  }
+
+  stop(reason: QuorateError): void {
+    this.#cancel(this.#stream === undefined ? reason : afterEffect(reason));
+  }
+
+  /** The deadline has passed. */
+  expire(): void {
+    if (this.#stream !== undefined && this.#head === undefined) this.#request.connection.probe();
+    this.#cancel(this.#timeout());
+  }
+
+  #timeout(): QuorateError {
+    const { attempt, target, connection } = this.#request;
+    const [what, ms] = [`${target.path} on ${attempt.to}`, attempt.call.timeoutMs];
+    if (this.#stream !== undefined) return new TimeoutError(what, ms);
+    const why = connection.isReady ? 'the server took no more streams at once' : 'there was no connection yet';
+    return new TimeoutError(what, ms, { outcome: 'failed', cause: new Error(why) });
+  }
+
+  async #send(stream: ClientHttp2Stream, body: OutgoingItems | Promise<Uint8Array>): Promise<void> {
+    if (body instanceof Promise) {
+      const frame = await body;
+      if (!this.#isOver) stream.end(frame);
+      return;
+    }
+    for (let index = 0; !this.#isOver; index++) {
+      const bytes = await body.at(index);
+      if (this.#isOver) return;
+      if (bytes === undefined) return void stream.end();
+      await writeMessage(stream, bytes, this.#owner.settings.compresses);
+    }
+  }
+
+  #takeHead(head: IncomingHttpHeaders, isLast: boolean): void {
+    if (this.#isOver) return;
+    const { attempt, target, connection } = this.#request;
+    const [status, wrong] = [parseStatus(head), errorOfHead(head, target.contentType, attempt.to)];
+    this.#head = head;
+    connection.answered();
+    if (status !== undefined && status.code !== 0 && (isLast || wrong !== undefined))
+      return this.#takeStatus(status, head);
+    if (wrong !== undefined) return this.#end(wrong);
+    const limits = { maxBytes: this.#owner.settings.maxMessageBytes, remedy: REMEDY };
+    const answer = (this.#answer = new IncomingMessages(this.#stream!, head['grpc-encoding'], limits));
+    const { call } = attempt;
+    if (call.reader !== undefined) call.reader.onItems(this.#items(answer));
+    else this.#onlyOutput(answer).then(this.#output.resolve, (error: unknown) => this.#cancel(afterEffect(error)));
+    if (call.stream !== 'none') call.isTaken = true;
+    if (isLast && status !== undefined) this.#takeStatus(status, head);
+    else if (call.stream !== 'none') this.#tell(head, 'headers');
+  }
+
+  #takeTrailers(trailers: IncomingHttpHeaders): void {
+    if (this.#isOver) return;
+    const status = parseStatus(trailers);
+    if (status === undefined) this.#end(errorOfEnd(this.#stream!, this.#request.connection, undefined));
+    else this.#takeStatus(status, trailers);
+  }
+
+  /** A status among the header fields counts only if nothing follows them. */
+  #endedWithoutTrailers(): void {
+    if (this.#isOver) return;
+    const [stream, head, { connection }] = [this.#stream!, this.#head, this.#request];
+    const isEmpty = head !== undefined && stream.readableEnded && !stream.readableDidRead && !stream.rstCode;
+    const status = isEmpty && !connection.isLost ? parseStatus(head) : undefined;
+    if (status !== undefined) return this.#takeStatus(status, head!);
+    const refusal = head === undefined ? refusalOf(stream, connection) : undefined;
+    const isLate = this.#owner.clock.now() >= this.deadline; // servers reset the stream then
+    this.#end(refusal ?? (isLate ? this.#timeout() : errorOfEnd(stream, connection, this.#cause)));
+  }
+
+  /** The headers of a call without streams are told only now, so that those of two attempts at once do not mix. */
+  #takeStatus(status: Status, fields: IncomingHttpHeaders): void {
+    const { attempt, target } = this.#request;
+    if (attempt.call.stream === 'none' && fields !== this.#head) this.#tell(this.#head!, 'headers');
+    this.#tell(fields, 'trailers');
+    this.#end(status.code === 0 ? undefined : errorOfStatus(status, target.path), true);
+  }
+
+  #tell(fields: IncomingHttpHeaders, part: 'headers' | 'trailers'): void {
+    const { onMetadata } = this.#request.attempt.call;
+    if (onMetadata !== undefined) tell(() => onMetadata(metadataOf(fields), part));
+  }
+
+  /** The messages end only after `#end`, which has rejected the output unless the status is OK. */
+  async #onlyOutput(answer: IncomingMessages): Promise<unknown> {
+    const { target, attempt } = this.#request;
+    const bytes = await answer.next();
+    if (bytes !== undefined && (await answer.next()) === undefined) return decodeOutput(target.codecs.output, bytes);
+    if (this.#failure !== undefined) throw this.#failure.reason;
+    const found = `${attempt.to} answered ${target.path} with ${bytes === undefined ? 'no message' : 'several messages'}`;
+    throw new RequestError('not-supported', `${found} in place of one; compare the contracts of both sides`);
+  }
+
+  /** Those that came before an error of the server are read first. */
+  async *#items(answer: IncomingMessages): AsyncGenerator<unknown, void> {
+    const { output } = this.#request.target.codecs;
+    try {
+      for (let bytes; (bytes = await answer.next()) !== undefined;) yield decodeOutput(output, bytes);
+    } catch (error) {
+      this.#cancel(afterEffect(error));
+    }
+    if (this.#failure !== undefined) throw this.#failure.reason;
+  }
+
+  /** The server or the connection has ended the call. */
+  #end(error: QuorateError | undefined, hasStatus = false): void {
+    this.#answer?.end();
+    if (error !== undefined) this.#fail(error);
+    else if (this.#request.attempt.call.reader !== undefined) this.#output.resolve(undefined);
+    this.#release(hasStatus);
+  }
+
+  /** This side ends the call, and drops what was not read. */
+  #cancel(reason: unknown): void {
+    this.#fail(reason);
+    this.#answer?.fail(reason);
+    this.#release(false);
+  }
+
+  #fail(reason: unknown): void {
+    this.#failure ??= { reason };
+    this.#output.reject(reason);
+  }
+
+  /** Resets the stream unless both sides have ended it: servers close connections with many resets. */
+  #release(hasStatus: boolean): void {
+    if (this.#isOver) return;
+    this.#isOver = true;
+    this.#unwatch?.();
+    const stream = this.#stream;
+    if (hasStatus && stream!.writableFinished) stream!.resume();
+    else if (this.#reset !== undefined) this.#reset.abort();
+    else {
+      stream?.close(constants.NGHTTP2_CANCEL);
+      stream?.destroy();
+    }
+    this.#owner.release(this);
+    this.#request.connection.remove(this);
+  }
+}

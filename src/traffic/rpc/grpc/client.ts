@@ -1,0 +1,159 @@
+import { parseAddress } from '../../../base/core/address.js';
+import { ClosedError, InvalidOptionError } from '../../../base/core/errors.js';
+import { checkFunction, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { reporter, type Report } from '../../../base/core/report.js';
+import { skipsInvalid } from '../../balancer/endpoints/follow-endpoints.js';
+import { Attempts, type AttemptsOptions } from '../attempts.js';
+import { checkClientOptions, type ClientRules } from '../client-options.js';
+import type { CallCodec } from '../codecs.js';
+import { streamsInput, type Methods, type ServiceDefinition } from '../contract.js';
+import type { OutgoingCall } from '../outgoing-call.js';
+import { Servers, type Addresses } from '../servers.js';
+import { serviceClient, type ServiceClient } from '../service-client.js';
+import { messagePack } from '../whole-texts.js';
+import { checkGrpcOptions, secureContextOf, type GrpcClientOptions, type GrpcSettings } from './client-options.js';
+import type { Target } from './client-stream.js';
+import { ClientStreams, encodeInput } from './client-streams.js';
+import { Connections, type GrpcConnectionStatus } from './connections.js';
+import { grpcTypeOf } from './fields.js';
+import { OutgoingItems } from './outgoing-items.js';
+import type { GrpcTlsOptions } from './tls.js';
+
+/** What a {@link GrpcClient} does now. */
+export interface GrpcClientStatus {
+  /** `closed` once `close` was called. */
+  readonly state: 'open' | 'closed';
+  /** The calls that were sent and have not ended, and those that wait for a connection. */
+  readonly calls: number;
+  /** The open connections, also those that only finish their calls. */
+  readonly connections: number;
+  /** The servers of the balancer. */
+  readonly servers: readonly GrpcConnectionStatus[];
+}
+
+const KEYS =
+  'servers tls authority compression maxMessageBytes maxCalls connectTimeoutMs keepAliveMs keepAliveTimeoutMs middleware timeoutMs maxAttempts hedgeMs budget balancer codecs onError log clock random';
+
+/** Calls services over gRPC: see {@link grpcClient}. */
+export class GrpcClient implements AsyncDisposable {
+  readonly #rules: ClientRules;
+  readonly #settings: GrpcSettings;
+  readonly #report: Report;
+  readonly #connections: Connections;
+  readonly #streams: ClientStreams;
+  readonly #servers: Servers;
+  #closing: Promise<void> | undefined;
+
+  /** @throws InvalidOptionError */
+  constructor(options: GrpcClientOptions) {
+    const { servers } = checkOptions('options', options, 'an object with servers');
+    checkOptionKeys('grpcClient', options, KEYS);
+    const { clock, random, balancer } = (this.#rules = checkClientOptions(options, this));
+    const settings = (this.#settings = checkGrpcOptions(options));
+    const report = (this.#report = reporter(options, 'the gRPC client has a problem'));
+    this.#connections = new Connections({ settings, clock, report }, random);
+    this.#streams = new ClientStreams(this.#connections, settings, clock);
+    this.#servers = new Servers(options, addressesOf(servers, this.#connections), balancer, clock);
+  }
+
+  /** The functions of a service: `await client.service(stock).reserve({ item: 'a' })`. Make them once, not for each call. */
+  service<M extends Methods>(definition: ServiceDefinition<M>): ServiceClient<M> {
+    const { name, methods, codec } = checkOptions('service', definition, 'what defineService returned');
+    const { middleware, timeoutMs, codecs: given, ...rules } = this.#rules;
+    const codecs = codec === undefined ? given : [codec, ...given];
+    const targets = new Map(Object.keys(methods).map((method) => [method, targetOf(codecs, name, method)]));
+    const options: AttemptsOptions = {
+      ...rules,
+      sender: { request: (attempt) => this.#streams.request(attempt, targets.get(attempt.call.method)!) },
+      onNoServer: () => this.#checkOpen(), // which ends a call that waits for a server
+    };
+    const send = this.#servers.explaining((input, call) => this.#send(options, targets.get(call.method)!, input, call));
+    return serviceClient(definition, { middleware, timeoutMs, send });
+  }
+
+  /** What it does now. */
+  status(): GrpcClientStatus {
+    return {
+      state: this.#closing === undefined ? 'open' : 'closed',
+      calls: this.#streams.size,
+      connections: this.#connections.size,
+      servers: this.#rules.balancer.nodes.map((address) => this.#connections.statusOf(address)),
+    };
+  }
+
+  /** Uses other certificates for the connections to come. @throws InvalidOptionError */
+  setTls(tls: GrpcTlsOptions): void {
+    this.#settings.secureContext = secureContextOf(tls);
+  }
+
+  /** Cancels the open calls, which reject with the code `closed`, and closes all connections. Closing twice is harmless. */
+  close(): Promise<void> {
+    this.#servers.close();
+    this.#streams.close();
+    return (this.#closing ??= this.#connections.close());
+  }
+
+  /** The same as {@link GrpcClient.close}. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  #checkOpen(): void {
+    if (this.#closing !== undefined) throw new ClosedError('the gRPC client');
+  }
+
+  async #send(options: AttemptsOptions, target: Target, input: unknown, call: OutgoingCall): Promise<unknown> {
+    this.#checkOpen();
+    if (call.onMetadata !== undefined) checkFunction('onMetadata', call.onMetadata);
+    const items = streamsInput(call.stream)
+      ? new OutgoingItems(input, (item) => encodeInput(target, item), call)
+      : undefined;
+    try {
+      return await new Attempts(options, items ?? input, call).send();
+    } finally {
+      items?.close(this.#report);
+    }
+  }
+}
+
+/** @throws InvalidOptionError */
+function addressesOf(servers: unknown, connections: Connections): Addresses {
+  if (
+    typeof servers !== 'object' ||
+    servers === null ||
+    !(Symbol.iterator in servers || Symbol.asyncIterator in servers)
+  ) {
+    throw new InvalidOptionError(
+      'servers',
+      servers,
+      "a list of addresses, such as ['stock:50051'], or a source of them",
+    );
+  }
+  const check = (option: string, address: unknown): string => (parseAddress(option, address), address as string);
+  return {
+    check,
+    replace(addresses) {
+      if (!skipsInvalid(servers)) for (const address of addresses) check('a server of the source', address);
+      connections.keep(addresses);
+    },
+  };
+}
+
+function targetOf(all: readonly CallCodec[], service: string, method: string): Target {
+  const path = `${service}/${method}`;
+  for (const codec of all) {
+    const codecs = codec.of(service, method);
+    if (codecs !== undefined) return { path: codecs.path ?? path, contentType: grpcTypeOf(codec.type), codecs };
+  }
+  return { path, contentType: 'application/grpc+msgpack', codecs: { input: messagePack, output: messagePack } };
+}
+
+/**
+ * A client of services over gRPC, for servers in any language. As `rpcClient` does, it chooses a server for each call, and repeats on another
+ * one what is safe to repeat. It connects when a call needs it, and keeps the process alive only while a call is open.
+ *
+ * @throws InvalidOptionError
+ */
+export function grpcClient(options: GrpcClientOptions): GrpcClient {
+  return new GrpcClient(options);
+}

@@ -1,0 +1,103 @@
+import { ClosedError, type QuorateError } from '../../../base/core/errors.js';
+import { backOffMs } from '../../../base/waiting/index.js';
+import { Connection, type ConnectionOptions } from './connection.js';
+
+/** What a client knows of one server. */
+export interface GrpcConnectionStatus {
+  readonly address: string;
+  /** `idle` until a call needs it; `failing` from a connection that failed to the next one that is ready. */
+  readonly state: 'idle' | 'connecting' | 'ready' | 'failing';
+  /** Why it is `failing`. */
+  readonly error?: QuorateError;
+}
+
+interface Server {
+  /** The one that takes new calls. */
+  connection?: Connection | undefined;
+  /** Of the connections in a row that were of no use. */
+  failure?: { readonly error: QuorateError; readonly count: number; readonly retryAt: number } | undefined;
+}
+
+/** Between two connections to a server that fails. Short, since only calls cause them. */
+const PAUSES = { backoffMs: 100, maxBackoffMs: 2000 };
+
+/** The failure in a row that is reported: it comes after some seconds, which a restart does not need. */
+const REPORTED_FAILURE = 7;
+
+/** The connections of a client: one to each server, made when a call needs it, and those that finish their last calls. */
+export class Connections {
+  readonly #options: ConnectionOptions;
+  readonly #random: () => number;
+  readonly #servers = new Map<string, Server>();
+  readonly #open = new Set<Connection>();
+  #isClosed = false;
+
+  constructor(options: ConnectionOptions, random: () => number) {
+    this.#options = options;
+    this.#random = random;
+  }
+
+  get size(): number {
+    return this.#open.size;
+  }
+
+  /**
+   * The connection for a new call. No call waits for a server that is failing: it may get another one meanwhile.
+   *
+   * @throws QuorateError with outcome `failed`
+   */
+  to(address: string): Connection {
+    if (this.#isClosed) throw new ClosedError('the gRPC client');
+    let server = this.#servers.get(address);
+    if (server === undefined) this.#servers.set(address, (server = {}));
+    server.connection?.check();
+    if (server.connection?.isReady === true) return server.connection;
+    const { failure } = server;
+    if (failure === undefined) return (server.connection ??= this.#dial(address, server));
+    if (this.#options.clock.now() >= failure.retryAt) server.connection ??= this.#dial(address, server);
+    throw failure.error;
+  }
+
+  statusOf(address: string): GrpcConnectionStatus {
+    const { connection, failure } = this.#servers.get(address) ?? {};
+    if (connection?.isReady === true) return { address, state: 'ready' };
+    if (failure !== undefined) return { address, state: 'failing', error: failure.error };
+    return { address, state: connection === undefined ? 'idle' : 'connecting' };
+  }
+
+  /** Forgets all other servers. Their calls finish. */
+  keep(addresses: readonly string[]): void {
+    const kept = new Set(addresses);
+    for (const [address, { connection }] of this.#servers) {
+      if (kept.has(address)) continue;
+      this.#servers.delete(address);
+      connection?.drain('is no longer among the servers');
+    }
+  }
+
+  /** Ends all calls. */
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    this.#servers.clear();
+    for (const connection of this.#open) connection.close();
+    await Promise.all([...this.#open].map(({ closed }) => closed));
+  }
+
+  #dial(address: string, server: Server): Connection {
+    const connection: Connection = new Connection(address, this.#options, (reason) => {
+      if (this.#servers.get(address) === server) this.#retired(server, connection, reason);
+    });
+    this.#open.add(connection);
+    void connection.closed.then(() => this.#open.delete(connection));
+    return connection;
+  }
+
+  /** A server that accepts connections and ends them at once is failing too, or it would get a storm of them. */
+  #retired(server: Server, { hasAnswered, readyAt }: Connection, error: QuorateError): void {
+    const now = this.#options.clock.now();
+    const count = hasAnswered || now - readyAt > PAUSES.maxBackoffMs ? 0 : (server.failure?.count ?? 0) + 1;
+    server.connection = undefined;
+    server.failure = count === 0 ? undefined : { error, count, retryAt: now + backOffMs(PAUSES, count, this.#random) };
+    if (count === REPORTED_FAILURE) this.#options.report(error);
+  }
+}

@@ -1,0 +1,73 @@
+import { constants, type ClientHttp2Stream, type IncomingHttpHeaders } from 'node:http2';
+import { QuorateError } from '../../../base/core/errors.js';
+import { reasonOf } from '../../../base/core/reason.js';
+import { RequestError } from '../../../io/requests/request.js';
+import type { Connection } from './connection.js';
+import { codecTypeOf } from './fields.js';
+
+/** The codes that gRPC gives to statuses of HTTP, which come from proxies. None tells whether the call went further. */
+const HTTP_CODES: Readonly<Record<number, string>> = {
+  400: 'internal',
+  401: 'unauthenticated',
+  403: 'permission-denied',
+  404: 'unknown-method',
+  429: 'unavailable',
+  502: 'unavailable',
+  503: 'unavailable',
+  504: 'unavailable',
+};
+
+/** The same for the codes with which a stream is reset. */
+const RESET_CODES: Readonly<Record<number, string>> = {
+  [constants.NGHTTP2_CANCEL]: 'cancelled',
+  [constants.NGHTTP2_ENHANCE_YOUR_CALM]: 'overloaded',
+  [constants.NGHTTP2_INADEQUATE_SECURITY]: 'permission-denied',
+};
+
+const unknown = (code: string, message: string): QuorateError =>
+  new RequestError(code, message, { outcome: 'unknown' });
+
+/**
+ * The error for header fields that begin no answer to the call; `undefined` if they do.
+ *
+ * @param sentType - the content type of the call
+ */
+export function errorOfHead(fields: IncomingHttpHeaders, sentType: string, address: string): QuorateError | undefined {
+  const [status, type] = [Number(fields[':status']), fields['content-type']];
+  const remedy = 'check the address, and the proxies on the way';
+  if (status !== 200) {
+    return unknown(HTTP_CODES[status] ?? 'not-rpc', `${address} answered with the HTTP status ${status}; ${remedy}`);
+  }
+  if (type === sentType || type === 'application/grpc' || codecTypeOf(type) === codecTypeOf(sentType)) return undefined;
+  const found = `${address} answered ${sentType} with ${type?.slice(0, 80) ?? 'no content type'}`;
+  if (codecTypeOf(type) === undefined) return unknown('not-rpc', `${found}; ${remedy}`);
+  return unknown('internal', `${found}; give client and server the same codec`);
+}
+
+/** The error for a stream that the server has not taken, by the rules of HTTP/2; `undefined` if it may have. */
+export function refusalOf(
+  { id, rstCode }: ClientHttp2Stream,
+  { goAway, address }: Connection,
+): QuorateError | undefined {
+  if (goAway !== undefined && id! > goAway.lastStreamId) {
+    return new QuorateError('draining', `${address} closed the connection before it took the call`);
+  }
+  // Node.js gives the code of a GOAWAY to all streams, also to those that the server has taken.
+  if (rstCode !== constants.NGHTTP2_REFUSED_STREAM || goAway?.code === rstCode) return undefined;
+  return new QuorateError('not-served', `${address} refused the call (REFUSED_STREAM); try again later`);
+}
+
+/** The error for a stream that ended without a status. @param cause - what it was destroyed with */
+export function errorOfEnd(
+  { rstCode }: ClientHttp2Stream,
+  { isLost, address }: Connection,
+  cause: unknown,
+): QuorateError {
+  if (isLost) {
+    const message = `the connection to ${address} was lost${cause === undefined ? '' : `: ${reasonOf(cause)}`}`;
+    return new QuorateError('connection-lost', message, { outcome: 'unknown', cause });
+  }
+  if (!rstCode)
+    return unknown('internal', `${address} ended the call without a grpc-status; check the proxies on the way`);
+  return unknown(RESET_CODES[rstCode] ?? 'internal', `${address} reset the call with the HTTP/2 error code ${rstCode}`);
+}

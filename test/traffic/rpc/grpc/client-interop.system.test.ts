@@ -1,0 +1,195 @@
+import * as grpcJs from '@grpc/grpc-js';
+import { describe, expect, it } from 'vitest';
+import { deferred } from '../../../../src/base/waiting/index.js';
+import { meaningOf } from '../../../../src/entries/core.js';
+import { defineService, method, protobufCodec, type Metadata } from '../../../../src/entries/rpc.js';
+import type { GrpcClientOptions } from '../../../../src/entries/rpc/grpc.js';
+import { Authority } from '../../../io/transport/certificates.js';
+import { andWait, clientOf, drain, failureOf } from './client-scene.js';
+import { INITIAL, interop, interopRoot, ofSize, TRAILING, type Message } from './interop.js';
+import { connectNodeServer, grpcJsServer, ourServer, type PeerServer } from './peer-servers.js';
+
+const [IN, OUT] = [
+  [27_182, 8, 1828, 45_904],
+  [31_415, 9, 2653, 58_979],
+];
+const sizeOf = ({ payload }: Message) => payload?.body.length;
+
+function connect(server: PeerServer, options: Partial<GrpcClientOptions> = {}) {
+  const { client } = clientOf([server.address], { codecs: [protobufCodec(interopRoot)], ...options });
+  return { ...server, client, ...client.service(interop) };
+}
+
+describe.each([
+  ['grpc-js', () => grpcJsServer()],
+  ['connect-node', connectNodeServer],
+  ['our server', ourServer],
+])('the interop cases against %s', (_, open) => {
+  describe.each([undefined, 'gzip'] as const)('with the compression %s', (compression) => {
+    const start = async () => connect(await open(), { compression });
+
+    it('makes an empty call', async () => {
+      expect(await (await start()).emptyCall()).toEqual({});
+    });
+
+    it('makes a large call', async () => {
+      const answer = await (await start()).unaryCall({ ...ofSize(271_828), responseSize: 314_159 });
+      expect(sizeOf(answer)).toBe(314_159);
+    });
+
+    it('sends a stream', async () => {
+      expect(await (await start()).streamingInputCall(IN.map(ofSize))).toEqual({ aggregatedPayloadSize: 74_922 });
+    });
+
+    it('reads a stream', async () => {
+      const request = { responseParameters: OUT.map((size) => ({ size })) };
+      const { items, error } = await drain((await start()).streamingOutputCall(request));
+      expect([items.map(sizeOf), error]).toEqual([OUT, undefined]);
+    });
+
+    it('gets the answer to each item before it sends the next', async () => {
+      const [answered, sizes] = [OUT.map(() => deferred()), [] as unknown[]];
+      async function* requests() {
+        for (const [at, size] of OUT.entries()) {
+          yield { ...ofSize(IN[at]), responseParameters: [{ size }] };
+          await answered[at]!.promise;
+        }
+      }
+      for await (const answer of (await start()).fullDuplexCall(requests()))
+        answered[sizes.push(sizeOf(answer)) - 1]!.resolve();
+      expect(sizes).toEqual(OUT);
+    });
+
+    it('makes a call with two empty streams', async () => {
+      expect(await drain((await start()).fullDuplexCall([]))).toEqual({ items: [] });
+    });
+  });
+
+  const start = async () => connect(await open());
+
+  it('cancels a call before its first item', async () => {
+    const [{ streamingInputCall, streams }, controller] = [await start(), new AbortController()];
+    const ended = failureOf(streamingInputCall(andWait(), { signal: controller.signal }));
+    await expect.poll(streams).toBe(1);
+    controller.abort();
+    expect(await ended).toBe(controller.signal.reason);
+    await expect.poll(streams).toBe(0);
+  });
+
+  it('cancels a call when its reader leaves after the first answer', async () => {
+    const { fullDuplexCall, streams } = await start();
+    for await (const _ of fullDuplexCall(andWait({ responseParameters: [{ size: 31_415 }] }))) {
+      expect(streams()).toBe(1);
+      break;
+    }
+    await expect.poll(streams).toBe(0);
+  });
+
+  it('gives up on a silent server at the deadline', async () => {
+    const { fullDuplexCall, emptyCall } = await start();
+    await emptyCall();
+    const { error } = await drain(fullDuplexCall(andWait(ofSize(27_182)), { timeoutMs: 50 }));
+    expect(error).toMatchObject({ code: 'timeout' });
+  });
+
+  it.each(['unary', 'duplex'])('gets the headers and trailers of a %s call', async (kind) => {
+    const [{ unaryCall, fullDuplexCall }, got] = [await start(), [] as unknown[]];
+    const metadata = { [INITIAL]: 'test_initial_metadata_value', [TRAILING]: 'q6urqw==' };
+    const onMetadata = (given: Metadata, part: string) => got.push([part, given[INITIAL], given[TRAILING]]);
+    if (kind === 'unary') await unaryCall({ responseSize: 1 }, { metadata, onMetadata });
+    else await drain(fullDuplexCall([{ responseParameters: [{ size: 1 }] }], { metadata, onMetadata }));
+    expect(got).toEqual([
+      ['headers', metadata[INITIAL], undefined],
+      ['trailers', undefined, metadata[TRAILING]],
+    ]);
+  });
+
+  it('gets each status, and never takes one for a call without effect', async () => {
+    const { unaryCall } = await start();
+    for (let code = 1; code <= 16; code++) {
+      const error = await failureOf(unaryCall({ responseStatus: { code, message: 'no' } }));
+      expect(meaningOf(error)).toMatchObject({ grpc: code, outcome: 'unknown' });
+    }
+  });
+
+  it('gets a message with white space and emoji as it was, also in a stream', async () => {
+    const responseStatus = { code: 2, message: '\t\nwhite space,\r\nthe BMP ☺ and beyond 😈\t\n' };
+    const { unaryCall, fullDuplexCall } = await start();
+    const expected = { message: responseStatus.message };
+    expect(await failureOf(unaryCall({ responseStatus }))).toMatchObject(expected);
+    expect((await drain(fullDuplexCall(andWait({ responseStatus })))).error).toMatchObject(expected);
+  });
+
+  it.each(['TestService', 'UnimplementedService'])('gets unknown-method for what %s lacks', async (name) => {
+    const lacking = defineService(`grpc.testing.${name}`, { unimplementedCall: method() });
+    const { unimplementedCall } = (await start()).client.service(lacking);
+    expect(await failureOf(unimplementedCall())).toMatchObject({ code: 'unknown-method' });
+  });
+});
+
+describe('the limits of a server of grpc-js', () => {
+  it('makes more calls at once than the server takes streams', async () => {
+    const { unaryCall } = connect(await grpcJsServer({ 'grpc.max_concurrent_streams': 2 }));
+    const sizes = Array.from({ length: 50 }, (_, at) => at + 1);
+    const answers = await Promise.all(sizes.map((responseSize) => unaryCall({ responseSize })));
+    expect(answers.map(sizeOf)).toEqual(sizes);
+  });
+
+  it('gets the status of a server that refuses a message before it has all of it, and goes on', async () => {
+    const { unaryCall, emptyCall } = connect(await grpcJsServer({ 'grpc.max_receive_message_length': 1000 }));
+    expect(await failureOf(unaryCall(ofSize(3 << 20)))).toMatchObject({ code: 'overloaded' });
+    expect(await emptyCall()).toEqual({});
+  });
+});
+
+describe('TLS, against grpc-js', () => {
+  async function start(isMutual = false) {
+    const authority = await Authority.create('shop');
+    const { cert, key, ca } = await authority.issue('stock', { names: [{ type: 'dns', value: 'stock.test' }] });
+    const own = [{ cert_chain: Buffer.from(cert), private_key: Buffer.from(key) }];
+    const server = await grpcJsServer({}, grpcJs.ServerCredentials.createSsl(Buffer.from(ca), own, isMutual));
+    return { server, ca, identity: await authority.issue('orders') };
+  }
+
+  /** Why the client cannot connect. Its call goes on waiting. */
+  async function refusalOf({ client, emptyCall }: ReturnType<typeof connect>) {
+    void failureOf(emptyCall());
+    await expect.poll(() => client.status().servers[0]!.state).toBe('failing');
+    return client.status().servers[0]!.error;
+  }
+
+  it('checks the certificate of an IP address against the authority', async () => {
+    const { server, ca } = await start();
+    expect(await connect(server, { tls: { ca }, authority: 'stock.test:443' }).emptyCall()).toEqual({});
+  });
+
+  it.each([undefined, 'other.test', '[::1]'])(
+    'refuses a certificate that is not for the authority %s',
+    async (authority) => {
+      const { server, ca } = await start();
+      const error = await refusalOf(connect(server, { tls: { ca }, authority }));
+      expect(error).toMatchObject({ code: 'dial-failed', cause: { code: 'ERR_TLS_CERT_ALTNAME_INVALID' } });
+    },
+  );
+
+  it('trusts only the authorities of the system with an empty tls', async () => {
+    const error = await refusalOf(connect((await start()).server, { tls: {}, authority: 'stock.test' }));
+    expect(error).toMatchObject({ outcome: 'failed', message: expect.stringContaining('certificate') });
+  });
+
+  it('knows that nothing was sent when its own certificate is missing, and shows that of setTls', async () => {
+    const { server, ca, identity } = await start(true);
+    const connected = connect(server, { tls: { ca }, authority: 'stock.test' });
+    expect(await refusalOf(connected)).toMatchObject({ code: 'dial-failed', outcome: 'failed' });
+    connected.client.setTls(identity);
+    expect(await connected.emptyCall()).toEqual({});
+  });
+
+  it('names the option tls when only one side speaks TLS', async () => {
+    const errors = [
+      await refusalOf(connect((await start()).server)),
+      await refusalOf(connect(await grpcJsServer(), { tls: {} })),
+    ];
+    for (const error of errors) expect(error?.message).toContain('the option tls');
+  });
+});
