@@ -1,0 +1,356 @@
+import { once } from 'node:events';
+import { constants, type OutgoingHttpHeaders, type ServerHttp2Stream } from 'node:http2';
+import { gunzipSync, gzipSync } from 'node:zlib';
+import { describe, expect, it } from 'vitest';
+import { deferred } from '../../../../src/base/waiting/index.js';
+import { meaningOf } from '../../../../src/entries/core.js';
+import { implement, RequestError, type Metadata } from '../../../../src/entries/rpc.js';
+import type { GrpcClientOptions } from '../../../../src/entries/rpc/grpc.js';
+import { VirtualClock } from '../../../../src/tools/testing/virtual-clock.js';
+import { envelope } from '../../../../src/traffic/rpc/envelopes.js';
+import { parseTimeout } from '../../../../src/traffic/rpc/grpc/fields.js';
+import {
+  andWait,
+  bare,
+  clientOf,
+  drain,
+  echo,
+  failureOf,
+  HEAD,
+  kinds,
+  OK,
+  reply,
+  type Answer,
+} from './client-scene.js';
+import { frame, serve } from './scene.js';
+
+/** What a call that is not idempotent gets. It must have been sent only once. */
+async function resultOf(answer: Answer, options: Partial<GrpcClientOptions> = {}) {
+  const { write, heads } = await bare(answer, options);
+  const result = await failureOf(write(1));
+  expect(heads).toHaveLength(1);
+  return result;
+}
+
+const onlyHead = (fields: OutgoingHttpHeaders) => (stream: ServerHttp2Stream) =>
+  stream.respond({ ...HEAD, ...fields }, { endStream: true });
+const unknown = (code: string) => ({ code, outcome: 'unknown' });
+const NOT_FOUND = { 'grpc-status': '5', 'grpc-message': 'no such item' };
+
+describe('the status of an answer', () => {
+  it.each<[string, Answer]>([
+    ['the trailers', (stream) => reply(stream, [], NOT_FOUND)],
+    ['the trailers behind a message', (stream) => reply(stream, [frame(1)], NOT_FOUND)],
+    ['the trailers behind half a message', (stream) => reply(stream, [frame(123).subarray(0, 6)], NOT_FOUND)],
+    ['the only header fields', onlyHead(NOT_FOUND)],
+    ['header fields before an empty body', (stream) => (stream.respond({ ...HEAD, ...NOT_FOUND }), stream.end())],
+    ['header fields with another HTTP status', onlyHead({ ...NOT_FOUND, ':status': 503, 'content-type': 'text/html' })],
+    ['the trailers, when the header fields have another', (stream) => reply(stream, [frame(1)], NOT_FOUND, OK)],
+  ])('is found in %s', async (_, answer) => {
+    expect(await resultOf(answer)).toMatchObject({ ...unknown('not-found'), message: 'no such item' });
+  });
+
+  it.each<[string, Answer]>([
+    ['there are no trailers', (stream) => (stream.respond(HEAD), stream.end(frame(1)))],
+    ['the trailers have none', (stream) => reply(stream, [frame(1)], { other: '1' })],
+    ['there are only header fields', onlyHead({})],
+    ['it stands before a message', (stream) => (stream.respond({ ...HEAD, ...OK }), stream.end(frame(1)))],
+    ['the stream is closed before any answer', (stream) => stream.close()],
+  ])('is missing, and the call has not succeeded, when %s', async (_, answer) => {
+    expect(await resultOf(answer)).toMatchObject({
+      ...unknown('internal'),
+      message: expect.stringContaining('grpc-status'),
+    });
+  });
+
+  it.each(['ok', '', '-0', '0.0', '17'])('is an error when it is "%s"', async (status) => {
+    expect(await resultOf((stream) => reply(stream, [frame(1)], { 'grpc-status': status }))).toMatchObject(
+      unknown('failed'),
+    );
+  });
+
+  it('keeps a message with a bad percent encoding, and passes over bad details', async () => {
+    const fields = { ...NOT_FOUND, 'grpc-message': '100% %zz %E2%98%BA %E2', 'grpc-status-details-bin': '/////' };
+    expect(await resultOf(onlyHead(fields))).toMatchObject({ code: 'not-found', message: '100% %zz ☺ \uFFFD' });
+  });
+
+  it.each([
+    [400, 13],
+    [401, 16],
+    [403, 7],
+    [404, 12],
+    [429, 14],
+    [502, 14],
+    [503, 14],
+    [504, 14],
+    [500, 2],
+    [302, 2],
+  ])('is made from the HTTP status %i, even beside an OK', async (status, grpc) => {
+    const error = await resultOf((stream) => reply(stream, [frame(1)], OK, { ':status': status, ...OK }));
+    expect(meaningOf(error)).toMatchObject({ grpc, outcome: 'unknown' });
+  });
+
+  it.each([
+    ['CANCEL', 'cancelled'],
+    ['ENHANCE_YOUR_CALM', 'overloaded'],
+    ['INADEQUATE_SECURITY', 'permission-denied'],
+    ['INTERNAL_ERROR', 'internal'],
+    ['PROTOCOL_ERROR', 'internal'],
+  ] as const)('is made from the reset code %s', async (name, code) => {
+    expect(await resultOf((stream) => stream.close(constants[`NGHTTP2_${name}`]))).toMatchObject(unknown(code));
+  });
+
+  it.each([
+    ['text/html', 'not-rpc'],
+    ['application/grpc-web', 'not-rpc'],
+    [undefined, 'not-rpc'],
+    ['application/grpc+proto', 'internal'],
+  ])('does not count with the content type %s', async (type, code) => {
+    expect(await resultOf((stream) => reply(stream, [frame(1)], OK, { 'content-type': type }))).toMatchObject(
+      unknown(code),
+    );
+  });
+
+  it('carries the code, outcome and details of our server, over MessagePack', async () => {
+    const refuse = (): never => {
+      throw new RequestError('sold-out', 'none left', { details: { left: 0 } });
+    };
+    const handlers = { write: refuse, read: (input: unknown) => input, upload: refuse, download: refuse, chat: refuse };
+    const { write, read } = clientOf([(await serve({ services: [implement(kinds, handlers)] })).grpc.address]);
+    expect(await failureOf(write(1))).toMatchObject({ code: 'sold-out', outcome: 'failed', details: { left: 0 } });
+    expect(await read({ bytes: Uint8Array.of(1) })).toEqual({ bytes: Uint8Array.of(1) });
+  });
+});
+
+describe('the messages of an answer', () => {
+  const GZIP = { 'grpc-encoding': 'gzip' };
+
+  it.each<[string, Answer, string]>([
+    ['none', (stream) => reply(stream, []), 'not-supported'],
+    ['none, with the status in the header fields', onlyHead(OK), 'not-supported'],
+    ['two', (stream) => reply(stream, [frame(1), frame(2)]), 'not-supported'],
+    ['half of one', (stream) => reply(stream, [frame(123).subarray(0, 6)]), 'malformed'],
+    ['one and a half', (stream) => reply(stream, [frame(1), frame(123).subarray(0, 3)]), 'malformed'],
+    ['one that the codec cannot read', (stream) => reply(stream, [envelope(0, Buffer.from('{'))]), 'malformed'],
+    ['one that is compressed in no known way', (stream) => reply(stream, [envelope(1, gzipSync('1'))]), 'malformed'],
+    ['one that is not gzip', (stream) => reply(stream, [envelope(1, Buffer.from('1'))], OK, GZIP), 'malformed'],
+  ])('are refused when there is %s', async (_, answer, code) => {
+    expect(await resultOf(answer)).toMatchObject(unknown(code));
+  });
+
+  it('are taken up to maxMessageBytes', async () => {
+    const text = 'a'.repeat(98);
+    expect(await resultOf((stream) => reply(stream, [frame(text)]), { maxMessageBytes: 100 })).toEqual({
+      output: text,
+    });
+  });
+
+  it('are refused as soon as a prefix is past the limit, and the server is told to stop', async () => {
+    const prefix = frame('a'.repeat(99)).subarray(0, 5);
+    const { write, streams } = await bare((stream) => (stream.respond(HEAD), stream.write(prefix)), {
+      maxMessageBytes: 100,
+    });
+    expect(await failureOf(write(1))).toMatchObject({
+      ...unknown('too-large'),
+      message: expect.stringContaining('maxMessageBytes'),
+    });
+    await expect.poll(() => streams[0]!.rstCode).toBe(constants.NGHTTP2_CANCEL);
+  });
+
+  it('are refused when they are past the limit once decompressed', async () => {
+    const answer: Answer = (stream) => reply(stream, [envelope(1, gzipSync('1'.repeat(1001)))], OK, GZIP);
+    expect(await resultOf(answer, { maxMessageBytes: 1000 })).toMatchObject(unknown('too-large'));
+  });
+
+  it('are read from frames of one byte', async () => {
+    const answer: Answer = async (stream) => {
+      stream.respond(HEAD, { waitForTrailers: true });
+      for (const byte of frame('abc')) await new Promise((resolve) => stream.write(Uint8Array.of(byte), resolve));
+      reply(stream, []);
+    };
+    expect(await resultOf(answer)).toEqual({ output: 'abc' });
+  });
+});
+
+describe('a stream of the server', () => {
+  it('gives its items before its error, and is not repeated once it has begun', async () => {
+    const { download, heads, client } = await bare((stream) =>
+      reply(stream, [frame(1), frame(2)], { 'grpc-status': '14' }),
+    );
+    const items = download(1);
+    expect(await items.next()).toMatchObject({ value: 1 });
+    await expect.poll(() => client.status().calls).toBe(0);
+    expect(await drain(items)).toMatchObject({ items: [2], error: unknown('unavailable') });
+    expect(heads).toHaveLength(1);
+  });
+
+  it('is repeated when it fails before it begins', async () => {
+    const { download } = await bare((stream, count) =>
+      count === 0 ? onlyHead({ 'grpc-status': '14' })(stream) : reply(stream, [frame(1)]),
+    );
+    expect(await drain(download(1))).toEqual({ items: [1] });
+  });
+
+  it('is empty when the only header fields say OK', async () => {
+    expect(await drain((await bare(onlyHead(OK))).download(1))).toEqual({ items: [] });
+  });
+
+  it('ends with an error when its connection is lost between two items', async () => {
+    const { download, sessions } = await bare((stream) => (stream.respond(HEAD), stream.write(frame(1))));
+    const items = download(1);
+    await items.next();
+    sessions[0]!.destroy();
+    expect(await drain(items)).toMatchObject({ items: [], error: unknown('connection-lost') });
+  });
+
+  it('keeps all items for a slow reader when the connection closes after the status', async () => {
+    const all = Array.from({ length: 100 }, (_, at) => String(at).repeat(500));
+    const { download, client, sessions } = await bare((stream) => reply(stream, all.map(frame)));
+    const items = download(1);
+    await items.next();
+    await expect.poll(() => client.status().calls).toBe(0);
+    sessions[0]!.destroy();
+    await expect.poll(() => client.status().connections).toBe(0);
+    expect(await drain(items)).toEqual({ items: all.slice(1) });
+  });
+
+  it('holds the server back while it is not read, and no other call', async () => {
+    let sent = 0;
+    const { download, write } = await bare(async (stream, count) => {
+      if (count > 0) return echo(stream);
+      stream.respond(HEAD, { waitForTrailers: true });
+      for (; sent < 200; sent++) if (!stream.write(frame('a'.repeat(50_000)))) await once(stream, 'drain');
+      reply(stream, []);
+    });
+    const items = download(1);
+    await items.next();
+    for (let round = 0; round < 100; round++) await write(1);
+    expect(sent).toBeLessThan(20);
+    expect((await drain(items)).items).toHaveLength(199);
+  });
+});
+
+describe('a stream of the client', () => {
+  /** A server that reads, and notes whether it saw a clean end. */
+  async function reading() {
+    const [begun, ended] = [deferred<unknown>(), deferred<unknown>()];
+    const served = await bare((stream) => {
+      stream.on('data', begun.resolve).on('end', () => ended.resolve(stream.rstCode || 'whole'));
+      stream.on('close', () => ended.resolve(stream.rstCode));
+    });
+    return { ...served, begun: begun.promise, ended: ended.promise };
+  }
+
+  it('is reset, and does not seem whole, when it is cancelled', async () => {
+    const [{ upload, begun, ended }, controller] = [await reading(), new AbortController()];
+    void failureOf(upload(andWait(1), { signal: controller.signal }));
+    await begun;
+    controller.abort();
+    expect(await ended).toBe(constants.NGHTTP2_CANCEL);
+  });
+
+  it.each([
+    ['its source throws', (): unknown => JSON.parse('{'), { name: 'SyntaxError' }],
+    ['an item cannot be written', (): unknown => 1n, unknown('not-encodable')],
+  ])('is reset, and does not seem whole, when %s', async (_, next, expected) => {
+    const { upload, begun, ended } = await reading();
+    async function* items() {
+      yield 1;
+      await begun;
+      yield next();
+    }
+    expect(await failureOf(upload(items()))).toMatchObject(expected);
+    expect(await ended).toBe(constants.NGHTTP2_CANCEL);
+  });
+
+  it('is held back while the server does not read, and its source is ended when the server answers early', async () => {
+    let [given, isEnded] = [0, false];
+    function* items() {
+      try {
+        for (; ; given++) yield 'a'.repeat(50_000);
+      } finally {
+        isEnded = true;
+      }
+    }
+    const { upload, write, streams } = await bare((stream, count) => count > 0 && echo(stream));
+    const output = upload(items());
+    for (let round = 0; round < 100; round++) await write(1);
+    expect(given).toBeLessThan(10);
+    reply(streams[0]!, [frame('enough')]);
+    expect([await output, isEnded]).toEqual(['enough', true]);
+    await expect.poll(() => streams[0]!.closed).toBe(true);
+  });
+});
+
+describe('what a call sends', () => {
+  it('has the fields of gRPC, the authority and the metadata, which cannot replace them', async () => {
+    const { write, heads } = await bare(echo, { authority: 'stock.test' });
+    await write(1, {
+      metadata: { tenant: 'a', 'content-type': 'text/html', 'grpc-timeout': '1n' },
+      timeoutMs: Infinity,
+    });
+    expect(heads[0]).toMatchObject({
+      ':method': 'POST',
+      ':scheme': 'http',
+      ':path': '/kinds/write',
+      ':authority': 'stock.test',
+    });
+    expect(heads[0]).toMatchObject({ te: 'trailers', 'content-type': 'application/grpc+json', tenant: 'a' });
+    expect(heads[0]).not.toHaveProperty('grpc-timeout');
+  });
+
+  it.each([
+    ['metadata with a line break', 1, { metadata: { a: '1\n2' } }, 'invalid-option'],
+    ['an onMetadata that is not a function', 1, { onMetadata: 1 as never }, 'invalid-option'],
+    ['an input that cannot be written', 1n, {}, 'not-encodable'],
+  ])('is nothing for %s', async (_, input, options, code) => {
+    const { write, client } = await bare(echo);
+    expect(await failureOf(write(input, options))).toMatchObject({ code, outcome: 'failed' });
+    expect(client.status()).toMatchObject({ calls: 0, connections: 0 });
+  });
+
+  it('is compressed with gzip', async () => {
+    const pieces: Buffer[] = [];
+    const answer: Answer = (stream) =>
+      stream.on('data', (piece: Buffer) => pieces.push(piece)).on('end', () => reply(stream, [frame(1)]));
+    const { write, heads } = await bare(answer, { compression: 'gzip' });
+    await write('a'.repeat(1000));
+    const body = Buffer.concat(pieces);
+    expect([heads[0]!['grpc-encoding'], body[0], gunzipSync(body.subarray(5)).length]).toEqual(['gzip', 1, 1002]);
+  });
+
+  it('has the time that is left, and is reset at the deadline', async () => {
+    const clock = new VirtualClock();
+    const { write, heads, streams } = await bare(() => {}, { clock });
+    const ended = failureOf(write(1, { timeoutMs: 1000 }));
+    clock.advance(300); // while it waits for the connection
+    await expect.poll(() => parseTimeout(heads[0]?.['grpc-timeout'])).toBe(700);
+    clock.advance(700);
+    expect(await ended).toMatchObject(unknown('timeout'));
+    await expect.poll(() => streams[0]!.rstCode).toBe(constants.NGHTTP2_CANCEL);
+  });
+
+  it('has no reset after a whole answer', async () => {
+    const { write, upload, streams } = await bare(echo);
+    await Promise.all([write(1), upload([1])]);
+    await write(1);
+    expect(streams.slice(0, 2).map(({ rstCode }) => rstCode)).toEqual([0, 0]);
+  });
+});
+
+describe('onMetadata', () => {
+  it('gets the only header fields of an error as trailers, with the padding of base64', async () => {
+    const [{ write }, got] = [await bare(onlyHead({ ...NOT_FOUND, 'id-bin': ['AQ', 'AgM='] })), [] as unknown[]];
+    await failureOf(write(1, { onMetadata: (metadata: Metadata, part) => got.push([part, metadata['id-bin']]) }));
+    expect(got).toEqual([['trailers', 'AQ==,AgM=']]);
+  });
+
+  it('gets the headers of a stream before its first item', async () => {
+    const [{ download }, got] = [
+      await bare((stream) => stream.respond({ ...HEAD, region: 'a' })),
+      deferred<Metadata>(),
+    ];
+    void drain(download(1, { onMetadata: got.resolve }));
+    expect(await got.promise).toMatchObject({ region: 'a' });
+  });
+});

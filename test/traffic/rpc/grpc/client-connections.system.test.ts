@@ -1,0 +1,442 @@
+import { execFile } from 'node:child_process';
+import { constants, type ClientHttp2Session } from 'node:http2';
+import type { Socket } from 'node:net';
+import { promisify } from 'node:util';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { deferred, Feed } from '../../../../src/base/waiting/index.js';
+import { RoundRobin } from '../../../../src/entries/balancer.js';
+import { implement, jsonCodec, protobufCodec } from '../../../../src/entries/rpc.js';
+import { grpcClient } from '../../../../src/entries/rpc/grpc.js';
+import { VirtualClock } from '../../../../src/tools/testing/virtual-clock.js';
+import {
+  andWait,
+  bare,
+  bareTcp,
+  clientOf,
+  drain,
+  echo,
+  failureOf,
+  HEAD,
+  kinds,
+  rawFrame,
+  readFrames,
+  reply,
+} from './client-scene.js';
+import { interop, interopRoot } from './interop.js';
+import { grpcJsServer } from './peer-servers.js';
+import { dial, frame, serve } from './scene.js';
+
+const {
+  NGHTTP2_REFUSED_STREAM: REFUSED,
+  NGHTTP2_NO_ERROR,
+  NGHTTP2_INTERNAL_ERROR,
+  NGHTTP2_ENHANCE_YOUR_CALM,
+} = constants;
+const [HEADERS, RST_STREAM, SETTINGS, PING, GOAWAY] = [1, 3, 4, 6, 7];
+
+const words = (...values: number[]): Buffer => Buffer.from(Uint32Array.from(values).buffer).swap32();
+const goAway = (lastId: number, code: number, text = ''): Buffer =>
+  rawFrame(GOAWAY, 0, 0, Buffer.concat([words(lastId, code), Buffer.from(text)]));
+
+/** A server that sends its settings, and then only what the test writes. `ids` are those of the calls. */
+async function scripted(onCall: (socket: Socket, id: number) => unknown = () => {}) {
+  const [ids, pings] = [[] as number[], [] as Socket[]];
+  const served = await bareTcp((socket) => {
+    socket.write(rawFrame(SETTINGS, 0, 0));
+    readFrames(socket, (type, id) => {
+      if (type === PING) pings.push(socket);
+      if (type === HEADERS) onCall(socket, ids[ids.push(id) - 1]!);
+    });
+  });
+  return { ...served, ids, pings };
+}
+
+/** A client that asks the servers in this order. */
+const inTurn = (servers: Parameters<typeof clientOf>[0], options = {}) =>
+  clientOf(servers, { balancer: new RoundRobin([]), codecs: [jsonCodec()], ...options });
+
+function sourceOf(list: string[]) {
+  const source = new Feed({ newest: () => list });
+  return { source, set: (next: string[]) => ((list = next), source.changed()) };
+}
+
+describe('a call that the server has not taken', () => {
+  it('is repeated after REFUSED_STREAM, more often than maxAttempts', async () => {
+    const { write } = await bare((stream, count) => (count < 2 ? stream.close(REFUSED) : echo(stream)), {
+      maxAttempts: 1,
+    });
+    expect(await write(1)).toEqual([1]);
+  });
+
+  it.each([NGHTTP2_NO_ERROR, NGHTTP2_INTERNAL_ERROR, REFUSED])(
+    'is repeated if it is above the last id of a GOAWAY with the code %i, and the call below is not',
+    async (code) => {
+      const leaving = await scripted((socket, id) => id === 3 && socket.end(goAway(1, code)));
+      const [other, { source, set }] = [await bare(echo), sourceOf([leaving.address])];
+      const { write, client } = inTurn(source);
+      await expect.poll(() => client.status().servers).toHaveLength(1);
+      const taken = failureOf(write(1));
+      await expect.poll(() => leaving.ids).toEqual([1]);
+      const refused = write(2);
+      set([other.address]);
+      expect(await refused).toEqual([2]);
+      expect(await taken).toMatchObject({ code: 'connection-lost', outcome: 'unknown' });
+    },
+  );
+
+  it('is not known to be so when the refusal comes after the header fields', async () => {
+    const head = Buffer.concat([Buffer.of(0x88, 0x5f, 16), Buffer.from('application/grpc')]); // in HPACK
+    const { address, ids } = await scripted((socket, id) =>
+      socket.write(Buffer.concat([rawFrame(HEADERS, 4, id, head), rawFrame(RST_STREAM, 0, id, words(REFUSED))])),
+    );
+    const { write } = clientOf([address], { timeoutMs: 10_000 });
+    expect(await failureOf(write(1))).toMatchObject({ outcome: 'unknown' });
+    expect(ids).toEqual([1]);
+  });
+
+  it('gets the items of its stream again, also one that was awaited meanwhile', async () => {
+    const second = deferred();
+    async function* items() {
+      yield 1;
+      await second.promise;
+      yield* [2, 3];
+    }
+    const { upload } = await bare((stream, count) => {
+      if (count === 0) return void stream.once('data', () => stream.close(REFUSED));
+      second.resolve();
+      echo(stream);
+    });
+    expect(await upload(items())).toEqual([1, 2, 3]);
+  });
+
+  it('says failed, and is not repeated, when more of its stream was sent than is kept', async () => {
+    const { upload, heads } = await bare((stream) => stream.on('data', () => stream.close(REFUSED)));
+    expect(await failureOf(upload(andWait('a'.repeat(256 << 10))))).toMatchObject({ outcome: 'failed' });
+    expect(heads).toHaveLength(1);
+  });
+});
+
+describe('a call that the server may have taken', () => {
+  it('is repeated after a lost connection only if it is idempotent', async () => {
+    const { write, read, heads } = await bare((stream, count) =>
+      count < 2 ? stream.session!.destroy() : echo(stream),
+    );
+    expect(await failureOf(write(1))).toMatchObject({ code: 'connection-lost', outcome: 'unknown' });
+    expect([await read(2), heads.length]).toEqual([[2], 3]);
+  });
+
+  it('is hedged on another server, and the slow one is cancelled', async () => {
+    const [clock, slow, quick] = [new VirtualClock(), await bare(() => {}), await bare(echo)];
+    const output = inTurn([slow.address, quick.address], { hedgeMs: 10, clock }).read(1);
+    await expect.poll(() => slow.streams).toHaveLength(1);
+    clock.advance(10);
+    expect(await output).toEqual([1]);
+    await expect.poll(() => slow.streams[0]!.rstCode).toBe(constants.NGHTTP2_CANCEL);
+  });
+
+  it('finishes after a GOAWAY, while new calls get a new connection', async () => {
+    const { write, streams, sessions, client } = await bare((stream, count) => count > 0 && echo(stream));
+    const first = write(1);
+    await write(2);
+    sessions[0]!.goaway();
+    await expect.poll(() => client.status().servers[0]!.state).toBe('idle');
+    expect([await write(3), sessions.length]).toEqual([[3], 2]);
+    echo(streams[0]!);
+    expect(await first).toEqual([1]);
+    await expect.poll(() => client.status().connections).toBe(1);
+  });
+});
+
+describe('connecting', () => {
+  it('begins with the first call, and once for many', async () => {
+    const { write, client, sessions, address } = await bare(echo);
+    expect(client.status()).toEqual({ state: 'open', calls: 0, connections: 0, servers: [{ address, state: 'idle' }] });
+    const calls = [1, 2, 3].map((input) => write(input));
+    expect(client.status()).toMatchObject({ calls: 3, servers: [{ state: 'connecting' }] });
+    await Promise.all(calls);
+    expect(client.status()).toMatchObject({ calls: 0, connections: 1, servers: [{ state: 'ready' }] });
+    expect(sessions).toHaveLength(1);
+  });
+
+  it('ends at connectTimeoutMs, and no later call waits for that server', async () => {
+    const [clock, silent, good] = [new VirtualClock(), await bareTcp(), await bare(echo)];
+    const { write, client } = inTurn([silent.address, good.address], { clock, connectTimeoutMs: 1000 });
+    const first = write(1);
+    clock.advance(1000);
+    expect(await first).toEqual([1]);
+    expect(client.status().servers[0]).toMatchObject({ state: 'failing', error: { cause: { code: 'timeout' } } });
+    clock.advance(100);
+    for (const input of [2, 3]) expect(await write(input)).toEqual([input]);
+    expect(client.status().connections).toBe(2);
+  });
+
+  it('says failed for a call whose time ends before it is done', async () => {
+    const { write } = clientOf([(await bareTcp()).address]);
+    expect(await failureOf(write(1, { timeoutMs: 20 }))).toMatchObject({ code: 'timeout', outcome: 'failed' });
+  });
+
+  it.each([
+    ['closes at once', (socket: Socket) => socket.destroy()],
+    ['speaks HTTP/1.1', (socket: Socket) => socket.end('HTTP/1.1 400 Bad Request\r\n\r\n')],
+    [
+      'says GOAWAY at once',
+      (socket: Socket) => socket.resume().end(Buffer.concat([rawFrame(SETTINGS, 0, 0), goAway(0, 0)])),
+    ],
+  ])(
+    'pauses longer each time when a server %s, whatever the number of calls, and reports it once',
+    async (_, onSocket) => {
+      const [clock, { address, sockets }] = [new VirtualClock(), await bareTcp(onSocket)];
+      const { write, client, errors } = clientOf([address], { clock, random: () => 0, timeoutMs: 4000 });
+      const calls = Array.from({ length: 20 }, () => failureOf(write(1)));
+      for (let ms = 0; ms < 4000; ms += 10) {
+        while (client.status().connections > 0) await new Promise(setImmediate);
+        await clock.run(10);
+      }
+      for (const error of await Promise.all(calls)) expect(error).toMatchObject({ outcome: 'failed' });
+      expect(sockets.length).toBeGreaterThanOrEqual(7);
+      expect(sockets.length).toBeLessThanOrEqual(8); // after 50, 100, 200, 400, 800, 1000 and 1000 ms
+      expect(errors).toHaveLength(1);
+    },
+  );
+
+  it('begins again when the ids of streams are used up', async () => {
+    const { write, sessions, address, streams } = await bare(echo);
+    const prototype = Object.getPrototypeOf(await dial(address)) as ClientHttp2Session;
+    const { request } = prototype;
+    const spy = vi.spyOn(prototype, 'request').mockImplementationOnce(function (this: ClientHttp2Session, ...given) {
+      (this as unknown as { setNextStreamID(id: number): void }).setNextStreamID(2 ** 31 - 3);
+      return request.apply(this, given);
+    });
+    onTestFinished(() => spy.mockRestore());
+    expect(await Promise.all([1, 2, 3].map((input) => write(input)))).toEqual([[1], [2], [3]]);
+    expect([streams.map(({ id }) => id), sessions.length]).toEqual([[2 ** 31 - 3, 2 ** 31 - 1, 1], 3]);
+  });
+});
+
+describe('the limits on calls', () => {
+  it('lets calls wait while the server takes no more streams, and knows that those were not sent', async () => {
+    const { write, streams } = await bare(
+      (stream, count) => count > 0 && echo(stream),
+      {},
+      { settings: { maxConcurrentStreams: 1 } },
+    );
+    const calls = [write(1), write(2)];
+    await expect.poll(() => streams).toHaveLength(1);
+    expect(await failureOf(write(3, { timeoutMs: 20 }))).toMatchObject({ code: 'timeout', outcome: 'failed' });
+    echo(streams[0]!);
+    expect([await Promise.all(calls), streams.length]).toEqual([[[1], [2]], 2]);
+  });
+
+  it('refuses the call after maxCalls', async () => {
+    const { write } = await bare(echo, { maxCalls: 2 });
+    const results = await Promise.all([1, 2, 3].map((input) => failureOf(write(input))));
+    expect(results).toMatchObject([{ output: [1] }, { output: [2] }, { code: 'overloaded', outcome: 'failed' }]);
+  });
+});
+
+describe('keep-alive', () => {
+  it('pings every five minutes, only while a call is open', async () => {
+    const clock = new VirtualClock();
+    const { write, download, sessions } = await bare(
+      (stream) => (stream.id === 7 ? stream.respond(HEAD) : echo(stream)),
+      { clock },
+    );
+    let pings = 0;
+    const pingsAfter = async (ms: number) => (clock.advance(ms), await write(1), await write(1), pings);
+    await write(1);
+    sessions[0]!.on('ping', () => pings++);
+    expect(await pingsAfter(300_000)).toBe(0);
+    void drain(download(1));
+    await write(1);
+    expect([await pingsAfter(299_999), await pingsAfter(1), await pingsAfter(299_999)]).toEqual([0, 1, 1]);
+  });
+
+  it('ends the calls of a server that does not answer a ping', async () => {
+    const [clock, { address, ids, pings }] = [new VirtualClock(), await scripted()];
+    const { chat, client } = clientOf([address], { clock, keepAliveMs: 1000, keepAliveTimeoutMs: 100 });
+    const ended = drain(chat(andWait()));
+    await expect.poll(() => ids).toEqual([1]);
+    clock.advance(1000);
+    await expect.poll(() => pings).toHaveLength(1);
+    clock.advance(100);
+    expect((await ended).error).toMatchObject({
+      code: 'connection-lost',
+      outcome: 'unknown',
+      cause: { code: 'timeout' },
+    });
+    await expect.poll(() => client.status().connections).toBe(0);
+  });
+
+  it('finds a silent connection by a ping when a call times out', async () => {
+    const [clock, { address, ids }] = [new VirtualClock(), await scripted()];
+    const { write, client } = clientOf([address], { clock, timeoutMs: 50, keepAliveTimeoutMs: 100 });
+    void failureOf(write(1));
+    await expect.poll(() => ids).toEqual([1]);
+    clock.advance(150);
+    await expect.poll(() => client.status().connections).toBe(0);
+  });
+
+  it('pings a slow server only once for all calls that time out', async () => {
+    const clock = new VirtualClock();
+    const { write, streams, sessions } = await bare(() => {}, { clock, timeoutMs: 50 });
+    let pings = 0;
+    for (let count = 1; count <= 4; count++) {
+      void failureOf(write(1));
+      await expect.poll(() => streams).toHaveLength(count);
+      if (count === 1) sessions[0]!.on('ping', () => pings++);
+      clock.advance(50);
+    }
+    expect(pings).toBe(1);
+  });
+
+  it('doubles its pause after too_many_pings, and says so', async () => {
+    const [clock, { address, ids, pings, sockets }] = [new VirtualClock(), await scripted()];
+    const { chat, errors } = clientOf([address], { clock, keepAliveMs: 3000 });
+    const first = drain(chat(andWait()));
+    await expect.poll(() => ids).toEqual([1]);
+    clock.advance(3000);
+    sockets[0]!.write(goAway(1, NGHTTP2_ENHANCE_YOUR_CALM, 'too_many_pings'));
+    expect((await first).error).toMatchObject({ code: 'connection-lost' });
+    expect(errors).toMatchObject([{ message: expect.stringContaining('6000 ms') }]);
+    const pingsAfter = async (ms: number) => {
+      const count = ids.length;
+      clock.advance(ms);
+      void drain(chat(andWait())); // arrives after any ping
+      await expect.poll(() => ids).toHaveLength(count + 1);
+      return pings.filter((socket) => socket === sockets[1]).length;
+    };
+    expect([await pingsAfter(0), await pingsAfter(5999), await pingsAfter(1)]).toEqual([0, 0, 1]);
+  });
+});
+
+describe('a source of servers', () => {
+  it('has a server that left it finish its calls, and then closes that connection', async () => {
+    const [old, next] = [await bare(() => {}), await bare(echo)];
+    const { source, set } = sourceOf([old.address]);
+    const { write, client } = inTurn(source);
+    const first = write(1);
+    await expect.poll(() => old.streams).toHaveLength(1);
+    set([next.address]);
+    await expect.poll(() => client.status().servers).toMatchObject([{ address: next.address }]);
+    expect(await write(2)).toEqual([2]);
+    reply(old.streams[0]!, [frame('late')]);
+    expect(await first).toBe('late');
+    await expect.poll(() => old.sessions[0]!.destroyed).toBe(true);
+  });
+
+  it.each([false, true])('is not followed to a name without a port (skipInvalid: %s)', async (skipInvalid) => {
+    const { address } = await bare(echo);
+    const { source, set } = sourceOf([address]);
+    const { write, errors, client } = inTurn(Object.assign(source, { skipInvalid }));
+    await write(1);
+    set([address, '127.0.0.1']);
+    await expect.poll(() => errors).toMatchObject([{ message: expect.stringContaining('host:port') }]);
+    expect(client.status().servers).toEqual([{ address, state: 'ready' }]);
+  });
+});
+
+describe('under load', () => {
+  /** Makes calls from 16 loops until `action` is done. */
+  async function during(
+    call: (number: number) => Promise<unknown>,
+    action: (more: () => Promise<void>) => Promise<void>,
+  ) {
+    let [made, isDone] = [0, false];
+    const failures: unknown[] = [];
+    const loops = Array.from({ length: 16 }, async () => {
+      while (!isDone) await call(made++).catch((error: unknown) => failures.push(error));
+    });
+    await action((least = made + 100) => expect.poll(() => made).toBeGreaterThan(least)).finally(() => (isDone = true));
+    await Promise.all(loops);
+    return { made, failures };
+  }
+
+  it.each([1, 2])('fails no call and doubles none while each of %i servers restarts', async (count) => {
+    const seen: unknown[] = [];
+    const write = (input: unknown) => seen.push(input);
+    const upload = async (items: AsyncIterable<unknown>) => write((await drain(items)).items[1]);
+    const services = [implement(kinds, { write, upload, read: write, download: () => [], chat: () => [] })];
+    const open = async (port: number) => (await serve({ services }, { listen: { host: '127.0.0.1', port } })).grpc;
+    const servers = await Promise.all(Array.from({ length: count }, () => open(0)));
+    const client = clientOf(servers.map(({ address }) => address));
+    const call = (number: number) => (number % 4 === 0 ? client.upload([0, number]) : client.write(number));
+    const { made, failures } = await during(call, async (more) => {
+      for (let round = 0; round < 4; round++) {
+        const at = round % count;
+        await more();
+        await servers[at]!.close();
+        servers[at] = await open(servers[at]!.port);
+      }
+      await more();
+    });
+    expect([failures, seen.length, new Set(seen).size]).toEqual([[], made, made]);
+  });
+
+  it('fails no call while a server of grpc-js ends its connections by age', async () => {
+    const { address } = await grpcJsServer({ 'grpc.max_connection_age_ms': 50 });
+    const { unaryCall } = clientOf([address], { codecs: [protobufCodec(interopRoot)] }).client.service(interop);
+    const { failures } = await during(
+      () => unaryCall({ responseSize: 1 }),
+      async (more) => {
+        for (let round = 0; round < 10; round++) await more();
+      },
+    );
+    expect(failures).toEqual([]);
+  });
+});
+
+describe('closing', () => {
+  it('says unknown for calls that were sent, and failed for those that waited or come later', async () => {
+    const { write, client, streams, sessions } = await bare(() => {}, {}, { settings: { maxConcurrentStreams: 1 } });
+    const calls = [failureOf(write(1)), failureOf(write(2))];
+    await expect.poll(() => streams).toHaveLength(1);
+    await client.close();
+    const errors = await Promise.all([...calls, failureOf(write(3))]);
+    expect(errors).toMatchObject(['unknown', 'failed', 'failed'].map((outcome) => ({ code: 'closed', outcome })));
+    expect(client.status()).toMatchObject({ state: 'closed', calls: 0, connections: 0 });
+    await expect.poll(() => sessions[0]!.destroyed).toBe(true);
+  });
+
+  it('ends a call that waits for a source to list a server', async () => {
+    const { write, client } = clientOf(andWait<string[]>());
+    const ended = failureOf(write(1));
+    await client.close();
+    expect(await ended).toMatchObject({ code: 'closed', outcome: 'failed' });
+  });
+
+  it.each(['', 'await client.close();'])(
+    'lets a process end after its calls, and not before, with "%s"',
+    async (last) => {
+      const { address } = await bare(echo);
+      const program = `
+      import { defineService, jsonCodec, method } from './src/entries/rpc.ts';
+      import { grpcClient } from './src/entries/rpc/grpc.ts';
+      const client = grpcClient({ servers: ['${address}'], codecs: [jsonCodec()], timeoutMs: 6e5, connectTimeoutMs: 6e5 });
+      const { write } = client.service(defineService('kinds', { write: method() }));
+      const outputs = [await write(1), await write(2)];
+      ${last}
+      console.log(outputs.join());`;
+      const { stdout } = await promisify(execFile)(process.execPath, [
+        '--import=tsx',
+        '--input-type=module',
+        '-e',
+        program,
+      ]);
+      expect(stdout).toBe('1,2\n');
+    },
+  );
+});
+
+it.each([
+  { servers: 'stock:1' },
+  { servers: { a: 'stock:1' } },
+  { servers: ['http://stock:1'] },
+  { authority: 'a b' },
+  { compression: 'zstd' },
+  { tls: true },
+  { maxCalls: 0 },
+  { connectTimeoutMs: 0 },
+  { keepAliveMs: 0 },
+])('refuses the option %o', (options) => {
+  expect(() => grpcClient({ servers: [], ...(options as object) })).toThrow(`${Object.keys(options)[0]} is`);
+});
