@@ -15,6 +15,20 @@ export const json: Codec = {
   },
 };
 
+/** Turns values into such as JSON can hold, and back. */
+export interface JsonMapping {
+  toJson(value: unknown): unknown;
+  /** @throws MalformedError */
+  fromJson(value: unknown): unknown;
+}
+
+const AS_THEY_ARE: JsonMapping = { toJson: (value) => value, fromJson: (value) => value };
+
+/** How a codec of JSON maps values, for those that stand inside other JSON. Only ProtoJSON changes them. */
+export function mappingOf(codec: Codec | undefined): JsonMapping {
+  return codec !== undefined && 'toJson' in codec ? (codec as Codec & JsonMapping) : AS_THEY_ARE;
+}
+
 /** What {@link json} writes, as a text. @throws NotEncodableError */
 export function toJsonText(value: unknown): string {
   try {

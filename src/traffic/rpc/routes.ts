@@ -79,7 +79,7 @@ export function routesOf(
       const path = `${service.name}/${name}`;
       if (routes.has(path)) throw new InvalidOptionError('services', path, 'there once');
       const handler = compose(middleware, checked(method, handlers[name] as Handler<CallContext>));
-      const own = codecsOf(service.codec === undefined ? codecs : [service.codec, ...codecs], service.name, name);
+      const own = codecsOf([...ownCodecsOf(service), ...codecs], service.name, name);
       const [stream, takesInput] = [method.stream, method.input !== NO_INPUT];
       routes.set(path, { service: service.name, method: name, stream, takesInput, handler, codecs: own });
     }
@@ -94,6 +94,11 @@ export function routesOf(
 /** The codecs of a method as gRPC and Connect mean a content type: JSON is that of Protobuf, if the method has any. */
 export function standardCodecsOf({ codecs }: Route, type: string): MethodCodecs | undefined {
   return (type === JSON_TYPE ? codecs.get(PROTOBUF_TYPE)?.json : undefined) ?? codecs.get(type);
+}
+
+/** For a service from a `.proto` file, JSON is always that of Protobuf. */
+function ownCodecsOf({ codec }: ServiceDefinition): CallCodec[] {
+  return codec === undefined ? [] : [codec, { type: JSON_TYPE, of: (...names) => codec.of(...names)?.json }];
 }
 
 function codecsOf(codecs: readonly CallCodec[], service: string, method: string): Route['codecs'] {

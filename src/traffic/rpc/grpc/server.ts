@@ -14,6 +14,7 @@ import { RpcServer } from '../server.js';
 import { Calls } from './calls.js';
 import { Health } from './health.js';
 import { shareWithHttp2 } from './one-port.js';
+import { reflectionServices } from './reflection.js';
 import { checkServerOptions, type GrpcServerOptions, type ServerSettings } from './server-options.js';
 import { Sessions } from './sessions.js';
 import { checkGrpcTls, type GrpcTlsOptions } from './tls.js';
@@ -62,7 +63,12 @@ export class GrpcServer implements AsyncDisposable {
     this.#report = reporter(options, 'the gRPC server has a problem');
     this.#calls = new Calls(this.#settings, clock);
     this.#health = new Health(servicesOf(server), () => !this.#closing && server.status().state === 'open');
-    this.#builtIn = [new RpcServer({ services: [this.#health.implementation], clock, onError: this.#report })];
+    const shared = { clock, onError: this.#report };
+    const reflection = settings.reflection ? reflectionServices(server.routes) : [];
+    this.#builtIn = [
+      new RpcServer({ ...shared, services: [this.#health.implementation] }), // probes have no credentials
+      new RpcServer({ ...shared, services: reflection, middleware: server.middleware }),
+    ];
     const sessions = new Sessions({
       keepAlive: { clock, intervalMs: settings.keepAliveMs, timeoutMs: settings.keepAliveTimeoutMs },
       onCall: (stream, fields, from) => this.#calls.take(stream, fields, from, this.#serverOf(fields[':path'])),

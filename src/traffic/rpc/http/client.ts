@@ -7,7 +7,7 @@ import type { Fetch } from '../../http/balanced-fetch.js';
 import { checkCodecs, COMMON_CODECS, decodeOutput, JSON_TYPE, type CallCodec, type MethodCodecs } from '../codecs.js';
 import { streamsInput, type Methods, type ServiceDefinition } from '../contract.js';
 import { afterEffect, noteCallError } from '../errors.js';
-import { json } from '../json.js';
+import { json, mappingOf, type JsonMapping } from '../json.js';
 import { formatMetadata } from '../metadata.js';
 import type { Middleware } from '../middleware.js';
 import { Negotiation } from '../negotiation.js';
@@ -75,7 +75,8 @@ export function httpClient(options: HttpClientOptions): HttpClient {
   return {
     service(definition) {
       const { codec } = Object(definition) as ServiceDefinition;
-      const own = codec === undefined ? sender : { ...sender, negotiation: new Negotiation([codec, ...codecs], clock) };
+      const own =
+        codec === undefined ? sender : { ...sender, codec, negotiation: new Negotiation([codec, ...codecs], clock) };
       return serviceClient(definition, { ...settings, send: (input, call) => send(input, call, own) });
     },
   };
@@ -87,6 +88,8 @@ interface Sender {
   readonly prefix: string;
   readonly clock: Clock;
   readonly negotiation: Negotiation;
+  /** That of a service from a `.proto` file, whose streams are ProtoJSON. */
+  readonly codec?: CallCodec;
   /** For what `negotiation` has no codec. */
   readonly common: MethodCodecs & { readonly type: string };
 }
@@ -188,27 +191,29 @@ async function callWithStreams(
   const [kind, onItems] = [call.stream, call.reader?.onItems];
   const { signal } = over;
   const sendsItems = streamsInput(kind);
+  const codecs = sender.codec?.of(call.service, call.method)?.json ?? { input: json, output: json };
   const body = sendsItems
-    ? linesOf(input as AsyncIterable<unknown>, over, sender.clock)
+    ? linesOf(input as AsyncIterable<unknown>, mappingOf(codecs.input), over, sender.clock)
     : input === undefined
       ? undefined
-      : json.encode(input);
+      : codecs.input.encode(input);
   const response = await post(call, sender, {
     type: sendsItems ? LINES_TYPE : JSON_TYPE,
     accept: onItems === undefined ? JSON_TYPE : LINES_TYPE,
     body,
     signal,
   });
-  if (onItems === undefined) return decodeOutput(json, await bytesOf(response));
+  if (onItems === undefined) return decodeOutput(codecs.output, await bytesOf(response));
   return new Promise<void>((resolve, reject) => {
     onAbort(signal, () => reject(signal.reason));
-    onItems(itemsOf(response, sender.clock, signal, resolve, reject));
+    onItems(itemsOf(response, mappingOf(codecs.output), sender.clock, signal, resolve, reject));
   });
 }
 
 /** What the client streams, as a body. */
 function linesOf(
   items: AsyncIterable<unknown> | Iterable<unknown>,
+  mapping: JsonMapping,
   over: AbortController,
   clock: Clock,
 ): ReadableStream {
@@ -221,7 +226,7 @@ function linesOf(
   const stop = (): void => sending.end(stopped);
   const lines = new LineWriter(clock, stop);
   onAbort(over.signal, stop);
-  sendEach(items, sending, (item) => sending.wait(() => lines.write(item))).then(
+  sendEach(items, sending, (item) => sending.wait(() => lines.write(mapping.toJson(item)))).then(
     () => lines.end(),
     (error: unknown) => error !== stopped && over.abort(afterEffect(error)), // a server that has read enough still answers
   );
@@ -242,9 +247,19 @@ function canStreamBodies(): boolean {
   return !new Request('http://localhost', init).headers.has('content-type') && isRead;
 }
 
+/** The call has begun, also when an item cannot be read. */
+function decodeItem(mapping: JsonMapping, item: unknown): unknown {
+  try {
+    return mapping.fromJson(item);
+  } catch (error) {
+    throw afterEffect(error);
+  }
+}
+
 /** The items in the answer of a server. */
 async function* itemsOf(
   response: Response,
+  mapping: JsonMapping,
   clock: Clock,
   signal: AbortSignal,
   ended: () => void,
@@ -258,7 +273,7 @@ async function* itemsOf(
       if (end !== undefined) break;
       if (result === undefined) throw readError(error) ?? foreign(response, clock);
       count++;
-      yield result;
+      yield decodeItem(mapping, result);
     }
     throw new QuorateError('connection-lost', 'the stream broke off', { outcome: 'unknown' });
   } catch (cause) {

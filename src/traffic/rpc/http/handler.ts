@@ -9,9 +9,10 @@ import { deferred, Interruptible, withLimit } from '../../../base/waiting/index.
 import { isPromise } from '../../../io/driver/check-methods.js';
 import { RequestError } from '../../../io/requests/request.js';
 import type { Deliver, ServedStreams } from '../call-context.js';
-import { COMMON_CODECS, decodeValue, JSON_TYPE, unsupported } from '../codecs.js';
-import { streamsInput, streamsOutput, type StreamKind } from '../contract.js';
+import { COMMON_CODECS, decodeValue, JSON_TYPE, unsupported, type MethodCodecs } from '../codecs.js';
+import { streamsInput, streamsOutput } from '../contract.js';
 import { cancelled, notEncodable } from '../errors.js';
+import { mappingOf } from '../json.js';
 import type { Metadata } from '../metadata.js';
 import type { Route } from '../routes.js';
 import type { RpcServer } from '../server.js';
@@ -107,7 +108,7 @@ async function answer(server: RpcServer, request: Request, prefix: string, maxBo
   const metadata: Metadata = Object.fromEntries(request.headers);
   const input = streamsInput(stream) ? null : await readInput(request, route, maxBodyBytes);
   const { clock } = server;
-  const streams = stream === 'none' ? undefined : streamsOf(request, stream, maxBodyBytes, clock);
+  const streams = stream === 'none' ? undefined : streamsOf(request, route, maxBodyBytes, clock);
   const call = { from: 'http', metadata, timeoutMs, caller: request, ...(streams && { streams }) };
   if (streams !== undefined && streamsOutput(stream))
     return streams.answer(server.answer(path, input, call), timeoutMs);
@@ -141,11 +142,11 @@ async function readInput(request: Request, { codecs, takesInput }: Route, maxByt
 }
 
 /** @throws RequestError with code `unsupported-type` when the client is to stream, and sends another body */
-function streamsOf(request: Request, kind: StreamKind, maxItemBytes: number, clock: Clock): HttpStreams {
+function streamsOf(request: Request, { stream: kind, codecs }: Route, maxItemBytes: number, clock: Clock): HttpStreams {
   const type = typeOf(request);
   if (streamsInput(kind) && type !== LINES_TYPE) throw unsupported(type ?? 'none', new Map([[LINES_TYPE, null]]));
   const input = new LineReader(streamsInput(kind) ? bodyOf(request) : null, maxItemBytes);
-  return new HttpStreams(input, maxItemBytesOf(request), clock);
+  return new HttpStreams(input, codecs.get(JSON_TYPE)!, maxItemBytesOf(request), clock);
 }
 
 /** The call has happened, also when its output cannot be sent. */
@@ -175,12 +176,14 @@ class HttpStreams implements ServedStreams {
   /** Resolves when the handler has begun to answer. */
   readonly #begun = deferred();
   readonly #input: LineReader;
+  readonly #codecs: MethodCodecs;
   readonly #maxOutputBytes: number;
   readonly #clock: Clock;
   readonly #sending = new Interruptible();
   #stopTouching: Cancel | undefined;
 
-  constructor(input: LineReader, maxOutputBytes: number, clock: Clock) {
+  constructor(input: LineReader, codecs: MethodCodecs, maxOutputBytes: number, clock: Clock) {
+    this.#codecs = codecs;
     this.#input = input;
     this.#maxOutputBytes = maxOutputBytes;
     this.#clock = clock;
@@ -218,7 +221,8 @@ class HttpStreams implements ServedStreams {
   }
 
   async #send(item: unknown): Promise<void> {
-    await this.#sending.wait(() => this.#output.write({ result: item ?? null }, this.#maxOutputBytes));
+    const result = mappingOf(this.#codecs.output).toJson(item) ?? null;
+    await this.#sending.wait(() => this.#output.write({ result }, this.#maxOutputBytes));
     this.sent++;
   }
 
@@ -234,7 +238,8 @@ class HttpStreams implements ServedStreams {
     this.#input.fail(reason);
   }
 
-  [Symbol.asyncIterator](): AsyncIterator<unknown> {
-    return this.#input[Symbol.asyncIterator]();
+  async *[Symbol.asyncIterator](): AsyncIterator<unknown> {
+    const mapping = mappingOf(this.#codecs.input);
+    for await (const line of this.#input) yield mapping.fromJson(line);
   }
 }

@@ -3,6 +3,7 @@ import { InvalidOptionError, MalformedError } from '../../../base/core/errors.js
 import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import { PROTOBUF_TYPE, type CallCodec, type MethodCodecs } from '../codecs.js';
+import { protoJsonCodec } from './json/codec.js';
 import { readMessage, type ValueForm, type Values } from './read.js';
 import {
   declaredIn,
@@ -108,5 +109,6 @@ export function methodCodecs(method: ServiceMethod, form: ValueForm, onRead?: (v
     },
   });
   const path = `${nameOf(method.parent!)}/${method.name}`;
-  return { input: binary(input), output: binary(output), path, declared: method };
+  const json = { input: protoJsonCodec(input, binary(input)), output: protoJsonCodec(output, binary(output)), path };
+  return { input: binary(input), output: binary(output), path, json, declared: method };
 }

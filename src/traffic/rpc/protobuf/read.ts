@@ -92,11 +92,11 @@ function readField(type: MessageType, wire: WireReader, tag: number, values: Val
   const sent = tag & 7;
   if (field.keyType !== undefined)
     return sent === DELIMITED ? readEntry(field, wire.items(), values[name] as Values, form) : wire.skip(tag);
-  const own = field.delimited ? GROUP : wireTypeOf(field);
+  const own = field.delimited && sent === GROUP ? GROUP : wireTypeOf(field); // grpcurl writes no groups in editions
   if (field.repeated) {
     const list = values[name] as unknown[];
     if (sent === own) list.push(readValue(field, wire, tag, undefined, form));
-    else if (sent !== DELIMITED || own === GROUP) wire.skip(tag);
+    else if (sent !== DELIMITED) wire.skip(tag);
     else for (const items = wire.items(); items.hasMore;) list.push(readValue(field, items, 0, undefined, form));
   } else if (sent === own) {
     if (partOf !== null) for (const other of partOf.oneof) if (other !== name) Reflect.deleteProperty(values, other);

@@ -23,6 +23,8 @@ export interface MessageType extends Declared {
   readonly oneofsArray: readonly OneOf[];
   /** The ranges of numbers that extensions may have, with both ends. */
   readonly extensions?: readonly (readonly [number, number])[];
+  /** Whether a group of proto2 declares it. */
+  readonly group?: boolean;
   lookup(name: string): Declared | null;
   /** Until then, no field knows its features. */
   setup(): MessageType;
@@ -126,4 +128,31 @@ export function packedType(any: MessageType, url: string): MessageType | undefin
   for (const part of url.slice(url.lastIndexOf('/') + 1).split('.'))
     found = found?.nestedArray?.find(({ name }) => name === part);
   return found !== undefined && isMessage(found) ? prepare(found) : undefined;
+}
+
+/** The name of a field in its file. That of a group is the name of its type, in lower case. */
+export function protoNameOf({ protoName, resolvedType }: Field): string {
+  return isMessage(resolvedType) && resolvedType.group === true ? protoName.toLowerCase() : protoName;
+}
+
+/** The key of a field in ProtoJSON. */
+export function jsonNameOf(field: Field): string {
+  const { declaringField, jsonName, protoName } = field;
+  if (declaringField !== null) return `[${extensionNameOf(declaringField)}]`;
+  return protoNameOf(field) === protoName ? jsonName : jsonName.toLowerCase();
+}
+
+function extensionNameOf(field: Field): string {
+  field.resolve();
+  return `${field.parent!.fullName}.${protoNameOf(field)}`.slice(1);
+}
+
+/** Such as `Timestamp` for a type of the package `google.protobuf`; else the empty text. */
+export function wellKnownName({ name, parent }: Declared): string {
+  return parent?.name === 'protobuf' && parent.fullName === '.google.protobuf' ? name : '';
+}
+
+/** Whether a well-known name is that of a message which only wraps a scalar. */
+export function isWrapper(name: string): boolean {
+  return /^(Double|Float|U?Int(32|64)|Bool|String|Bytes)Value$/.test(name);
 }

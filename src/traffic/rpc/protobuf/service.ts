@@ -22,6 +22,7 @@ import {
   type ProtobufOptions,
   type ProtobufRoot,
 } from './codec.js';
+import { jsonSchemaOf } from './json/schema.js';
 import { nameOf, prepare, type MessageType, type Service, type ServiceMethod } from './reflected.js';
 
 /** What {@link protobufService} takes. */
@@ -124,10 +125,11 @@ function checkMethod(name: string, given: Method | undefined, stream: StreamKind
 
 /**
  * Gives a value that came in another way, such as MessagePack, the form of one that came as Protobuf. The user's schema checks it after that.
+ * It also follows Standard JSON Schema, and describes the message in ProtoJSON.
  *
  * @param read - the values that have this form already
  */
-function schemaOf(_type: MessageType, codec: Codec, read: WeakSet<object>, given: AnySchema | undefined): AnySchema {
+function schemaOf(type: MessageType, codec: Codec, read: WeakSet<object>, given: AnySchema | undefined): AnySchema {
   const validate: AnySchema['~standard']['validate'] = (arrived) => {
     let value = arrived;
     try {
@@ -137,5 +139,12 @@ function schemaOf(_type: MessageType, codec: Codec, read: WeakSet<object>, given
     }
     return given === undefined ? { value } : given['~standard'].validate(value);
   };
-  return { '~standard': { version: 1, vendor: 'quorate', validate } };
+  const describe = ({ target }: { readonly target: string }): object => jsonSchemaOf(type, target);
+  const standard = {
+    version: 1,
+    vendor: 'quorate',
+    validate,
+    jsonSchema: { input: describe, output: describe },
+  } as const;
+  return { '~standard': standard };
 }

@@ -1,0 +1,108 @@
+import { PROTOBUF_TYPE } from '../codecs.js';
+import { defineService, method, type } from '../contract.js';
+import { describeFiles } from '../protobuf/descriptors/files.js';
+import { extensionsOf, fileDescriptorCodec, symbolsOf, type FileDescriptor } from '../protobuf/descriptors/format.js';
+import { messageCodec } from '../protobuf/messages.js';
+import { implement, type Implementation, type Route } from '../routes.js';
+import { healthFile, reflectionFields, reflectionFile } from './standard-files.js';
+
+const PACKAGES = ['grpc.reflection.v1', 'grpc.reflection.v1alpha'];
+
+/** The statuses of gRPC for a question without an answer. The stream goes on after it. */
+const [INVALID_ARGUMENT, NOT_FOUND] = [3, 5];
+
+interface Question {
+  readonly host?: string;
+  readonly fileByFilename?: string;
+  readonly fileContainingSymbol?: string;
+  readonly fileContainingExtension?: { readonly containingType?: string; readonly extensionNumber?: number };
+  readonly allExtensionNumbersOfType?: string;
+  readonly listServices?: string;
+}
+
+/** Both versions of gRPC's server reflection, for the methods that have a `.proto` file, for health and for itself. */
+export function reflectionServices(routes: ReadonlyMap<string, Route>): Implementation[] {
+  const codecs = {
+    input: messageCodec(reflectionFields('ServerReflectionRequest')),
+    output: messageCodec(reflectionFields('ServerReflectionResponse')),
+  };
+  const codec = { type: PROTOBUF_TYPE, of: () => codecs };
+  const methods = { ServerReflectionInfo: method({ input: type<Question>(), output: type<object>(), stream: 'both' }) };
+  let catalog: Catalog | undefined; // most servers are never asked
+  async function* ServerReflectionInfo(questions: AsyncIterable<Question>): AsyncGenerator<object> {
+    const sent = new Set<FileDescriptor>();
+    for await (const question of questions) {
+      catalog ??= new Catalog(routes);
+      yield { validHost: question.host, originalRequest: question, ...catalog.answer(question, sent) };
+    }
+  }
+  return PACKAGES.map((scope) =>
+    implement({ ...defineService(`${scope}.ServerReflection`, methods), codec }, { ServerReflectionInfo }),
+  );
+}
+
+/** The files that describe a server. */
+class Catalog {
+  readonly #files: ReadonlyMap<string, FileDescriptor>;
+  readonly #symbols: ReadonlyMap<string, FileDescriptor>;
+
+  constructor(routes: ReadonlyMap<string, Route>) {
+    const methods = [...routes.values()].flatMap(({ codecs }) => codecs.get(PROTOBUF_TYPE)?.declared ?? []);
+    const files = describeFiles(methods, [healthFile(), ...PACKAGES.map(reflectionFile)]);
+    this.#files = new Map(files.map((file) => [file.name, file]));
+    this.#symbols = new Map(files.flatMap((file) => symbolsOf(file).map((symbol) => [symbol, file])));
+  }
+
+  /** @param sent - the files that the client has got on this stream */
+  answer(question: Question, sent: Set<FileDescriptor>): object {
+    const { fileByFilename: name, fileContainingSymbol: symbol, fileContainingExtension: extension } = question;
+    const { allExtensionNumbersOfType: extended } = question;
+    if (name !== undefined) return this.#withImports(this.#files.get(name), sent) ?? notFound('file', name);
+    if (symbol !== undefined) return this.#withImports(this.#symbols.get(symbol), sent) ?? notFound('symbol', symbol);
+    if (extension !== undefined) {
+      const { containingType = '', extensionNumber = 0 } = extension;
+      const file = this.#extensionsOf(containingType).get(extensionNumber);
+      return this.#withImports(file, sent) ?? notFound(`extension ${extensionNumber} of`, containingType);
+    }
+    if (extended !== undefined) {
+      if (!this.#symbols.has(extended)) return notFound('type', extended);
+      const extensionNumber = [...this.#extensionsOf(extended).keys()];
+      return { allExtensionNumbersResponse: { baseTypeName: extended, extensionNumber } };
+    }
+    if (question.listServices !== undefined) return { listServicesResponse: { service: this.#services() } };
+    return {
+      errorResponse: { errorCode: INVALID_ARGUMENT, errorMessage: 'the request asks for nothing that is known here' },
+    };
+  }
+
+  #services(): { name: string }[] {
+    return [...this.#files.values()].flatMap(({ package: scope, service = [] }) =>
+      service.map(({ name }) => ({ name: scope === undefined ? name : `${scope}.${name}` })),
+    );
+  }
+
+  /** The file of each, by its number. */
+  #extensionsOf(name: string): Map<number, FileDescriptor> {
+    const found = new Map<number, FileDescriptor>();
+    for (const file of this.#files.values())
+      for (const { extendee, number } of extensionsOf(file)) if (extendee === `.${name}`) found.set(number, file);
+    return found;
+  }
+
+  /** A file, and all that it needs and that was not sent before: each before those that it imports. */
+  #withImports(file: FileDescriptor | undefined, sent: Set<FileDescriptor>): object | undefined {
+    if (file === undefined) return undefined;
+    const needed = new Set([file]);
+    for (const one of needed) {
+      sent.add(one);
+      for (const name of one.dependency ?? [])
+        if (!sent.has(this.#files.get(name)!)) needed.add(this.#files.get(name)!);
+    }
+    const ordered = [...this.#files.values()].filter((one) => needed.has(one)).reverse();
+    return { fileDescriptorResponse: { fileDescriptorProto: ordered.map((one) => fileDescriptorCodec.encode(one)) } };
+  }
+}
+
+function notFound(what: string, name: string): object {
+  return { errorResponse: { errorCode: NOT_FOUND, errorMessage: `the server has no ${what} ${name.slice(0, 128)}` } };
+}

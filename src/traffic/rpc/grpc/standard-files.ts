@@ -1,0 +1,109 @@
+import {
+  camelCase,
+  mapEntry,
+  OPTIONAL,
+  REPEATED,
+  typeNumber,
+  type FileDescriptor,
+  type MessageDescriptor,
+} from '../protobuf/descriptors/format.js';
+import type { Fields } from '../protobuf/messages.js';
+
+/** The number of a field, its type, and `repeated` or the name of its oneof. */
+type Declaration = readonly [number: number, type: string, kind?: string];
+
+type Messages = Readonly<Record<string, Readonly<Record<string, Declaration>>>>;
+
+const [ASKED, ANSWERED] = ['message_request', 'message_response'];
+
+/** Both versions of reflection have the same. */
+const REFLECTION: Messages = {
+  ServerReflectionRequest: {
+    host: [1, 'string'],
+    file_by_filename: [3, 'string', ASKED],
+    file_containing_symbol: [4, 'string', ASKED],
+    file_containing_extension: [5, 'ExtensionRequest', ASKED],
+    all_extension_numbers_of_type: [6, 'string', ASKED],
+    list_services: [7, 'string', ASKED],
+  },
+  ExtensionRequest: { containing_type: [1, 'string'], extension_number: [2, 'int32'] },
+  ServerReflectionResponse: {
+    valid_host: [1, 'string'],
+    original_request: [2, 'ServerReflectionRequest'],
+    file_descriptor_response: [4, 'FileDescriptorResponse', ANSWERED],
+    all_extension_numbers_response: [5, 'ExtensionNumberResponse', ANSWERED],
+    list_services_response: [6, 'ListServiceResponse', ANSWERED],
+    error_response: [7, 'ErrorResponse', ANSWERED],
+  },
+  FileDescriptorResponse: { file_descriptor_proto: [1, 'bytes', 'repeated'] },
+  ExtensionNumberResponse: { base_type_name: [1, 'string'], extension_number: [2, 'int32', 'repeated'] },
+  ListServiceResponse: { service: [1, 'ServiceResponse', 'repeated'] },
+  ServiceResponse: { name: [1, 'string'] },
+  ErrorResponse: { error_code: [1, 'int32'], error_message: [2, 'string'] },
+};
+
+/** The fields of a message of reflection, for `messageCodec`: with names in camel case. */
+export function reflectionFields(message: string): Fields {
+  const fields = Object.entries(REFLECTION[message]!).map(([name, [number, type, kind]]) => [
+    camelCase(name),
+    [number, type in REFLECTION ? reflectionFields(type) : type, kind === 'repeated' ? kind : undefined],
+  ]);
+  return Object.fromEntries(fields) as Fields;
+}
+
+/** @param scope - the package, such as `grpc.reflection.v1` */
+export function reflectionFile(scope: string): FileDescriptor {
+  const info = rpc(scope, 'ServerReflectionInfo', 'ServerReflection');
+  const service = { name: 'ServerReflection', method: [{ ...info, clientStreaming: true, serverStreaming: true }] };
+  const messageType = Object.entries(REFLECTION).map(([name, fields]) => message(scope, name, fields));
+  const name = `${scope.replaceAll('.', '/')}/reflection.proto`;
+  return { name, package: scope, syntax: 'proto3', messageType, service: [service] };
+}
+
+/** Describes what `health.ts` serves. */
+export function healthFile(): FileDescriptor {
+  const scope = 'grpc.health.v1';
+  const value = ['UNKNOWN', 'SERVING', 'NOT_SERVING', 'SERVICE_UNKNOWN'].map((name, number) => ({ name, number }));
+  const answer = message(scope, 'HealthCheckResponse', { status: [1, 'HealthCheckResponse.ServingStatus'] });
+  const entry = mapEntry('statuses', typeOf(scope, 'string'), typeOf(scope, answer.name));
+  const list = message(scope, 'HealthListResponse', { statuses: [1, `HealthListResponse.${entry.name}`, 'repeated'] });
+  const messageType = [
+    message(scope, 'HealthCheckRequest', { service: [1, 'string'] }),
+    {
+      ...answer,
+      field: [{ ...answer.field[0]!, type: typeNumber('enum') }],
+      enumType: [{ name: 'ServingStatus', value }],
+    },
+    message(scope, 'HealthListRequest', {}),
+    { ...list, nestedType: [entry] },
+  ];
+  const watch = { ...rpc(scope, 'Watch', 'HealthCheck'), serverStreaming: true };
+  const method = [rpc(scope, 'Check', 'HealthCheck'), rpc(scope, 'List', 'HealthList'), watch];
+  const service = [{ name: 'Health', method }];
+  return { name: 'grpc/health/v1/health.proto', package: scope, syntax: 'proto3', messageType, service };
+}
+
+/** @param stem - what the names of its request and its response begin with */
+function rpc(scope: string, name: string, stem: string): { name: string; inputType: string; outputType: string } {
+  return { name, inputType: `.${scope}.${stem}Request`, outputType: `.${scope}.${stem}Response` };
+}
+
+/** It may have one oneof. */
+function message(scope: string, name: string, fields: Messages[string]): MessageDescriptor {
+  const oneof = Object.values(fields).find(([, , kind = 'repeated']) => kind !== 'repeated')?.[2];
+  const field = Object.entries(fields).map(([key, [number, type, kind]]) => ({
+    name: key,
+    jsonName: camelCase(key),
+    number,
+    label: kind === 'repeated' ? REPEATED : OPTIONAL,
+    ...typeOf(scope, type),
+    ...(oneof !== undefined && kind === oneof && { oneofIndex: 0 }),
+  }));
+  return { name, field, oneofDecl: oneof === undefined ? [] : [{ name: oneof }] };
+}
+
+function typeOf(scope: string, type: string): object {
+  return typeNumber(type) > 0
+    ? { type: typeNumber(type) }
+    : { type: typeNumber('message'), typeName: `.${scope}.${type}` };
+}

@@ -1,0 +1,168 @@
+import {
+  isMessage,
+  jsonNameOf,
+  prepare,
+  protoNameOf,
+  type Declared,
+  type Enum,
+  type Field,
+  type MessageType,
+  type ServiceMethod,
+} from '../reflected.js';
+import {
+  mapEntry,
+  OPTIONAL,
+  REPEATED,
+  REQUIRED,
+  typeNumber,
+  type EnumDescriptor,
+  type FieldDescriptor,
+  type MessageDescriptor,
+  type ServiceDescriptor,
+} from './format.js';
+
+/** Every edition is described as that of 2023, with the features that differ from it. */
+export type Syntax = 'proto2' | 'proto3' | 'editions';
+
+/** The messages, enums and extensions among declarations. */
+export function describeAll(
+  all: readonly Declared[],
+  syntax: Syntax,
+): { nestedType: MessageDescriptor[]; enumType: EnumDescriptor[]; extension: FieldDescriptor[] } {
+  return {
+    nestedType: all.filter(isMessage).map((type) => describeMessage(type, syntax)),
+    enumType: all.filter((one) => 'valuesById' in one).map((one) => describeEnum(one as Enum, syntax)),
+    extension: all.filter(isExtension).map((field) => describeField(field, syntax)),
+  };
+}
+
+export function isExtension(declared: Declared): declared is Field {
+  return 'extensionField' in declared && declared.extensionField !== null;
+}
+
+/** Without the extensions, which `protobufjs` adds to them. */
+export function ownFields(type: MessageType): Field[] {
+  return prepare(type).fieldsArray.filter(({ declaringField }) => declaringField === null);
+}
+
+function describeMessage(type: MessageType, syntax: Syntax): MessageDescriptor {
+  const fields = ownFields(type);
+  const inner = describeAll(type.nestedArray ?? [], syntax);
+  // Those that stand for `optional` must come last.
+  const oneofs = [...new Set(fields.flatMap(({ partOf }) => partOf ?? []))].sort(
+    (a, b) => Number(a.isProto3Optional) - Number(b.isProto3Optional),
+  );
+  return {
+    name: type.name,
+    ...inner,
+    field: fields.map((field) => ({
+      ...describeField(field, syntax),
+      oneofIndex: field.partOf === null ? undefined : oneofs.indexOf(field.partOf),
+    })),
+    nestedType: [...inner.nestedType, ...fields.filter(({ keyType }) => keyType !== undefined).map(entryOf)],
+    oneofDecl: oneofs.map(({ name, oneof, isProto3Optional }) => ({
+      name: isProto3Optional ? `_${protoNameOf(type.fields[oneof[0]!]!)}` : name,
+    })),
+    extensionRange: type.extensions?.map(([start, last]) => ({ start, end: last + 1 })),
+    options: ifAny({ deprecated: deprecated(type) }),
+  };
+}
+
+function entryOf(field: Field): MessageDescriptor {
+  return mapEntry(protoNameOf(field), { type: typeNumber(field.keyType!) }, typeOf(field));
+}
+
+function typeOf({ type, resolvedType }: Field): { type: number; typeName?: string } {
+  if (resolvedType === null) return { type: typeNumber(type) };
+  return { type: typeNumber(isMessage(resolvedType) ? 'message' : 'enum'), typeName: resolvedType.fullName };
+}
+
+function describeField(field: Field, syntax: Syntax): FieldDescriptor {
+  field.resolve();
+  const { id, keyType, repeated, required, packed, extensionField, partOf } = field;
+  const common = { name: protoNameOf(field), number: id, jsonName: extensionField ? undefined : jsonNameOf(field) };
+  if (keyType !== undefined) {
+    const typeName = `${field.parent!.fullName}.${entryOf(field).name}`;
+    const options = ifAny({ deprecated: deprecated(field) });
+    return { ...common, label: REPEATED, type: typeNumber('message'), typeName, options };
+  }
+  const isUnusual = syntax !== 'editions' && canBePacked(field) && packed !== (syntax === 'proto3');
+  return {
+    ...common,
+    label: repeated ? REPEATED : required && syntax === 'proto2' ? REQUIRED : OPTIONAL,
+    ...typeOf(field),
+    ...(field.delimited && syntax === 'proto2' && { type: typeNumber('group') }),
+    extendee: extensionField?.parent!.fullName,
+    defaultValue: defaultOf(field),
+    proto3Optional: partOf?.isProto3Optional === true || undefined,
+    options: ifAny({
+      packed: isUnusual ? packed : undefined,
+      deprecated: deprecated(field),
+      features: syntax === 'editions' ? ifAny(featuresOf(field)) : undefined,
+    }),
+  };
+}
+
+function canBePacked({ repeated, type, resolvedType }: Field): boolean {
+  return repeated && type !== 'string' && type !== 'bytes' && !isMessage(resolvedType);
+}
+
+const [IMPLICIT, LEGACY_REQUIRED, CLOSED, EXPANDED, NOT_VERIFIED, DELIMITED] = [2, 3, 2, 2, 3, 2];
+
+function featuresOf(field: Field): object {
+  const { _features: features, repeated, partOf, extensionField, resolvedType } = field;
+  const canBeImplicit = !repeated && partOf === null && extensionField === null && !isMessage(resolvedType);
+  const isImplicit = canBeImplicit && features['field_presence'] === 'IMPLICIT';
+  return {
+    fieldPresence: field.required ? LEGACY_REQUIRED : isImplicit ? IMPLICIT : undefined,
+    repeatedFieldEncoding: canBePacked(field) && !field.packed ? EXPANDED : undefined,
+    utf8Validation: field.type === 'string' && features['utf8_validation'] === 'NONE' ? NOT_VERIFIED : undefined,
+    messageEncoding: field.delimited ? DELIMITED : undefined,
+  };
+}
+
+function defaultOf({ type, options, typeDefault }: Field): string | undefined {
+  const given = options?.['default'] as string | number | boolean | undefined;
+  if (given === undefined) return undefined;
+  if (type === 'bytes')
+    return Array.from(typeDefault as Uint8Array, (byte) => `\\${byte.toString(8).padStart(3, '0')}`).join('');
+  if (typeof given !== 'number') return String(given);
+  if (type.endsWith('64')) return String(typeDefault);
+  return String(given).replace('Infinity', 'inf').toLowerCase();
+}
+
+function describeEnum(declared: Enum, syntax: Syntax): EnumDescriptor {
+  const { name, values, valuesById, _features: features } = declared;
+  const value = Object.entries(values).map(([key, number]) => ({ name: key, number }));
+  const options = ifAny({
+    allowAlias: value.length > Object.keys(valuesById).length || undefined,
+    deprecated: deprecated(declared),
+    features: syntax === 'editions' && features['enum_type'] === 'CLOSED' ? { enumType: CLOSED } : undefined,
+  });
+  return { name, value, options };
+}
+
+const IDEMPOTENCY_LEVELS: readonly unknown[] = ['NO_SIDE_EFFECTS', 'IDEMPOTENT'];
+
+export function describeService(name: string, methods: readonly ServiceMethod[]): ServiceDescriptor {
+  const method = methods.map((declared) => ({
+    name: declared.name,
+    inputType: declared.resolve().resolvedRequestType.fullName,
+    outputType: declared.resolve().resolvedResponseType.fullName,
+    clientStreaming: declared.requestStream,
+    serverStreaming: declared.responseStream,
+    options: ifAny({
+      deprecated: deprecated(declared),
+      idempotencyLevel: IDEMPOTENCY_LEVELS.indexOf(declared.options?.['idempotency_level']) + 1 || undefined,
+    }),
+  }));
+  return { name, method };
+}
+
+function deprecated({ options }: Declared): true | undefined {
+  return options?.['deprecated'] === true || undefined;
+}
+
+function ifAny(options: object): object | undefined {
+  return Object.values(options).some((value) => value !== undefined) ? options : undefined;
+}

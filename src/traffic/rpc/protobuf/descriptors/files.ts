@@ -1,0 +1,161 @@
+import {
+  declaredIn,
+  isMessage,
+  isService,
+  isWrapper,
+  nameOf,
+  wellKnownName,
+  type Declared,
+  type ServiceMethod,
+} from '../reflected.js';
+import { describeAll, describeService, isExtension, ownFields, type Syntax } from './declarations.js';
+import { symbolsOf, type FileDescriptor } from './format.js';
+
+const EDITION_2023 = 1000;
+
+/** A declaration at the top of a file. */
+interface Node {
+  readonly declared: Declared;
+  /** The full names of the others that it refers to. */
+  readonly uses: readonly string[];
+}
+
+type Graph = ReadonlyMap<string, ReadonlySet<string>>;
+
+/**
+ * The files that describe methods and all that they use, and nothing else. Each comes after those that it imports.
+ *
+ * @param fixed - files that are given: they are among the result, and what they declare is imported from them
+ */
+export function describeFiles(methods: readonly ServiceMethod[], fixed: readonly FileDescriptor[]): FileDescriptor[] {
+  const homes = new Map(fixed.flatMap((file) => symbolsOf(file).map((symbol) => [symbol, file.name])));
+  const nodes = nodesOf(methods, homes);
+  for (const [name, home] of homesOf(nodes)) homes.set(name, home);
+  const imports = importsOf(nodes, (name) => homes.get(name));
+  const order = [...fixed.map(({ name }) => name), ...componentsOf(imports).flat()];
+  const described = order.slice(fixed.length).map((name): FileDescriptor => {
+    const all = [...nodes].flatMap(([key, { declared }]) => (homes.get(key) === name ? declared : []));
+    const syntax = syntaxOf(all[0]!);
+    const { nestedType: messageType, ...others } = describeAll(all, syntax);
+    return {
+      name,
+      package: nameOf(all[0]!.parent!) || undefined,
+      dependency: order.filter((other) => imports.get(name)!.has(other)).reverse(),
+      messageType,
+      ...others,
+      service: all.filter(isService).map((service) => describeService(service.name, methodsOf(service, methods))),
+      syntax,
+      edition: syntax === 'editions' ? EDITION_2023 : undefined,
+    };
+  });
+  return [...fixed, ...described];
+}
+
+/**
+ * The file of each declaration. `protobufjs` does not always know the real one, and if it does, then by a path of this machine. So a package is
+ * one file, such as `shop.proto`. Imports must have no cycle: packages that use each other get a file for each declaration.
+ */
+function homesOf(nodes: ReadonlyMap<string, Node>): Map<string, string> {
+  const homes = new Map(
+    [...nodes].map(([name, { declared }]) => [name, wellKnownFile(declared) ?? packageFile(declared)]),
+  );
+  const cycles = componentsOf(importsOf(nodes, (name) => homes.get(name))).filter(({ length }) => length > 1);
+  const split = new Set(cycles.flat());
+  for (const component of componentsOf(importsOf(nodes, (name) => name))) {
+    for (const name of component)
+      if (split.has(homes.get(name)!)) homes.set(name, `${component[0]!.replaceAll('.', '/')}.proto`);
+  }
+  return homes;
+}
+
+/** The other files that each uses. */
+function importsOf(nodes: ReadonlyMap<string, Node>, homeOf: (name: string) => string | undefined): Graph {
+  const imports = new Map<string, Set<string>>();
+  for (const [name, { uses }] of nodes) {
+    const home = homeOf(name)!;
+    const used = imports.get(home) ?? new Set();
+    for (const other of uses.map(homeOf)) if (other !== undefined && other !== home) used.add(other);
+    imports.set(home, used);
+  }
+  return imports;
+}
+
+/** Of two roots that declare one name, the first counts. */
+function nodesOf(methods: readonly ServiceMethod[], given: ReadonlyMap<string, unknown>): Map<string, Node> {
+  const nodes = new Map<string, Node>();
+  const found = new Set(methods.map(({ parent }) => parent!));
+  for (const declared of found) {
+    if (nodes.has(nameOf(declared)) || given.has(nameOf(declared))) continue;
+    const inside = [declared, ...declaredIn(declared)];
+    const used = (isService(declared) ? methodsOf(declared, methods).flatMap(typesOf) : inside.flatMap(usedBy)).map(
+      topOf,
+    );
+    const extensions = inside
+      .filter(isMessage)
+      .flatMap(({ fieldsArray }) => fieldsArray.flatMap((field) => field.declaringField ?? []));
+    for (const other of [...used, ...extensions.map(topOf)]) found.add(other);
+    nodes.set(nameOf(declared), { declared, uses: [...new Set(used.map(nameOf))] });
+  }
+  return nodes;
+}
+
+function methodsOf({ fullName }: Declared, methods: readonly ServiceMethod[]): ServiceMethod[] {
+  const own = methods.filter(({ parent }) => parent!.fullName === fullName);
+  return own.filter((method, i) => own.findIndex(({ name }) => name === method.name) === i);
+}
+
+function typesOf(method: ServiceMethod): Declared[] {
+  const { resolvedRequestType, resolvedResponseType } = method.resolve();
+  return [resolvedRequestType, resolvedResponseType];
+}
+
+function usedBy(declared: Declared): Declared[] {
+  if (isMessage(declared)) return ownFields(declared).flatMap(({ resolvedType }) => resolvedType ?? []);
+  if (!isExtension(declared)) return [];
+  declared.resolve();
+  return [declared.extensionField!.parent!, declared.resolvedType ?? []].flat();
+}
+
+function topOf(declared: Declared): Declared {
+  return isMessage(declared.parent) ? topOf(declared.parent) : declared;
+}
+
+/** The strongly connected components, each after those that it reaches, by Tarjan's algorithm. */
+function componentsOf(nodes: Graph): string[][] {
+  const [components, stack] = [[] as string[][], [] as string[]];
+  /** The lowest place on the stack that each reaches; `Infinity` once it has left the stack. */
+  const lowest = new Map<string, number>();
+  const visit = (name: string): number => {
+    if (lowest.has(name) || !nodes.has(name)) return lowest.get(name) ?? Infinity;
+    const place = stack.push(name) - 1;
+    lowest.set(name, place);
+    lowest.set(name, Math.min(place, ...[...nodes.get(name)!].map(visit)));
+    if (lowest.get(name) === place) {
+      components.push(stack.splice(place).sort());
+      for (const member of components.at(-1)!) lowest.set(member, Infinity);
+    }
+    return lowest.get(name)!;
+  };
+  for (const name of nodes.keys()) visit(name);
+  return components;
+}
+
+/** A file has one syntax. */
+function packageFile(declared: Declared): string {
+  const [path, syntax] = [nameOf(declared.parent!).replaceAll('.', '/') || 'no-package', syntaxOf(declared)];
+  return syntax === 'proto3' ? `${path}.proto` : `${path}-${syntax}.proto`;
+}
+
+/** Clients have these built in, and know them by their names. */
+function wellKnownFile(declared: Declared): string | undefined {
+  const name = wellKnownName(declared);
+  if (isWrapper(name)) return 'google/protobuf/wrappers.proto';
+  if (/^(Struct|(List|Null)?Value)$/.test(name)) return 'google/protobuf/struct.proto';
+  if (name === 'FieldMask') return 'google/protobuf/field_mask.proto';
+  return /^(Any|Duration|Empty|Timestamp)$/.test(name) ? `google/protobuf/${name.toLowerCase()}.proto` : undefined;
+}
+
+function syntaxOf({ _edition, _defaultEdition }: Declared): Syntax {
+  const edition = _edition ?? _defaultEdition;
+  return edition === 'proto2' || edition === 'proto3' ? edition : 'editions';
+}

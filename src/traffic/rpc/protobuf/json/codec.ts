@@ -1,0 +1,39 @@
+import { NotEncodableError } from '../../../../base/codec/encode-error.js';
+import type { Codec } from '../../../../base/core/codec.js';
+import { MalformedError } from '../../../../base/core/errors.js';
+import { reasonOf } from '../../../../base/core/reason.js';
+import { json, type JsonMapping } from '../../json.js';
+import { EXACT, readMessage } from '../read.js';
+import { prepare, type MessageType } from '../reflected.js';
+import { writeMessage } from '../write.js';
+import { fromJson } from './from-json.js';
+import { toJson } from './to-json.js';
+
+/** ProtoJSON. Each value passes through the binary form, so that both take the same values, and give the same. */
+export function protoJsonCodec(type: MessageType, binary: Codec): Codec & JsonMapping {
+  const mapping: JsonMapping = {
+    toJson(value) {
+      const bytes = binary.encode(value ?? {});
+      try {
+        return toJson(type, readMessage(type, bytes, EXACT));
+      } catch (cause) {
+        if (cause instanceof NotEncodableError) throw cause;
+        throw new NotEncodableError('', `cannot be written as JSON: ${reasonOf(cause)}`, cause);
+      }
+    },
+    fromJson(value) {
+      let bytes: Uint8Array;
+      try {
+        bytes = writeMessage(type, fromJson(prepare(type), value));
+      } catch (cause) {
+        throw new MalformedError(`the JSON is not the message that it must be: ${reasonOf(cause)}`, { cause });
+      }
+      return binary.decode(bytes);
+    },
+  };
+  return {
+    ...mapping,
+    encode: (value) => json.encode(mapping.toJson(value)),
+    decode: (bytes) => mapping.fromJson(json.decode(bytes)),
+  };
+}

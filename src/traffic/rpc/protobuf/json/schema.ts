@@ -1,0 +1,110 @@
+import { InvalidOptionError } from '../../../../base/core/errors.js';
+import {
+  isMessage,
+  isWrapper,
+  jsonNameOf,
+  nameOf,
+  wellKnownName,
+  type Declared,
+  type Field,
+  type MessageType,
+} from '../reflected.js';
+
+type Schema = Record<string, unknown>;
+
+/** Where each version of JSON Schema keeps what others refer to. */
+const DEFINITIONS: ReadonlyMap<string, string> = new Map([
+  ['draft-2020-12', '$defs'],
+  ['draft-07', 'definitions'],
+]);
+
+const WELL_KNOWN: ReadonlyMap<string, Schema> = new Map(
+  Object.entries({
+    Any: { type: 'object', properties: { '@type': { type: 'string' } }, additionalProperties: true },
+    Duration: { type: 'string', pattern: '^-?\\d+(\\.\\d{1,9})?s$' },
+    FieldMask: { type: 'string' },
+    ListValue: { type: 'array', items: {} },
+    NullValue: { type: 'null' },
+    Struct: { type: 'object', additionalProperties: true },
+    Timestamp: { type: 'string', format: 'date-time' },
+    Value: {},
+  }),
+);
+
+/**
+ * The JSON Schema of a message in ProtoJSON, as that is written: readers take more, such as the other name of a field.
+ *
+ * @throws InvalidOptionError
+ */
+export function jsonSchemaOf(top: MessageType, target: string): Schema {
+  const home = DEFINITIONS.get(target);
+  if (home === undefined) throw new InvalidOptionError('target', target, [...DEFINITIONS.keys()].join(' or '));
+  const used = new Set<MessageType>();
+  const refer = (type: MessageType): Schema => {
+    if (type === top) return { $ref: '#' };
+    used.add(type);
+    return { $ref: `#/${home}/${nameOf(type)}` };
+  };
+  const schema = wellKnownSchema(top) ?? messageSchema(top, refer);
+  const definitions: Schema = {};
+  for (const type of used) definitions[nameOf(type)] = messageSchema(type, refer); // which adds to them
+  return used.size === 0 ? schema : { ...schema, [home]: definitions };
+}
+
+function wellKnownSchema(type: Declared): Schema | undefined {
+  const name = wellKnownName(type);
+  if (isMessage(type) && isWrapper(name)) return scalarSchema(type.fieldsById[1]!.type);
+  return WELL_KNOWN.has(name) ? structuredClone(WELL_KNOWN.get(name)) : undefined;
+}
+
+type Refer = (type: MessageType) => Schema;
+
+function messageSchema(type: MessageType, refer: Refer): Schema {
+  const { fieldsArray, oneofsArray } = type;
+  const properties = fieldsArray.map((field) => [jsonNameOf(field), { ...fieldSchema(field, refer), ...notes(field) }]);
+  const required = fieldsArray.filter((field) => field.required).map(jsonNameOf);
+  const allOf = oneofsArray
+    .filter(({ oneof }) => oneof.length > 1)
+    .map(({ oneof }) => oneof.map((name) => ({ required: [jsonNameOf(type.fields[name]!)] })))
+    .map((each) => ({ oneOf: [...each, { not: { anyOf: each } }] }));
+  return {
+    type: 'object',
+    title: type.name,
+    ...notes(type),
+    properties: Object.fromEntries(properties),
+    ...(required.length > 0 && { required }),
+    ...(allOf.length > 0 && { allOf }),
+  };
+}
+
+function notes({ comment, options }: Declared): Schema {
+  return { ...(comment && { description: comment }), ...(options?.['deprecated'] === true && { deprecated: true }) };
+}
+
+function fieldSchema(field: Field, refer: Refer): Schema {
+  const value = valueSchema(field, refer);
+  if (field.repeated) return { type: 'array', items: value };
+  return field.keyType === undefined ? value : { type: 'object', additionalProperties: value };
+}
+
+function valueSchema({ type, resolvedType }: Field, refer: Refer): Schema {
+  if (resolvedType === null) return scalarSchema(type);
+  return (
+    wellKnownSchema(resolvedType) ??
+    (isMessage(resolvedType) ? refer(resolvedType) : { type: 'string', enum: Object.keys(resolvedType.values) })
+  );
+}
+
+function scalarSchema(type: string): Schema {
+  if (type === 'bool') return { type: 'boolean' };
+  if (type === 'string') return { type };
+  if (type === 'bytes') return { type: 'string', contentEncoding: 'base64' };
+  if (type === 'float' || type === 'double') {
+    const special = { type: 'string', enum: ['NaN', 'Infinity', '-Infinity', '-0'] };
+    return { anyOf: [{ type: 'number', format: type }, special] };
+  }
+  const isUnsigned = /^(uint|fixed)/.test(type);
+  if (type.endsWith('64'))
+    return { type: 'string', format: isUnsigned ? 'uint64' : 'int64', pattern: isUnsigned ? '^\\d+$' : '^-?\\d+$' };
+  return { type: 'integer', minimum: isUnsigned ? 0 : -(2 ** 31), maximum: 2 ** (isUnsigned ? 32 : 31) - 1 };
+}

@@ -1,0 +1,74 @@
+/** A `google.protobuf.Timestamp` or `Duration`. */
+export interface Time {
+  readonly seconds: bigint;
+  readonly nanos: number;
+}
+
+/** The years 1 to 9999. */
+const [FIRST_SECOND, LAST_SECOND] = [-62_135_596_800, 253_402_300_799];
+
+/** 10,000 years. */
+const LONGEST = 315_576_000_000;
+
+/** By RFC 3339; `undefined` if it is out of range. */
+export function formatTimestamp({ seconds, nanos }: Time): string | undefined {
+  if (seconds < FIRST_SECOND || seconds > LAST_SECOND || nanos < 0 || nanos >= 1e9) return undefined;
+  return `${withoutZone(1000 * Number(seconds))}${fractionOf(nanos)}Z`;
+}
+
+const TIMESTAMP = /^(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d)(?:\.(\d{1,9}))?(Z|[+-]\d\d:\d\d)$/;
+
+export function parseTimestamp(text: string): Time | undefined {
+  const [, local, fraction, zone] = TIMESTAMP.exec(text) ?? [];
+  const seconds = Date.parse(`${local}${zone}`) / 1000;
+  if (!(seconds >= FIRST_SECOND && seconds <= LAST_SECOND)) return undefined;
+  const exists = withoutZone(Date.parse(`${local}Z`)) === local; // the parser takes 30 February for a day in March
+  return exists ? { seconds: BigInt(seconds), nanos: nanosOf(fraction) } : undefined;
+}
+
+function withoutZone(ms: number): string {
+  return new Date(ms).toISOString().slice(0, -'.000Z'.length);
+}
+
+/** Such as `-1.500s`; `undefined` if it is out of range, or its parts have different signs. */
+export function formatDuration({ seconds, nanos }: Time): string | undefined {
+  const whole = Number(seconds);
+  if (Math.abs(whole) > LONGEST || Math.abs(nanos) >= 1e9 || whole * nanos < 0) return undefined;
+  return `${whole < 0 || nanos < 0 ? '-' : ''}${Math.abs(whole)}${fractionOf(Math.abs(nanos))}s`;
+}
+
+export function parseDuration(text: string): Time | undefined {
+  const [, minus, whole, fraction] = /^(-?)(\d{1,12})(?:\.(\d{1,9}))?s$/.exec(text) ?? [];
+  if (!(Number(whole) <= LONGEST)) return undefined;
+  return { seconds: BigInt(`${minus}${whole}`), nanos: minus === '' ? nanosOf(fraction) : 0 - nanosOf(fraction) };
+}
+
+/** With 0, 3, 6 or 9 digits. */
+function fractionOf(nanos: number): string {
+  return `.${String(nanos).padStart(9, '0')}`.replace(/\.?(000)+$/, '');
+}
+
+function nanosOf(fraction = ''): number {
+  return Number(fraction.padEnd(9, '0'));
+}
+
+/** The paths of a `FieldMask` in camel case; `undefined` if one would not come back as it is. */
+export function formatMask(paths: readonly string[]): string | undefined {
+  if (!paths.every((path) => /^(_?[a-z]|[\d.])+$/.test(path))) return undefined;
+  return paths.join(',').replace(/_(.)/g, (_, letter: string) => letter.toUpperCase());
+}
+
+export function parseMask(text: string): { paths: string[] } | undefined {
+  if (text.includes('_')) return undefined;
+  return { paths: text === '' ? [] : text.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`).split(',') };
+}
+
+/** The digits of a whole number that is written as JSON writes numbers, such as `1.5e3`. */
+export function parseInteger(text: string): string | undefined {
+  const [, minus, whole, fraction = '', exponent = 0] =
+    /^(-?)(\d{1,40})(?:\.(\d{1,40}))?(?:e([+-]?\d{1,2}))?$/i.exec(text) ?? [];
+  if (whole === undefined) return undefined;
+  const scaled = BigInt(minus + whole + fraction) * 10n ** BigInt(Math.max(Number(exponent), 0));
+  const divisor = 10n ** BigInt(fraction.length - Math.min(Number(exponent), 0));
+  return scaled % divisor === 0n ? String(scaled / divisor) : undefined;
+}

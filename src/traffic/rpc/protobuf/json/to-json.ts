@@ -1,0 +1,90 @@
+import { NotEncodableError, pathTo } from '../../../../base/codec/encode-error.js';
+import { toBase64 } from '../../../../base/core/binary-text.js';
+import { isBytes } from '../../../../base/core/bytes.js';
+import { EXACT, readMessage, type Values } from '../read.js';
+import {
+  hasPresence,
+  isMessage,
+  isWrapper,
+  jsonNameOf,
+  packedType,
+  wellKnownName,
+  type Field,
+  type MessageType,
+} from '../reflected.js';
+import { formatDuration, formatMask, formatTimestamp, type Time } from './texts.js';
+
+/** Whether a type is something else in JSON than an object with its fields. */
+export function hasOwnJson(type: MessageType): boolean {
+  const name = wellKnownName(type);
+  return isWrapper(name) || /^(Any|Duration|FieldMask|ListValue|Struct|Timestamp|Value)$/.test(name);
+}
+
+/** A message in the form {@link EXACT} as ProtoJSON. @throws NotEncodableError */
+export function toJson(type: MessageType, values: Values, path = ''): unknown {
+  const name = wellKnownName(type);
+  const first = type.fieldsById[1]!;
+  if (isWrapper(name) || name === 'Struct' || name === 'ListValue') return fieldToJson(first, values[first.name], path);
+  switch (name) {
+    case 'Any':
+      return anyToJson(type, values, path);
+    case 'Value':
+      return kindToJson(type, values, path);
+    case 'Timestamp':
+      return formatTimestamp(values as unknown as Time) ?? refuse(path, 'must be a time in the years 1 to 9999');
+    case 'Duration':
+      return formatDuration(values as unknown as Time) ?? refuse(path, 'must be at most 10,000 years, with one sign');
+    case 'FieldMask':
+      return formatMask(values['paths'] as string[]) ?? refuse(path, 'must have paths in snake case, such as user_id');
+    default:
+      return Object.fromEntries(
+        type.fieldsArray
+          .filter((field) => isSet(field, values))
+          .map((field) => [jsonNameOf(field), fieldToJson(field, values[field.name], pathTo(path, field.name))]),
+      );
+  }
+}
+
+function isSet(field: Field, values: Values): boolean {
+  if (hasPresence(field)) return Object.hasOwn(values, field.name);
+  const value = values[field.name];
+  if (field.repeated || isBytes(value)) return (value as ArrayLike<unknown>).length > 0;
+  if (field.keyType !== undefined) return Object.keys(value as Values).length > 0;
+  if (field.resolvedType !== null && 'values' in field.resolvedType)
+    return value !== field.resolvedType.valuesById[field.typeDefault as number];
+  return !Object.is(value, 0) && value !== 0n && value !== '' && value !== false;
+}
+
+function fieldToJson(field: Field, value: unknown, path: string): unknown {
+  if (field.repeated) return (value as unknown[]).map((item, i) => valueToJson(field, item, pathTo(path, i)));
+  if (field.keyType === undefined) return valueToJson(field, value, path);
+  const entries = Object.entries(value as Values);
+  return Object.fromEntries(entries.map(([key, item]) => [key, valueToJson(field, item, pathTo(path, key))]));
+}
+
+function valueToJson({ resolvedType }: Field, value: unknown, path: string): unknown {
+  if (isMessage(resolvedType)) return toJson(resolvedType, value as Values, path);
+  if (resolvedType !== null) return wellKnownName(resolvedType) === 'NullValue' ? null : value;
+  if (Object.is(value, -0)) return '-0'; // which JSON.stringify would write as 0
+  if (typeof value === 'bigint' || (typeof value === 'number' && !Number.isFinite(value))) return String(value);
+  return isBytes(value) ? toBase64(value) : value;
+}
+
+function kindToJson({ fieldsArray }: MessageType, values: Values, path: string): unknown {
+  const kind = fieldsArray.find(({ name }) => name in values) ?? refuse(path, 'must have one of its fields set');
+  const value = values[kind.name];
+  if (kind.type !== 'double') return valueToJson(kind, value, path);
+  return Number.isFinite(value) ? value : refuse(path, 'must be a finite number');
+}
+
+function anyToJson(any: MessageType, values: Values, path: string): unknown {
+  const [url, bytes] = [values[any.fieldsById[1]!.name] as string, values['value'] as Uint8Array];
+  if (url === '' && bytes.length === 0) return {};
+  const type = packedType(any, url) ?? refuse(path, 'has a type that is not in the .proto file');
+  const packed = toJson(type, readMessage(type, bytes, EXACT), path);
+  return { '@type': url, ...(hasOwnJson(type) ? { value: packed } : (packed as Values)) };
+}
+
+function refuse(path: string, problem: string): never {
+  throw new NotEncodableError(path, `${problem}, or JSON cannot hold it`);
+}

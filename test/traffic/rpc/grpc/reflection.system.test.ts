@@ -1,0 +1,166 @@
+import { execFile } from 'node:child_process';
+import { createFileRegistry, fromBinary } from '@bufbuild/protobuf';
+import { FileDescriptorProtoSchema } from '@bufbuild/protobuf/wkt';
+import { describe, expect, it } from 'vitest';
+import { defineService, implement, method, protobufService, RequestError } from '../../../../src/entries/rpc.js';
+import type { CallContext, Middleware } from '../../../../src/entries/rpc.js';
+import { envelope } from '../../../../src/traffic/rpc/envelopes.js';
+import { reflectionFields } from '../../../../src/traffic/rpc/grpc/standard-files.js';
+import { messageCodec } from '../../../../src/traffic/rpc/protobuf/messages.js';
+import { findProgram, isInstalled } from '../../../engines/installed.js';
+import { registryOf, root, shop } from '../protobuf/shop.js';
+import { dial, send, serve } from './scene.js';
+
+const SERVICES = [
+  'grpc.health.v1.Health',
+  'grpc.reflection.v1.ServerReflection',
+  'grpc.reflection.v1alpha.ServerReflection',
+  'shop.Stock',
+];
+
+interface Answer {
+  readonly originalRequest: object;
+  readonly fileDescriptorResponse?: { readonly fileDescriptorProto: Uint8Array[] };
+  readonly listServicesResponse?: { readonly service: { readonly name: string }[] };
+  readonly errorResponse?: { readonly errorCode: number };
+}
+
+const questions = messageCodec<object>(reflectionFields('ServerReflectionRequest'));
+const answers = messageCodec<Answer>(reflectionFields('ServerReflectionResponse'));
+
+/** Asks on one stream. */
+async function ask(address: string, all: readonly object[], version = 'v1') {
+  const body = Buffer.concat(all.map((question) => envelope(0, questions.encode(question))));
+  const path = `grpc.reflection.${version}.ServerReflection/ServerReflectionInfo`;
+  const { status, messages } = await send(await dial(address), path, body, { 'content-type': 'application/grpc' });
+  return { status, told: messages.map((bytes) => answers.decode(bytes)) };
+}
+
+const filesOf = ({ fileDescriptorResponse }: Answer): Uint8Array[] => fileDescriptorResponse!.fileDescriptorProto;
+
+const guard: Middleware<CallContext> = (next) => (input, context) => {
+  if (context.metadata['authorization'] === 'yes') return next(input, context);
+  throw new RequestError('unauthenticated', 'no token');
+};
+
+describe('reflection', () => {
+  it.each(['v1', 'v1alpha'])('lists and describes in %s the services that have a .proto file', async (version) => {
+    const plain = implement(defineService('plain', { get: method() }), { get: () => {} });
+    const { grpc } = await serve({ services: [shop, plain] });
+    const asked = [{ listServices: '' }, ...SERVICES.map((name) => ({ fileContainingSymbol: name }))];
+    const { told } = await ask(grpc.address, asked, version);
+    expect(told.map(({ originalRequest }) => originalRequest)).toEqual(asked);
+    expect(told[0]!.listServicesResponse!.service.map(({ name }) => name)).toEqual(SERVICES);
+    const registry = registryOf(told.slice(1).flatMap(filesOf));
+    expect(SERVICES.map((name) => registry.getService(name)!.methods.length)).toEqual([3, 1, 1, 6]);
+  });
+
+  it('describes only the methods that are served', async () => {
+    const few = protobufService(root, 'shop.Stock', { methods: { reset: method() } });
+    const { grpc } = await serve({ services: [implement(few, { reset: () => {} })] });
+    const symbols = ['shop.Stock.Reserve', 'shop.Item', 'shop.Unserved', 'shop.Stock.Reset'];
+    const { told } = await ask(
+      grpc.address,
+      symbols.map((name) => ({ fileContainingSymbol: name })),
+    );
+    expect(told.map(({ errorResponse }) => errorResponse?.errorCode)).toEqual([5, 5, 5, undefined]);
+  });
+
+  it('sends the imports of a file once on a stream', async () => {
+    const { grpc } = await serve({ services: [shop] });
+    const { told } = await ask(grpc.address, [
+      { fileContainingSymbol: 'shop.Item.count' },
+      { fileByFilename: 'shop.proto' },
+    ]);
+    expect(told.map((answer) => filesOf(answer).length)).toEqual([10, 1]);
+  });
+
+  it('answers in an order that @bufbuild/protobuf can resolve', async () => {
+    const { grpc } = await serve({ services: [shop] });
+    const { told } = await ask(grpc.address, [{ fileContainingSymbol: 'shop.Stock' }]);
+    const files = filesOf(told[0]!).map((bytes) => fromBinary(FileDescriptorProtoSchema, bytes));
+    const registry = createFileRegistry(files[0]!, (name) => files.find((file) => file.name === name));
+    expect(registry.getService('shop.Stock')?.file.name).toBe('shop');
+  });
+
+  it('finds extensions', async () => {
+    const { grpc } = await serve({ services: [shop] });
+    const fileContainingExtension = { containingType: 'old.Record', extensionNumber: 100 };
+    const { told } = await ask(grpc.address, [
+      { allExtensionNumbersOfType: 'old.Record' },
+      { fileContainingExtension },
+    ]);
+    expect(told[0]).toMatchObject({ allExtensionNumbersResponse: { extensionNumber: [100] } });
+    expect(registryOf(filesOf(told[1]!)).getExtension('old.extra_note')?.number).toBe(100);
+  });
+
+  it('goes on after questions that have no answer', async () => {
+    const { grpc } = await serve({ services: [shop] });
+    const wrong = [{}, { fileByFilename: 'none' }, { fileContainingExtension: {} }, { allExtensionNumbersOfType: '' }];
+    const { status, told } = await ask(grpc.address, [...wrong, { listServices: '' }]);
+    expect([status, ...told.map(({ errorResponse }) => errorResponse?.errorCode)]).toEqual([0, 3, 5, 5, 5, undefined]);
+  });
+
+  it('passes the middleware of the server, and health does not', async () => {
+    const { grpc } = await serve({ services: [shop], middleware: [guard] });
+    expect(await ask(grpc.address, [{ listServices: '' }])).toEqual({ status: 16, told: [] });
+    const fields = { 'content-type': 'application/grpc' };
+    const check = send(await dial(grpc.address), 'grpc.health.v1.Health/Check', envelope(0, new Uint8Array(0)), fields);
+    expect((await check).status).toBe(0);
+  });
+
+  it('can be turned off', async () => {
+    const { grpc } = await serve({ services: [shop] }, { reflection: false });
+    expect((await ask(grpc.address, [{ listServices: '' }])).status).toBe(12);
+  });
+});
+
+describe.runIf(isInstalled('grpcurl'))('grpcurl without a .proto file', () => {
+  async function grpcurl(data: string, ...words: string[]): Promise<string> {
+    const { grpc } = await serve({ services: [shop], middleware: [guard] });
+    const flags = ['-plaintext', '-H', 'authorization: yes', ...(data === '' ? [] : ['-d', data])];
+    return new Promise((resolve, reject) =>
+      execFile(findProgram('grpcurl')!, [...flags, grpc.address, ...words], { env: {} }, (error, output) =>
+        error === null ? resolve(output) : reject(error as Error),
+      ),
+    );
+  }
+
+  const valuesOf = (output: string): unknown => JSON.parse(`[${output.replaceAll('}\n{', '},{')}]`);
+
+  it('lists the services', async () => {
+    expect((await grpcurl('', 'list')).trim().split('\n')).toEqual(SERVICES);
+  });
+
+  it.each([
+    [[], 'rpc ServerReflectionInfo ( stream .grpc.reflection.v1alpha.ServerReflectionRequest )'],
+    [['shop.Stock.Watch'], 'returns ( stream .shop.Item )'],
+    [['shop.Everything'], 'map<sint32, .shop.Color> by_sint32'],
+    [['old.Record'], 'repeated group LineItem = 8'],
+    [['grpc.health.v1.HealthListResponse'], 'map<string, .grpc.health.v1.HealthCheckResponse> statuses = 1'],
+  ])('describes %j', async (symbol, line) => {
+    expect(await grpcurl('', 'describe', ...symbol)).toContain(line);
+  });
+
+  const item = { itemName: 'a', count: '9007199254740993' };
+  const everything = {
+    byUint64: { '18446744073709551615': 'a' },
+    maybeCount: '0',
+    record: { recordId: 1, lineitem: [{ unitPrice: -1 }] },
+    entry: { told: 0, needed: '', next: { needed: 'a' } },
+    knownTimestamp: '2030-01-31T12:00:00Z',
+    knownStruct: { a: [1, null] },
+  };
+
+  it.each([
+    ['shop.Stock/Reserve', [item], [{ ...item, count: '9007199254740994' }]],
+    ['shop.Stock/Watch', [item], [item, item]],
+    ['shop.Stock/Load', [item, { count: 2 }], [{ count: '9007199254740995' }]],
+    ['shop.Stock/Pass', [item, {}], [item, {}]],
+    ['shop.Stock/Reset', [], [{}]],
+    ['shop.Stock/EchoAll', [everything], [everything]],
+    ['grpc.health.v1.Health/Check', [{ service: 'shop.Stock' }], [{ status: 'SERVING' }]],
+  ])('calls %s', async (name, sent, expected) => {
+    expect(valuesOf(await grpcurl(sent.map((value) => JSON.stringify(value)).join(' '), name))).toEqual(expected);
+  });
+});

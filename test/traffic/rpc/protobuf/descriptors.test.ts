@@ -1,0 +1,87 @@
+import { ScalarType } from '@bufbuild/protobuf';
+import protobuf from 'protobufjs';
+import { describe, expect, it } from 'vitest';
+import { described, root } from './shop.js';
+
+const registry = described(root, 'shop.Stock');
+const fieldOf = (type: string, name: string) => registry.getMessage(type)!.fields.find((field) => field.name === name)!;
+const [EXPLICIT, IMPLICIT, REQUIRED] = [1, 2, 3];
+
+describe('the descriptors of a service', () => {
+  it('have its methods', () => {
+    const { methods } = registry.getService('shop.Stock')!;
+    expect(
+      methods.map(({ name, methodKind, idempotency, input }) => [name, methodKind, idempotency, input.typeName]),
+    ).toEqual([
+      ['Reserve', 'unary', 0, 'shop.Item'],
+      ['Watch', 'server_streaming', 1, 'shop.Item'],
+      ['Load', 'client_streaming', 2, 'shop.Item'],
+      ['Pass', 'bidi_streaming', 0, 'shop.Item'],
+      ['Reset', 'unary', 0, 'google.protobuf.Empty'],
+      ['EchoAll', 'unary', 0, 'shop.Everything'],
+    ]);
+  });
+
+  it.each([
+    ['shop.Everything', 'one_sfixed64', { scalar: ScalarType.SFIXED64, jsonName: 'oneSfixed64', presence: IMPLICIT }],
+    ['shop.Everything', 'renamed', { jsonName: 'Other name' }],
+    ['shop.Everything', 'line_2_total', { jsonName: 'line2Total', deprecated: true }],
+    ['shop.Everything', 'by_sint32', { fieldKind: 'map', mapKey: ScalarType.SINT32, enum: { name: 'Color' } }],
+    ['shop.Everything', 'maybe_count', { presence: EXPLICIT, oneof: undefined }],
+    ['shop.Everything', 'part', { oneof: { name: 'payment' }, message: { typeName: 'shop.Everything.Part' } }],
+    ['shop.Everything', 'many_int32', { packed: true }],
+    ['shop.Everything', 'colors', { packed: false }],
+    ['old.Record', 'record_id', { presence: REQUIRED }],
+    ['old.Record', 'loose', { packed: false }],
+    ['old.Record', 'tight', { packed: true }],
+    ['old.Record', 'lineitem', { fieldKind: 'list', delimitedEncoding: true }],
+    ['modern.Entry', 'told', { presence: EXPLICIT }],
+    ['modern.Entry', 'untold', { presence: IMPLICIT }],
+    ['modern.Entry', 'needed', { presence: REQUIRED }],
+    ['modern.Entry', 'loose', { packed: false }],
+    ['modern.Entry', 'next', { delimitedEncoding: true }],
+    ['modern.Entry', 'level', { enum: { open: false } }],
+  ])('have in %s the field %s', (type, name, expected) => {
+    expect(fieldOf(type, name)).toMatchObject(expected);
+  });
+
+  it('have the defaults and extensions of proto2', () => {
+    const fields = ['note', 'kind', 'limit', 'mark'].map((name) => fieldOf('old.Record', name));
+    const defaults = fields.map((field) => 'getDefaultValue' in field && field.getDefaultValue());
+    expect(defaults).toEqual(['none', 2, -Infinity, new TextEncoder().encode('é!')]);
+    expect(registry.getExtensionFor(registry.getMessage('old.Record')!, 100)?.typeName).toBe('old.extra_note');
+  });
+
+  it('have the well-known types in their usual files, and no path of this machine', () => {
+    const types = ['shop.Shelf', 'old.Record', 'google.protobuf.ListValue', 'google.protobuf.FieldMask'];
+    expect(types.map((name) => registry.getMessage(name)!.file.name)).toEqual([
+      'shop',
+      'old-proto2',
+      'google/protobuf/struct',
+      'google/protobuf/field_mask',
+    ]);
+  });
+
+  it('have nothing that it does not use', () => {
+    expect([registry.get('shop.Secret'), registry.get('shop.Unserved')]).toEqual([undefined, undefined]);
+  });
+
+  it('import in no cycle when two packages use each other, or there is no package', () => {
+    const mutual = new protobuf.Root();
+    const texts = ['package a; message Low {}', 'package b; message Mid { a.Low low = 1; }'];
+    texts.push('package a; message Top { b.Mid mid = 1; }', 'service S { rpc Get(a.Top) returns (a.Low); }');
+    for (const text of texts) protobuf.parse(`syntax = "proto3"; ${text}`, mutual);
+    const imports = [...described(mutual, 'S').files].map(({ name, proto }) => [name, proto.dependency]);
+    expect(Object.fromEntries(imports)).toEqual({
+      'no-package': ['a/Top.proto', 'a/Low.proto'],
+      'a/Top': ['b/Mid.proto'],
+      'b/Mid': ['a/Low.proto'],
+      'a/Low': [],
+    });
+  });
+
+  it('are the same from a root that was kept as JSON', () => {
+    const again = described(protobuf.Root.fromJSON(root.toJSON()), 'shop.Stock');
+    expect([...again.files].map(({ proto }) => proto)).toEqual([...registry.files].map(({ proto }) => proto));
+  });
+});

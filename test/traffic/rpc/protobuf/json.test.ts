@@ -1,0 +1,126 @@
+import { describe, expect, it } from 'vitest';
+import type { z } from 'zod';
+import { protobufService } from '../../../../src/entries/rpc.js';
+import { root, stock } from './shop.js';
+
+const { input: codec } = stock.codec!.of('', 'echoAll')!.json!;
+const read = (text: string): unknown => codec.decode(Buffer.from(text));
+const write = (value: unknown): unknown => JSON.parse(Buffer.from(codec.encode(value)).toString());
+
+describe('ProtoJSON', () => {
+  it.each([
+    ['{"one_int32":"1e3","oneUint32":1.0}', { oneInt32: 1000, oneUint32: 1 }],
+    ['{"oneUint64":"1.8446744073709551615e19"}', { oneUint64: 2n ** 64n - 1n }],
+    ['{"Other name":"a","line2Total":1}', { renamed: 'a', line_2Total: 1 }],
+    ['{"manyBytes":["-_8","+/8="]}', { manyBytes: [Uint8Array.of(251, 255), Uint8Array.of(251, 255)] }],
+    ['{"oneFloat":3.4028235e38,"oneDouble":"-0"}', { oneFloat: Math.fround(3.4028235e38), oneDouble: -0 }],
+    ['{"oneInt32":null,"manyInt32":null,"byBool":null,"unknown":1}', { oneInt32: 0, manyInt32: [], byBool: {} }],
+    ['{"knownValue":null,"cardNumber":null,"account":0}', { knownValue: { nullValue: 'NULL_VALUE' }, account: 0n }],
+    ['{"knownDuration":"-0.5s"}', { knownDuration: { seconds: 0n, nanos: -5e8 } }],
+    ['{"knownTimestamp":"1969-12-31T23:59:59.25-00:01"}', { knownTimestamp: { seconds: 59n, nanos: 25e7 } }],
+  ])('reads %s', (text, values) => {
+    expect(read(text)).toMatchObject(values);
+  });
+
+  it.each([
+    ['null', 'must be an object'],
+    ['{"oneInt32":1.5}', 'oneInt32 must be a whole number'],
+    ['{"oneInt32":""}', 'oneInt32 must be a whole number'],
+    ['{"oneInt32":"2147483648"}', 'oneInt32 must be a whole number'],
+    ['{"oneUint64":"-1"}', 'oneUint64 must be a whole number'],
+    ['{"oneInt64":"9223372036854775808"}', 'oneInt64 must be a whole number'],
+    ['{"oneInt64":9007199254740993}', 'send it as a string'],
+    ['{"oneFloat":1e39}', 'must be a float'],
+    ['{"oneDouble":1e999}', 'must be a double'],
+    ['{"oneDouble":" 1"}', 'must be a double'],
+    ['{"oneBool":"true"}', 'true or false'],
+    ['{"oneString":"\\ud83d"}', 'lone surrogate'],
+    ['{"oneBytes":"a"}', 'base64'],
+    ['{"oneBytes":[1]}', 'base64'],
+    ['{"color":"GREEN"}', 'one of the texts'],
+    ['{"manyInt32":[null]}', 'manyInt32[0]'],
+    ['{"byInt64":{"x":"1"}}', 'key that is not of type int64'],
+    ['{"oneInt32":1,"one_int32":2}', 'twice'],
+    ['{"cardNumber":"","account":1}', 'one oneof'],
+    ['{"record":{}}', 'is required'],
+    ['{"knownTimestamp":"2030-02-30T00:00:00Z"}', 'must be a time'],
+    ['{"knownTimestamp":"0001-01-01T00:00:00+01:00"}', 'must be a time'],
+    ['{"knownDuration":"315576000001s"}', 'must be a duration'],
+    ['{"knownFieldMask":"user_id"}', 'camel case'],
+    ['{"knownAny":{"@type":"a/shop.Nothing"}}', '@type'],
+  ])('refuses %s', (text, problem) => {
+    expect(() => read(text)).toThrow(
+      expect.objectContaining({ code: 'malformed', message: expect.stringContaining(problem) }),
+    );
+  });
+
+  it('refuses JSON that is nested too deep', () => {
+    expect(() => read(`{"knownValue":${'['.repeat(1000)}${']'.repeat(1000)}}`)).toThrow('nested more than 100 times');
+  });
+
+  it('does not round for a service that reads numbers', () => {
+    const { input } = protobufService(root, 'Stock').codec!.of('', 'echoAll')!.json!;
+    expect(() => input.decode(Buffer.from('{"knownInt64Value":"9007199254740993"}'))).toThrow('beyond the safe range');
+  });
+
+  it('leaves defaults out, but not a field that is set to its default, nor a negative zero', () => {
+    const value = { oneInt32: 0, color: 'RED', manyBool: [], maybeCount: 0, knownBoolValue: {}, oneDouble: -0 };
+    expect(write(value)).toEqual({ maybeCount: '0', knownBoolValue: false, oneDouble: '-0' });
+  });
+
+  it('has extensions by their full names', () => {
+    const message = { record: { recordId: 1, '[old.extra_note]': 'a' } };
+    expect(write(read(JSON.stringify(message)))).toEqual(message);
+  });
+
+  it.each([
+    ['knownTimestamp', { seconds: 253_402_300_800 }],
+    ['knownTimestamp', { nanos: -1 }],
+    ['knownDuration', { seconds: 1, nanos: -1 }],
+    ['knownFieldMask', { paths: ['userId'] }],
+    ['knownValue', {}],
+    ['knownValue', { numberValue: NaN }],
+    ['knownAny', { type_url: 'a/shop.Nothing' }],
+  ])('cannot hold in %s the value %o', (path, value) => {
+    expect(() => write({ [path]: value })).toThrow(expect.objectContaining({ code: 'not-encodable', path }));
+  });
+});
+
+describe('the JSON Schema of a message', () => {
+  const schemaOf = (name: 'reserve' | 'echoAll', target: string) =>
+    (stock.methods[name].input['~standard'] as unknown as z.ZodType['~standard']).jsonSchema.input({ target });
+
+  it('describes ProtoJSON, with the comments that protobufjs keeps', () => {
+    expect(schemaOf('reserve', 'draft-2020-12')).toEqual({
+      type: 'object',
+      title: 'Item',
+      properties: {
+        itemName: { type: 'string', description: 'What the shop calls it.' },
+        count: { type: 'string', format: 'int64', pattern: '^-?\\d+$' },
+        tag: { type: 'string', contentEncoding: 'base64' },
+      },
+    });
+  });
+
+  it.each([
+    ['draft-2020-12', '$defs'],
+    ['draft-07', 'definitions'],
+  ])('refers in %s to other messages and to itself', (target, home) => {
+    expect(schemaOf('echoAll', target)).toMatchObject({
+      properties: { record: { $ref: `#/${home}/old.Record` }, knownTimestamp: { format: 'date-time' } },
+      [home]: {
+        'old.Record': { required: ['recordId'] },
+        'shop.Shelf': { properties: { things: { items: { $ref: '#' } } } },
+      },
+    });
+  });
+
+  it('allows one field of a oneof, or none', () => {
+    const each = ['cardNumber', 'account', 'part', 'nothing'].map((name) => ({ required: [name] }));
+    expect(schemaOf('echoAll', 'draft-07')['allOf']).toEqual([{ oneOf: [...each, { not: { anyOf: each } }] }]);
+  });
+
+  it('is refused for another target', () => {
+    expect(() => schemaOf('reserve', 'openapi-3.0')).toThrow('draft-2020-12 or draft-07');
+  });
+});
