@@ -1,3 +1,4 @@
+import { AsyncResource } from 'node:async_hooks';
 import { constants, type ClientHttp2Session, type ClientHttp2Stream, type IncomingHttpHeaders } from 'node:http2';
 import { tell } from '../../../base/core/call-listener.js';
 import type { Cancel, Clock } from '../../../base/core/clock.js';
@@ -49,6 +50,8 @@ export class ClientStream implements Carried {
   readonly #request: Request;
   readonly #owner: StreamOwner;
   readonly #output = deferred<unknown>();
+  /** That of the caller, for its source and its listener: the events of a connection have the context of the call that made it. */
+  readonly #context: AsyncResource | undefined;
   readonly #unwatch: Cancel | undefined;
   #stream: ClientHttp2Stream | undefined;
   /** Resets a stream whose request is not whole. Its `close` would end the request first, so that the server took a part for all. */
@@ -61,10 +64,12 @@ export class ClientStream implements Carried {
   #cause: unknown;
 
   constructor(request: Request, owner: StreamOwner) {
-    const { leftMs, signal } = request.attempt;
+    const { leftMs, signal, call } = request.attempt;
     this.#request = request;
     this.#owner = owner;
     this.deadline = owner.clock.now() + leftMs;
+    if (call.onMetadata !== undefined || request.body instanceof OutgoingItems)
+      this.#context = new AsyncResource('GrpcCall');
     this.#unwatch = signal && onAbort(signal, () => this.#cancel(signal.reason));
   }
 
@@ -125,7 +130,7 @@ export class ClientStream implements Carried {
       return;
     }
     for (let index = 0; !this.#isOver; index++) {
-      const bytes = await body.at(index);
+      const bytes = await this.#context!.runInAsyncScope(() => body.at(index));
       if (this.#isOver) return;
       if (bytes === undefined) return void stream.end();
       await writeMessage(stream, bytes, this.#owner.settings.compresses);
@@ -180,7 +185,8 @@ export class ClientStream implements Carried {
 
   #tell(fields: IncomingHttpHeaders, part: 'headers' | 'trailers'): void {
     const { onMetadata } = this.#request.attempt.call;
-    if (onMetadata !== undefined) tell(() => onMetadata(metadataOf(fields), part));
+    if (onMetadata !== undefined)
+      this.#context!.runInAsyncScope(() => tell(() => onMetadata(metadataOf(fields), part)));
   }
 
   /** The messages end only after `#end`, which has rejected the output unless the status is OK. */

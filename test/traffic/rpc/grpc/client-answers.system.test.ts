@@ -1,3 +1,4 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
 import { once } from 'node:events';
 import { constants, type OutgoingHttpHeaders, type ServerHttp2Stream } from 'node:http2';
 import { gunzipSync, gzipSync } from 'node:zlib';
@@ -339,6 +340,19 @@ describe('what a call sends', () => {
 });
 
 describe('onMetadata', () => {
+  it('runs in the context of its own call, as the source does, also when another call made the connection', async () => {
+    const [{ upload }, storage, seen] = [await bare(echo), new AsyncLocalStorage<string>(), [] as string[]];
+    const call = (name: string) => {
+      const note = () => seen.push(`${name} in ${storage.getStore()}`);
+      function* items() {
+        yield note();
+      }
+      return storage.run(name, () => upload(items(), { onMetadata: note }));
+    };
+    await Promise.all([call('a'), call('b')]);
+    expect(new Set(seen)).toEqual(new Set(['a in a', 'b in b']));
+  });
+
   it('gets the only header fields of an error as trailers, with the padding of base64', async () => {
     const [{ write }, got] = [await bare(onlyHead({ ...NOT_FOUND, 'id-bin': ['AQ', 'AgM='] })), [] as unknown[]];
     await failureOf(write(1, { onMetadata: (metadata: Metadata, part) => got.push([part, metadata['id-bin']]) }));
