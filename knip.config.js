@@ -15,6 +15,7 @@ export default {
         'test/commands/*.ts',
         'test/browser/page.ts',
         'test/loader/*.js',
+        'test/replication/state/stateful-set/pod-program.ts',
         'test/services/jobs/redis/one-job.ts',
         'test/services/kubernetes/candidate-process.ts',
         'test/services/stream/redis/one-record.ts',

@@ -6,6 +6,8 @@ const CLUSTER = `  quorate cluster start --id ID --directory DIRECTORY --member 
       --join                  waits for a running cluster to add it
       --rejoin                returns under its old name after it has lost its directory. Harmless while it has one
       --moved                 takes the addresses of --member for new ones, and has the cluster store its own
+      --stateful-set SERVICE  in a pod, in the place of --id and --member: its headless Service, or SERVICE:PORT
+      --founders NUMBER       how many of those pods begin the cluster, and are never scaled away; default 3
       --max-bytes NUMBER      how large the store may grow; default: what fits into the heap
       --http-port PORT        serves the page, /livez, /readyz and /metrics, on loopback
       --http-host ADDRESS     serves them there, such as at 0.0.0.0; needs --token-file

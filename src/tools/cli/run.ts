@@ -15,6 +15,7 @@ import { connectTo } from './store/connect.js';
 import { runKeyCommand } from './store/keys.js';
 import { runLocked } from './store/locked-command.js';
 import { runMember } from './store/member.js';
+import { asPod } from './store/stateful-set.js';
 import { parseStreamCommand, STREAM_OPTIONS } from './stream/arguments.js';
 import { runStreamCommand } from './stream/run.js';
 import { isSuperviseCommand, parseSuperviseCommand, SUPERVISE_OPTIONS } from './supervise/arguments.js';
@@ -89,7 +90,7 @@ async function runStoreCommand(command: StoreCommand, streams: Streams): Promise
     return 0;
   }
   if (command.type === 'start') {
-    await runMember(command, streams);
+    await runMember(await asPod(command), streams);
     return 0;
   }
   if (command.type === 'operate') return operate(command, streams);

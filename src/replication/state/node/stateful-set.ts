@@ -66,7 +66,8 @@ const NAMES: OptionNames<StatefulSetOptions> = {
   pod: true,
 };
 
-const MAX_FOUNDERS = 9;
+/** With more, each write waits for too many voters. */
+export const MAX_FOUNDERS = 9;
 const LABEL = /^[a-z\d](?:[a-z\d-]{0,61}[a-z\d])?$/;
 
 function ownSurroundings(): Surroundings {

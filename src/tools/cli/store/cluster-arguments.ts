@@ -1,14 +1,17 @@
+import type { StatefulSetOptions } from '../../../replication/state/node/stateful-set.js';
 import { GROUP as JOBS } from '../../../services/jobs/embedded/replica.js';
 import { GROUP as STREAMS } from '../../../services/stream/embedded/replica.js';
 import { journalKeysOf, KEY_OPTIONS, type JournalKeys } from '../journal-keys.js';
 import { numberOf, parseOptions, shown, wrong } from '../shell.js';
 import { memberOf, STORE_OPTIONS, storeChoice, type StoreChoice } from './choice.js';
 import { ETCD_OPTIONS, etcdAccessOf, type EtcdAccess } from './etcd-arguments.js';
+import { POD_OPTIONS, podOf } from './stateful-set.js';
 
 const START_OPTIONS = {
   id: { type: 'string' },
   directory: { type: 'string' },
   ...KEY_OPTIONS,
+  ...POD_OPTIONS,
   listen: { type: 'string' },
   join: { type: 'boolean' },
   rejoin: { type: 'boolean' },
@@ -40,7 +43,9 @@ export interface StartCommand {
   readonly json: boolean;
   readonly store: StoreChoice;
   readonly keeps: 'store' | (typeof KEPT)[number];
+  /** In a pod, this and the members of `store` are empty until `asPod` has found them. */
   readonly id: string;
+  readonly statefulSet?: StatefulSetOptions;
   readonly directory: string;
   readonly keys: JournalKeys | null;
   readonly listen: string | null;
@@ -108,7 +113,7 @@ export function clusterCommand(
   if (stray !== undefined) throw wrong(`--${stray} is not an option of cluster ${verb}`);
   if ((verb === 'start' || verb === 'status') && operands.length > 0)
     throw wrong(`cluster ${verb} takes options only, found ${operands.map(shown).join(' ')}`);
-  if (verb === 'start') return startCommand(values, storeChoice(values, environment));
+  if (verb === 'start') return startCommand(values, podOf(values, environment) ?? asMember(values, environment));
   const operation = operationOf(verb, operands, values);
   const store = storeChoice(values, environment);
   if (store.url !== null) {
@@ -140,14 +145,22 @@ function operationOf(verb: Exclude<Verb, 'start'>, operands: readonly string[], 
   }
 }
 
-function startCommand(values: Values, store: StoreChoice): StartCommand {
+type Who = Pick<StartCommand, 'id' | 'store' | 'statefulSet'>;
+
+function asMember(values: Values, environment: NodeJS.ProcessEnv): Who {
+  const [{ id }, store] = [values, storeChoice(values, environment)];
+  if (id === undefined) throw wrong('--id must name this member');
+  return { id, store };
+}
+
+function startCommand(values: Values, who: Who): StartCommand {
+  const { id, store } = who;
   const keys = journalKeysOf(values);
   const keeps = keptBy(values);
-  const { id, directory, listen = null, join = false, rejoin = false, moved = false, json = false } = values;
-  if (id === undefined) throw wrong('--id must name this member');
+  const { directory, listen = null, join = false, rejoin = false, moved = false, json = false } = values;
   if (directory === undefined) throw wrong('--directory must say where this member keeps its journal');
   if (store.url !== null) throw wrong('a cluster is started with --member for each member, not with --store');
-  if (!Object.hasOwn(store.members, id))
+  if (who.statefulSet === undefined && !Object.hasOwn(store.members, id))
     throw wrong(`--member must name this member too, such as --member ${id}=10.0.0.1:4100`);
   if (rejoin && Object.keys(store.members).length === 1) throw wrong('--rejoin needs --member for the others too');
   const number = (option: 'max-bytes' | 'etcd-port', max: number, min = 0): number | null =>
@@ -157,8 +170,8 @@ function startCommand(values: Values, store: StoreChoice): StartCommand {
   const http = httpOf(values);
   if (http === null && limits.etcdPort === null && (guards.hosts.length > 0 || guards.tokenFile !== null))
     throw wrong('--token-file and --allow-host need --http-port or --etcd-port');
-  const member = { keeps, id, directory, keys, listen, join, rejoin, moved };
-  return { type: 'start', json, store, ...member, http, etcd: etcdAccessOf(values), ...limits, ...guards };
+  const member = { keeps, directory, keys, listen, join, rejoin, moved };
+  return { type: 'start', json, ...who, ...member, http, etcd: etcdAccessOf(values), ...limits, ...guards };
 }
 
 function keptBy(values: Values): StartCommand['keeps'] {

@@ -73,10 +73,11 @@ export async function runMember(call: StartCommand, { out, error }: Streams): Pr
 }
 
 async function open(call: StartCommand): Promise<Kept> {
-  const { keeps, id, directory, keys, join, rejoin, moved, store, listen, maxBytes } = call;
+  const { keeps, id, directory, keys, join, rejoin, moved, store, listen, maxBytes, statefulSet } = call;
+  const { members, ...connection } = await connectionOf(store);
   const options = {
-    ...{ id, directory, join, rejoin, moved },
-    ...(await connectionOf(store)),
+    ...(statefulSet === undefined ? { id, members, join, rejoin, moved } : { statefulSet }),
+    ...{ directory, ...connection },
     ...(keys !== null && { encryption: await readJournalKeys(keys) }),
     ...(listen !== null && { listen: parseAddress('--listen', listen) }),
     ...(maxBytes !== null && { maxBytes }),

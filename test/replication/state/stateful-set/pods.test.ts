@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { MemoryStore } from '../../../../src/entries/storage/memory.js';
+import { seedNewCluster } from '../../../../src/entries/raft.js';
+import { MemoryJournal, MemoryStore } from '../../../../src/entries/storage/memory.js';
 import { ZabNode } from '../../../../src/entries/zab.js';
 import { Controller, ELECTION_MS, startPods } from './controller.js';
 
@@ -152,6 +153,15 @@ describe('a lost volume', () => {
     expect([set.acknowledged.length, set.pods.get(1)!.node.status().lastIndex]).toEqual([before, 0]);
   });
 
+  it('is not welcomed by a leader that has been cut off', async () => {
+    const set = await startPods(3);
+    await lead(set, 0);
+    await set.kill(1, 2);
+    await set.start(3);
+    await set.run(LONG);
+    expect(set.claims.get(3)!.noted!.founding).toBeNull();
+  });
+
   it('is noticed when only the journal was deleted, and the note beside it was left', async () => {
     const set = await startPods(3);
     await set.kill(1);
@@ -176,6 +186,24 @@ describe('a majority of lost volumes', () => {
     expect(set.leaders).toEqual([]);
     expect(set.problems()).toMatchObject({ 0: ['app-0 no-majority'], 1: ['app-1 no-majority'] });
     expect(set.problems()[2]).toEqual(expect.arrayContaining(['app-0 journal-lost', 'app-1 journal-lost']));
+  });
+
+  it('ends with a restore from the volume that is left', async () => {
+    const set = await startPods(3);
+    await set.wipe(0, 1);
+    await set.run(ELECTION_MS);
+    const kept = [...set.pods.get(2)!.notebook.lines];
+    await set.scale(0);
+    const source = new MemoryJournal({ store: set.claims.get(2)!.journal });
+    const members = { 'app-0': null, 'app-1': null, 'app-2': null };
+    for (const ordinal of [0, 1, 2]) {
+      const store = new MemoryStore();
+      await seedNewCluster(source, new MemoryJournal({ store }), { node: `app-${ordinal}`, members });
+      set.claims.set(ordinal, { journal: store, noted: null });
+    }
+    await set.scale(4);
+    await set.settle();
+    expect(set.pods.get(3)!.notebook.lines.slice(0, kept.length)).toEqual(kept);
   });
 
   it('begins no second cluster beside a pod that joined, which cannot resolve the founders', async () => {

@@ -1,0 +1,46 @@
+import { findPod, MAX_FOUNDERS } from '../../../replication/state/node/stateful-set.js';
+import { numberOf, shown, wrong } from '../shell.js';
+import { clusterOf } from './choice.js';
+import type { StartCommand } from './cluster-arguments.js';
+
+/** The options of `cluster start` for a pod. */
+export const POD_OPTIONS = { 'stateful-set': { type: 'string' }, founders: { type: 'string' } } as const;
+
+type Values = Readonly<Partial<Record<keyof typeof POD_OPTIONS | 'cluster' | 'secret-file', string>>>;
+
+const REPLACED = ['id', 'member', 'store', 'join', 'rejoin', 'moved'];
+
+/** What `--stateful-set SERVICE[:PORT]` stands for; `null` without it. A name with dots is the whole domain. @throws UsageError */
+export function podOf(
+  values: Values,
+  environment: NodeJS.ProcessEnv,
+): Pick<StartCommand, 'id' | 'store' | 'statefulSet'> | null {
+  const { 'stateful-set': given, founders } = values;
+  if (given === undefined) {
+    if (founders === undefined) return null;
+    throw wrong('--founders needs --stateful-set');
+  }
+  const replaced = REPLACED.find((name) => Object.hasOwn(values, name));
+  if (replaced !== undefined) throw wrong(`--stateful-set takes the place of --${replaced}; leave that out`);
+  const [, name, port] = /^([^:]+)(?::(.*))?$/.exec(given) ?? [];
+  if (name === undefined)
+    throw wrong(`--stateful-set must be SERVICE or SERVICE:PORT, such as app:4100, found ${shown(given)}`);
+  const statefulSet = {
+    ...(name.includes('.') ? { domain: name } : { service: name }),
+    ...(port !== undefined && { port: numberOf('the port of --stateful-set', port, 65_535, 1) }),
+    ...(founders !== undefined && { founders: numberOf('--founders', founders, MAX_FOUNDERS, 1) }),
+  };
+  const secretFile = values['secret-file'] ?? null;
+  return {
+    id: '',
+    statefulSet,
+    store: { url: null, members: {}, cluster: clusterOf(values, environment), secretFile },
+  };
+}
+
+/** The command with the id and the addresses of this pod, if it runs in one. @throws InvalidOptionError */
+export async function asPod(call: StartCommand): Promise<StartCommand> {
+  if (call.statefulSet === undefined) return call;
+  const { id, members } = await findPod(call.statefulSet);
+  return { ...call, id, store: { ...call.store, members } };
+}

@@ -1,0 +1,143 @@
+import { describe, expect, it } from 'vitest';
+import {
+  CAUGHT_UP_LAG,
+  newFounding,
+  nextSteps,
+  ownFounding,
+  type Follower,
+  type HeardPod,
+  type PodView,
+} from '../../../../src/replication/state/stateful-set/decisions.js';
+import { parsePodMessage } from '../../../../src/replication/state/stateful-set/messages.js';
+import { hasRole, podProblems } from '../../../../src/replication/state/stateful-set/problems.js';
+import { ordinalOf } from '../../../../src/replication/state/stateful-set/set.js';
+import { resumed, type Founding } from '../../../../src/replication/state/stateful-set/volume.js';
+
+const set = { name: 'app', domain: 'app.shop.svc', port: 4100, founders: 3, removeAfterMs: 5000 };
+const FOUNDING = ['v0', 'v1', 'v2'];
+
+const pod = (ordinal: number, founding: Founding | null, more: Partial<HeardPod> = {}): HeardPod => {
+  return { id: `app-${ordinal}`, volume: { id: `v${ordinal}`, founding }, leader: null, isUp: true, ...more };
+};
+const wiped = (ordinal: number): HeardPod => pod(ordinal, null, { volume: { id: 'new', founding: null } });
+const viewOf = ({ id, volume }: HeardPod, ...others: HeardPod[]): PodView => ({ set, id, volume, others });
+const follower = (ordinal: number, more: Partial<Follower> = {}): Follower => {
+  return { id: `app-${ordinal}`, voter: true, flow: 'replicate', lag: 0, silentMs: 0, ...more };
+};
+const steps = (others: HeardPod[], followers: Follower[]): string[] =>
+  nextSteps(viewOf(pod(0, FOUNDING), ...others), followers).map(({ type, id }) => `${type} ${id}`);
+
+describe('founding', () => {
+  it('is for the first pod, with the volumes of all founders', () => {
+    expect(newFounding(viewOf(pod(0, null), pod(2, null), pod(3, null), pod(1, null)))).toEqual(FOUNDING);
+    expect(newFounding(viewOf(pod(1, null), pod(0, null), pod(2, null)))).toBeNull();
+  });
+
+  it('waits for a founder that has fallen silent', () => {
+    expect(newFounding(viewOf(pod(0, null), pod(1, null), pod(2, null, { isUp: false })))).toBeNull();
+  });
+
+  it('is off once any pod has told of a cluster, even one that is gone again', () => {
+    expect(newFounding(viewOf(pod(0, null), pod(1, null), pod(2, null), pod(5, [], { isUp: false })))).toBeNull();
+  });
+
+  it('takes in only the volumes that it names', () => {
+    expect(ownFounding(viewOf(pod(1, null), pod(0, FOUNDING)))).toEqual(FOUNDING);
+    expect(ownFounding(viewOf(wiped(1), pod(0, FOUNDING)))).toBeNull();
+  });
+});
+
+describe('the leader', () => {
+  it('removes, welcomes, adds and promotes in that order, and by ordinal', () => {
+    const others = [pod(10, FOUNDING), pod(5, FOUNDING), wiped(2)];
+    const followers = [follower(1, { voter: false }), follower(2), follower(4, { silentMs: 5000 })];
+    const expected = ['remove app-4', 'welcome app-2', 'learner app-5', 'learner app-10', 'voter app-1'];
+    expect(steps(others, followers)).toEqual(expected);
+  });
+
+  it('keeps silent founders, members that are no pods, and pods that are not silent for long enough', () => {
+    const silentMs = 1e9;
+    const followers = [
+      follower(1, { silentMs }),
+      follower(3, { silentMs: 4999 }),
+      follower(9, { id: 'old', silentMs }),
+    ];
+    expect(steps([], followers)).toEqual([]);
+  });
+
+  it('leaves a founder alone that has not heard of the founding yet', () => {
+    expect(steps([pod(1, null)], [follower(1)])).toEqual([]);
+  });
+
+  it('does nothing for a pod of another cluster, or for one that is gone', () => {
+    const gone = { isUp: false };
+    expect(steps([pod(3, ['other']), pod(4, FOUNDING, gone), { ...wiped(1), ...gone }], [follower(1)])).toEqual([]);
+  });
+
+  it('promotes a learner only when it is close behind', () => {
+    const learners = [{ lag: CAUGHT_UP_LAG }, { lag: CAUGHT_UP_LAG + 1 }, { flow: 'snapshot' as const }];
+    const followers = learners.map((more, at) => follower(at + 1, { voter: false, ...more }));
+    expect(steps([], followers)).toEqual(['voter app-1']);
+  });
+
+  it('lets no pod vote that would cost the founders their majority', () => {
+    expect(steps([], [follower(4), follower(5), follower(6, { voter: false })])).toEqual(['learner app-5']);
+  });
+});
+
+describe('a pod', () => {
+  it('has its role as a learner only if it is never to vote', () => {
+    const roles = [1, 4, 5].map((ordinal) => hasRole(viewOf(pod(ordinal, FOUNDING)), 'learner'));
+    expect([roles, hasRole(viewOf(pod(5, FOUNDING)), 'none')]).toEqual([[false, false, true], false]);
+  });
+
+  const node = { membership: 'voter', leader: null, members: ['app-0', 'app-1', 'app-2'], peers: [] } as const;
+
+  it('does not blame a name that is missing from DNS', () => {
+    const found = { member: 'app-1', reason: 'unknown-host', message: '', remedy: 'correct the host name' } as const;
+    const [problem] = podProblems(viewOf(pod(0, FOUNDING)), node, [found]);
+    expect(problem!.remedy).toMatch(/^wait until the pod runs.*publishNotReadyAddresses/);
+  });
+
+  it('advises no step by hand after its removal', () => {
+    const found = { member: 'app-3', reason: 'not-a-member', message: '', remedy: 'add it' } as const;
+    const view = viewOf(pod(3, FOUNDING), pod(0, FOUNDING, { leader: 'app-0' }));
+    const problems = podProblems(view, { ...node, membership: 'none' }, [found]);
+    expect(problems).toMatchObject([{ reason: 'not-a-member', remedy: 'wait: the leader does that by itself' }]);
+  });
+
+  it('names a wrong secret while it waits for the founders', () => {
+    const problem = { reason: 'other-secret', message: 'it has another secret', remedy: 'give the same' } as const;
+    const peers = [{ id: 'app-1', problem }];
+    const problems = podProblems(viewOf(pod(0, null), pod(2, null)), { ...node, peers }, []);
+    expect(problems).toMatchObject([{ member: 'app-1', reason: 'other-secret', remedy: 'give the same' }]);
+  });
+
+  it.each([
+    ['a new volume', null, 0, { id: 'new', founding: null }],
+    ['a log from before the option', null, 9, { id: 'new', founding: [] }],
+    ['a founding that was cut short', { id: 'v0', founding: null }, 1, { id: 'v0', founding: null }],
+    ['a log that was copied in', { id: 'v0', founding: null }, 9, { id: 'v0', founding: [] }],
+    ['its own log', { id: 'v0', founding: FOUNDING }, 1, { id: 'v0', founding: FOUNDING }],
+    ['a note without its log', { id: 'v0', founding: FOUNDING }, 0, { id: 'new', founding: null }],
+  ])('knows %s at its start', (_, noted, lastIndex, volume) => {
+    expect(resumed(noted, lastIndex, 'new')).toEqual(volume);
+  });
+
+  it('takes only the first 64 names of its own set for pods', () => {
+    const ids = ['app-0', 'app-63', 'app-64', 'app-01', 'app-1-2', 'apple-1', 'client-1'];
+    expect(ids.map((id) => ordinalOf(set, id))).toEqual([0, 63, null, null, null, null, null]);
+  });
+
+  it('drops messages that are malformed', () => {
+    const id = '0123456789abcdef';
+    const hello = { type: 'hello', volume: { id, founding: [id] }, leader: null };
+    const volumes = [null, { id }, { id: 'a b', founding: null }, { id, founding: [1] }];
+    const malformed = [
+      ...[null, 'hello', { ...hello, type: 'other' }, { ...hello, leader: 1 }],
+      ...[...volumes, { id, founding: Array(65).fill(id) }].map((volume) => ({ ...hello, volume })),
+      { type: 'welcome', volume: { id, founding: null } },
+    ];
+    expect([hello, ...malformed].map(parsePodMessage)).toEqual([hello, ...malformed.map(() => null)]);
+  });
+});

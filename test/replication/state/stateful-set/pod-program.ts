@@ -1,0 +1,6 @@
+// The command `quorate`, with a file in the place of the cluster's DNS.
+import { readFileSync } from 'node:fs';
+import { resolvePodsBy } from './fake-dns.js';
+
+resolvePodsBy((pod) => (JSON.parse(readFileSync(process.env['DNS_FILE']!, 'utf8')) as Record<string, string>)[pod]);
+await import('../../../../src/tools/cli/main.js');
