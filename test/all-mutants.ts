@@ -52,6 +52,7 @@ import { replicasMutants } from './services/replicas/mutants.js';
 import { leaseMutants } from './services/kubernetes/mutants.js';
 import { shardsMutants } from './services/shards/mutants.js';
 import { stateMutants } from './replication/state/mutants.js';
+import { statefulSetMutants } from './replication/state/stateful-set/mutants.js';
 import { updateMutants } from './replication/state/update-mutants.js';
 import { sqlMutants } from './io/sql/mutants.js';
 import { storageMutants } from './io/storage/mutants.js';
@@ -83,6 +84,7 @@ export const allMutants: Readonly<Record<string, readonly Mutant[]>> = {
   shards: shardsMutants,
   leases: leaseMutants,
   state: stateMutants,
+  'stateful-set': statefulSetMutants,
   'state-updates': updateMutants,
   merge: mergeMutants,
   'session-token': sessionTokenMutants,

@@ -1,4 +1,4 @@
-import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
@@ -80,7 +80,10 @@ describe('the option statefulSet', () => {
     const again = await open('app-2');
     await again.member.ready();
     expect(again.member.status().members).toEqual(FOUNDERS);
-    expect(readdirSync(options('app-2').directory).filter((name) => name.endsWith('.records'))).toHaveLength(1);
+    expect(again.member.status().snapshotIndex).toBeGreaterThan(0); // so the records came as files
+    const { directory } = options('app-2');
+    const files = readdirSync(directory).filter((name) => name.endsWith('.records'));
+    expect(files.some((name) => readFileSync(join(directory, name)).includes('kept'))).toBe(true);
   });
 
   it('takes over a cluster that was founded by members, one pod after the other', async () => {
