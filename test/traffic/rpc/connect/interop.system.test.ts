@@ -205,7 +205,8 @@ describe.each(WAYS)('the interop cases, with connect-node as the client: %s, HTT
     const [{ client }, message] = [await start(way), '\t\nspace at both ends,\r\n100 % of the BMP ☺ and beyond 😈 '];
     for (let code = 1; code <= 16; code++) {
       const call = client[name]!({ responseStatus: { code, message } });
-      expect(await errorOf(name === 'unaryCall' ? call : sizesOf(call))).toMatchObject({ code, rawMessage: message });
+      const told = code === Number(Code.Internal) ? { code } : { code, rawMessage: message }; // its text stays on the server
+      expect(await errorOf(name === 'unaryCall' ? call : sizesOf(call))).toMatchObject(told);
     }
   });
 
