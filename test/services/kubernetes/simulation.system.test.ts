@@ -59,9 +59,20 @@ class Simulation extends World {
     const holder = this.server.lease?.spec.holderIdentity?.[0] ?? '';
     const pod = (this.random() < 0.5 && this.#pods[[...'gabc'].indexOf(holder)]) || this.#pick(this.#pods);
     const later = (end: () => void): unknown => this.clock.after(this.random() * 30_000, end);
+    const cutOff = (): unknown => ((pod.isCutOff = true), later(() => (pod.isCutOff = false)));
     this.#pick<() => unknown>([
       () => (pod.pause(), later(() => pod.resume())),
-      () => ((pod.isCutOff = true), later(() => (pod.isCutOff = false))),
+      cutOff,
+      () => {
+        // The answer to a write is slow, and is the last one for a while.
+        const answerMs = this.random() * 5000;
+        pod.fateOf = ({ method }) => {
+          if (method !== 'PUT') return {};
+          pod.fateOf = () => this.#fate();
+          this.clock.after(answerMs + 10, cutOff);
+          return { answerMs };
+        };
+      },
       () => (pod.wallOffsetMs += (this.random() - 0.5) * 20_000),
       () => this.server.lease && this.server.edit({}, { labels: { at: this.clock.now() } }),
     ])();
