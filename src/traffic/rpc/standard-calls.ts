@@ -29,3 +29,10 @@ export function encodeAnswer(codecs: MethodCodecs, value: unknown, contentType: 
     throw notEncodable(contentType, cause);
   }
 }
+
+/** Whether the messages of a request may be compressed. @throws RequestError with code `unsupported-type` */
+export function isGzip(encoding: string | null | undefined): boolean {
+  const name = encoding?.toLowerCase() ?? '';
+  if (name === '' || name === 'identity' || name === 'gzip') return name === 'gzip';
+  throw new RequestError('unsupported-type', `the compression ${name.slice(0, 40)} is not known here; use gzip`);
+}

@@ -233,6 +233,30 @@ const bugs: Readonly<Record<string, readonly (readonly [string, string, string, 
       'if (!this.isReady) break;',
     ],
   ],
+  'connect/unary': [
+    ['a codec of the user loses its type to Connect', 'http/handler.ts', "if (ownTypes.has(type)) return 'own';", ''],
+    ['an idempotent method is called by GET', 'http/connect/wire.ts', "=== 'NO_SIDE_EFFECTS'", '!== undefined'],
+    ['a call of Connect that timed out says failed', 'http/connect/call.ts', 'this.#hasBegun = true;', ''],
+    ['a body in gzip may grow without a limit', 'http/connect/input.ts', 'plain, maxBytes', 'plain, Infinity'],
+  ],
+  'connect/streams': [
+    ['half a message of Connect is none', 'http/connect/input.ts', 'this.#envelopes.end()', '0'],
+    ['a stream of Connect outlives its reader', 'http/connect/streams.ts', 'this.#call.cancel()', '{}'],
+  ],
+  'open-api': [
+    [
+      'an output is described as the client converts it',
+      'http/open-api/document.ts',
+      'jsonSchema.input(',
+      'jsonSchema.output(',
+    ],
+    [
+      'definitions with one name replace each other',
+      'http/open-api/components.ts',
+      '!this.#schemas.has(name) ||',
+      'true ||',
+    ],
+  ],
   'grpc/server.system': [
     ['a stream that ends inside a message is whole', 'grpc/messages.ts', '      this.#reader.end();\n', ''],
     ['gzip may grow without a limit', 'grpc/messages.ts', ', { maxOutputLength: maxBytes }', ''],

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { defineService, implement, method, RequestError, rpcServer, type } from '../../../src/entries/rpc.js';
 import { httpHandler, openApiOf, type OpenApiDocument, type OpenApiOptions } from '../../../src/entries/rpc/http.js';
+import { scene, stock } from './connect/scene.js';
 
 const INFO = { title: 'Shop', version: '1.0.0' };
 const [JSON_TYPE, LINES] = ['application/json', 'application/x-ndjson'];
@@ -42,8 +43,8 @@ const at = (part: unknown, ...keys: string[]): unknown =>
   keys.reduce((inner, key) => (Object(inner) as Record<string, unknown>)[key], part);
 
 /** Whether a value fits a schema of the document, as zod reads it. */
-function fits(schema: unknown, value: unknown): boolean {
-  const text = JSON.stringify({ allOf: [schema], $defs: document.components.schemas });
+function fits(schema: unknown, value: unknown, schemas = document.components.schemas): boolean {
+  const text = JSON.stringify({ allOf: [schema], $defs: schemas });
   return z.fromJSONSchema(JSON.parse(text.replaceAll('#/components/schemas/', '#/$defs/')) as never).safeParse(value)
     .success;
 }
@@ -123,6 +124,43 @@ describe('the document of openApiOf', () => {
       info: { ...INFO, description: 'Sells.' },
       servers: [{ url: 'https://shop.example' }],
     });
+  });
+});
+
+describe('the document for a service from a .proto file', () => {
+  const { paths, components } = openApiOf([stock], INFO);
+
+  it('has the paths of Connect, with GET only where there are no side effects', () => {
+    const verbs = Object.entries(paths).map(([path, operations]) => `${path} ${Object.keys(operations).join()}`);
+    expect(verbs).toEqual(['/shop.Stock/Get post,get', '/shop.Stock/Put post', '/shop.Stock/Watch post']);
+  });
+
+  it('has the content types of Connect for streams', () => {
+    const content = at(paths['/shop.Stock/Watch'], 'post', 'responses', '200', 'content');
+    expect(Object.keys(content!)).toEqual(['application/connect+json', 'application/connect+proto']);
+  });
+
+  it.each([
+    ['post', '{"inStock":"5"}', '200'],
+    ['get', '{"inStock":"5"}', '200'],
+    ['post', '{"inStock":"many"}', 'default'],
+  ])('says what httpHandler answers to %s with %s and the required parameters', async (verb, message, status) => {
+    const operation = paths['/shop.Stock/Get']![verb]!;
+    const parameters = operation.parameters as {
+      name: string;
+      in: string;
+      required?: true;
+      schema?: { default: string };
+    }[];
+    const given = (place: string) =>
+      parameters
+        .filter((one) => one.required && one.in === place)
+        .map((one) => [one.name, one.schema?.default ?? message]);
+    const headers = { 'content-type': JSON_TYPE, ...Object.fromEntries(given('header')) } as Record<string, string>;
+    const url = `shop.Stock/Get?${new URLSearchParams(given('query')).toString()}`;
+    const response = await scene().send(url, verb === 'get' ? null : message, headers, { method: verb });
+    const schema = at(operation, 'responses', status, 'content', JSON_TYPE, 'schema');
+    expect([response.ok, fits(schema, await response.json(), components.schemas)]).toEqual([status === '200', true]);
   });
 });
 

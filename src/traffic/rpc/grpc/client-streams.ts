@@ -3,10 +3,10 @@ import { OverloadedError } from '../../../base/core/errors.js';
 import { systemClock } from '../../../base/core/system.js';
 import { Deadlines, holdProcess } from '../../../base/waiting/index.js';
 import type { Attempt } from '../attempts.js';
+import { withMetadata } from '../header-metadata.js';
 import type { GrpcSettings } from './client-options.js';
 import { ClientStream, type StreamOwner, type Target } from './client-stream.js';
 import type { Connections } from './connections.js';
-import { withMetadata } from './fields.js';
 import { ENCODINGS } from './messages.js';
 import { OutgoingItems } from './outgoing-items.js';
 

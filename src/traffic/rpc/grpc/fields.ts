@@ -4,8 +4,6 @@ import { PROTOBUF_TYPE } from '../codecs.js';
 import { messageCodec } from '../protobuf/messages.js';
 import { unlessThrown, type Status, type StatusDetail } from '../status.js';
 
-export { metadataOf, withMetadata } from '../header-metadata.js';
-
 /** The content type of gRPC for that of a codec: `application/grpc+json` for `application/json`. */
 export function grpcTypeOf(codecType: string): string {
   return codecType === PROTOBUF_TYPE ? 'application/grpc' : `application/grpc+${codecType.replace(/^.*\//, '')}`;

@@ -11,7 +11,7 @@ import { toldOf } from '../http/wire.js';
 import type { AnswerMetadata, Metadata } from '../metadata.js';
 import { standardCodecsOf, type Route } from '../routes.js';
 import type { RpcServer } from '../server.js';
-import { encodeAnswer, onlyInput } from '../standard-calls.js';
+import { encodeAnswer, isGzip, onlyInput } from '../standard-calls.js';
 import { statusOf } from '../status.js';
 import { sendEach } from '../streams/send-each.js';
 import { codecTypeOf, grpcTypeOf, MAX_DETAIL_BYTES, statusFields } from './fields.js';
@@ -79,6 +79,7 @@ export class IncomingCall implements ArrivedCall, ServedStreams {
     try {
       const route = server.route(this.path);
       this.#codecs = codecsOf(route, this.#fields['content-type']);
+      isGzip(this.#fields['grpc-encoding']?.toString()); // which checks it
       const input = streamsInput(route.stream) ? null : await onlyInput(this.#input, this.#codecs);
       if (this.#isOver) return;
       this.timeoutMs = deadline - server.clock.now();

@@ -1,7 +1,7 @@
 import type { Http2Stream } from 'node:http2';
 import { promisify } from 'node:util';
 import { gunzip, gzip } from 'node:zlib';
-import { MalformedError, QuorateError } from '../../../base/core/errors.js';
+import { MalformedError } from '../../../base/core/errors.js';
 import { deferred, type Deferred } from '../../../base/waiting/index.js';
 import { COMPRESSED, envelope, EnvelopeReader, PREFIX_BYTES, tooLarge, type Envelope } from '../envelopes.js';
 
@@ -79,7 +79,7 @@ export class IncomingMessages {
    * The next message; `undefined` after the last. For one reader at a time. A stream that is reset may seem to end, so its owner must look
    * at that, and call `fail`.
    *
-   * @throws MalformedError; QuorateError with code `too-large` or `unsupported-type`; the reason of `fail`
+   * @throws MalformedError; QuorateError with code `too-large`; the reason of `fail`
    */
   async next(): Promise<Uint8Array | undefined> {
     while (this.#arrived.length === 0) {
@@ -123,12 +123,8 @@ export class IncomingMessages {
     if (flags !== COMPRESSED) throw new MalformedError(`a message has the flags ${flags}, which gRPC does not know`);
     if (encoding === 'identity')
       throw new MalformedError('a message is compressed, but grpc-encoding does not say how');
-    if (encoding !== 'gzip') {
-      throw new QuorateError(
-        'unsupported-type',
-        `the compression ${encoding.slice(0, 40)} is not known here; use gzip`,
-      );
-    }
+    if (encoding !== 'gzip')
+      throw new MalformedError(`a message has the compression ${encoding.slice(0, 40)}, which was not offered`);
     try {
       return await promisify(gunzip)(bytes, { maxOutputLength: maxBytes });
     } catch (cause) {

@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { createServer } from 'node:http';
+import { Agent, createServer } from 'node:http';
 import { createServer as createHttp2Server } from 'node:http2';
 import type { AddressInfo, Socket } from 'node:net';
 import { createFileRegistry, fromBinary } from '@bufbuild/protobuf';
@@ -75,13 +75,15 @@ type Way = readonly [protocol: 'Connect' | 'gRPC', '1.1' | '2', 'proto' | 'json'
 
 function transportOf([protocol, httpVersion, form]: Way, port: number): Transport {
   const baseUrl = `http://127.0.0.1:${port}`;
-  const sessionManager = new Http2SessionManager(baseUrl);
-  onTestFinished(() => sessionManager.abort());
+  const [sessionManager, agent] = [new Http2SessionManager(baseUrl), new Agent({ keepAlive: true })];
+  onTestFinished(() => (sessionManager.abort(), agent.destroy()));
   const gzip = form === 'gzip' && { sendCompression: compressionGzip, compressMinBytes: 0 };
   const options = { baseUrl, useBinaryFormat: form !== 'json', ...gzip };
   if (protocol === 'gRPC') return createGrpcTransport({ ...options, sessionManager });
   return createConnectTransport(
-    httpVersion === '2' ? { ...options, httpVersion, sessionManager } : { ...options, httpVersion },
+    httpVersion === '2'
+      ? { ...options, httpVersion, sessionManager }
+      : { ...options, httpVersion, nodeOptions: { agent } },
   );
 }
 

@@ -54,6 +54,10 @@ describe('a call of Connect without streams', () => {
     expect(await (await scene({}, { prefix: '/api' }).unary('api/echo/one', '[1]')).json()).toEqual([1]);
   });
 
+  it('means the JSON of Protobuf by JSON, for a method from a .proto file', async () => {
+    expect(await (await scene().unary('shop.Stock/Put', '{"in_stock":5}')).json()).toEqual({ inStock: '5' });
+  });
+
   it.each(['', '{}'])('takes the body "%s" for a method without input', async (body) => {
     expect((await scene().unary('echo/none', body)).status).toBe(200);
   });

@@ -130,6 +130,11 @@ describe('the messages of an answer', () => {
     ['none', (stream) => reply(stream, []), 'not-supported'],
     ['none, with the status in the header fields', onlyHead(OK), 'not-supported'],
     ['two', (stream) => reply(stream, [frame(1), frame(2)]), 'not-supported'],
+    [
+      'one with an unknown compression',
+      (stream) => reply(stream, [envelope(1, Buffer.from('1'))], OK, { 'grpc-encoding': 'snappy' }),
+      'malformed',
+    ],
     ['half of one', (stream) => reply(stream, [frame(123).subarray(0, 6)]), 'malformed'],
     ['one and a half', (stream) => reply(stream, [frame(1), frame(123).subarray(0, 3)]), 'malformed'],
     ['one that the codec cannot read', (stream) => reply(stream, [envelope(0, Buffer.from('{'))]), 'malformed'],

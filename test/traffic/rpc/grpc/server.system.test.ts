@@ -94,6 +94,7 @@ describe('messages', () => {
     ['compression that is not named', envelope(1, gzipSync('1')), {}, 13],
     ['broken gzip', envelope(1, Buffer.from('1')), { 'grpc-encoding': 'gzip' }, 13],
     ['an unknown compression', envelope(1, Buffer.from('1')), { 'grpc-encoding': 'snappy' }, 12],
+    ['an unknown compression that no message uses', frame(1), { 'grpc-encoding': 'snappy' }, 12],
     ['no message', new Uint8Array(0), {}, 12],
     ['two messages', Buffer.concat([frame(1), frame(2)]), {}, 12],
     ['an unknown codec', frame(1), { 'content-type': 'application/grpc+xml' }, 12],

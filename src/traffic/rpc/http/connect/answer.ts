@@ -12,8 +12,17 @@ import { typeOf } from '../wire.js';
 import { ConnectCall, type ConnectSettings, type Target } from './call.js';
 import { readMessage } from './input.js';
 import { StreamCall } from './streams.js';
-import { addFields, codecNameOf, codecTypeOf, connectErrorOf, httpStatusOfConnect } from './wire.js';
-import { allowsGet, STREAM_TYPES, UNARY_TYPES, VERSION } from './wire.js';
+import {
+  addFields,
+  allowsGet,
+  codecNameOf,
+  codecTypeOf,
+  connectErrorOf,
+  httpStatusOfConnect,
+  STREAM_TYPES,
+  UNARY_TYPES,
+  VERSION,
+} from './wire.js';
 
 /** How requests are refused that are not calls: with a status of HTTP, and the code that clients take it for. */
 const NOT_CALLS: Readonly<Record<string, readonly [status: number, code: string]>> = {

@@ -1,17 +1,10 @@
 import { fromBase64 } from '../../../../base/core/binary-text.js';
 import { readBody } from '../../../../base/core/body.js';
 import { isQuorateError, MalformedError } from '../../../../base/core/errors.js';
-import { RequestError } from '../../../../io/requests/request.js';
 import { COMPRESSED, EnvelopeReader, tooLarge, type Envelope } from '../../envelopes.js';
+import { isGzip } from '../../standard-calls.js';
 import { bodyIsGone, bodyOf, BodyReader, hasLength } from '../bodies.js';
 import { SEND_LESS } from '../serving.js';
-
-/** Whether the messages of a request may be compressed. @throws RequestError with code `unsupported-type` */
-function isGzip(encoding: string | null): boolean {
-  const name = encoding?.toLowerCase() ?? '';
-  if (name === '' || name === 'identity' || name === 'gzip') return name === 'gzip';
-  throw new RequestError('unsupported-type', `the compression ${name.slice(0, 40)} is not known here; use gzip`);
-}
 
 /** Stops as soon as the result is too large. @throws MalformedError; QuorateError with code `too-large` */
 async function decompress(bytes: Uint8Array, maxBytes: number): Promise<Uint8Array> {

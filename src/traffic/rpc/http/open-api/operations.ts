@@ -8,7 +8,7 @@ import { MAX_TIMEOUT, TIMEOUT } from '../wire.js';
 import { schemaNamed, type Part } from './components.js';
 
 /** A method, with the schemas of its values. */
-export interface Described {
+interface Described {
   readonly service: string;
   readonly name: string;
   readonly method: Method;
