@@ -139,7 +139,7 @@ class Simulation extends World {
 
 const SEEDS = Number(process.env['SEEDS'] ?? budget(30, 100));
 
-it('never has two holders, gives growing tokens, and has a holder after the faults', { timeout: 0 }, async () => {
+it('never has two holders, gives growing tokens, and has a holder after the faults', { timeout: SEEDS * 3000 }, async () => {
   const terms = { ours: 0, go: 0 };
   for (let seed = 1; seed <= SEEDS; seed++) {
     const simulation = new Simulation(seed);
