@@ -7,6 +7,7 @@ import { cacheMutants } from './traffic/cache/mutants.js';
 import { clockMutants } from './base/clock/mutants.js';
 import { codecMutants } from './base/codec/mutants.js';
 import { configMutants } from './base/config/mutants.js';
+import { etcdMutants } from './services/coordination/etcd-server/mutants.js';
 import { coordinationMutants } from './services/coordination/mutants.js';
 import { redisJobsMutants } from './services/jobs/redis/mutants.js';
 import { embeddedStreamMutants } from './services/stream/embedded/mutants.js';
@@ -89,6 +90,7 @@ export const allMutants: Readonly<Record<string, readonly Mutant[]>> = {
   merge: mergeMutants,
   'session-token': sessionTokenMutants,
   coordination: coordinationMutants,
+  etcd: etcdMutants,
   'jobs-embedded': embeddedJobsMutants,
   schedules: scheduleMutants,
   jobs: jobsMutants,

@@ -315,7 +315,7 @@ export const coordinationMutants: readonly Mutant[] = [
   {
     name: 'the end of a watch makes another one with a prefix of the same length deaf',
     suite: 'test/services/coordination/embedded/watches.test.ts',
-    file: 'services/coordination/embedded/watch-hub.ts',
+    file: 'services/coordination/embedded/range-index.ts',
     find: 'if (left === 0) this.#lengths',
     replace: 'if (left <= 1) this.#lengths',
   },

@@ -71,14 +71,14 @@ const step: Fields = {
   request_range: [1, range[0]],
   request_put: [2, put[0]],
   request_delete_range: [3, deleteRange[0]],
-  request_txn: [4, () => txn[0]],
+  request_txn: [4, (): Fields => txn[0]],
 };
 
 const result: Fields = {
   response_range: [1, range[1]],
   response_put: [2, put[1]],
   response_delete_range: [3, deleteRange[1]],
-  response_txn: [4, () => txn[1]],
+  response_txn: [4, (): Fields => txn[1]],
 };
 
 const txn: Messages = [

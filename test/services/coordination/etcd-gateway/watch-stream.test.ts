@@ -1,0 +1,379 @@
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import type { CoordinationStore } from '../../../../src/entries/coordination.js';
+import { seededRandom } from '../../../../src/entries/core.js';
+import { accessOf } from '../../../../src/services/coordination/embedded/access.js';
+import { PAGE_BYTES } from '../../../../src/services/coordination/embedded/pages.js';
+import type { Operation } from '../../../../src/services/coordination/embedded/transaction.js';
+import type { WantedWatch, WatchStreamRequest } from '../../../../src/services/coordination/etcd-gateway/requests.js';
+import {
+  MAX_KEY_BYTES,
+  MAX_WATCHES,
+  WatchFeed,
+} from '../../../../src/services/coordination/etcd-gateway/watch-feed.js';
+import { NOTICE_MS, WatchStream } from '../../../../src/services/coordination/etcd-gateway/watch-stream.js';
+import { budget } from '../../../budget.js';
+import { ids, StoreCluster } from '../embedded/store-cluster.js';
+
+interface Heard {
+  readonly header: { readonly revision: number };
+  readonly watch_id: bigint | number;
+  readonly created?: boolean;
+  readonly canceled?: boolean;
+  readonly cancel_reason?: string;
+  readonly compact_revision?: number;
+  readonly fragment?: boolean;
+  readonly events?: readonly { kv: { key: string; mod_revision: number }; prev_kv?: { value: string } }[];
+}
+
+const plain = { id: 0n, start: 0, withPrevious: false, notesProgress: false, takesFragments: false };
+
+function create(key: string, more: Partial<WantedWatch> = {}): WatchStreamRequest {
+  return { create: { ...plain, range: { from: key, to: `${key}\0` }, leftOut: new Set(), ...more } };
+}
+
+const ALL = { range: { from: '' } };
+
+/** Three of these fit a page, and four do not. */
+const LARGE = 'x'.repeat(0.3 * PAGE_BYTES);
+
+/** An answer in a line: `0 created @1`, `0 a2 a3 @3`. */
+function shown({ header, watch_id: id, created, canceled, compact_revision: compacted, fragment, events = [] }: Heard) {
+  const words = [created && 'created', canceled && 'canceled', compacted && `compacted ${compacted}`];
+  const changes = events.map(({ kv }) => kv.key + kv.mod_revision);
+  return [`${id}`, ...words, ...changes, fragment && '...', `@${header.revision}`].filter(Boolean).join(' ');
+}
+
+const revisionsIn = (answers: readonly Heard[]) =>
+  answers.flatMap(({ events = [] }) => events.map(({ kv }) => kv.mod_revision));
+
+async function scene(where: 'leader' | 'follower' | 'client' = 'leader') {
+  const cluster = await StoreCluster.start();
+  const leader = cluster.members.get(cluster.leader!)!;
+  const follower = ids.find((id) => id !== cluster.leader)!;
+  const store: CoordinationStore =
+    where === 'client' ? cluster.client().store : where === 'leader' ? leader : cluster.members.get(follower)!;
+  const [feed, calls] = [new WatchFeed(store), accessOf(leader).with({})];
+  await cluster.settled(store.get('a')); // a client looks for the leader first
+  const put = async (key: string, ...values: string[]): Promise<void> => {
+    for (const value of values) await cluster.settled(calls.put(key, value));
+  };
+  const together = (success: Operation[]) => cluster.settled(calls.transact({ compare: [], success, failure: [] }));
+
+  /** Lets all work end that needs no more than some milliseconds. */
+  async function idle(ms: number): Promise<void> {
+    for (let left = ms; left > 0; left--) await cluster.clock.run(1).then(() => new Promise(setImmediate));
+  }
+
+  /** A client that reads only when it is told to. */
+  function open() {
+    const [over, unsent] = [new AbortController(), [] as WatchStreamRequest[]];
+    let arrive = (): void => {};
+    async function* requests(): AsyncGenerator<WatchStreamRequest> {
+      for (;;) {
+        while (unsent.length === 0) await new Promise<void>((resolve) => (arrive = resolve));
+        yield unsent.shift()!;
+      }
+    }
+    const answers = new WatchStream(feed, over.signal).answerEach(requests());
+    onTestFinished(() => over.abort());
+    let next: Promise<void> | undefined;
+    const heard: Heard[] = [];
+    const take = async (): Promise<void> => {
+      heard.push((await answers.next()).value as Heard);
+      next = undefined;
+    };
+    /** All answers that come without a pause. */
+    async function read(most = Infinity): Promise<Heard[]> {
+      while (heard.length < most) {
+        next ??= take().catch(() => {});
+        await idle(5);
+        if ((next as unknown) !== undefined) break;
+      }
+      return heard.splice(0);
+    }
+    async function send(...some: WatchStreamRequest[]): Promise<void> {
+      unsent.push(...some);
+      arrive();
+      await idle(5);
+    }
+    return { over, unsent, send, read, lines: async () => (await read()).map(shown) };
+  }
+  return { cluster, leader, follower, store, feed, calls, put, together, open };
+}
+
+const putOf = (key: string, value = ''): Operation => ({ type: 'put', key, value, lease: '', withPrevious: false });
+
+describe('a stream of watches', () => {
+  it('answers created in the order of the requests, also for refused ones and old revisions', async () => {
+    const { put, open } = await scene();
+    await put('a', '1');
+    const client = open();
+    const empty = { range: { from: 'b', to: 'a' } };
+    await client.send(create('a', { start: 1 }), create('', empty), create('b', { id: 1n }), create('c'));
+    const lines = await client.lines();
+    expect(lines).toEqual(['0 created @2', '-1 created canceled @2', '1 created @2', '2 created @2', '0 a2 @2']);
+  });
+
+  it('sends nothing for a watch after its cancellation, and goes on with the others', async () => {
+    const { put, open } = await scene();
+    const client = open();
+    await client.send(create('a'), create('a'), { cancel: 0n }, { cancel: 9n });
+    await put('a', '1');
+    expect(await client.lines()).toEqual(['0 created @1', '1 created @1', '0 canceled @1', '1 a2 @2']);
+  });
+
+  it('leaves out what the filters name, and what comes before the start', async () => {
+    const { put, open, leader, cluster } = await scene();
+    const client = open();
+    const without = (filter: 'NOPUT' | 'NODELETE') => create('a', { leftOut: new Set([filter]) });
+    await client.send(without('NOPUT'), without('NODELETE'), create('a', { start: 3 }));
+    await client.read();
+    await put('a', '1');
+    await cluster.settled(leader.delete('a'));
+    expect(await client.lines()).toEqual(['1 a2 @2', '0 a3 @3', '2 a3 @3']);
+  });
+
+  it('does not report a write that was acknowledged before the watch, on a member that lags', async () => {
+    const { put, open, cluster, follower } = await scene('follower');
+    cluster.cut(follower);
+    await put('a', '1');
+    const client = open();
+    await client.send(create('a'));
+    cluster.cut(follower, false);
+    await cluster.clock.run(3000);
+    expect(await client.lines()).toEqual(['0 created @2']);
+  });
+
+  it('cancels only the watches whose start is compacted', async () => {
+    const { put, open, cluster, calls } = await scene();
+    await put('a', '1', '2', '3');
+    await cluster.settled(calls.compact(3));
+    const client = open();
+    await client.send(create('a', { start: 3 }), create('a', { start: 4 }));
+    expect((await client.lines()).slice(2)).toEqual(['0 canceled compacted 4 @4', '1 a4 @4']);
+  });
+
+  it('cancels a watch whose member has skipped changes', async () => {
+    const { put, open, cluster, calls, follower } = await scene('follower');
+    const client = open();
+    await client.send(create('a'));
+    cluster.cut(follower);
+    await put('a', '1', '2');
+    await cluster.settled(calls.compact(3));
+    cluster.cut(follower, false);
+    await cluster.clock.run(3000);
+    expect(await client.lines()).toEqual(['0 created @1', '0 canceled compacted 4 @3']);
+  });
+
+  it('uses one watch of the store for all streams, and none after the last', async () => {
+    const { open, leader } = await scene();
+    const clients = [open(), open()];
+    for (const client of clients) await client.send(create('a'), create('b'));
+    expect(leader.contents().watches).toBe(1);
+    for (const { over } of clients) over.abort();
+    expect(leader.contents().watches).toBe(0);
+  });
+});
+
+describe('prev_kv', () => {
+  const previous = (answers: readonly Heard[]) =>
+    answers.flatMap(({ events = [] }) => events.map(({ prev_kv: before }) => before?.value));
+
+  it.each(['leader', 'client'] as const)('is the value before the revision, on a %s', async (where) => {
+    const { put, open, together } = await scene(where);
+    await put('a', '1');
+    const client = open();
+    await client.send(create('', { ...ALL, start: 1, withPrevious: true }));
+    await put('a', '2');
+    await together([
+      putOf('b'),
+      putOf('a', '3'),
+      { type: 'delete', range: { from: 'a', to: 'b' }, withPrevious: false },
+    ]);
+    expect(previous(await client.read())).toEqual([undefined, '1', undefined, '2', '2']);
+  });
+
+  it('costs a member no read, and outlasts a compaction while it waits to be sent', async () => {
+    const { put, open, feed, cluster, calls } = await scene();
+    const [client, reads] = [open(), vi.spyOn(feed, 'rowBefore')];
+    await client.send(create('a', { withPrevious: true }));
+    await put('a', '1', '2');
+    await cluster.settled(calls.compact(3));
+    expect([previous(await client.read()), reads.mock.calls]).toEqual([[undefined, '1'], []]);
+  });
+});
+
+describe('progress', () => {
+  it('is answered after the events of a watch that begins in the past', async () => {
+    const { put, open } = await scene();
+    await put('a', LARGE, LARGE, LARGE, LARGE);
+    await put('b', '');
+    const client = open();
+    await client.send(create('a', { start: 1 }), 'progress');
+    expect(await client.lines()).toEqual(['0 created @6', '0 a2 a3 a4 @4', '0 a5 @6', '-1 @6']);
+  });
+
+  it('covers the writes that were acknowledged before the request, on a member that lags', async () => {
+    const { put, open, cluster, follower } = await scene('follower');
+    const client = open();
+    await client.send(create('a'));
+    cluster.cut(follower);
+    await put('b', '');
+    await client.send('progress');
+    expect(await client.lines()).toEqual(['0 created @1']);
+    cluster.cut(follower, false);
+    await cluster.clock.run(3000);
+    expect(await client.lines()).toEqual(['-1 @2']);
+  });
+
+  it('waits for the start of a watch, which a client would otherwise resume too early', async () => {
+    const { put, open } = await scene();
+    const client = open();
+    await client.send(create('a', { start: 3 }), 'progress');
+    expect(await client.lines()).toEqual(['0 created @1']);
+    await put('b', '');
+    expect(await client.lines()).toEqual(['-1 @2']);
+  });
+
+  it('is noted for quiet watches that ask for it', async () => {
+    const { put, open, cluster } = await scene();
+    const client = open();
+    await client.send(create('a', { notesProgress: true }), create('b', { notesProgress: true }), create('c'));
+    await put('b', '');
+    await client.read();
+    await cluster.clock.run(NOTICE_MS);
+    expect(await client.lines()).toEqual(['0 @2']);
+  });
+
+  it('is not noted for a watch that is behind', async () => {
+    const { put, open, cluster } = await scene();
+    await put('a', '');
+    const client = open();
+    await client.send(create('b'));
+    await client.read(1);
+    await cluster.clock.run(NOTICE_MS);
+    await client.send(create('a', { start: 1, notesProgress: true }));
+    expect(await client.lines()).toEqual(['1 created @2', '1 a2 @2']);
+  });
+});
+
+describe('large answers', () => {
+  const five = ['a', 'b', 'c', 'd', 'e'].map((key) => putOf(key, LARGE));
+
+  it('keep a revision whole', async () => {
+    const { open, together } = await scene();
+    const client = open();
+    await client.send(create('', ALL));
+    await together(five);
+    expect((await client.lines()).slice(1)).toEqual(['0 a2 b2 c2 d2 e2 @2']);
+  });
+
+  it('come in fragments for a watch that takes them', async () => {
+    const { open, together } = await scene();
+    const client = open();
+    await client.send(create('', { ...ALL, takesFragments: true }));
+    await together(five);
+    expect((await client.lines()).slice(1)).toEqual(['0 a2 b2 c2 ... @2', '0 d2 e2 @2']);
+  });
+});
+
+describe('a slow reader', () => {
+  const eight = Array.from({ length: 8 }, () => LARGE);
+
+  it('gets each event once and in order, and does not hold up another stream', async () => {
+    const { put, open } = await scene();
+    const [slow, fast] = [open(), open()];
+    for (const client of [slow, fast]) await client.send(create('a'));
+    const found: Heard[] = [];
+    for (const value of eight) found.push(...(await put('a', value).then(() => fast.read())));
+    expect(revisionsIn(found)).toEqual([2, 3, 4, 5, 6, 7, 8, 9]);
+    const first = await slow.read(6);
+    await put('a', '');
+    const second = await slow.read();
+    await put('a', '');
+    expect(revisionsIn([...first, ...second, ...(await slow.read())])).toEqual([2, 3, 4, 5, 6, 7, 8, 9, 10, 11]);
+  });
+
+  it('has only a page kept for it, and learns that the rest is compacted', async () => {
+    const { put, open, cluster, calls } = await scene();
+    const client = open();
+    await client.send(create('a'));
+    await put('a', ...eight);
+    await cluster.settled(calls.compact(9));
+    const answers = await client.read();
+    expect([revisionsIn(answers), shown(answers.at(-1)!)]).toEqual([[2, 3, 4, 5], '0 canceled compacted 10 @9']);
+  });
+
+  it('has its requests left unread while the queue is full', async () => {
+    const { put, open } = await scene();
+    const client = open();
+    await client.send(create('a'));
+    await put('a', LARGE, LARGE, LARGE, LARGE);
+    await client.send(create('b'), create('c'), create('d'));
+    expect(client.unsent).toHaveLength(2);
+    expect((await client.lines()).slice(-3)).toEqual(['1 created @5', '2 created @5', '3 created @5']);
+  });
+});
+
+describe('watches under random writes, reads, requests for progress and cuts', () => {
+  it.each(Array.from({ length: budget(2, 10) }, (_, at) => at + 1))('miss nothing, with seed %i', async (seed) => {
+    const { put, open, cluster, follower } = await scene('follower');
+    const [client, random] = [open(), seededRandom(seed)];
+    const pick = <Value>(values: readonly Value[]): Value => values[Math.floor(random() * values.length)]!;
+    const [keyAt, watches, answers] = [['', ''], [] as { key: string; start: number }[], [] as Heard[]];
+    const write = (key: string) => (keyAt.push(key), put(key, pick(['', '', LARGE])));
+    const watch = (key: string) => {
+      watches.push({ key, start: 1 + Math.floor(random() * keyAt.length) });
+      return client.send(create(key, { start: watches.at(-1)!.start }));
+    };
+    const steps = [
+      () => write('a'),
+      () => write('a'),
+      () => write('b'),
+      () => watch(pick(['a', 'b'])),
+      () => client.send('progress'),
+      async () => answers.push(...(await client.read(pick([1, 3])))),
+      () => cluster.cut(follower, random() < 0.3),
+    ];
+    for (let left = 60; left > 0; left--) await pick(steps)();
+    cluster.cut(follower, false);
+    await client.send('progress');
+    await cluster.clock.run(3000);
+    answers.push(...(await client.read()));
+
+    const got: number[][] = [];
+    for (const answer of answers) {
+      if (answer.created === true) got.push([]);
+      else if (answer.watch_id !== -1) got[Number(answer.watch_id)]!.push(...revisionsIn([answer]));
+      else {
+        const due = ({ key, start }: (typeof watches)[number]) =>
+          [...keyAt.keys()].filter((at) => keyAt[at] === key && at >= start && at <= answer.header.revision);
+        expect(got).toEqual(watches.slice(0, got.length).map(due));
+      }
+    }
+    expect([got.length, shown(answers.at(-1)!)]).toEqual([watches.length, `-1 @${keyAt.length - 1}`]);
+  });
+});
+
+describe('the limits of a server', () => {
+  it('refuse a watch beyond their number, until one is cancelled', async () => {
+    const { open, feed } = await scene();
+    for (let left = MAX_WATCHES - 1; left > 0; left--) feed.reserve({ from: '' });
+    const client = open();
+    await client.send(create('a'), create('b'), { cancel: 0n }, create('b'));
+    const answers = await client.read();
+    expect(answers.map(shown)).toEqual(['0 created @1', '-1 created canceled @1', '0 canceled @1', '1 created @1']);
+    expect(answers[1]!.cancel_reason).toContain(`${MAX_WATCHES} watches`);
+  });
+
+  it('refuse a watch beyond the bytes of their keys, until a stream ends', async () => {
+    const { open, feed } = await scene();
+    feed.reserve({ from: 'x'.repeat(MAX_KEY_BYTES - 3) });
+    const [first, second] = [open(), open()];
+    await first.send(create('a'));
+    await second.send(create('b'));
+    first.over.abort();
+    await second.send(create('b'));
+    expect(await second.lines()).toEqual(['-1 created canceled @1', '0 created @1']);
+  });
+});

@@ -1,0 +1,104 @@
+import { describe, expect, it } from 'vitest';
+import { QuorateError } from '../../../../src/entries/core.js';
+import { VirtualClock } from '../../../../src/entries/testing.js';
+import { unlessAborted } from '../../../../src/base/waiting/index.js';
+import type { Fields } from '../../../../src/services/coordination/etcd-gateway/fields.js';
+import { inEtcdsWords, stopped } from '../../../../src/services/coordination/etcd-server/errors.js';
+import { ProtobufFields } from '../../../../src/services/coordination/etcd-server/protobuf.js';
+import { inBatches, MAX_BATCH, StreamEnds } from '../../../../src/services/coordination/etcd-server/streams.js';
+import { statusOf } from '../../../../src/traffic/rpc/status.js';
+
+function told(error: unknown): string {
+  const { code, message } = statusOf(inEtcdsWords(error) as QuorateError, '');
+  return `${code} ${message}`;
+}
+
+describe('errors in the words of etcd', () => {
+  it.each([
+    ['not-leader', '14 etcdserver: no leader'],
+    ['timeout', '14 etcdserver: request timed out'],
+    ['overloaded', '8 etcdserver: too many requests'],
+    ['closed', '14 etcdserver: server stopped'],
+    ['store-full', '8 etcdserver: mvcc: database space exceeded'],
+    ['unavailable', '14 ours'],
+  ])('tell %s as %s', (code, text) => {
+    expect(told(new QuorateError(code, 'ours'))).toBe(text);
+  });
+
+  it.each(['not-leader', 'overloaded', 'closed', 'node-failed', 'session-expired', 'too-large'])(
+    'never make a client repeat a write whose outcome is unknown: %s',
+    (code) => {
+      const error = new QuorateError(code, 'there is no connection available', { outcome: 'unknown' });
+      expect(told(error)).toBe('14 etcdserver: request timed out');
+    },
+  );
+});
+
+describe('the end of streams', () => {
+  function scene() {
+    const [clock, stopping, member] = [new VirtualClock(), new AbortController(), { hasLeader: true }];
+    const ends = new StreamEnds(clock, () => member.hasLeader, stopping.signal);
+    const open = (needsLeader: boolean): { end?: string } => {
+      const state: { end?: string } = {};
+      const silent = (signal: AbortSignal) => ({
+        [Symbol.asyncIterator]: () => ({ next: () => unlessAborted(new Promise<never>(() => {}), signal) }),
+      });
+      const answers = ends.run(silent, { signal: new AbortController().signal, needsLeader });
+      answers.next().catch((error: unknown) => (state.end = told(error)));
+      return state;
+    };
+    return { clock, stopping, member, open };
+  }
+
+  it('comes after 3 s without a leader, for those that need one', async () => {
+    const { clock, member, open } = scene();
+    const streams = [open(true), open(false)];
+    member.hasLeader = false;
+    await clock.run(3000);
+    expect(streams).toEqual([{ end: '14 etcdserver: no leader' }, {}]);
+  });
+
+  it('does not come of elections', async () => {
+    const { clock, member, open } = scene();
+    const stream = open(true);
+    for (const hasLeader of [false, true, false]) {
+      member.hasLeader = hasLeader;
+      await clock.run(2500);
+    }
+    expect(stream).toEqual({});
+  });
+
+  it('comes for all when the server stops', async () => {
+    const { clock, stopping, open } = scene();
+    const stream = open(false);
+    stopping.abort(stopped());
+    await clock.run(0);
+    expect(stream).toEqual({ end: '14 etcdserver: server stopped' });
+  });
+});
+
+describe('requests in batches', () => {
+  it('are read ahead up to a limit, and none is lost', async () => {
+    const clock = new VirtualClock();
+    let taken = 0;
+    async function* requests(): AsyncGenerator<Fields> {
+      while (taken < 3 * MAX_BATCH) yield new ProtobufFields({ ID: BigInt(++taken) });
+    }
+    const batches = inBatches(requests(), clock, new AbortController().signal);
+    const found = (await batches.next()).value as Fields[];
+    await new Promise(setImmediate);
+    expect(taken - found.length).toBe(MAX_BATCH);
+    for await (const batch of batches) found.push(...batch);
+    expect(found.map((fields) => fields.number('ID'))).toEqual(Array.from({ length: taken }, (_, at) => at + 1));
+  });
+
+  it('end with the error of a request that cannot be read', async () => {
+    async function* requests(): AsyncGenerator<Fields> {
+      yield new ProtobufFields({});
+      throw new Error('damaged');
+    }
+    const batches = inBatches(requests(), new VirtualClock(), new AbortController().signal);
+    await batches.next();
+    await expect(batches.next()).rejects.toThrow('damaged');
+  });
+});

@@ -1,0 +1,21 @@
+import { expect, it } from 'vitest';
+import { clusterCommand } from '../../../src/tools/cli/store/cluster-arguments.js';
+
+const start = (flags: string) => clusterCommand(`start --id a --directory d --member a=x:1 ${flags}`.split(' '), {});
+const TLS = '--etcd-port 1 --etcd-cert-file c --etcd-key-file k';
+
+it.each([
+  ['--etcd-host 0.0.0.0', '--etcd-host needs --etcd-port'],
+  ['--etcd-port 1 --etcd-host 0.0.0.0', '--etcd-host needs --token-file or --etcd-ca-file'],
+  [`${TLS} --etcd-host 0.0.0.0`, '--etcd-host needs --token-file or --etcd-ca-file'],
+  ['--etcd-port 1 --etcd-host 0.0.0.0 --etcd-ca-file a', 'needs both --etcd-cert-file and --etcd-key-file'],
+  ['--etcd-port 1 --etcd-cert-file c', 'needs both --etcd-cert-file and --etcd-key-file'],
+  [`${TLS} --etcd-ca-file a --token-file t`, 'leave out --token-file'],
+])('cluster start %s is a wrong call', (flags, message) => {
+  expect(() => start(flags)).toThrow(message);
+});
+
+it('answers clients of etcd on loopback unless another host is given', () => {
+  expect(start('--etcd-port 1')).toHaveProperty('etcd', { host: '127.0.0.1', tls: null });
+  expect(start('--etcd-port 1 --etcd-host :: --token-file t')).toHaveProperty('etcd.host', '::');
+});
