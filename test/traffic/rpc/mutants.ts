@@ -41,6 +41,18 @@ const bugs: Readonly<Record<string, readonly (readonly [string, string, string, 
     ['Protobuf cuts fractions off', 'protobuf/fit.ts', ' && Number.isInteger(value)', ''],
     ['Protobuf drops one field of a oneof', 'protobuf/fit.ts', 'other !== name && ', 'false && '],
   ],
+  'protobuf/read': [
+    ['a 64-bit integer is rounded', 'protobuf/read.ts', 'Number.isSafeInteger(number)', 'true'],
+    ['both fields of a oneof arrive', 'protobuf/read.ts', 'if (other !== name)', 'if (false)'],
+    ['a text that is not UTF-8 is mended', 'protobuf/wire-reader.ts', 'fatal: true', 'fatal: false'],
+  ],
+  'protobuf/json': [
+    ['ProtoJSON takes 30 February', 'protobuf/json/texts.ts', 'return exists ?', 'return true ?'],
+    ['ProtoJSON takes a field by both names', 'protobuf/json/from-json.ts', 'field.name in values', 'false'],
+  ],
+  'protobuf/service': [
+    ['a bare name is the first service that has it', 'protobuf/codec.ts', 'services.length === 1', 'true'],
+  ],
   repeating: [
     [
       'a call that is not idempotent is hedged',

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { z } from 'zod';
 import { protobufService } from '../../../../src/entries/rpc.js';
+import { openApiOf } from '../../../../src/entries/rpc/http.js';
 import { root, stock } from './shop.js';
 
 const { input: codec } = stock.codec!.of('', 'echoAll')!.json!;
@@ -54,6 +55,18 @@ describe('ProtoJSON', () => {
     );
   });
 
+  it.each([
+    '0001-01-01T00:00:00',
+    '1900-03-01T00:00:00',
+    '2000-02-29T12:00:00',
+    '2024-12-31T23:59:59',
+    '9999-12-31T23:59:59',
+  ])('has the calendar of Date at %s', (time) => {
+    const [knownTimestamp, json] = [{ seconds: BigInt(Date.parse(`${time}Z`) / 1000) }, { knownTimestamp: `${time}Z` }];
+    expect(write({ knownTimestamp })).toEqual(json);
+    expect(read(JSON.stringify(json))).toMatchObject({ knownTimestamp });
+  });
+
   it('refuses JSON that is nested too deep', () => {
     expect(() => read(`{"knownValue":${'['.repeat(1000)}${']'.repeat(1000)}}`)).toThrow('nested more than 100 times');
   });
@@ -90,7 +103,7 @@ describe('the JSON Schema of a message', () => {
   const schemaOf = (name: 'reserve' | 'echoAll', target: string) =>
     (stock.methods[name].input['~standard'] as unknown as z.ZodType['~standard']).jsonSchema.input({ target });
 
-  it('describes ProtoJSON, with the comments that protobufjs keeps', () => {
+  it('describes ProtoJSON, with the comments of the file', () => {
     expect(schemaOf('reserve', 'draft-2020-12')).toEqual({
       type: 'object',
       title: 'Item',
@@ -118,6 +131,17 @@ describe('the JSON Schema of a message', () => {
   it('allows one field of a oneof, or none', () => {
     const each = ['cardNumber', 'account', 'part', 'nothing'].map((name) => ({ required: [name] }));
     expect(schemaOf('echoAll', 'draft-07')['allOf']).toEqual([{ oneOf: [...each, { not: { anyOf: each } }] }]);
+  });
+
+  it('makes an OpenAPI document in which each reference leads to a schema', () => {
+    const document = openApiOf([stock], { title: 'Shop', version: '1' });
+    const names = Array.from(
+      JSON.stringify(document).matchAll(/"\$ref":"#\/components\/schemas\/(.*?)"/g),
+      ([, name]) => name,
+    );
+    expect(document.paths).toHaveProperty(['/shop.Stock/EchoAll']);
+    expect(names.join()).toContain('old.Record');
+    expect(Object.keys(document.components.schemas)).toEqual(expect.arrayContaining(names));
   });
 
   it('is refused for another target', () => {

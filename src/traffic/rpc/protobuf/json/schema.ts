@@ -13,13 +13,13 @@ import {
 type Schema = Record<string, unknown>;
 
 /** Where each version of JSON Schema keeps what others refer to. */
-const DEFINITIONS: ReadonlyMap<string, string> = new Map([
+const DEFINITIONS: ReadonlyMap<string, string> = /* @__PURE__ */ new Map([
   ['draft-2020-12', '$defs'],
   ['draft-07', 'definitions'],
 ]);
 
-const WELL_KNOWN: ReadonlyMap<string, Schema> = new Map(
-  Object.entries({
+const WELL_KNOWN: ReadonlyMap<string, Schema> = /* @__PURE__ */ new Map(
+  /* @__PURE__ */ Object.entries({
     Any: { type: 'object', properties: { '@type': { type: 'string' } }, additionalProperties: true },
     Duration: { type: 'string', pattern: '^-?\\d+(\\.\\d{1,9})?s$' },
     FieldMask: { type: 'string' },

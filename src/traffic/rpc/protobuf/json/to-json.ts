@@ -82,7 +82,7 @@ function anyToJson(any: MessageType, values: Values, path: string): unknown {
   if (url === '' && bytes.length === 0) return {};
   const type = packedType(any, url) ?? refuse(path, 'has a type that is not in the .proto file');
   const packed = toJson(type, readMessage(type, bytes, EXACT), path);
-  return { '@type': url, ...(hasOwnJson(type) ? { value: packed } : (packed as Values)) };
+  return Object.assign({ '@type': url }, hasOwnJson(type) ? { value: packed } : packed);
 }
 
 function refuse(path: string, problem: string): never {
