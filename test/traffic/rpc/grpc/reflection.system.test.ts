@@ -121,7 +121,7 @@ describe.runIf(isInstalled('grpcurl'))('grpcurl without a .proto file', () => {
     const flags = ['-plaintext', '-H', 'authorization: yes', ...(data === '' ? [] : ['-d', data])];
     return new Promise((resolve, reject) =>
       execFile(findProgram('grpcurl')!, [...flags, grpc.address, ...words], { env: {} }, (error, output) =>
-        error === null ? resolve(output) : reject(error),
+        error === null ? resolve(output) : reject(new Error(error.message)),
       ),
     );
   }
