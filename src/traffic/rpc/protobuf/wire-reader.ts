@@ -1,7 +1,8 @@
 import { MalformedError } from '../../../base/core/errors.js';
 
 /** The wire types of Protobuf. */
-export const [VARINT, FIXED_64, DELIMITED, GROUP, END_OF_GROUP, FIXED_32] = [0, 1, 2, 3, 4, 5];
+export const [VARINT, FIXED_64, DELIMITED, GROUP, FIXED_32] = [0, 1, 2, 3, 5];
+const END_OF_GROUP = 4;
 
 /** As deep as the parsers of Google go. */
 export const MAX_DEPTH = 100;
