@@ -1,4 +1,4 @@
-import { CommanderError, type Command } from 'commander';
+import { CommanderError, InvalidArgumentError, type Command } from 'commander';
 import { UsageError } from './errors.js';
 
 /** A command that takes nothing but what it names, and leaves it to {@link parseArguments} to complain. */
@@ -25,4 +25,13 @@ export function parseArguments(program: Command, args: readonly string[]): Comma
     if (error.exitCode === 0) process.exit(0); // the help was asked for, and is printed
     throw new UsageError(`${error.message.replace(/^error: /, '').replaceAll('\n', ' ')} (--help lists the options)`);
   }
+}
+
+/** Parses an option that is a whole number. */
+export function wholeNumber(min: number, max: number): (text: string) => number {
+  return (text) => {
+    const value = /^\d+$/.test(text) ? Number(text) : NaN;
+    if (value >= min && value <= max) return value;
+    throw new InvalidArgumentError(`It must be a whole number from ${min} to ${max}.`);
+  };
 }

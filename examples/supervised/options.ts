@@ -1,5 +1,5 @@
-import { Command, InvalidArgumentError } from 'commander';
-import { parseArguments, strict } from '../command-line.js';
+import { Command } from 'commander';
+import { parseArguments, strict, wholeNumber } from '../command-line.js';
 
 /** What was asked for. */
 export interface Options {
@@ -29,20 +29,12 @@ function describe(): Command {
       .option(
         '--fails-after <seconds>',
         'how long the bad version runs until it fails, 1 to 600',
-        numberFrom(1, 600),
+        wholeNumber(1, 600),
         5,
       )
       .option('--keep', 'opens a page to watch, kill and deploy, and goes on until Ctrl-C', false)
-      .option('--port <n>', 'the port of that page', numberFrom(0, 65_535), 0)
+      .option('--port <n>', 'the port of that page', wholeNumber(0, 65_535), 0)
       .option('--json', 'one JSON object a line', false)
       .addHelpText('after', '\nExit codes: 0 it went back and no call failed, 1 otherwise, 2 the call is wrong.'),
   );
-}
-
-function numberFrom(min: number, max: number): (text: string) => number {
-  return (text) => {
-    const value = /^\d+$/.test(text) ? Number(text) : NaN;
-    if (value >= min && value <= max) return value;
-    throw new InvalidArgumentError(`It must be a whole number from ${min} to ${max}.`);
-  };
 }

@@ -1,0 +1,93 @@
+import { spawnSync } from 'node:child_process';
+import { generateKeyPairSync, randomUUID } from 'node:crypto';
+import { once } from 'node:events';
+import { readFileSync, writeFileSync } from 'node:fs';
+import type { IncomingMessage } from 'node:http';
+import { Agent, request } from 'node:https';
+import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import { UsageError } from '../errors.js';
+import { freeAddresses } from '../free-addresses.js';
+import type { Options } from './options.js';
+import type { Servers } from './servers.js';
+import { until } from './until.js';
+
+/** After this time, the outcome of a call is unknown. */
+const TIMEOUT_MS = 20_000;
+
+/** Such as `Kubernetes v1.34.3`. @throws UsageError if the program does not run */
+export function versionOf(program: string): string {
+  const { status, stdout } = spawnSync(program, ['--version'], { encoding: 'utf8' });
+  if (status === 0 && stdout.startsWith('Kubernetes ')) return stdout.trim();
+  throw new UsageError(
+    `"${program}" is missing, or is not kube-apiserver; install conda-forge's kubernetes-server ` +
+      '(conda install -c conda-forge kubernetes-server), and put it on the PATH or name it with --api-server',
+  );
+}
+
+/** A real kube-apiserver on loopback, and a client of it with all rights. */
+export class ApiServer {
+  readonly url: string;
+  readonly #token: string;
+  readonly #agent: Agent;
+
+  private constructor(url: string, token: string, ca: Buffer) {
+    this.url = url;
+    this.#token = token;
+    this.#agent = new Agent({ keepAlive: true, ca });
+  }
+
+  /** Starts it on a store, and resolves when it is ready. */
+  static async open(servers: Servers, store: readonly string[], options: Options): Promise<ApiServer> {
+    const { folder } = servers;
+    const url = new URL(`https://${(await freeAddresses(1))[0]}`);
+    const [token, tokens, key] = [randomUUID(), join(folder, 'tokens.csv'), join(folder, 'accounts.key')];
+    const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 });
+    writeFileSync(tokens, `${token},admin,1,system:masters\n`);
+    writeFileSync(key, privateKey.export({ type: 'pkcs1', format: 'pem' }));
+    servers.start('kube-apiserver', options.apiServer, [
+      // Only these two are about the store.
+      ...[`--etcd-servers=${store.join()}`, `--etcd-compaction-interval=${options.compactEvery}s`],
+      ...['--bind-address=127.0.0.1', '--advertise-address=127.0.0.1', '--endpoint-reconciler-type=none'],
+      ...[`--secure-port=${url.port}`, `--cert-dir=${folder}`, `--token-auth-file=${tokens}`],
+      ...[`--service-account-key-file=${key}`, `--service-account-signing-key-file=${key}`],
+      ...['--service-account-issuer=example', '--authorization-mode=RBAC'],
+    ]);
+    return until('kube-apiserver to be ready', async () => {
+      const server = new ApiServer(url.origin, token, readFileSync(join(folder, 'apiserver.crt')));
+      try {
+        for (const path of ['/readyz', '/api/v1/namespaces/default']) await server.get(path);
+        return server;
+      } catch (error) {
+        server.#agent.destroy();
+        throw error;
+      }
+    });
+  }
+
+  /** Resolves with any status. */
+  async call(method: string, path: string, body?: object): Promise<{ status: number; text: string }> {
+    const answer = await this.open(method, path, body, AbortSignal.timeout(TIMEOUT_MS));
+    return { status: answer.statusCode!, text: await text(answer) };
+  }
+
+  /** Rejects unless the status is 200. */
+  async get(path: string): Promise<string> {
+    const answer = await this.call('GET', path);
+    if (answer.status === 200) return answer.text;
+    throw new Error(`${answer.status} ${answer.text.replaceAll(/^\[\+].*\n/gm, '')}`); // without the checks that passed
+  }
+
+  /** Resolves when the answer begins. */
+  async open(method: string, path: string, body?: object, signal?: AbortSignal): Promise<IncomingMessage> {
+    const content = Buffer.from(body === undefined ? '' : JSON.stringify(body));
+    const headers = {
+      authorization: `Bearer ${this.#token}`,
+      'content-type': 'application/json',
+      'content-length': content.length, // Node.js adds none to a DELETE
+    };
+    const sent = request(this.url + path, { method, headers, agent: this.#agent, signal });
+    sent.on('error', () => {}); // the wait below fails too, or the answer
+    return ((await once(sent.end(content), 'response')) as [IncomingMessage])[0];
+  }
+}

@@ -1,0 +1,43 @@
+/** The objects as clients of Kubernetes see them: through the watch cache of the API server. */
+import type { ApiServer } from './api-server.js';
+import { PATH, stepIn, type ConfigMap } from './objects.js';
+import type { Change } from './verdict.js';
+import { jsonLines, type Source } from './watch.js';
+
+type WatchEvent =
+  | { readonly type: 'ADDED' | 'MODIFIED' | 'DELETED' | 'BOOKMARK'; readonly object: ConfigMap }
+  | { readonly type: 'ERROR'; readonly object: { readonly code: number } };
+
+const GONE = 410;
+
+/** The objects at a revision, or at a later one. */
+export async function listCache(api: Pick<ApiServer, 'get'>, revision: number): Promise<Change[]> {
+  const text = await api.get(`${PATH}?resourceVersion=${revision}&resourceVersionMatch=NotOlderThan`);
+  return (JSON.parse(text) as { readonly items: readonly ConfigMap[] }).items.map(changeOf);
+}
+
+/** The revision of a new list. */
+export async function currentRevision(api: Pick<ApiServer, 'get'>): Promise<number> {
+  return Number((JSON.parse(await api.get(`${PATH}?limit=1`)) as ConfigMap).metadata.resourceVersion);
+}
+
+/** After a 410 it lists again, as client-go does. But it takes only the revision from that list, and no object. */
+export function cacheEvents(api: Pick<ApiServer, 'get' | 'open'>): Source {
+  return async function* (after) {
+    const answer = await api.open('GET', `${PATH}?watch=1&allowWatchBookmarks=true&resourceVersion=${after}`);
+    if (answer.statusCode !== 200) return void answer.destroy();
+    for await (const { type, object } of jsonLines<WatchEvent>(answer)) {
+      if (type === 'ERROR') {
+        if (object.code === GONE) yield { resumeAfter: await currentRevision(api) };
+        return;
+      }
+      const change = changeOf(object);
+      if (type === 'BOOKMARK') yield { bookmark: change.revision };
+      else yield type === 'DELETED' ? { ...change, step: 'deleted' } : change;
+    }
+  };
+}
+
+function changeOf({ metadata, data }: ConfigMap): Change {
+  return { name: metadata.name, step: stepIn(data?.text), revision: Number(metadata.resourceVersion) };
+}

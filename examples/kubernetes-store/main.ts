@@ -1,0 +1,90 @@
+/**
+ * A real kube-apiserver keeps its objects in three quorate members, in place of etcd. While clients write and watch, the leader is killed
+ * again and again. In the end each acknowledged write must be there, and each watch must have got each event, in order.
+ */
+import { sayTo, type Say } from '../faults.js';
+import { interrupted, runProgram } from '../program.js';
+import { ApiServer, versionOf } from './api-server.js';
+import { cacheEvents, currentRevision, listCache } from './cache.js';
+import { Members } from './members.js';
+import { parseOptions, type Options } from './options.js';
+import { report } from './report.js';
+import { Servers } from './servers.js';
+import { listMember, storeEvents } from './store.js';
+import { until } from './until.js';
+import { judge, type Change, type Observations } from './verdict.js';
+import { Watch } from './watch.js';
+import { Writers } from './writers.js';
+
+/** How many writes are acknowledged before each kill, and again before the member returns. */
+const WRITES_BETWEEN = 50;
+
+async function main(): Promise<number> {
+  const options = parseOptions(process.argv.slice(2));
+  const version = versionOf(options.apiServer);
+  await using servers = new Servers(options.log);
+  return await Promise.race([run(servers, options, version), servers.failed, interrupted]);
+}
+
+async function run(servers: Servers, options: Options, version: string): Promise<number> {
+  const say = sayTo(options);
+  const members = await Members.open(servers);
+  const urls = [...members.urls.values()];
+  say({ event: 'members', urls }, `Three members serve etcd's API at ${urls.join(', ')}.`);
+  const api = await ApiServer.open(servers, urls, options);
+  say({ event: 'ready', version, url: api.url }, `The API server of ${version} runs on them, at ${api.url}.`);
+
+  const first = await until('a first list', () => currentRevision(api));
+  const watches = new Map([
+    ['the cache', new Watch(cacheEvents(api), first)],
+    ['the store', new Watch(storeEvents(members), first)],
+  ]);
+  const writers = new Writers(api);
+  writers.start();
+  await killLeaders(members, writers, options.kills, say);
+  await writers.stop();
+
+  const end = await until('the objects of each member', () => readEnd(api, members, writers));
+  const haveAll = (): boolean => [...watches.values()].every(({ revision }) => revision >= end.revision);
+  await until('the last events', haveAll).catch(() => {}); // those that never come count as missed
+  const received = new Map([...watches].map(([where, watch]) => [where, watch.received]));
+  const verdict = judge({ ...end, history: writers.history, watches: received });
+  const findings = [...writers.findings, ...verdict.findings];
+  report(say, options.kills, { ...verdict, findings }, watches);
+  return findings.length === 0 ? 0 : 1;
+}
+
+async function killLeaders(members: Members, writers: Writers, kills: number, say: Say): Promise<void> {
+  await writers.progress(WRITES_BETWEEN);
+  for (let kill = 1; kill <= kills; kill++) {
+    const killed = await members.leader();
+    const killedAt = performance.now();
+    await members.kill(killed);
+    const leader = await members.leader();
+    const electionMs = Math.round(performance.now() - killedAt);
+    await writers.progress(WRITES_BETWEEN);
+    await members.start(killed);
+    await writers.progress(WRITES_BETWEEN);
+    const { acknowledged } = writers;
+    say(
+      { event: 'kill', kill, killed, leader, electionMs, acknowledged },
+      `Kill ${kill} of ${kills}: ${leader} took over from ${killed} in ${electionMs} ms; ${acknowledged} writes so far.`,
+    );
+  }
+}
+
+/** Makes one more object, and reads all of them as of that write: from each member, and from the cache. */
+async function readEnd(
+  api: ApiServer,
+  members: Members,
+  writers: Writers,
+): Promise<Pick<Observations, 'lists' | 'stored' | 'revision'>> {
+  const revision = (await writers.live([1]))[0]?.revision;
+  if (revision === undefined) throw new Error('the last write was not acknowledged');
+  const lists = new Map<string, readonly Change[]>([['the cache', await listCache(api, revision)]]);
+  let stored: readonly Change[] = [];
+  for (const [id, url] of members.urls) lists.set(`member ${id}`, (stored = await listMember(url, revision)));
+  return { lists, stored, revision };
+}
+
+await runProgram(main);

@@ -1,0 +1,63 @@
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { UsageError } from '../errors.js';
+import { freeAddresses } from '../free-addresses.js';
+import type { Servers } from './servers.js';
+import { until } from './until.js';
+
+/** The command `quorate`. */
+const QUORATE = fileURLToPath(new URL('../../dist/cli/main.js', import.meta.url));
+
+const IDS = ['a', 'b', 'c'];
+
+/** Three processes of `quorate cluster start --etcd-port`. */
+export class Members {
+  /** Where each serves etcd's API, by id. */
+  readonly urls: ReadonlyMap<string, string>;
+  readonly #servers: Servers;
+  /** `ID=HOST:PORT` of each. */
+  readonly #members: readonly string[];
+  /** The leader that each running member named last. */
+  readonly #leaders = new Map<string, string | null>();
+
+  private constructor(servers: Servers, addresses: readonly string[]) {
+    this.#servers = servers;
+    this.#members = IDS.map((id, at) => `${id}=${addresses[at]}`);
+    this.urls = new Map(IDS.map((id, at) => [id, `http://${addresses[IDS.length + at]}`]));
+  }
+
+  /** Starts them, and resolves when each knows a leader. */
+  static async open(servers: Servers): Promise<Members> {
+    if (!existsSync(QUORATE)) throw new UsageError(`${QUORATE} is missing; run npm run build:code`);
+    const members = new Members(servers, await freeAddresses(2 * IDS.length));
+    await Promise.all(IDS.map((id) => members.start(id)));
+    return members;
+  }
+
+  /** Starts a member with what is on its disk, and resolves when it knows a leader. */
+  async start(id: string): Promise<void> {
+    const args = [
+      ...[QUORATE, 'cluster', 'start', '--id', id, '--directory', join(this.#servers.folder, id)],
+      ...this.#members.flatMap((member) => ['--member', member]),
+      ...['--etcd-port', new URL(this.urls.get(id)!).port, '--json'],
+    ];
+    this.#servers.start(`member ${id}`, process.execPath, args, (line) => {
+      const { leader } = JSON.parse(line) as { readonly leader?: string | null };
+      if (leader !== undefined) this.#leaders.set(id, leader);
+    });
+    await until(`member ${id} to find a leader`, () => this.#leaders.get(id) ?? false);
+  }
+
+  /** The member that leads by its own word and that of another. */
+  leader(): Promise<string> {
+    const votesFor = (id: string): number => [...this.#leaders.values()].filter((leader) => leader === id).length;
+    return until('a leader', () => IDS.find((id) => this.#leaders.get(id) === id && votesFor(id) > 1));
+  }
+
+  /** Kills a member without a warning. */
+  kill(id: string): Promise<void> {
+    this.#leaders.delete(id);
+    return this.#servers.kill(`member ${id}`);
+  }
+}

@@ -1,0 +1,68 @@
+import { spawn, type ChildProcess } from 'node:child_process';
+import { once } from 'node:events';
+import { appendFileSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { ExampleError, UsageError } from '../errors.js';
+
+/** The processes of a run, and the folder with their files. Disposing ends and removes all. */
+export class Servers implements AsyncDisposable {
+  readonly folder: string;
+  /** Rejects when a process ends that was not killed. */
+  readonly failed: Promise<never>;
+  readonly #log: string | undefined;
+  readonly #running = new Map<string, ChildProcess>();
+  #fail!: (error: Error) => void;
+  #isClosed = false;
+
+  /** @param log - the file for their output */
+  constructor(log: string | undefined) {
+    try {
+      if (log !== undefined) writeFileSync(log, '');
+    } catch (error) {
+      throw new UsageError(`--log ${log} cannot be written: ${(error as Error).message}`);
+    }
+    this.#log = log;
+    this.folder = mkdtempSync(join(tmpdir(), 'quorate-kubernetes-store-'));
+    this.failed = new Promise((_, reject) => (this.#fail = reject));
+    this.failed.catch(() => {}); // Ctrl-C ends them, too
+  }
+
+  /** @param onLine - gets each line of its standard output, until it is killed */
+  start(name: string, command: string, args: readonly string[], onLine?: (line: string) => void): void {
+    if (this.#isClosed) throw new ExampleError('the run is over');
+    const child = spawn(command, args, { stdio: ['ignore', 'pipe', 'pipe'] });
+    const isWanted = (): boolean => this.#running.get(name) === child;
+    let lastLine = '';
+    for (const input of [child.stdout, child.stderr]) {
+      createInterface({ input }).on('line', (line) => {
+        lastLine = line;
+        if (this.#log !== undefined) appendFileSync(this.#log, `${name}: ${line}\n`);
+        if (input === child.stdout && isWanted()) onLine?.(line);
+      });
+    }
+    child.on('error', (error) => (lastLine = error.message));
+    child.on('close', (code, signal) => {
+      if (!isWanted()) return;
+      this.#running.delete(name);
+      this.#fail(new ExampleError(`${name} ended with ${code ?? signal}: ${lastLine}`));
+    });
+    this.#running.set(name, child);
+  }
+
+  /** Sends SIGKILL, and resolves when the process is gone. */
+  async kill(name: string): Promise<void> {
+    const child = this.#running.get(name);
+    if (child === undefined) return;
+    child.kill('SIGKILL');
+    this.#running.delete(name);
+    await once(child, 'close');
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#isClosed = true;
+    await Promise.all([...this.#running.keys()].map((name) => this.kill(name)));
+    rmSync(this.folder, { recursive: true, force: true });
+  }
+}

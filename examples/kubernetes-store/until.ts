@@ -1,0 +1,27 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { ExampleError } from '../errors.js';
+
+/** Long enough for an API server to start on a busy machine. */
+const LIMIT_MS = 120_000;
+const POLL_MS = 50;
+
+/**
+ * Asks until the answer is neither `false`, `undefined` nor an error.
+ *
+ * @throws ExampleError after two minutes
+ */
+export async function until<Value>(
+  what: string,
+  ask: () => Value | false | undefined | Promise<Value | false | undefined>,
+): Promise<Value> {
+  let reason = '';
+  for (const deadline = performance.now() + LIMIT_MS; performance.now() < deadline; await sleep(POLL_MS)) {
+    try {
+      const answer = await ask();
+      if (answer !== false && answer !== undefined) return answer;
+    } catch (error) {
+      reason = `: ${(error as Error).message}`;
+    }
+  }
+  throw new ExampleError(`waited ${LIMIT_MS / 1000} s for ${what}${reason}`);
+}
