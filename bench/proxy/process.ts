@@ -1,12 +1,13 @@
 import { execFileSync, fork, spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { freePort } from '../ports.js';
+import { cpuSecondsOf } from '../processor-time.js';
 
 const PROGRAM = fileURLToPath(new URL('./program.js', import.meta.url));
 
@@ -24,17 +25,12 @@ export class Listening {
 
   /** Processor time of all threads so far, in seconds. */
   get cpuSeconds(): number {
-    const threads = readdirSync(`/proc/${this.#child.pid}/task`);
-    return threads.reduce((sum, thread) => sum + Number(this.#read(`task/${thread}/schedstat`).split(' ')[0]) / 1e9, 0);
+    return cpuSecondsOf(this.#child.pid!);
   }
 
   /** The most memory that it has had. */
   get peakBytes(): number {
-    return Number(/VmHWM:\s+(\d+)/.exec(this.#read('status'))?.[1]) * 1024;
-  }
-
-  #read(file: string): string {
-    return readFileSync(`/proc/${this.#child.pid}/${file}`, 'latin1');
+    return Number(/VmHWM:\s+(\d+)/.exec(readFileSync(`/proc/${this.#child.pid}/status`, 'latin1'))?.[1]) * 1024;
   }
 
   async stop(): Promise<void> {

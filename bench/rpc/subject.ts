@@ -10,6 +10,9 @@ const contenders = {
   moleculer: async () => (await import('./moleculer.js')).moleculer,
   echo: async () => (await import('./echo.js')).echo,
   socket: async () => (await import('./socket.js')).socket,
+  ours: async () => (await import('../grpc/ours.js')).ours,
+  grpcJs: async () => (await import('../grpc/grpc-js.js')).grpcJs,
+  etcd3: async () => (await import('../grpc/etcd3.js')).etcd3,
 } satisfies Record<string, () => Promise<Contender>>;
 
 /** The name of a {@link Contender}. */

@@ -1,42 +1,10 @@
-import { Child } from '../child.js';
 import type { Case, Suite } from '../harness.js';
 import { peer } from '../peers.js';
-import type { Load, Name, Question } from '../rpc/subject.js';
+import { Pair } from '../rpc/pair.js';
+import type { Name } from '../rpc/subject.js';
 
-const program = new URL('../rpc/subject.ts', import.meta.url);
-
-/** A server and a client of a kind, in two processes. */
-class Pair {
-  readonly #name: Name;
-  readonly #server = new Child<Question, string | number>(program);
-  readonly #client = new Child<Question, Load | number>(program);
-  #address: Promise<string> | undefined;
-  /** Processor time of both processes for one call of the last load, in nanoseconds. */
-  costNs = 0;
-  p99Ms = 0;
-
-  constructor(name: Name) {
-    this.#name = name;
-  }
-
-  async load(calls: number | 'stream', seconds: number): Promise<number> {
-    const address = await (this.#address ??= this.#server.ask({ serve: this.#name }) as Promise<string>);
-    const before = await this.#cpuNs();
-    const { perSecond, count, p99Ms } = (await this.#client.ask({ load: this.#name, address, calls, seconds })) as Load;
-    this.costNs = ((await this.#cpuNs()) - before) / count;
-    this.p99Ms = p99Ms;
-    return perSecond;
-  }
-
-  async #cpuNs(): Promise<number> {
-    return ((await this.#server.ask({ cpu: true })) as number) + ((await this.#client.ask({ cpu: true })) as number);
-  }
-
-  close(): void {
-    this.#server.close();
-    this.#client.close();
-  }
-}
+/** Processor time of both processes for one call of the last load, in nanoseconds. */
+const costOf = ({ costNs }: Pair): number => costNs.client + costNs.server;
 
 /**
  * Calls with 128 bytes each way between two processes over TCP, 1, 64 and 1000 at a time, and a stream of pieces of 64 kB. Processor time
@@ -58,7 +26,7 @@ const suite: Suite = () => {
     pairs.flatMap(({ pair, by }): Case[] => [
       { ...by, name: `${calls} at a time`, unit: 'ops/s', measure: (seconds) => pair.load(calls, seconds) },
       { ...by, name: `${calls} at a time, p99`, unit: 'ms', measure: () => pair.p99Ms },
-      { ...by, name: `${calls} at a time, processor time`, unit: 'ns/op', measure: () => pair.costNs },
+      { ...by, name: `${calls} at a time, processor time`, unit: 'ns/op', measure: () => costOf(pair) },
     ]),
   );
   const echo = new Pair('echo');
@@ -70,13 +38,15 @@ const suite: Suite = () => {
   };
   const socket = new Pair('socket');
   const name = 'pieces of 64 kB in a stream';
-  const close = (): void => [echo, socket, ...pairs.map(({ pair }) => pair)].forEach((pair) => pair.close());
+  const close = async (): Promise<void> => {
+    for (const one of [echo, socket, ...pairs.map(({ pair }) => pair)]) await one.close();
+  };
   const streams = [
     { pair: pairs[0]!.pair, by: {} },
     { pair: socket, by: { peer: 'a plain socket' } },
   ].flatMap(({ pair, by }): Case[] => [
     { ...by, name, unit: 'ops/s', measure: (seconds) => pair.load('stream', seconds) },
-    { ...by, name: `${name}, processor time`, unit: 'ns/op', measure: () => pair.costNs },
+    { ...by, name: `${name}, processor time`, unit: 'ns/op', measure: () => costOf(pair) },
   ]);
   return [least, ...cases, { ...streams[0]!, close }, ...streams.slice(1)];
 };

@@ -1,4 +1,4 @@
-import { execFile, spawn } from 'node:child_process';
+import { execFile, spawn, type ChildProcess } from 'node:child_process';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
@@ -31,7 +31,7 @@ export class Etcd {
     try {
       await build(folder, binary);
       etcd = new Etcd(await etcdName());
-      await etcd.#start();
+      etcd.#leader = await leaderOf((await startEtcdMembers(etcd.#scratch)).addresses);
       return etcd;
     } catch (error) {
       await etcd?.stop();
@@ -56,24 +56,26 @@ export class Etcd {
   async stop(): Promise<void> {
     await this.#scratch.end();
   }
+}
 
-  async #start(): Promise<void> {
-    const ports = await freePorts(6);
-    const urls = [0, 1, 2].map((i) => ({
-      peer: `http://127.0.0.1:${ports[2 * i]}`,
-      client: `127.0.0.1:${ports[2 * i + 1]}`,
-    }));
-    const all = urls.map(({ peer }, i) => `m${i}=${peer}`).join();
-    for (const [i, { peer, client }] of urls.entries()) {
-      const flags = [
-        ...['--name', `m${i}`, '--data-dir', join(this.#scratch.directory, `m${i}`), '--log-level', 'error'],
-        ...['--listen-peer-urls', peer, '--initial-advertise-peer-urls', peer, '--initial-cluster', all],
-        ...['--listen-client-urls', `http://${client}`, '--advertise-client-urls', `http://${client}`],
-      ];
-      this.#scratch.watch(spawn('etcd', flags, { stdio: 'ignore' }));
-    }
-    this.#leader = await leaderOf(urls.map(({ client }) => client));
-  }
+/** Starts three members, which end with the scratch folder. `addresses` are those for clients. */
+export async function startEtcdMembers(scratch: Scratch): Promise<{ members: ChildProcess[]; addresses: string[] }> {
+  const ports = await freePorts(6);
+  const urls = [0, 1, 2].map((i) => ({
+    peer: `http://127.0.0.1:${ports[2 * i]}`,
+    client: `127.0.0.1:${ports[2 * i + 1]}`,
+  }));
+  const all = urls.map(({ peer }, i) => `m${i}=${peer}`).join();
+  const members = urls.map(({ peer, client }, i) => {
+    const flags = [
+      ...['--name', `m${i}`, '--data-dir', join(scratch.directory, `m${i}`), '--log-level', 'error'],
+      ...['--listen-peer-urls', peer, '--initial-advertise-peer-urls', peer, '--initial-cluster', all],
+      ...['--listen-client-urls', `http://${client}`, '--advertise-client-urls', `http://${client}`],
+    ];
+    return spawn('etcd', flags, { stdio: 'ignore' });
+  });
+  for (const member of members) scratch.watch(member);
+  return { members, addresses: urls.map(({ client }) => client) };
 }
 
 /** `name@version` of the etcd that is installed. */
@@ -100,7 +102,7 @@ export async function build(cwd: string, output: string): Promise<void> {
 }
 
 /** The client address of whoever leads: clients of a follower would pay for a detour. */
-async function leaderOf(addresses: readonly string[]): Promise<string> {
+export async function leaderOf(addresses: readonly string[]): Promise<string> {
   for (const deadline = performance.now() + START_MS; performance.now() < deadline;) {
     for (const address of addresses) {
       const status = await statusOf(address);

@@ -1,0 +1,21 @@
+import protobuf from 'protobufjs';
+import { implement, method, protobufService, rpcServer, type } from 'quorate/rpc';
+import { grpcClient, openGrpcServer } from 'quorate/rpc/grpc';
+import type { Contender } from '../rpc/contender.js';
+import { checkEcho, PROTO, TIMEOUT_MS, type Text } from './echo.js';
+
+const echo = protobufService(protobuf.loadSync(PROTO), 'bench.Echo', {
+  methods: { say: method({ input: type<Text>(), output: type<Text>(), timeoutMs: TIMEOUT_MS }) },
+});
+
+/** `quorate/rpc/grpc`, with its defaults. */
+export const ours: Contender = {
+  async serve() {
+    const server = rpcServer({ services: [implement(echo, { say: (input) => input })] });
+    return (await openGrpcServer(server, { listen: { host: '127.0.0.1', port: 0 } })).address;
+  },
+  async connect(address) {
+    const client = grpcClient({ servers: [address] }).service(echo);
+    return { call: async (text) => checkEcho(text, await client.say({ text })) };
+  },
+};

@@ -1,0 +1,49 @@
+import { spawn, type ChildProcess } from 'node:child_process';
+import { once } from 'node:events';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { fileURLToPath } from 'node:url';
+import { Scratch } from '../cluster/scratch.js';
+import { leaderOf, startEtcdMembers } from '../peers/etcd-load/run.js';
+import { freePorts } from '../ports.js';
+import { cpuSecondsOf } from '../processor-time.js';
+import type { Server } from '../rpc/pair.js';
+
+const QUORATE = fileURLToPath(new URL('../../dist/cli/main.js', import.meta.url));
+
+/** Three members of etcd. */
+export async function startEtcd(): Promise<Server> {
+  const scratch = new Scratch('etcd');
+  const { members, addresses } = await startEtcdMembers(scratch);
+  return storeOf(scratch, members, leaderOf(addresses));
+}
+
+/** Three processes of `quorate cluster start --etcd-port`. */
+export async function startStore(): Promise<Server> {
+  const [scratch, ports, ids] = [new Scratch('quorate'), await freePorts(6), ['a', 'b', 'c']];
+  const all = ids.flatMap((id, i) => ['--member', `${id}=127.0.0.1:${ports[i]}`]);
+  const members = ids.map((id, i) => {
+    const own = ['--id', id, '--directory', join(scratch.directory, id), '--etcd-port', `${ports[3 + i]}`, '--json'];
+    const args = [QUORATE, 'cluster', 'start', ...own, ...all];
+    return spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'inherit'] });
+  });
+  for (const member of members) scratch.watch(member);
+  const leader = new Promise<string>((resolve, reject) => {
+    for (const [i, member] of members.entries()) {
+      void once(member, 'exit').then(() => reject(new Error(`member ${ids[i]} has ended`)));
+      createInterface({ input: member.stdout }).on('line', (line) => {
+        if ((JSON.parse(line) as { leader?: string }).leader === ids[i]) resolve(`127.0.0.1:${ports[3 + i]}`);
+      });
+    }
+  });
+  return storeOf(scratch, members, leader);
+}
+
+async function storeOf(scratch: Scratch, members: readonly ChildProcess[], leader: Promise<string>): Promise<Server> {
+  await leader;
+  return {
+    address: () => leader,
+    cpuNs: async () => members.reduce((sum, { pid }) => sum + 1e9 * cpuSecondsOf(pid!), 0),
+    close: () => scratch.end(),
+  };
+}

@@ -1,0 +1,61 @@
+import { Child } from '../child.js';
+import type { Load, Name, Question } from './subject.js';
+
+const program = new URL('./subject.ts', import.meta.url);
+
+/** What a client is measured against: one process, or several. */
+export interface Server {
+  address(): Promise<string>;
+  /** Its processor time so far, in nanoseconds. */
+  cpuNs(): Promise<number>;
+  close(): void | Promise<void>;
+}
+
+/** The server of a contender, in a process of its own. It starts when it is first asked. */
+export function serverOf(name: Name): Server {
+  const child = new Child<Question, string | number>(program);
+  let address: Promise<string> | undefined;
+  return {
+    address: () => (address ??= child.ask({ serve: name }) as Promise<string>),
+    cpuNs: () => child.ask({ cpu: true }) as Promise<number>,
+    close: () => child.close(),
+  };
+}
+
+/** A client in a process of its own, and its server. */
+export class Pair {
+  readonly #name: Name;
+  readonly #server: Server;
+  readonly #client = new Child<Question, Load | number>(program);
+  #isWarm = false;
+  /** Processor time for one call of the last load, in nanoseconds. */
+  costNs = { client: 0, server: 0 };
+  p99Ms = 0;
+
+  /** @param name - of the client */
+  constructor(name: Name, server = serverOf(name)) {
+    this.#name = name;
+    this.#server = server;
+  }
+
+  async load(calls: number | 'stream', seconds: number): Promise<number> {
+    const question = { load: this.#name, address: await this.#server.address(), calls };
+    if (!this.#isWarm) await this.#client.ask({ ...question, seconds: 0 });
+    this.#isWarm = true;
+    const before = await this.#cpuNs();
+    const { perSecond, count, p99Ms } = (await this.#client.ask({ ...question, seconds })) as Load;
+    const { client, server } = await this.#cpuNs();
+    this.costNs = { client: (client - before.client) / count, server: (server - before.server) / count };
+    this.p99Ms = p99Ms;
+    return perSecond;
+  }
+
+  async #cpuNs(): Promise<Pair['costNs']> {
+    return { client: (await this.#client.ask({ cpu: true })) as number, server: await this.#server.cpuNs() };
+  }
+
+  async close(): Promise<void> {
+    this.#client.close();
+    await this.#server.close();
+  }
+}

@@ -1,0 +1,39 @@
+import { startEtcd, startStore } from '../grpc/stores.js';
+import type { Case, Suite } from '../harness.js';
+import { peer } from '../peers.js';
+import { etcdName } from '../peers/etcd-load/run.js';
+import { Pair, serverOf } from '../rpc/pair.js';
+
+const AT_A_TIME = 64;
+
+/**
+ * Calls of gRPC with 128 bytes each way, 64 at a time. Each comparison changes one side only. The other side may bound the rate, so each also
+ * gives the processor time of the side that it changes.
+ */
+const suite: Suite = async () => {
+  const grpcJs = peer('@grpc/grpc-js');
+  const etcd = await etcdName().catch(() => void process.stderr.write('without etcd (install etcd-server for it)\n'));
+  const puts = 'puts through etcd3 on three members';
+  return [
+    ...casesOf('server, called by grpc-js', 'server', new Pair('grpcJs', serverOf('ours'))),
+    ...casesOf('server, called by grpc-js', 'server', new Pair('grpcJs'), grpcJs),
+    ...casesOf('server, called by quorate', 'server', new Pair('ours')),
+    ...casesOf('server, called by quorate', 'server', new Pair('ours', serverOf('grpcJs')), grpcJs),
+    ...casesOf('client, calling grpc-js', 'client', new Pair('ours', serverOf('grpcJs'))),
+    ...casesOf('client, calling grpc-js', 'client', new Pair('grpcJs'), grpcJs),
+    ...casesOf(puts, 'server', new Pair('etcd3', await startStore())),
+    ...(etcd === undefined ? [] : casesOf(puts, 'server', new Pair('etcd3', await startEtcd()), etcd)),
+  ];
+};
+
+/** Three cases of one load: it runs for the first, and the others tell what it took. */
+function casesOf(name: string, side: 'server' | 'client', pair: Pair, by?: string): Case[] {
+  const common = by === undefined ? {} : { peer: by };
+  return [
+    { ...common, name, unit: 'ops/s', measure: (seconds) => pair.load(AT_A_TIME, seconds), close: () => pair.close() },
+    { ...common, name: `${name}, p99`, unit: 'ms', measure: () => pair.p99Ms },
+    { ...common, name: `${name}, processor time`, unit: 'ns/op', measure: () => pair.costNs[side] },
+  ];
+}
+
+export default suite;
