@@ -95,7 +95,13 @@ describe('the example kubernetes-store', () => {
 
   it('leaves no process and no file after Ctrl-C', async () => {
     const log = join(work, 'log');
-    const { child, ended, temporary } = start('--json', '--log', log, '--api-server', imitation('echo $$; exec sleep 600'));
+    const { child, ended, temporary } = start(
+      '--json',
+      '--log',
+      log,
+      '--api-server',
+      imitation('echo $$; exec sleep 600'),
+    );
     const [first] = (await once(child.stdout!, 'data')) as [Buffer];
     const pidInLog = (): number => Number(/^kube-apiserver: (\d+)$/m.exec(readFileSync(log, 'utf8'))?.[1]);
     await expect.poll(pidInLog).toBeGreaterThan(0);
