@@ -2,6 +2,7 @@ import type { Codec } from '../../../base/core/codec.js';
 import { InvalidOptionError, MalformedError } from '../../../base/core/errors.js';
 import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { reasonOf } from '../../../base/core/reason.js';
+import { warn } from '../../../base/core/report.js';
 import { PROTOBUF_TYPE, type CallCodec, type MethodCodecs } from '../codecs.js';
 import { protoJsonCodec } from './json/codec.js';
 import { readMessage, type ValueForm, type Values } from './read.js';
@@ -35,7 +36,7 @@ export interface ProtobufOptions {
 /**
  * Writes the values of calls as Protocol Buffers, by the types that a `.proto` file gives to its methods. The package `protobufjs` 8 reads the
  * file. A service and its methods are found by their names; their first letters may be capital there: `stock/reserve` is `rpc Reserve` of
- * `service Stock`. If two packages have such a service, yours needs its full name. Other methods go on with JSON or MessagePack.
+ * `service Stock`. If two packages have such a service, give yours its full name, or you get the first and a warning. Other methods go on with JSON or MessagePack.
  *
  * Handlers and clients get plain objects: enums are texts, and 64-bit integers are as `int64` says. A value that would
  * arrive with another meaning is refused with the code `not-encodable` and the path of its field.
@@ -50,12 +51,24 @@ export function protobufCodec(root: ProtobufRoot, options: ProtobufOptions = {})
     type: PROTOBUF_TYPE,
     of(service, name) {
       const services = servicesNamed(root, service);
-      const method = services.map(({ methods }) => own(methods, name) ?? own(methods, capital(name))).find(Boolean);
-      if (method === undefined) return undefined;
-      if (services.length === 1) return methodCodecs(method, form);
-      throw new InvalidOptionError('the name of a service', service, services.map(nameOf).join(' or '));
+      const methods = (services.length > 1 ? guess(root, service, services) : services[0])?.methods ?? {};
+      const method = own(methods, name) ?? own(methods, capital(name));
+      return method && methodCodecs(method, form);
     },
   };
+}
+
+/** The one that `protobufjs` finds first: programs may rely on that. */
+function guess(root: ProtobufRoot, name: string, services: readonly Service[]): Service {
+  const first = root.lookup(name) ?? root.lookup(capital(name));
+  const taken = services.find((service) => service === first) ?? services[0]!;
+  const all = services.map(nameOf).join(' or ');
+  warn(
+    {},
+    'invalid-option',
+    `the service ${name} can be ${all}, and is taken for ${nameOf(taken)}; give its full name`,
+  );
+  return taken;
 }
 
 /** @throws InvalidOptionError */

@@ -16,6 +16,7 @@ import {
 import { httpClient, httpHandler } from '../../../../src/entries/rpc/http.js';
 import { Scene } from '../scene.js';
 import { root, shop, stock } from './shop.js';
+import { catchWarnings } from '../../../warnings.js';
 
 const BIG = 2n ** 62n + 1n;
 
@@ -158,8 +159,13 @@ describe('protobufCodec', () => {
     ...['a', 'b', 'x.b'].map((name) => `package ${name}; message M {} service Stock { rpc Get(M) returns (M); }`),
   );
 
-  it('does not choose among services of one name', () => {
-    expect(() => protobufCodec(twice).of('stock', 'get')).toThrow('a.Stock or b.Stock or x.b.Stock');
+  it('warns when a codec takes the first of several services of one name', () => {
+    const warnings = catchWarnings();
+    expect(protobufCodec(twice).of('stock', 'get')!.path).toBe('a.Stock/Get');
+    expect(warnings).toMatchObject([{ message: expect.stringContaining('a.Stock or b.Stock or x.b.Stock') }]);
+  });
+
+  it('does not choose among services of one name for a definition', () => {
     expect(() => protobufService(twice, 'Stock')).toThrow('one of a.Stock, b.Stock, x.b.Stock');
   });
 
