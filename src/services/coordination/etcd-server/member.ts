@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import { soon } from '../../../base/waiting/index.js';
 import type { ReplicatedLogStatus } from '../../../replication/log/replicated-log.js';
 import type { ReplicaNode } from '../../../replication/state/replica.js';
 import type { StoreMember } from '../embedded/replica.js';
@@ -16,6 +17,7 @@ export class EtcdMember {
   readonly #store: StoreMember<ReplicaNode>;
   readonly #clusterId: bigint;
   readonly #id: bigint;
+  #recent: ReplicatedLogStatus | undefined;
 
   constructor(store: StoreMember<ReplicaNode>, cluster: string) {
     this.#store = store;
@@ -23,12 +25,18 @@ export class EtcdMember {
     this.#id = numberOf(store.transport.id);
   }
 
+  /** Made once in a turn of the event loop, for all its calls: it takes a tenth of the time of a put. */
+  get #status(): ReplicatedLogStatus {
+    if (this.#recent === undefined) soon(this.#store.clock, () => (this.#recent = undefined));
+    return (this.#recent ??= this.#store.node.status());
+  }
+
   get hasLeader(): boolean {
-    return this.#store.node.status().leader !== null;
+    return this.#status.leader !== null;
   }
 
   headerAt(revision: number): object {
-    return { cluster_id: this.#clusterId, member_id: this.#id, revision, raft_term: termOf(this.#store.node.status()) };
+    return { cluster_id: this.#clusterId, member_id: this.#id, revision, raft_term: termOf(this.#status) };
   }
 
   /** An answer at the revision that this member has. */
