@@ -23,8 +23,18 @@ const NOTE = /^joined (\d+) (\d+)$/;
 
 /** The term of the leader and its commit index, when it first filled the journal of this member. */
 function joinedAt({ acquaintances }: Notes, id: NodeId): Position {
-  const [, term = 0, index = 0] = NOTE.exec(acquaintances[id] ?? '') ?? [];
-  return { term: Number(term), index: Number(index) };
+  return positionIn(acquaintances[id] ?? '') ?? { term: 0, index: 0 };
+}
+
+/** The note of a member that joins at this position. */
+export function joiningNote({ term, index }: Position): string {
+  return `joined ${term} ${index}`;
+}
+
+/** `null` for the identity of a journal. */
+export function positionIn(note: string): Position | null {
+  const [, term, index] = NOTE.exec(note) ?? [];
+  return term === undefined ? null : { term: Number(term), index: Number(index) };
 }
 
 function isBefore(one: Position, other: Position): boolean {
@@ -44,5 +54,5 @@ export function precedesJoining(state: Notes, id: NodeId, entry: Position): bool
 /** A leader turns to a member that has no log yet. `save` makes the note durable, if it is news. */
 export function noteJoining(state: Notes, id: NodeId, leader: Position, save: (note: string) => void): void {
   if (precedesJoining(state, id, leader)) return;
-  save((state.acquaintances[id] = `joined ${leader.term} ${leader.index}`));
+  save((state.acquaintances[id] = joiningNote(leader)));
 }

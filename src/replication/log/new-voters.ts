@@ -3,7 +3,7 @@ import { trySend, type Channel } from '../../base/core/transport.js';
 import { idsOf, type Member } from '../../io/driver/members.js';
 
 /** Stands for the journal of a member that joined: no founder draws this identity. */
-const JOINED = 'joined';
+export const JOINED = 'joined';
 
 /** What {@link NewVoters} are made with. */
 export interface NewVotersOptions {

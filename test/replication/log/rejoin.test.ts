@@ -141,6 +141,76 @@ describe.each(protocols)('%s: a member that returns under its id with an empty j
   });
 });
 
+describe.each(protocols.slice(0, 3))(
+  '%s: a founder that is started with its members on an empty journal',
+  (_, open) => {
+    /** The founder `lost` has lost its journal, and is stopped. */
+    async function start(ids = 'abc') {
+      const errors: unknown[] = [];
+      const onError = (error: unknown): void => void errors.push(error);
+      const cluster = await startLogCluster<Node, Options>(open, { ids: [...ids], onError });
+      const leader = await cluster.leader();
+      await write(cluster, leader, ...many(20));
+      await cluster.run(30);
+      const [lost, other] = cluster.others(leader.id) as [string, string];
+      const lose = async (): Promise<void> => {
+        await cluster.stop(lost);
+        cluster.wipe(lost);
+      };
+      const change = (request: Parameters<Node['changeMembers']>[0]) =>
+        cluster.settled(leader.node.changeMembers(request));
+      const remove = () => change({ type: 'remove', member: lost });
+      return { cluster, leader, errors, lost, other, lose, change, remove };
+    }
+
+    it.each(['before', 'after'])('returns once it was removed, if it is started %s it is added', async (order) => {
+      const { cluster, leader, errors, lost, lose, change, remove } = await start();
+      await lose();
+      await remove();
+      if (order === 'after') await change(add(lost, 'learner'));
+      const { notebook } = await cluster.start(lost);
+      await cluster.run(30);
+      await change(add(lost));
+      await write(cluster, leader, 'last');
+      await cluster.until('it has all', () => notebook.lines.at(-1) === 'last');
+      expect([notebook.lines, errors]).toEqual([leader.notebook.lines, []]);
+    });
+
+    it('is refused when it loses its journal again, and is not removed', async () => {
+      const { cluster, errors, lost, lose, change, remove } = await start();
+      await lose();
+      await remove();
+      await cluster.start(lost);
+      await change(add(lost));
+      await lose();
+      await cluster.start(lost);
+      await cluster.run(100);
+      expect(errors).toMatchObject([{ code: 'journal-lost' }]);
+    });
+
+    it('is refused as a learner whose acknowledgements the leader still has', async () => {
+      const { cluster, errors, lost, lose, change } = await start();
+      await change(add(lost, 'learner'));
+      await lose();
+      await cluster.start(lost);
+      await cluster.run(100);
+      expect(errors).toMatchObject([{ code: 'journal-lost' }]);
+    });
+
+    it('waits for every other founder, since one of them may know of a later vote', async () => {
+      const { cluster, lost, other, lose, remove } = await start('abcde');
+      await lose();
+      await remove();
+      await cluster.stop(other);
+      const { node } = await cluster.start(lost);
+      await cluster.run(100);
+      expect(node.status().admitted).toBe(false);
+      await cluster.start(other);
+      await cluster.until('it is admitted', () => node.status().admitted);
+    });
+  },
+);
+
 it('notes the journals of a limited number of ids', () => {
   const state = { identity: null, admitted: true, introductions: {}, acquaintances: {} };
   let notes = 0;

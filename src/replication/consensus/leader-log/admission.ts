@@ -1,11 +1,16 @@
 import type { NodeId } from '../../../base/core/node-id.js';
 import { majoritySize } from '../../../base/quorum/majority.js';
+import { JOINED } from '../../log/new-voters.js';
 import { knownJournal, noteAnswer } from '../admission.js';
+import { joiningNote, noteJoining, positionIn } from '../joining.js';
+import { leaderIsAlive } from './candidates.js';
+import { voterIdsIn } from './configuration.js';
 import { hardState, output, send, write, type Server } from './context.js';
 import type { Identity, Introduced, LeaderLogRecord } from './entry.js';
 import type { Introduction, IntroductionReply } from './messages.js';
+import { peerOf } from './progress.js';
 import { becomeFollower, memberIds, resetElectionTimer, voterIds } from './roles.js';
-import { configurationIndex } from './state.js';
+import { configurationAt, configurationIndex } from './state.js';
 
 /**
  * How many of the others must have noted a member's identity before it takes part: so many that any two such groups
@@ -33,21 +38,52 @@ export function introduceTo(server: Server, id: NodeId): void {
 
 /** Notes whose journal that is, the first time, and answers what is noted, once that is durable. */
 export function handleIntroduction(server: Server, from: NodeId, { identity }: Introduction): void {
+  const { acquaintances, currentTerm: term, commitIndex: index } = server.state;
+  if ((acquaintances[from] ?? identity) !== identity && isReleased(server, from))
+    return send(server, from, { type: 'introductionReply', identity, known: joiningNote({ term, index }) });
   if (!memberIds(server).includes(from)) return; // a founding member may be a learner by now
   const note = (): number => write(server, { type: 'introduced', member: from, identity });
   const known = knownJournal(server.state, from, identity, note);
   send(server, from, { type: 'introductionReply', identity, known }, server.state.writeCount);
 }
 
-/** Admits this server once enough members know its journal. Refuses it if any of them knows it by another journal. */
+/**
+ * Whether nothing that this server knows of counts on a member's former journal: it was removed, and is at most a learner again. A follower
+ * says so only under a leader that the member asks too, since the leader alone knows what a learner has acknowledged.
+ */
+function isReleased(server: Server, id: NodeId): boolean {
+  const { state } = server;
+  const mayVote = [...voterIds(server), ...voterIdsIn(configurationAt(state, state.commitIndex))].includes(id);
+  if (mayVote || state.leader === null || !leaderIsAlive(server)) return false;
+  if (state.role !== 'leader') return (state.acquaintances[state.leader] ?? JOINED) !== JOINED;
+  return state.commitIndex >= state.termStartIndex && (peerOf(server, id)?.matchIndex ?? 0) === 0;
+}
+
+/** A member says that it has released the former journal of this server, which then joins as a new member does. That counts as a yes. */
+function acceptRelease(server: Server, reply: IntroductionReply): IntroductionReply {
+  const { state, options } = server;
+  const position = positionIn(reply.known);
+  if (position === null || state.admitted || reply.identity !== state.identity) return reply;
+  noteJoining(state, options.id, position, (identity) =>
+    write(server, { type: 'introduced', member: options.id, identity }),
+  );
+  return { ...reply, known: reply.identity };
+}
+
+/**
+ * Admits this server once enough members know its journal, or all other founders have released its former one. Refuses it if any of them
+ * still counts on another journal.
+ */
 export function handleIntroductionReply(server: Server, from: NodeId, reply: IntroductionReply): void {
   const { state } = server;
   if (state.introduced || !voterIds(server).includes(from)) return;
   const denied = Object.values(state.introductions).includes(false);
-  const isKnown = noteAnswer(state, from, reply);
+  const isKnown = noteAnswer(state, from, acceptRelease(server, reply));
   if (isKnown === null || denied) return;
   if (!isKnown) return deny(server, from);
-  const needed = introductionsNeeded(voterIds(server).length);
+  const founders = voterIds(server).length;
+  const isReturning = state.acquaintances[server.options.id] !== undefined;
+  const needed = isReturning ? founders - 1 : introductionsNeeded(founders);
   if (Object.keys(state.introductions).length >= needed) admit(server, reply.identity);
 }
 
