@@ -3,7 +3,7 @@ import { readTextFile } from '../../../base/config/node/text-file.js';
 import type { HostPort } from '../../../base/core/address.js';
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import type { NodeId } from '../../../base/core/node-id.js';
-import { checkNumber, checkOptionNames, checkOptions, type OptionNames } from '../../../base/core/options.js';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { MAX_MEMBERS } from '../../../io/driver/members.js';
 import { addressOf, firstPods, ordinalOf, type PodSet } from '../stateful-set/set.js';
 
@@ -56,16 +56,6 @@ export interface Surroundings {
   readonly namespaceFile: string;
 }
 
-const NAMES: OptionNames<StatefulSetOptions> = {
-  service: true,
-  namespace: true,
-  domain: true,
-  port: true,
-  founders: true,
-  removeAfterMs: true,
-  pod: true,
-};
-
 /** With more, each write waits for too many voters. */
 export const MAX_FOUNDERS = 9;
 const LABEL = /^[a-z\d](?:[a-z\d-]{0,61}[a-z\d])?$/;
@@ -75,10 +65,10 @@ function ownSurroundings(): Surroundings {
   return { environment: process.env, hostName: hostname(), namespaceFile };
 }
 
-/** Finds out which pod this is. @throws InvalidOptionError; QuorateError with code `unknown-option` */
+/** Finds out which pod this is. @throws InvalidOptionError */
 export async function findPod(options: StatefulSetOptions, around = ownSurroundings()): Promise<PodPlace> {
   checkOptions('statefulSet', options, "an object such as { service: 'app' }");
-  checkOptionNames('statefulSet', options, NAMES);
+  checkOptionKeys('statefulSet', options, 'service namespace domain port founders removeAfterMs pod');
   const { POD_NAME, POD_IP } = around.environment;
   const id = options.pod ?? (POD_NAME || around.hostName.split('.')[0]!);
   const name = typeof id === 'string' && LABEL.test(id) ? id.replace(/-\d+$/, '') : null;

@@ -5,6 +5,7 @@ import { afterAll, describe, expect, it } from 'vitest';
 import { findPod, type StatefulSetOptions } from '../../../../src/replication/state/node/stateful-set.js';
 import { volumeFile } from '../../../../src/replication/state/node/volume-file.js';
 import { podOf } from '../../../../src/tools/cli/store/stateful-set.js';
+import { catchWarnings } from '../../../warnings.js';
 
 const folder = mkdtempSync(join(tmpdir(), 'quorate-pod-'));
 afterAll(() => rmSync(folder, { recursive: true }));
@@ -51,8 +52,10 @@ describe('a pod finds its place', () => {
     await expect(find(options as StatefulSetOptions)).rejects.toMatchObject({ code: 'invalid-option', option });
   });
 
-  it('and refuses a misspelled option, which would give it other addresses than the rest', async () => {
-    await expect(find({ servise: 'pods' } as StatefulSetOptions)).rejects.toMatchObject({ code: 'unknown-option' });
+  it('and warns of a misspelled option', async () => {
+    const warnings = catchWarnings();
+    await find({ servise: 'pods' } as StatefulSetOptions);
+    expect(warnings).toMatchObject([{ code: 'unknown-option', message: expect.stringContaining('service') }]);
   });
 
   it('and refuses the name of a pod of a Deployment', async () => {
