@@ -4,6 +4,7 @@ import { ERRORS } from '../../../src/base/core/error-table.js';
 import { RequestError } from '../../../src/entries/rpc.js';
 import { envelope, EnvelopeReader } from '../../../src/traffic/rpc/envelopes.js';
 import * as fields from '../../../src/traffic/rpc/grpc/fields.js';
+import { metadataOf, withMetadata } from '../../../src/traffic/rpc/header-metadata.js';
 import { errorOfStatus, STATUSES, statusOf } from '../../../src/traffic/rpc/status.js';
 
 const trailersOf = (error: RequestError) => fields.statusFields(statusOf(error, 's/m', fields.MAX_DETAIL_BYTES));
@@ -105,11 +106,11 @@ describe('header fields', () => {
 
   it('give binary values with their padding, and no field of the protocol', () => {
     const given = { ':path': '/', te: 'trailers', 'grpc-timeout': '1S', 'a-bin': 'AQ, AQI=', b: 'c' };
-    expect(fields.metadataOf(given)).toEqual({ 'a-bin': 'AQ==,AQI=', b: 'c' });
+    expect(metadataOf(given)).toEqual({ 'a-bin': 'AQ==,AQI=', b: 'c' });
   });
 
   it('are not replaced by metadata', () => {
-    expect(fields.withMetadata({ 'grpc-status': '5' }, { 'grpc-status': '0', te: 'x' })).toEqual({
+    expect(withMetadata({ 'grpc-status': '5' }, { 'grpc-status': '0', te: 'x' })).toEqual({
       'grpc-status': '5',
     });
   });
