@@ -1,4 +1,5 @@
 import { isTemporary } from '../../base/core/error-meaning.js';
+import type { Report } from '../../base/core/report.js';
 import { noteError, WakeablePause, whileHeld } from '../../base/waiting/index.js';
 import { whenLasting } from '../coordination/background.js';
 import { LocalLine } from '../coordination/recipes/local-line.js';
@@ -65,7 +66,7 @@ export class Contender {
 
   async #untilWon(claim: Claim, line: LocalLine, signal: AbortSignal): Promise<LeaseGrant> {
     const { clock, report } = this.#remote.settings;
-    for (let lasting; ;) {
+    for (let lasting: Report | undefined; ;) {
       let failure: unknown;
       try {
         const grant = await this.#attempt(claim, signal);

@@ -139,18 +139,22 @@ class Simulation extends World {
 
 const SEEDS = Number(process.env['SEEDS'] ?? budget(30, 100));
 
-it('never has two holders, gives growing tokens, and has a holder after the faults', { timeout: SEEDS * 3000 }, async () => {
-  const terms = { ours: 0, go: 0 };
-  for (let seed = 1; seed <= SEEDS; seed++) {
-    const simulation = new Simulation(seed);
-    await simulation.play();
-    expect(simulation.problems, `seed ${seed}`).toEqual([]);
-    for (const term of simulation.terms) terms[term.startsWith('go') ? 'go' : 'ours']++;
-  }
-  if (process.env['SEEDS'] !== undefined) console.log(terms);
-  expect(terms.ours).toBeGreaterThan(3 * SEEDS);
-  expect(terms.go).toBeGreaterThan(SEEDS / 2);
-});
+it(
+  'never has two holders, gives growing tokens, and has a holder after the faults',
+  { timeout: SEEDS * 3000 },
+  async () => {
+    const terms = { ours: 0, go: 0 };
+    for (let seed = 1; seed <= SEEDS; seed++) {
+      const simulation = new Simulation(seed);
+      await simulation.play();
+      expect(simulation.problems, `seed ${seed}`).toEqual([]);
+      for (const term of simulation.terms) terms[term.startsWith('go') ? 'go' : 'ours']++;
+    }
+    if (process.env['SEEDS'] !== undefined) console.log(terms);
+    expect(terms.ours).toBeGreaterThan(3 * SEEDS);
+    expect(terms.go).toBeGreaterThan(SEEDS / 2);
+  },
+);
 
 it('does the same in two runs of a seed', async () => {
   const [first, second] = [new Simulation(7), new Simulation(7)];
