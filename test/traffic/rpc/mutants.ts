@@ -51,7 +51,7 @@ const bugs: Readonly<Record<string, readonly (readonly [string, string, string, 
     ['ProtoJSON takes a field by both names', 'protobuf/json/from-json.ts', 'field.name in values', 'false'],
   ],
   'protobuf/service': [
-    ['a bare name is the first service that has it', 'protobuf/codec.ts', 'services.length === 1', 'true'],
+    ['a name of two services gives no warning', 'protobuf/codec.ts', 'services.length > 1', 'false'],
   ],
   repeating: [
     [
