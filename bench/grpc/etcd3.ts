@@ -10,6 +10,9 @@ export const etcd3: Contender = {
   async connect(hosts) {
     const { kv } = new Etcd3({ hosts, grpcOptions: { 'grpc.enable_http_proxy': 0 } });
     let puts = 0;
-    return { call: (text) => kv.put({ key: Buffer.from(`k/${puts++ % KEYS}`), value: Buffer.from(text) }) };
+    return {
+      warmUpMs: 30_000, // the code of three members takes some 20,000 puts to compile
+      call: (text) => kv.put({ key: Buffer.from(`k/${puts++ % KEYS}`), value: Buffer.from(text) }),
+    };
   },
 };

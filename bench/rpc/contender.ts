@@ -10,6 +10,8 @@ export interface Contender {
 export interface Connection {
   /** Makes one call. */
   readonly call?: (text: string) => Promise<unknown>;
+  /** How long the calls that warm it up may take, in milliseconds. @defaultValue 5000 */
+  readonly warmUpMs?: number;
   /** Reads so many pieces of 64 kB from the server. */
   readonly read?: (pieces: number) => Promise<void>;
 }

@@ -45,12 +45,12 @@ let connection: Promise<Connection> | undefined;
 /** Connects, and calls until the code of both processes is compiled. */
 async function connect(name: Name, address: string): Promise<Connection> {
   const connected = await (await contenders[name]()).connect(address);
-  const { call } = connected;
+  const { call, warmUpMs = WARM_UP.ms } = connected;
   // After its first full collection V8 collects more often, as it does in each program that has run for a while.
   globalThis.gc!();
   await connected.read?.(PIECES);
   if (call === undefined) return connected;
-  const end = performance.now() + WARM_UP.ms;
+  const end = performance.now() + warmUpMs;
   let left = WARM_UP.calls;
   const caller = async (): Promise<void> => {
     while (left-- > 0 && performance.now() < end) await call(text);
