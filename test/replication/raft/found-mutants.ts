@@ -39,6 +39,20 @@ export const foundMutants: readonly Mutant[] = [
     replace: 'if (!voterIds(server).includes(from)) return;',
   },
   {
+    name: 'a former journal is released by fewer than all founders',
+    suite: 'test/replication/log/rejoin.test.ts',
+    file: 'replication/consensus/leader-log/admission.ts',
+    find: 'isReturning ? founders - 1 : ',
+    replace: '',
+  },
+  {
+    name: 'the journal of a learner is released while its acknowledgements count',
+    suite: 'test/replication/log/rejoin.test.ts',
+    file: 'replication/consensus/leader-log/admission.ts',
+    find: ' && (peerOf(server, id)?.matchIndex ?? 0) === 0',
+    replace: '',
+  },
+  {
     name: 'anybody is introduced',
     suite: 'test/replication/raft/found.test.ts',
     file: 'replication/consensus/leader-log/admission.ts',

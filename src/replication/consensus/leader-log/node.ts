@@ -172,6 +172,7 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
     return this.#host.steward;
   }
 
+  /** @internal */
   set steward(steward: Steward | null) {
     this.#host.steward = steward;
   }

@@ -1,6 +1,6 @@
 import type { Mutant } from '../../../mutants.js';
 
-const pods = 'test/replication/state/stateful-set/pods.test.ts';
+const pods = 'test/replication/state/stateful-set/pods.system.test.ts';
 const folder = 'replication/state/stateful-set';
 
 /** Bugs by which pods lose writes or their quorum, or begin a second cluster. */

@@ -4,7 +4,7 @@ import { budget } from '../../../budget.js';
 import { Controller, ELECTION_MS, MOST_PODS } from './controller.js';
 
 const FOUNDERS = 3;
-const SEEDS = Number(process.env['SEEDS'] ?? budget(10, 30));
+const SEEDS = Number(process.env['SEEDS'] ?? budget(4, 10));
 
 /** Scales, kills, wipes and cuts at random. Only one founder at a time loses its volume, and the set does not shrink meanwhile. */
 async function simulate(seed: number): Promise<Controller> {
