@@ -62,7 +62,7 @@ function dataServices({ store, calls, ends }: ServiceParts): Record<string, Serv
       LeaseGrant: call('grant'),
       LeaseRevoke: call('revoke'),
       LeaseKeepAlive: stream(keepAlive),
-      LeaseTimeToLive: call('timeToLive'),
+      LeaseTimeToLive: unary((fields, { signal }) => retryCall(store, signal, () => calls.timeToLive(fields))),
       LeaseLeases: call('leases'),
     },
     'etcdserverpb.Watch': {

@@ -111,7 +111,7 @@ describe('the server for clients of etcd', () => {
 });
 
 describe('a member that is cut off', () => {
-  it('refuses calls and ends streams that need a leader, and serves the others', async () => {
+  it('refuses calls and ends streams that need a leader, and serves the others once it is back', async () => {
     const [network, ids] = [new MemoryNetwork({ clock: systemClock }), ['a', 'b', 'c']];
     const common = {
       members: { a: null, b: null, c: null },
@@ -134,7 +134,11 @@ describe('a member that is cut off', () => {
     expect(await client.ask('KV/Range', read, hasleader)).toBe('14 etcdserver: no leader');
     expect(await client.ask('KV/Range', read)).toMatchObject({ count: '1' });
     expect(await client.ask('Maintenance/Status')).toMatchObject({ leader: '0', errors: ['etcdserver: no leader'] });
+    const renewal = client.open('Lease/LeaseKeepAlive').ask({ ID: 1 });
+    const left = client.ask('Lease/LeaseTimeToLive', { ID: 1 });
+    await client.call('KV/Range', read); // both have arrived by now
     for (const other of ['b', 'c']) network.connect('a', other);
+    expect([await renewal, await left]).toMatchObject([{ TTL: '0' }, { TTL: '-1' }]);
     await members[1]!.put('a', '2');
     expect(await patient.next()).toMatchObject({ events: [{ kv: { value: base64('2') } }] });
   });
