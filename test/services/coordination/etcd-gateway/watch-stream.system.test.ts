@@ -245,15 +245,14 @@ describe('progress', () => {
     expect(await client.lines()).toEqual(['0 @2']);
   });
 
-  it('is not noted for a watch that is behind', async () => {
-    const { put, open, cluster } = await scene();
-    await put('a', '');
+  it('is not noted for a watch that waits for its turn at the history', async () => {
+    const { together, open, cluster } = await scene();
+    await together(['a', 'b', 'c', 'd'].map((key) => putOf(key, LARGE)));
     const client = open();
-    await client.send(create('b'));
+    await client.send(create('', { ...ALL, start: 1 }), create('a', { start: 1, notesProgress: true }));
     await client.read(1);
     await cluster.clock.run(NOTICE_MS);
-    await client.send(create('a', { start: 1, notesProgress: true }));
-    expect(await client.lines()).toEqual(['1 created @2', '1 a2 @2']);
+    expect(await client.lines()).toEqual(['1 created @2', '0 a2 b2 c2 d2 @2', '1 a2 @2']);
   });
 });
 

@@ -61,6 +61,12 @@ describe('messageCodec', () => {
     );
   });
 
+  it('writes bytes and long integers that are given as texts', () => {
+    const pair = messageCodec<object>({ data: [1, 'bytes'], id: [2, 'int64'] });
+    const found = pair.decode(pair.encode({ data: '\0\xFFa', id: '-9223372036854775807' }));
+    expect(found).toEqual({ data: Uint8Array.of(0, 255, 97), id: -9223372036854775807n });
+  });
+
   it('skips the fields that it does not know', () => {
     const few = messageCodec<{ text?: string }>({ text: fields['text']! });
     fc.assert(
