@@ -77,12 +77,15 @@ export class KubernetesClient implements AsyncDisposable {
   readonly namespace: string;
   /** @internal */
   readonly clock: Clock;
+  /** The time limit of a request. @internal */
+  readonly timeoutMs: number;
   readonly #settings: ClientSettings;
   readonly #closing = new AbortController();
 
   /** @internal */
   constructor(settings: ClientSettings) {
-    ({ url: this.url, namespace: this.namespace, clock: this.clock } = this.#settings = settings);
+    ({ url: this.url, namespace: this.namespace, clock: this.clock, timeoutMs: this.timeoutMs } = settings);
+    this.#settings = settings;
   }
 
   /** Aborts when the client is closed. @internal */

@@ -93,6 +93,7 @@ function remedyFor({ verb, resource, namespace }: ApiCall, status: number, words
   // A quota, or a namespace that is being deleted, also gives 403. No role helps there.
   const [, user] = /User "(.*?)" cannot /.exec(words) ?? [];
   if (status !== 403 || user === undefined) return '';
+  if (user === 'system:anonymous') return '; the token did not arrive or was ignored: check the proxies on the way';
   const rule = `{ apiGroups: ["${resource.group}"], resources: ["${resource.plural}"], verbs: ["${verb}"] }`;
   return `; add the rule ${rule} to a Role in the namespace ${namespace}, and bind that Role to ${user}`;
 }

@@ -26,6 +26,8 @@ interface Slice {
   /** By name, which is empty for the only port of a Service. */
   readonly ports: ReadonlyMap<string, number>;
   readonly pods: readonly Pod[];
+  /** Also those that cannot take requests. */
+  readonly hasEndpoints: boolean;
   /** The first thing that was left out because it cannot be used. */
   readonly fault: string | undefined;
 }
@@ -70,9 +72,10 @@ export class Slices implements Copy {
     const all = [...this.#byName.keys()].sort().map((name) => this.#byName.get(name)!);
     if (all.length === 0) return { servers: [], faults: ['has no EndpointSlices; check its name and its namespace'] };
     const faults = all.flatMap(({ fault }) => fault ?? []);
-    const filled = all.filter(({ pods }) => pods.length > 0);
-    if (filled.length === 0) return { servers: [], faults };
+    if (all.every(({ pods }) => pods.length === 0)) return { servers: [], faults };
 
+    // Ready or not: the slices of two families learn of a change one after the other.
+    const filled = all.filter(({ hasEndpoints }) => hasEndpoints);
     const chosen = family ?? (filled.some((slice) => slice.family === 'IPv4') ? 'IPv4' : 'IPv6');
     const slices = filled.filter((slice) => slice.family === chosen);
     if (slices.length === 0)
@@ -133,9 +136,10 @@ function readSlice(name: string, object: Fields): Slice {
   const pods: Pod[] = [];
   if (family !== 'IPv4' && family !== 'IPv6') {
     leaveOut('addressType', family);
-    return { family, ports, pods, fault };
+    return { family, ports, pods, hasEndpoints: false, fault };
   }
-  for (const { addresses, conditions, zone } of listOf(name, object, 'endpoints')) {
+  const endpoints = listOf(name, object, 'endpoints');
+  for (const { addresses, conditions, zone } of endpoints) {
     const { ready, serving, terminating } = fieldsOf(conditions);
     const isTerminating = terminating === true;
     if ((isTerminating ? serving : ready) === false) continue;
@@ -145,7 +149,7 @@ function readSlice(name: string, object: Fields): Slice {
     if (zone && !isZone) leaveOut('zone', zone);
     if (host !== undefined) pods.push({ host, zone: isZone ? zone : undefined, isTerminating });
   }
-  return { family, ports, pods, fault };
+  return { family, ports, pods, hasEndpoints: endpoints.length > 0, fault };
 }
 
 /** The server writes an empty list as `null`. @throws MalformedError */

@@ -61,6 +61,23 @@ export class Authority {
     return new Authority(certificate, keys);
   }
 
+  /** An authority below this one. */
+  async intermediate(name: string): Promise<Authority> {
+    const keys = await newKeys();
+    const certificate = await X509CertificateGenerator.create({
+      serialNumber: (++this.#serial).toString(16).padStart(4, '0'),
+      subject: [{ CN: [name] }],
+      issuer: this.#certificate.subject,
+      notBefore: this.#certificate.notBefore,
+      notAfter: this.#certificate.notAfter,
+      publicKey: keys.publicKey,
+      signingKey: this.#keys.privateKey,
+      signingAlgorithm: ALGORITHM,
+      extensions: [new BasicConstraintsExtension(true, 0, true)],
+    });
+    return new Authority(certificate, keys);
+  }
+
   /** A good certificate of a node; the same each time. */
   identity(id: string): Promise<Identity> {
     const known = this.#issued.get(id) ?? this.issue(id);

@@ -65,6 +65,11 @@ describe('a request', () => {
     );
   });
 
+  it('advises no rule for the anonymous user, which would give the right to everyone', async () => {
+    const message = 'leases "jobs" is forbidden: User "system:anonymous" cannot update resource "leases"';
+    expect((await errorFor({ status: 403, body: { message } })).message).toMatch(/"leases"; the token did not arrive/);
+  });
+
   it('advises no rule for a 403 that no role would cure', async () => {
     const message = 'unable to create new content in namespace shop because it is being terminated';
     expect((await errorFor({ status: 403, body: { message } })).message).toMatch(/being terminated$/);

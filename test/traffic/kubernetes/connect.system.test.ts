@@ -12,10 +12,9 @@ import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
 import type { ApiCall } from '../../../src/traffic/kubernetes/calls.js';
 import { Authority } from '../../io/transport/certificates.js';
 
-const issue = async (name: string) => {
-  const { ca, cert, key } = await (
-    await Authority.create(name)
-  ).issue('api', { names: [{ type: 'ip', value: '127.0.0.1' }] });
+const issue = async (name: string, root?: Authority) => {
+  const authority = await (root?.intermediate(name) ?? Authority.create(name));
+  const { ca, cert, key } = await authority.issue('api', { names: [{ type: 'ip', value: '127.0.0.1' }] });
   return { ca, cert, key };
 };
 const [first, second] = [await issue('first'), await issue('second')];
@@ -106,6 +105,18 @@ describe('a client in a pod', () => {
     expect(seen).toEqual([]);
     write('ca.crt', first.ca + '\n' + second.ca);
     clock.advance(60_000);
+    expect(await tokenSent()).toBe('token-one');
+  });
+
+  it('trusts an intermediate authority without its root, and no other one of that root', async () => {
+    const root = await Authority.create('company');
+    const [own, other] = [await issue('own', root), await issue('other', root)];
+    const { connect, write, server } = await pod();
+    write('ca.crt', own.ca);
+    const { tokenSent } = await connect();
+    server.setSecureContext({ key: other.key, cert: [other.cert, other.ca, root.pem].join('\n') });
+    await expect(tokenSent()).rejects.toMatchObject({ code: 'unreachable' });
+    server.setSecureContext(own);
     expect(await tokenSent()).toBe('token-one');
   });
 

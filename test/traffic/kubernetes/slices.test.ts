@@ -84,6 +84,20 @@ describe('the address family', () => {
     expect((await follow([v6('a', 'fd00::1', 'FD00:0::0001')])).nodes()).toEqual(['[fd00::1]:80']);
   });
 
+  it.each([undefined, 'IPv4'] as const)(
+    'stays IPv4 while only the IPv6 slice shows a pod as ready, with family %s',
+    async (family) => {
+      const { lists, errors } = await follow([v6('a', 'fd00::1'), slice('b', [pod('10.0.0.1', { ready: false })])], {
+        family,
+      });
+      expect([lists, errors]).toEqual([[[]], []]);
+    },
+  );
+
+  it('is IPv6 where the IPv4 slice has no endpoints at all', async () => {
+    expect((await follow([v6('a', 'fd00::1'), slice('b', null)])).nodes()).toEqual(['[fd00::1]:80']);
+  });
+
   it('is reported if the Service lacks it', async () => {
     const { lists, errors } = await follow([slice('a', ['10.0.0.1'])], { family: 'IPv6' });
     expect([lists, errors[0]!.message]).toEqual([[], expect.stringContaining('has no IPv6 addresses')]);

@@ -20,7 +20,9 @@ export function createHttpsSender(url: string): Pick<ApiConnection, 'send' | 'cl
         'user-agent': 'quorate',
         ...(body !== undefined && { 'content-type': 'application/json' }),
       };
-      const request = httpsRequest(url + path, { agent, method, headers, ca }, (answer) =>
+      // The authority of a cluster may be an intermediate one, and come without its root.
+      const trust = ca === undefined ? {} : { ca, allowPartialTrustChain: true };
+      const request = httpsRequest(url + path, { agent, method, headers, ...trust }, (answer) =>
         resolve({ status: answer.statusCode!, retryAfter: answer.headers['retry-after'], body: answer }),
       );
       request.on('error', reject);
