@@ -80,7 +80,7 @@ export class Contender {
       }
       noteError(signal, failure);
       line.note(failure);
-      await this.#pause.wait(pollMs(this.#remote.settings), signal);
+      await this.#pause.wait(pollMs(this.#remote.settings, failure), signal);
       signal.throwIfAborted();
     }
   }

@@ -212,7 +212,8 @@ export class LeaseElection implements AsyncDisposable {
   async #nextLeader(last: LeaseHolder | null | undefined, signal: AbortSignal): Promise<LeaseHolder | null> {
     const { settings } = this.#remote;
     if (last !== undefined) await pause(settings.clock, pollMs(settings), signal);
-    for (let lasting: Report | undefined; ; await pause(settings.clock, pollMs(settings), signal)) {
+    for (let lasting: Report | undefined; ;) {
+      let failure: unknown;
       try {
         const leader = await this.leader({ signal });
         if (last === undefined || leader?.identity !== last?.identity) return leader;
@@ -221,7 +222,9 @@ export class LeaseElection implements AsyncDisposable {
         signal.throwIfAborted();
         if (!this.#remote.mayPass(error)) throw error;
         (lasting ??= whenLasting(settings.clock, settings.report))(error);
+        failure = error;
       }
+      await pause(settings.clock, pollMs(settings, failure), signal);
     }
   }
 }

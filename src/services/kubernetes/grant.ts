@@ -116,6 +116,8 @@ export class LeaseGrant implements Grant {
         [dueAt, failures] = [sentAt + renewEveryMs, 0];
       } catch (error) {
         if (signal.aborted) return;
+        // The renewal was stored with a change, so rivals may not wait until the deadline.
+        if (isQuorateError(error, 'invalid-config')) return this.#lose(error.message, error);
         this.#noteFailure(error);
         dueAt = clock.now() + retryMs(remote.settings, ++failures);
       }

@@ -54,6 +54,23 @@ export function parseLease(key: string, answer: unknown): Lease {
   return { ...(answer as Lease), spec: fields as LeaseSpec };
 }
 
+/**
+ * Checks that a write was stored as it was sent. Admission may change it, and rivals go by what is stored. A longer duration does no harm.
+ *
+ * @throws QuorateError with code `invalid-config`
+ */
+export function checkStored(key: string, sent: LeaseSpec, stored: LeaseSpec): void {
+  const check = (name: keyof LeaseSpec, isKept: boolean): void => {
+    if (isKept) return;
+    const change = `${describeValue(stored[name])} as ${name} of the Lease ${key}, not ${describeValue(sent[name])}`;
+    const remedy = 'exempt the Lease from the admission webhook or policy that changes it';
+    throw new QuorateError('invalid-config', `the API server stored ${change}; ${remedy}`, { outcome: 'unknown' });
+  };
+  check('holderIdentity', (stored.holderIdentity ?? '') === sent.holderIdentity);
+  check('leaseDurationSeconds', (stored.leaseDurationSeconds ?? 0) >= (sent.leaseDurationSeconds ?? 0));
+  check('renewTime', stored.renewTime === sent.renewTime);
+}
+
 /** The holder that a Lease names; `null` if it was released. */
 export function holderOf({ spec }: Lease): LeaseHolder | null {
   const identity = spec.holderIdentity ?? '';

@@ -1,6 +1,7 @@
 import type { Clock } from '../../base/core/clock.js';
 import { InvalidOptionError } from '../../base/core/errors.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import { retryAfterOf } from '../../base/core/reason.js';
 import { reporter, type Report, type ReportOptions } from '../../base/core/report.js';
 import { systemRandom } from '../../base/core/system.js';
 import { backOffMs } from '../../base/waiting/index.js';
@@ -104,12 +105,13 @@ function checkTimes(options: LeaseOptions): Pick<LeaseSettings, keyof LeaseSetti
   return { ttlMs, renewDeadlineMs, retryPeriodMs, renewEveryMs: Math.max(retryPeriodMs, MIN_RENEW_EVERY_MS) };
 }
 
-/** The pause between two reads of a candidate or an observer. */
-export function pollMs({ retryPeriodMs, random }: LeaseSettings): number {
-  return retryPeriodMs * (1 + JITTER * random());
+/** The pause between two reads of a candidate or an observer. The `Retry-After` of a failure makes it longer, by less than `ttlMs`. */
+export function pollMs({ retryPeriodMs, ttlMs, random }: LeaseSettings, failure?: unknown): number {
+  const askedMs = Math.min(retryAfterOf(failure) ?? 0, ttlMs);
+  return Math.max(askedMs - retryPeriodMs, 0) + retryPeriodMs * (1 + JITTER * random());
 }
 
-/** The longest result of {@link pollMs}. */
+/** The longest result of {@link pollMs} without a failure. */
 export function longestPollMs({ retryPeriodMs }: LeaseSettings): number {
   return retryPeriodMs * (1 + JITTER);
 }

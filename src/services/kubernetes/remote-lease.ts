@@ -2,7 +2,8 @@ import { isTemporary } from '../../base/core/error-meaning.js';
 import { isQuorateError } from '../../base/core/errors.js';
 import type { ApiCall } from '../../traffic/kubernetes/calls.js';
 import type { KubernetesClient } from '../../traffic/kubernetes/client.js';
-import { holderOf, parseLease, recordOf, type Lease, type LeaseHolder } from './lease.js';
+import { KubernetesError } from '../../traffic/kubernetes/errors.js';
+import { checkStored, holderOf, parseLease, recordOf, type Lease, type LeaseHolder } from './lease.js';
 import type { LeaseSettings } from './options.js';
 
 /** What a read has found. */
@@ -17,11 +18,14 @@ type Verb = 'get' | 'create' | 'update';
 
 const LEASES = { group: 'coordination.k8s.io', version: 'v1', plural: 'leases' };
 
-/** The answers that are a part of the protocol. A `create` that finds nothing lacks its namespace, which is an error. */
+/**
+ * The answers that are a part of the protocol, by their reason: the 404 of a proxy has none, and says nothing of the Lease. A `create` that
+ * finds nothing lacks its namespace, which is an error.
+ */
 const EXPECTED: Readonly<Record<Verb, readonly string[]>> = {
-  get: ['not-found'],
-  create: ['conflict'],
-  update: ['conflict', 'not-found'],
+  get: ['NotFound'],
+  create: ['AlreadyExists', 'Conflict'],
+  update: ['Conflict', 'NotFound'],
 };
 
 /** One Lease on the API server, and what this process has seen of it. Its requests do not keep the process alive. */
@@ -33,7 +37,7 @@ export class RemoteLease {
   /** The last record that was read, and when it was first read, by the local clock. */
   #seen = { record: '', at: 0 };
   readonly #verbsThatWorked = new Set<Verb>();
-  readonly #errorsOfThoseVerbs = new WeakSet();
+  readonly #errorsOfWhatWorked = new WeakSet();
 
   constructor(client: KubernetesClient, settings: LeaseSettings) {
     this.key = `${settings.namespace}/${settings.name}`;
@@ -60,25 +64,26 @@ export class RemoteLease {
    * Replaces the spec of `current`, or creates the Lease. Resolves with `null` if another write came first.
    *
    * An update sends all the metadata back. Without the `uid` it would create a Lease that was deleted, whatever its version.
+   *
+   * @throws as {@link checkStored}
    */
-  write(current: Lease | null, spec: Lease['spec'], signal: AbortSignal | undefined): Promise<Lease | null> {
+  async write(current: Lease | null, spec: Lease['spec'], signal: AbortSignal | undefined): Promise<Lease | null> {
     const { name, namespace } = this.settings;
-    if (current !== null) return this.#request({ verb: 'update', name, body: { ...current, spec } }, signal);
-    const body = {
-      apiVersion: `${LEASES.group}/${LEASES.version}`,
-      kind: 'Lease',
-      metadata: { name, namespace },
-      spec,
-    };
-    return this.#request({ verb: 'create', body }, signal);
+    const empty = { apiVersion: `${LEASES.group}/${LEASES.version}`, kind: 'Lease', metadata: { name, namespace } };
+    const stored = await (current === null
+      ? this.#request({ verb: 'create', body: { ...empty, spec } }, signal)
+      : this.#request({ verb: 'update', name, body: { ...current, spec } }, signal));
+    if (stored !== null) checkStored(this.key, spec, stored.spec);
+    return stored;
   }
 
   /**
    * Whether it is worth waiting after an error of {@link read} or {@link write}. A verb that is refused from the start shows a wrong setup.
-   * One that has worked before may work again, and a standby that has run for weeks should not end over it.
+   * One that has worked before may work again, and a standby that has run for weeks should not end over it. The token and the way to the
+   * server have worked once any verb has.
    */
   mayPass(error: unknown): boolean {
-    return isTemporary(error) || this.#errorsOfThoseVerbs.has(error as object);
+    return isTemporary(error) || this.#errorsOfWhatWorked.has(error as object);
   }
 
   async #request(
@@ -87,15 +92,18 @@ export class RemoteLease {
   ): Promise<Lease | null> {
     const { namespace, renewDeadlineMs } = this.settings;
     // A request that hangs leaves time for another one.
-    const limit = { signal, timeoutMs: renewDeadlineMs / 2, letsProcessEnd: true };
+    const limit = { signal, timeoutMs: Math.min(renewDeadlineMs / 2, this.#client.timeoutMs), letsProcessEnd: true };
     let lease: Lease | null = null;
     try {
       lease = parseLease(this.key, await this.#client.request({ ...call, resource: LEASES, namespace }, limit));
     } catch (error) {
       signal?.throwIfAborted();
       if (!isQuorateError(error) || error.code === 'closed') throw error;
-      if (this.#verbsThatWorked.has(call.verb)) this.#errorsOfThoseVerbs.add(error);
-      if (!EXPECTED[call.verb].includes(error.code)) throw error;
+      const reason = error instanceof KubernetesError ? error.reason : '';
+      const isAboutVerb = reason !== '' && reason !== 'Unauthorized';
+      const hasWorked = isAboutVerb ? this.#verbsThatWorked.has(call.verb) : this.#verbsThatWorked.size > 0;
+      if (hasWorked) this.#errorsOfWhatWorked.add(error);
+      if (!EXPECTED[call.verb].includes(reason)) throw error;
     }
     this.#verbsThatWorked.add(call.verb);
     return lease;

@@ -13,7 +13,8 @@ export interface LeaseObject {
 
 export interface Answer {
   readonly status: number;
-  readonly body: object;
+  /** A text is the page of a proxy. */
+  readonly body: object | string;
 }
 
 export type Method = 'GET' | 'POST' | 'PUT';
@@ -30,10 +31,13 @@ export class LeaseServer {
   revision = 100n;
   /** What the server makes of the revision. */
   versionOf = (revision: bigint): string => `${revision}`;
+  /** What a mutating webhook changes in each write. */
+  admitted: LeaseObject['spec'] = {};
 
-  handle(method: Method, sent?: LeaseObject): Answer {
+  handle(method: Method, given?: LeaseObject): Answer {
     const { lease } = this;
-    if (sent === undefined) return lease === null ? refusal(404, 'NotFound') : { status: 200, body: lease };
+    if (given === undefined) return lease === null ? refusal(404, 'NotFound') : { status: 200, body: lease };
+    const sent = { ...given, spec: { ...given.spec, ...this.admitted } };
     const { metadata, spec } = sent;
     const isTime = (time?: string): boolean => time === undefined || /^[\d-]{10}T[\d:]{8}\.\d{6}Z$/.test(time);
     if (!isTime(spec.acquireTime) || !isTime(spec.renewTime)) return refusal(400, 'BadRequest');
