@@ -52,6 +52,15 @@ describe('a call with an idempotency key', () => {
     expect(await time.rejection(keyed(6, 'k'))).toMatchObject({ code: 'key-reused', outcome: 'failed' });
   });
 
+  it.each([
+    [2n ** 60n, 2n ** 60n + 1n],
+    [NaN, Infinity],
+  ])('may have %s in its input, as Protobuf allows', async (value, other) => {
+    const run = direct();
+    expect([await run('k', { value }), await run('k', { value })]).toEqual([1, 1]);
+    await expect(run('k', { value: other })).rejects.toMatchObject({ code: 'key-reused' });
+  });
+
   it('has nothing to do with the same key of others', async () => {
     const { time, keyed } = await scene();
     expect(await time.settled(keyed(5, 'k', 'a'))).toBe(1);

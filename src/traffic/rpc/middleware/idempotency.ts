@@ -42,8 +42,12 @@ function ownerOf({ metadata, from }: CallContext): string {
   return `${from} ${metadata.authorization ?? ''}`;
 }
 
-/** A value with its fields in one order: clients in other languages may write them in another one each time. */
+/**
+ * A value with its fields in one order: clients in other languages may write them in another one each time. Numbers that Protobuf has and
+ * MessagePack refuses become texts.
+ */
 function ordered(value: unknown): unknown {
+  if (typeof value === 'bigint' || (typeof value === 'number' && !Number.isFinite(value))) return String(value);
   if (Array.isArray(value)) return value.map(ordered);
   if (typeof value !== 'object' || value === null || !isPlain(value)) return value;
   const fields = Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1));
