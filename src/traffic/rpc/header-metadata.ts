@@ -27,7 +27,7 @@ export function withMetadata(fields: Record<string, unknown>, metadata: Readonly
   formatMetadata(metadata); // which checks it
   for (const name in metadata) {
     if (OWN_FIELDS.test(name)) continue;
-    const value = metadata[name]!.trim(); // HTTP/2 drops a field with space at an end
+    const value = String(metadata[name]).trim(); // HTTP/2 drops a field with space at an end
     // Go does not split at commas.
     fields[name] = name.endsWith('-bin') && value.includes(',') ? value.split(/ *, */) : value;
   }

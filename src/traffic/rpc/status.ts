@@ -55,6 +55,9 @@ const CUSTOMARY = /* @__PURE__ */ new Map([
 
 const [ERROR_INFO, RETRY_INFO, DOMAIN] = ['google.rpc.ErrorInfo', 'google.rpc.RetryInfo', 'quorate'];
 
+/** Longer ones are made up. Node.js ends a connection on which it cannot send a status. */
+const MAX_PATH_LENGTH = 256;
+
 interface ErrorInfo {
   readonly reason?: string;
   readonly domain?: string;
@@ -85,7 +88,12 @@ const retryInfo = /* @__PURE__ */ messageCodec<RetryInfo>({
 export function statusOf(error: QuorateError, path: string, maxDetailBytes = Infinity): Status {
   const { code, outcome } = error;
   const { text, messages, isLeftOut } = writeDetails((error as RequestError).details, maxDetailBytes);
-  const fields = { code, outcome, method: path, ...(text !== undefined && { details: text }) };
+  const fields = {
+    code,
+    outcome,
+    method: path.slice(0, MAX_PATH_LENGTH),
+    ...(text !== undefined && { details: text }),
+  };
   const metadata = Object.entries(fields).map(([key, value]) => ({ key, value }));
   const reason = code.toUpperCase().replace(/[^A-Z0-9]/g, '_');
   const details = [...messages, { type: ERROR_INFO, value: errorInfo.encode({ reason, domain: DOMAIN, metadata }) }];

@@ -36,13 +36,18 @@ describe('an error as a status', () => {
     expect([error.details, error.message]).toEqual([undefined, expect.stringMatching(/details.*could not be sent/)]);
   });
 
-  it('fits 8 KiB of trailers, whatever its message and details', () => {
-    const details = 'x'.repeat(fields.MAX_DETAIL_BYTES - 2);
+  it('does not grow with the path that a caller made up', () => {
+    const status = statusOf(new RequestError('unknown-method', 'a'), 'x'.repeat(60_000));
+    expect(JSON.stringify(fields.statusFields(status)).length).toBeLessThan(1000);
+  });
+
+  it.each([0, 1000, fields.MAX_DETAIL_BYTES - 2])('fits the 4 KiB of nginx with %i bytes of details', (size) => {
+    const details = 'x'.repeat(size);
     for (const character of ['a', '😈', '%']) {
       const trailers = trailersOf(
         new RequestError('c'.repeat(64), character.repeat(10_000), { details, retryAfterMs: 1 }),
       );
-      expect(Object.entries(trailers).flat().join('').length).toBeLessThan(7500);
+      expect(Object.entries(trailers).flat().join('').length).toBeLessThan(3900);
     }
   });
 
@@ -113,6 +118,10 @@ describe('header fields', () => {
     expect(withMetadata({ 'grpc-status': '5' }, { 'grpc-status': '0', te: 'x' })).toEqual({
       'grpc-status': '5',
     });
+  });
+
+  it('sends a number as its text, as rpcClient does', () => {
+    expect(withMetadata({}, { count: 5 as never })).toEqual({ count: '5' });
   });
 });
 

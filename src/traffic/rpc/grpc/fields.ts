@@ -47,16 +47,21 @@ const statusMessage = /* @__PURE__ */ messageCodec<StatusMessage>({
   details: [3, { url: [1, 'string'], value: [2, 'bytes'] }, 'repeated'],
 });
 
-/** With a message of {@link MAX_MESSAGE_LENGTH}, these fit the 8 KiB of trailers that clients take by default. */
+/** With a short message, these fit {@link MAX_STATUS_LENGTH}. */
 export const MAX_DETAIL_BYTES = 2048;
 
 /** The longest `grpc-message`, once it is encoded. */
 const MAX_MESSAGE_LENGTH = 1500;
 
+/** How long message and details may be together, as they are sent. With the other fields, nginx takes 4 KiB by default. */
+const MAX_STATUS_LENGTH = 3700;
+
 /** The fields that end a call with an error. */
 export function statusFields({ code, message: whole, details }: Status): Record<string, string> {
-  const message = shortened(whole);
   const packed = details.map(({ type, value }) => ({ url: `type.googleapis.com/${type}`, value }));
+  // The details are sent as base64, and have the message once more.
+  const room = MAX_STATUS_LENGTH - (4 / 3) * statusMessage.encode({ details: packed }).length;
+  const message = shortened(whole, Math.min(MAX_MESSAGE_LENGTH, room / (1 + 4 / 3)));
   const encoded = Buffer.from(statusMessage.encode({ code, message, details: packed }));
   return {
     'grpc-status': String(code),
@@ -65,11 +70,11 @@ export function statusFields({ code, message: whole, details }: Status): Record<
   };
 }
 
-function shortened(message: string): string {
+function shortened(message: string, maxLength: number): string {
   let [text, length] = ['', 0];
   for (const character of message) {
     length += /^[ -$&-~]$/.test(character) ? 1 : encodeURIComponent(character).length;
-    if (length > MAX_MESSAGE_LENGTH) return `${text}...`;
+    if (length > maxLength) return `${text}...`;
     text += character;
   }
   return text;
