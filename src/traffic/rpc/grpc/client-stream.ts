@@ -238,12 +238,15 @@ export class ClientStream implements Carried {
     this.#unwatch?.();
     const stream = this.#stream;
     if (hasStatus && stream!.writableFinished) stream!.resume();
-    else if (this.#reset !== undefined) this.#reset.abort();
-    else {
-      stream?.close(constants.NGHTTP2_CANCEL);
-      stream?.destroy();
-    }
+    else if (stream !== undefined) this.#resetStream(stream);
     this.#owner.release(this);
     this.#request.connection.remove(this);
+  }
+
+  #resetStream(stream: ClientHttp2Stream): void {
+    if (!stream.closed) this.#request.connection.countReset();
+    if (this.#reset !== undefined) return this.#reset.abort();
+    stream.close(constants.NGHTTP2_CANCEL);
+    stream.destroy();
   }
 }

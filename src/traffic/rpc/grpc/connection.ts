@@ -9,7 +9,7 @@ import type { Report } from '../../../base/core/report.js';
 import { onDeadline } from '../../../base/waiting/index.js';
 import type { GrpcSettings } from './client-options.js';
 import { keepAlive } from './keep-alive.js';
-import { CONNECTION_WINDOW, SESSION_MEMORY, STREAM_WINDOW } from './sessions.js';
+import { CONNECTION_WINDOW, MAX_FIELDS, SESSION_MEMORY, STREAM_WINDOW } from './sessions.js';
 
 /** What the connections of a client share. */
 export interface ConnectionOptions {
@@ -32,9 +32,12 @@ const MAX_STREAM_ID = 2 ** 31 - 1;
 /** The system checks a silent connection after so many milliseconds. It does so also after a GOAWAY, when Node.js sends no ping. */
 const TCP_KEEP_ALIVE_MS = 60_000;
 
+/** How many resets a connection may have at once, and the milliseconds after which one is forgotten: below the limits of Node.js 20. */
+const [MAX_RESETS, RESET_MS] = [900, 35];
+
 const SESSION_OPTIONS = {
   maxSessionMemory: SESSION_MEMORY,
-  maxHeaderListPairs: 4096, // more than 8 KiB of metadata can have
+  maxHeaderListPairs: MAX_FIELDS,
   settings: { enablePush: false, initialWindowSize: STREAM_WINDOW },
 };
 
@@ -65,6 +68,8 @@ export class Connection {
   #isStarting = false;
   #ping: (() => void) | undefined;
   #mayProbe = true;
+  /** When all resets so far are forgotten. */
+  #resetsUntil = -Infinity;
 
   /** @param onRetired - called once, when it takes no more calls, with what those that waited were told */
   constructor(address: string, options: ConnectionOptions, onRetired: (reason: QuorateError) => void) {
@@ -124,6 +129,19 @@ export class Connection {
   probe(): void {
     if (this.#mayProbe && this.#keepAliveMs < Infinity) this.#ping?.();
     this.#mayProbe = false;
+  }
+
+  /**
+   * A call is about to reset its stream. Servers on Node.js end a connection with too many resets, and all calls on it, unless they have
+   * begun to close it. A GOAWAY has them begin.
+   */
+  countReset(): void {
+    const now = this.#options.clock.now();
+    this.#resetsUntil = Math.max(now, this.#resetsUntil) + RESET_MS;
+    if (this.#resetsUntil - now <= MAX_RESETS * RESET_MS || this.isLost) return;
+    this.#resetsUntil = now;
+    this.#session.goaway();
+    this.drain('needs a new connection, since many calls were cancelled');
   }
 
   /** Takes no more calls, and closes after those that run. Those that wait go elsewhere. */

@@ -44,12 +44,15 @@ export function errorOfHead(fields: IncomingHttpHeaders, sentType: string, addre
   return unknown('internal', `${found}; give client and server the same codec`);
 }
 
-/** The error for a stream that the server has not taken, by the rules of HTTP/2; `undefined` if it may have. */
+/**
+ * The error for a stream that the server has not taken, by the rules of HTTP/2; `undefined` if it may have. The last id of a GOAWAY with
+ * INTERNAL_ERROR proves nothing: Node.js sends that after too many resets, and still runs the later calls that it has read.
+ */
 export function refusalOf(
   { id, rstCode }: ClientHttp2Stream,
   { goAway, address }: Connection,
 ): QuorateError | undefined {
-  if (goAway !== undefined && id! > goAway.lastStreamId) {
+  if (goAway !== undefined && goAway.code !== constants.NGHTTP2_INTERNAL_ERROR && id! > goAway.lastStreamId) {
     return new QuorateError('draining', `${address} closed the connection before it took the call`);
   }
   // Node.js gives the code of a GOAWAY to all streams, also to those that the server has taken.

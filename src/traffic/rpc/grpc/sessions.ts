@@ -21,6 +21,9 @@ export const [STREAM_WINDOW, CONNECTION_WINDOW] = [256 << 10, 8 << 20];
 /** In MB, and so no limit: Node.js would count what was reset for ever, and refuse all streams one day. We count for ourselves. */
 export const SESSION_MEMORY = 2 ** 32 - 1;
 
+/** How many header fields are taken: more than 8 KiB of metadata can have. Node.js would take 128. */
+export const MAX_FIELDS = 4096;
+
 /** More streams wait in the client. */
 const MAX_STREAMS = 10_000;
 
@@ -33,6 +36,7 @@ export class Sessions {
   readonly #open = new Set<ServerHttp2Session>();
   readonly #server = createServer({
     maxSessionMemory: SESSION_MEMORY,
+    maxHeaderListPairs: MAX_FIELDS,
     ...RESETS,
     settings: { initialWindowSize: STREAM_WINDOW, maxConcurrentStreams: MAX_STREAMS },
   });

@@ -68,7 +68,7 @@ describe('a call that the server has not taken', () => {
     expect(await write(1)).toEqual([1]);
   });
 
-  it.each([NGHTTP2_NO_ERROR, NGHTTP2_INTERNAL_ERROR, REFUSED])(
+  it.each([NGHTTP2_NO_ERROR, NGHTTP2_ENHANCE_YOUR_CALM, REFUSED])(
     'is repeated if it is above the last id of a GOAWAY with the code %i, and the call below is not',
     async (code) => {
       const leaving = await scripted((socket, id) => id === 3 && socket.end(goAway(1, code)));
@@ -117,6 +117,12 @@ describe('a call that the server has not taken', () => {
 });
 
 describe('a call that the server may have taken', () => {
+  it('is not repeated after a GOAWAY with INTERNAL_ERROR, behind whose last id Node.js still runs calls', async () => {
+    const { address, ids } = await scripted((socket) => socket.end(goAway(0, NGHTTP2_INTERNAL_ERROR)));
+    const error = await failureOf(clientOf([address], { timeoutMs: 10_000 }).write(1));
+    expect([error, ids]).toMatchObject([{ code: 'connection-lost', outcome: 'unknown' }, [1]]);
+  });
+
   it('is repeated after a lost connection only if it is idempotent', async () => {
     const { write, read, heads } = await bare((stream, count) =>
       count < 2 ? stream.session!.destroy() : echo(stream),
@@ -370,6 +376,22 @@ describe('under load', () => {
       await more();
     });
     expect([failures, seen.length, new Set(seen).size]).toEqual([[], made, made]);
+  });
+
+  it('fails no other call when it cancels more at once than Node.js 20 allows on a connection', async () => {
+    const [answer, controller] = [deferred<number>(), new AbortController()];
+    const write = () => answer.promise;
+    const { grpc } = await serve({
+      services: [implement(kinds, { write, read: write, upload: write, download: () => [], chat: () => [] })],
+    });
+    const client = clientOf([grpc.address]);
+    const other = failureOf(client.write(0));
+    for (let count = 0; count < 1200; count++) void failureOf(client.write(1, { signal: controller.signal }));
+    await expect.poll(() => grpc.status().calls).toBe(1201);
+    controller.abort();
+    await expect.poll(() => grpc.status().calls).toBeLessThan(2);
+    answer.resolve(7);
+    expect([await other, await client.write(2)]).toEqual([{ output: 7 }, 7]);
   });
 
   it('fails no call while a server of grpc-js ends its connections by age', async () => {

@@ -145,6 +145,12 @@ describe('messages', () => {
 });
 
 describe('limits', () => {
+  it('takes as many header fields as metadata can have', async () => {
+    const { session } = await start({}, (_, { metadata }) => metadata['k999']);
+    const fields = Object.fromEntries(Array.from({ length: 1000 }, (_, index) => [`k${index}`, 'v']));
+    expect((await send(session, 's/run', frame(1), fields)).messages.map(String)).toEqual(['"v"']);
+  });
+
   it('refuses a call past maxCalls as one without effect, and takes one again afterwards', async () => {
     const { session, begun, grpc } = await start({ maxCalls: 1 }, (_, context) => aborted(context));
     const left = new AbortController();
