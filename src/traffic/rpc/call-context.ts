@@ -178,14 +178,16 @@ export class ServedCall implements CallContext, Observable {
   }
 
   /**
-   * What the caller is told of an error of the handler: when it stopped since its signal aborted, the reason of that. A further call that
-   * shares the deadline ends at the same moment as this one, so its timeout is that of this call, whichever timer fires first.
+   * What the caller is told of an error of the handler: when it stopped since its signal aborted, the reason of that. The same holds for
+   * the signal of a server that closes. A further call that shares the deadline ends at the same moment as this one, so its timeout is
+   * that of this call, whichever timer fires first.
    */
   causeOf(error: unknown): unknown {
     if (isCallError(error, 'timeout') && this.timeLeftMs < EARLY_MS) return this.#timeout(error);
     const signal = this.#controller?.signal;
-    const hasStopped = signal?.aborted === true && (error as Partial<Error> | null | undefined)?.name === 'AbortError';
-    if (!hasStopped) return error;
+    const { name, cause } = Object(error) as Partial<Error>;
+    if (name !== 'AbortError') return error;
+    if (signal?.aborted !== true) return isQuorateError(cause, 'closed') ? cause : error;
     if (isQuorateError(signal.reason)) return signal.reason;
     return this.givenUp();
   }

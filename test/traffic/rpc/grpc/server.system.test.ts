@@ -297,6 +297,20 @@ describe('closing', () => {
     expect([context.signal.aborted, errors]).toMatchObject([true, [{ code: 'timeout' }]]);
   });
 
+  it('says UNAVAILABLE, and reports nothing, when its signal aborts a wait of a handler', async () => {
+    const wait = (): unknown => once(new EventTarget(), 'never', { signal: grpc.signal });
+    const { session, begun, grpc, errors } = await start({}, wait);
+    const answer = send(session, 's/run', frame(1));
+    await begun;
+    await grpc.close();
+    expect([await answer, errors]).toMatchObject([{ status: 14, error: { code: 'closed', outcome: 'unknown' } }, []]);
+  });
+
+  it('says INTERNAL when a wait of a handler is aborted for another reason', async () => {
+    const { session } = await start({}, () => once(new EventTarget(), 'never', { signal: AbortSignal.abort() }));
+    expect((await send(session, 's/run', frame(1))).status).toBe(13);
+  });
+
   it('says that a call had no effect once the RPC server is closed', async () => {
     const { session, server } = await start();
     await server.close();
