@@ -4,7 +4,7 @@ import { describeFiles } from '../protobuf/descriptors/files.js';
 import { extensionsOf, fileDescriptorCodec, symbolsOf, type FileDescriptor } from '../protobuf/descriptors/format.js';
 import { messageCodec } from '../protobuf/messages.js';
 import { implement, type Implementation, type Route } from '../routes.js';
-import { healthFile, reflectionFields, reflectionFile } from './standard-files.js';
+import { errorDetailsFiles, healthFile, reflectionFields, reflectionFile } from './standard-files.js';
 
 const PACKAGES = ['grpc.reflection.v1', 'grpc.reflection.v1alpha'];
 
@@ -48,7 +48,7 @@ class Catalog {
 
   constructor(routes: ReadonlyMap<string, Route>) {
     const methods = [...routes.values()].flatMap(({ codecs }) => codecs.get(PROTOBUF_TYPE)?.declared ?? []);
-    const files = describeFiles(methods, [healthFile(), ...PACKAGES.map(reflectionFile)]);
+    const files = describeFiles(methods, [healthFile(), ...PACKAGES.map(reflectionFile), ...errorDetailsFiles()]);
     this.#files = new Map(files.map((file) => [file.name, file]));
     this.#symbols = new Map(files.flatMap((file) => symbolsOf(file).map((symbol) => [symbol, file])));
   }

@@ -83,12 +83,33 @@ export function healthFile(): FileDescriptor {
   return { name: 'grpc/health/v1/health.proto', package: scope, syntax: 'proto3', messageType, service };
 }
 
+/** Describes the details that `status.ts` writes. Without them, tools show the code of an error as bytes. */
+export function errorDetailsFiles(): FileDescriptor[] {
+  const duration: FileDescriptor = {
+    name: 'google/protobuf/duration.proto',
+    package: 'google.protobuf',
+    syntax: 'proto3',
+    messageType: [message('google.protobuf', 'Duration', { seconds: [1, 'int64'], nanos: [2, 'int32'] })],
+  };
+  const scope = 'google.rpc';
+  const entry = mapEntry('metadata', typeOf(scope, 'string'), typeOf(scope, 'string'));
+  const info = message(scope, 'ErrorInfo', {
+    reason: [1, 'string'],
+    domain: [2, 'string'],
+    metadata: [3, `ErrorInfo.${entry.name}`, 'repeated'],
+  });
+  const retry = message('google.protobuf', 'RetryInfo', { retry_delay: [1, 'Duration'] });
+  const messageType = [{ ...info, nestedType: [entry] }, retry];
+  const name = 'google/rpc/error_details.proto';
+  return [duration, { name, package: scope, dependency: [duration.name], syntax: 'proto3', messageType }];
+}
+
 /** @param stem - what the names of its request and its response begin with */
 function rpc(scope: string, name: string, stem: string): { name: string; inputType: string; outputType: string } {
   return { name, inputType: `.${scope}.${stem}Request`, outputType: `.${scope}.${stem}Response` };
 }
 
-/** It may have one oneof. */
+/** It may have one oneof. @param scope - the package of the messages that its fields name */
 function message(scope: string, name: string, fields: Messages[string]): MessageDescriptor {
   const oneof = Object.values(fields).find(([, , kind = 'repeated']) => kind !== 'repeated')?.[2];
   const field = Object.entries(fields).map(([key, [number, type, kind]]) => ({

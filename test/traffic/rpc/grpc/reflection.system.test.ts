@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process';
-import { createFileRegistry, fromBinary } from '@bufbuild/protobuf';
+import { createFileRegistry, fromBinary, toJson } from '@bufbuild/protobuf';
 import { FileDescriptorProtoSchema } from '@bufbuild/protobuf/wkt';
 import { describe, expect, it } from 'vitest';
 import { defineService, implement, method, protobufService, RequestError } from '../../../../src/entries/rpc.js';
@@ -7,6 +7,7 @@ import type { CallContext, Middleware } from '../../../../src/entries/rpc.js';
 import { envelope } from '../../../../src/traffic/rpc/envelopes.js';
 import { reflectionFields } from '../../../../src/traffic/rpc/grpc/standard-files.js';
 import { messageCodec } from '../../../../src/traffic/rpc/protobuf/messages.js';
+import { statusOf } from '../../../../src/traffic/rpc/status.js';
 import { findProgram, isInstalled } from '../../../engines/installed.js';
 import { registryOf, root, shop } from '../protobuf/shop.js';
 import { dial, send, serve } from './scene.js';
@@ -81,6 +82,19 @@ describe('reflection', () => {
     const files = filesOf(told[0]!).map((bytes) => fromBinary(FileDescriptorProtoSchema, bytes));
     const registry = createFileRegistry(files[0]!, (name) => files.find((file) => file.name === name));
     expect(registry.getService('shop.Stock')?.file.name).toBe('shop');
+  });
+
+  it('describes the details that statuses carry', async () => {
+    const { grpc } = await serve({ services: [shop] });
+    const { told } = await ask(grpc.address, [{ fileContainingSymbol: 'google.rpc.ErrorInfo' }]);
+    const registry = registryOf(filesOf(told[0]!));
+    const { details } = statusOf(new RequestError('sold-out', 'none', { retryAfterMs: 1500 }), 'a/b');
+    const read = details.map(({ type, value }) => {
+      const schema = registry.getMessage(type)!;
+      return toJson(schema, fromBinary(schema, value));
+    });
+    const metadata = { code: 'sold-out', outcome: 'failed', method: 'a/b' };
+    expect(read).toEqual([{ reason: 'SOLD_OUT', domain: 'quorate', metadata }, { retryDelay: '1.500s' }]);
   });
 
   it('finds extensions', async () => {
