@@ -5,7 +5,7 @@ import { isPlain } from '../../../base/core/is-plain.js';
 import { warn } from '../../../base/core/report.js';
 import { typeOf } from '../json.js';
 import { LONE_SURROGATE } from '../whole-texts.js';
-import { isMessage, type Enum, type Field, type MessageType } from './reflected.js';
+import { isMessage, wellKnownName, type Enum, type Field, type MessageType } from './reflected.js';
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -16,6 +16,8 @@ type Fields = Readonly<Record<string, unknown>>;
  * @throws NotEncodableError
  */
 export function checkMessage(type: MessageType, value: unknown, path = ''): void {
+  if (wellKnownName(type) === 'Timestamp' && typeOf(value) === 'Date')
+    throw new NotEncodableError(path, 'is a Date; write { seconds, nanos }, counted from 1970');
   const message = fieldsOf(value, path);
   if (type.fullName === '.google.protobuf.Any' && '@type' in message) return checkPacked(type, message, path);
   if (message['$type'] === type) return checkOwn(type, message, path);
