@@ -325,14 +325,14 @@ describe('watches under random writes, reads, requests for progress and cuts', (
       watches.push({ key, start: 1 + Math.floor(random() * keyAt.length) });
       return client.send(create(key, { start: watches.at(-1)!.start }));
     };
-    const steps = [
+    const steps: (() => Promise<unknown>)[] = [
       () => write('a'),
       () => write('a'),
       () => write('b'),
       () => watch(pick(['a', 'b'])),
       () => client.send('progress'),
       async () => answers.push(...(await client.read(pick([1, 3])))),
-      () => cluster.cut(follower, random() < 0.3),
+      async () => cluster.cut(follower, random() < 0.3),
     ];
     for (let left = 60; left > 0; left--) await pick(steps)();
     cluster.cut(follower, false);
