@@ -52,6 +52,7 @@ export class GrpcServer implements AsyncDisposable {
   readonly #health: Health;
   /** Those that answer what the services of the user do not: health, and reflection. */
   readonly #builtIn: readonly RpcServer[];
+  readonly #stopped = new AbortController();
   #port = 0;
   #closing: Promise<void> | undefined;
 
@@ -82,6 +83,7 @@ export class GrpcServer implements AsyncDisposable {
     this.#graceful = new GracefulServer(this.#listener, { ...closing, ...reporting, clock });
     this.checks = this.#graceful.checks;
     onAbort(this.#graceful.signal, () => {
+      this.#stopped.abort(new ClosedError('the gRPC server', { outcome: 'unknown' }));
       this.#health.close();
       sessions.drain();
     });
@@ -108,7 +110,7 @@ export class GrpcServer implements AsyncDisposable {
 
   /** Aborts when the server takes no more connections. End your streams then, or they are cut after `timeoutMs`. */
   get signal(): AbortSignal {
-    return this.#graceful.signal;
+    return this.#stopped.signal;
   }
 
   /** What it does now. */
