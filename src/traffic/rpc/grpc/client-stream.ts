@@ -238,11 +238,12 @@ export class ClientStream implements Carried {
     this.#unwatch?.();
     const stream = this.#stream;
     if (hasStatus && stream!.writableFinished) stream!.resume();
-    else if (stream !== undefined) this.#resetStream(stream);
+    else if (stream !== undefined) setImmediate(() => this.#resetStream(stream));
     this.#owner.release(this);
     this.#request.connection.remove(this);
   }
 
+  /** Only in a turn of its own. Events of streams, and what callers do on them, run inside nghttp2: a reset there corrupts its memory. */
   #resetStream(stream: ClientHttp2Stream): void {
     if (!stream.closed) this.#request.connection.countReset();
     if (this.#reset !== undefined) return this.#reset.abort();

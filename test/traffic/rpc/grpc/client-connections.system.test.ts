@@ -153,6 +153,23 @@ describe('a call that the server may have taken', () => {
   });
 });
 
+describe('the reset of a stream', () => {
+  it.each(['write', 'upload'] as const)(
+    'of %s waits for the end of the turn in which another call failed, where it would crash Node.js 20',
+    async (kind) => {
+      const client = await bare((stream, count) => count === 1 && reply(stream, [], { 'grpc-status': '3' }));
+      const request = vi.spyOn(Object.getPrototypeOf(await dial(client.address)) as ClientHttp2Session, 'request');
+      onTestFinished(() => request.mockRestore());
+      const controller = new AbortController();
+      void failureOf(client[kind](kind === 'write' ? ([1] as never) : andWait(1), { signal: controller.signal }));
+      await failureOf(client.write(2));
+      controller.abort();
+      expect(request.mock.results[0]!.value).toMatchObject({ closed: false });
+      await expect.poll(() => client.streams[0]!.rstCode).toBe(constants.NGHTTP2_CANCEL);
+    },
+  );
+});
+
 describe('connecting', () => {
   it('begins with the first call, and once for many', async () => {
     const { write, client, sessions, address } = await bare(echo);
