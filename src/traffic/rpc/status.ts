@@ -86,7 +86,7 @@ const retryInfo = /* @__PURE__ */ messageCodec<RetryInfo>({
  * @param maxDetailBytes - larger details are left out, and the message says so
  */
 export function statusOf(error: QuorateError, path: string, maxDetailBytes = Infinity): Status {
-  const { code, outcome } = error;
+  const [code, message, { outcome }] = [String(error.code), String(error.message), error]; // handlers without types give anything
   const { text, messages, isLeftOut } = writeDetails((error as RequestError).details, maxDetailBytes);
   const fields = {
     code,
@@ -103,7 +103,7 @@ export function statusOf(error: QuorateError, path: string, maxDetailBytes = Inf
     details.push({ type: RETRY_INFO, value: retryInfo.encode({ delay }) });
   }
   const note = isLeftOut ? '(the details of this error could not be sent) ' : '';
-  return { code: numberOf(error), message: note + error.message.replace(/\p{Surrogate}/gu, '\uFFFD'), details };
+  return { code: numberOf(error), message: note + message.replace(/\p{Surrogate}/gu, '\uFFFD'), details };
 }
 
 /** A code of the user's own that says `failed` is a refusal, as it is 422 over HTTP. */

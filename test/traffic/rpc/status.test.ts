@@ -18,6 +18,11 @@ describe('an error as a status', () => {
     expect(error).toMatchObject({ code: 'sold-out', message: 'none is left', outcome: 'failed', ...options });
   });
 
+  it('has texts for a code and a message that are none', () => {
+    const error = Object.assign(new RequestError(404 as never, 'a'), { message: undefined });
+    expect(sent(error)).toMatchObject({ code: '404', message: 'undefined' });
+  });
+
   it('keeps the outcome unknown', () => {
     expect(sent(new RequestError('sold-out', 'a', { outcome: 'unknown' })).outcome).toBe('unknown');
   });
