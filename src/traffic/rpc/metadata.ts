@@ -9,7 +9,10 @@ export type Metadata = Record<string, string>;
 
 /** The metadata of an answer over gRPC or Connect. */
 export interface AnswerMetadata {
-  /** Sent before the output or the first item. Later changes are not sent. */
+  /**
+   * Sent before the output or the first item; over gRPC with streams both ways already when the handler begins to read, if there are any.
+   * Later changes are not sent.
+   */
   readonly headers: Metadata;
   /** Sent at the end, also after an error. */
   readonly trailers: Metadata;

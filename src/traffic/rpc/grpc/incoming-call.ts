@@ -47,6 +47,7 @@ export class IncomingCall implements ArrivedCall, ServedStreams {
   #sending: Interruptible | undefined;
   #controller: AbortController | undefined;
   #hasBegun = false;
+  #streamsOutput = false;
   /** Whether the status was sent, or can no longer be. */
   #isOver = false;
   /** Why the call was ended without its handler. */
@@ -86,7 +87,8 @@ export class IncomingCall implements ArrivedCall, ServedStreams {
       if (this.timeoutMs <= 0) return this.expire();
       if (route.stream !== 'none') this.streams = this;
       this.#hasBegun = true;
-      const deliver = streamsOutput(route.stream) ? this.#deliverEnd : this.#deliver;
+      this.#streamsOutput = streamsOutput(route.stream);
+      const deliver = this.#streamsOutput ? this.#deliverEnd : this.#deliver;
       await server.answerBy(deliver, this.path, input, this);
     } catch (error) {
       this.#refuse(toldOf(error));
@@ -134,7 +136,9 @@ export class IncomingCall implements ArrivedCall, ServedStreams {
     throw new RequestError('overloaded', 'the server has too many bytes of messages that wait; try again later');
   }
 
+  /** A client that streams both ways may wait for the headers before it sends. */
   async *[Symbol.asyncIterator](): AsyncGenerator<unknown, void> {
+    if (this.#streamsOutput && !this.#isOver && Object.keys(this.answerMetadata.headers).length > 0) this.#respond();
     for (let bytes; (bytes = await this.#input.next()) !== undefined;) yield decodeValue(this.#codecs.input, bytes);
   }
 

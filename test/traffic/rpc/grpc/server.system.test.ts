@@ -137,6 +137,17 @@ describe('messages', () => {
     expect([error!.code, error!.outcome, errors.length]).toEqual(['internal', 'unknown', 1]);
   });
 
+  it('sends the headers of a handler that streams both ways when it begins to read', async () => {
+    const both = rpc.defineService('both', { chat: rpc.method({ ...any, stream: 'both' }) });
+    const handlers = rpc.implement(both, {
+      chat: (items, context) => ((rpc.answerMetadata(context).headers['room'] = '7'), items),
+    });
+    const { grpc } = await serve({ services: [handlers] });
+    const stream = begin(await dial(grpc.address), 'both/chat');
+    const answer = answerOf(stream.on('response', () => stream.end(frame(1))));
+    expect(await answer).toMatchObject({ headers: { room: '7' }, messages: [Buffer.from('1')], status: 0 });
+  });
+
   it('keeps the text of an error of the handler from the caller', async () => {
     const { session, errors } = await start({}, () => Promise.reject(new Error('a secret')));
     const { headers, status } = await send(session, 's/run', frame(1));
