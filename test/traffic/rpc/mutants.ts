@@ -188,7 +188,7 @@ const bugs: Readonly<Record<string, readonly (readonly [string, string, string, 
     [
       'a cancelled stream is ended before it is reset',
       'grpc/client-stream.ts',
-      '    else if (this.#reset !== undefined) this.#reset.abort();\n',
+      '    if (this.#reset !== undefined) return this.#reset.abort();\n',
       '',
     ],
     [
