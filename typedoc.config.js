@@ -25,7 +25,7 @@ export default {
     ...['Prepare', 'Voted', 'Begin', 'PromiseReply', 'Propose', 'AcceptedReply', 'Refused', 'End', 'Ended', 'Forget'],
     ...['Transaction', 'Roles', 'Accepted', 'Attempt', 'Coordinated', 'Joined', 'Standing', 'Phase'],
   ],
-  highlightLanguages: ['typescript', 'javascript', 'bash', 'json', 'yaml', 'ini', 'console', 'text'],
+  highlightLanguages: ['typescript', 'javascript', 'bash', 'json', 'yaml', 'ini', 'console', 'text', 'python'],
   validation: { notExported: true, invalidLink: true, invalidPath: true, rewrittenLink: true, notDocumented: true },
   requiredToBeDocumented: [
     'Enum',

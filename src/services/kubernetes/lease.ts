@@ -96,7 +96,7 @@ export function tokenOf(key: string, { metadata: { resourceVersion } }: Lease): 
 }
 
 /** A time as the API server wants it: with exactly six decimals. */
-export function microTime(wallMs: number): string {
+function microTime(wallMs: number): string {
   return dateAt(wallMs).toISOString().replace('Z', '000Z');
 }
 

@@ -5,8 +5,6 @@ import { defineService, method, type } from '../contract.js';
 import { messageCodec } from '../protobuf/messages.js';
 import { implement, type Implementation } from '../routes.js';
 
-export const HEALTH_SERVICE = 'grpc.health.v1.Health';
-
 interface Question {
   readonly service?: string;
 }
@@ -25,7 +23,7 @@ const [question, answer] = [{ service: [1, 'string'] }, { status: [1, 'int32'] }
 const list = { statuses: [1, { key: [1, 'string'], value: [2, answer] }, 'repeated'] } as const;
 
 const health = {
-  ...defineService(HEALTH_SERVICE, {
+  ...defineService('grpc.health.v1.Health', {
     Check: method({ input: type<Question>(), output: type<Answer>() }),
     List: method({ output: type<List>() }),
     Watch: method({ input: type<Question>(), output: type<Answer>(), stream: 'server' }),
