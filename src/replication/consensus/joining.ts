@@ -33,8 +33,8 @@ export function joiningNote({ term, index }: Position): string {
 
 /** `null` for the identity of a journal. */
 export function positionIn(note: string): Position | null {
-  const [, term, index] = NOTE.exec(note) ?? [];
-  return term === undefined ? null : { term: Number(term), index: Number(index) };
+  const [, term = NaN, index = NaN] = NOTE.exec(note)?.map(Number) ?? [];
+  return Number.isSafeInteger(term) && Number.isSafeInteger(index) ? { term, index } : null;
 }
 
 function isBefore(one: Position, other: Position): boolean {

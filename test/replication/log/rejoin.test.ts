@@ -197,15 +197,15 @@ describe.each(protocols.slice(0, 3))(
       expect(errors).toMatchObject([{ code: 'journal-lost' }]);
     });
 
-    it('waits for every other founder, since one of them may know of a later vote', async () => {
-      const { cluster, lost, other, lose, remove } = await start('abcde');
+    it('waits until it is added, and needs no founder but the leader', async () => {
+      const { cluster, lost, other, lose, change, remove } = await start('abcde');
       await lose();
       await remove();
       await cluster.stop(other);
       const { node } = await cluster.start(lost);
       await cluster.run(100);
       expect(node.status().admitted).toBe(false);
-      await cluster.start(other);
+      await change(add(lost, 'learner'));
       await cluster.until('it is admitted', () => node.status().admitted);
     });
   },

@@ -46,24 +46,6 @@ describe('how many must know a journal', () => {
   });
 });
 
-describe('a founding member whose former journal all others have released', () => {
-  const ask = (lastLogIndex: number) => ({ type: 'preVote', term: 9, lastLogIndex, lastLogTerm: 3 }) as const;
-
-  it('helps no log to lead that ends before the latest release', () => {
-    const server = founder('a');
-    server.receive('b', reply('new a', 'joined 3 8'));
-    server.receive('c', reply('new a', 'joined 3 7'));
-    const answers = [7, 8].flatMap((index) => server.receive('b', ask(index)).sent('preVoteReply', 'b'));
-    expect(answers).toMatchObject([{ granted: false }, { granted: true }]);
-  });
-
-  it('is refused if it has taken part already, as with newCluster', () => {
-    const server = founder('a', undefined, { admitted: true });
-    server.receive('b', reply('new a', 'joined 3 8'));
-    expect(server.machine.state().admitted).toBe(false);
-  });
-});
-
 describe('a founding member', () => {
   it('introduces itself to all others at once, and again until enough have answered', () => {
     const server = founder('a', five);

@@ -39,18 +39,18 @@ export const foundMutants: readonly Mutant[] = [
     replace: 'if (!voterIds(server).includes(from)) return;',
   },
   {
-    name: 'a former journal is released by fewer than all founders',
-    suite: 'test/replication/log/rejoin.test.ts',
+    name: 'a former journal is released by a leader that has been replaced',
+    suite: 'test/replication/raft/release.test.ts',
     file: 'replication/consensus/leader-log/admission.ts',
-    find: 'isReturning ? founders - 1 : ',
+    find: 'isConfirmed && ',
     replace: '',
   },
   {
     name: 'the journal of a learner is released while its acknowledgements count',
     suite: 'test/replication/log/rejoin.test.ts',
     file: 'replication/consensus/leader-log/admission.ts',
-    find: ' && (peerOf(server, id)?.matchIndex ?? 0) === 0',
-    replace: '',
+    find: 'peerOf(server, id)?.matchIndex === 0',
+    replace: 'true',
   },
   {
     name: 'anybody is introduced',

@@ -558,8 +558,10 @@ export class LogCluster implements SimulatedProtocol<
     return [...this.simulation.nodes.values()].filter((host) => !host.lost && !this.#isNew(host));
   }
 
-  /** Whether it lost its journal: it waits to be denied, if anybody still knows it. */
-  #isNew({ id }: Host): boolean {
+  /** Whether it lost its journal, and no leader has released that: it waits to be denied, if anybody still knows it. */
+  #isNew(host: Host): boolean {
+    const { id } = host;
+    if (host.up && host.state().admitted && host.state().acquaintances[id] !== undefined) return false;
     return this.#denied.has(id) || (this.#foundings.get(id) ?? 0) > 1;
   }
 

@@ -2,13 +2,12 @@ import type { NodeId } from '../../../base/core/node-id.js';
 import { majoritySize } from '../../../base/quorum/majority.js';
 import { JOINED } from '../../log/new-voters.js';
 import { knownJournal, noteAnswer } from '../admission.js';
-import { joiningNote, noteJoining, positionIn } from '../joining.js';
-import { leaderIsAlive } from './candidates.js';
+import { joiningNote, noteJoining, positionIn, type Position } from '../joining.js';
 import { voterIdsIn } from './configuration.js';
-import { hardState, output, send, write, type Server } from './context.js';
+import { hardState, output, saveHardState, send, write, type Server } from './context.js';
 import type { Identity, Introduced, LeaderLogRecord } from './entry.js';
 import type { Introduction, IntroductionReply } from './messages.js';
-import { peerOf } from './progress.js';
+import { peerOf, reachedByQuorum } from './progress.js';
 import { becomeFollower, memberIds, resetElectionTimer, voterIds } from './roles.js';
 import { configurationAt, configurationIndex } from './state.js';
 
@@ -38,52 +37,64 @@ export function introduceTo(server: Server, id: NodeId): void {
 
 /** Notes whose journal that is, the first time, and answers what is noted, once that is durable. */
 export function handleIntroduction(server: Server, from: NodeId, { identity }: Introduction): void {
-  const { acquaintances, currentTerm: term, commitIndex: index } = server.state;
-  if ((acquaintances[from] ?? identity) !== identity && isReleased(server, from))
-    return send(server, from, { type: 'introductionReply', identity, known: joiningNote({ term, index }) });
   if (!memberIds(server).includes(from)) return; // a founding member may be a learner by now
+  const isAnother = (server.state.acquaintances[from] ?? identity) !== identity;
+  if (isAnother && mayBeReleased(server, from)) return release(server, from, identity);
   const note = (): number => write(server, { type: 'introduced', member: from, identity });
   const known = knownJournal(server.state, from, identity, note);
   send(server, from, { type: 'introductionReply', identity, known }, server.state.writeCount);
 }
 
 /**
- * Whether nothing that this server knows of counts on a member's former journal: it was removed, and is at most a learner again. A follower
- * says so only under a leader that the member asks too, since the leader alone knows what a learner has acknowledged.
+ * Whether nothing that this server knows of counts on a member's former journal: it is a learner that has acknowledged nothing. A follower
+ * leaves the answer to the leader, unless that is no founder and is not asked.
  */
-function isReleased(server: Server, id: NodeId): boolean {
+function mayBeReleased(server: Server, id: NodeId): boolean {
   const { state } = server;
-  const mayVote = [...voterIds(server), ...voterIdsIn(configurationAt(state, state.commitIndex))].includes(id);
-  if (mayVote || state.leader === null || !leaderIsAlive(server)) return false;
-  if (state.role !== 'leader') return (state.acquaintances[state.leader] ?? JOINED) !== JOINED;
-  return state.commitIndex >= state.termStartIndex && (peerOf(server, id)?.matchIndex ?? 0) === 0;
-}
-
-/** A member says that it has released the former journal of this server, which then joins as a new member does. That counts as a yes. */
-function acceptRelease(server: Server, reply: IntroductionReply): IntroductionReply {
-  const { state, options } = server;
-  const position = positionIn(reply.known);
-  if (position === null || state.admitted || reply.identity !== state.identity) return reply;
-  noteJoining(state, options.id, position, (identity) =>
-    write(server, { type: 'introduced', member: options.id, identity }),
-  );
-  return { ...reply, known: reply.identity };
+  if ([...voterIds(server), ...voterIdsIn(configurationAt(state, state.commitIndex))].includes(id)) return false;
+  if (state.role === 'leader') return peerOf(server, id)?.matchIndex === 0;
+  return state.leader === null || (state.acquaintances[state.leader] ?? JOINED) !== JOINED;
 }
 
 /**
- * Admits this server once enough members know its journal, or all other founders have released its former one. Refuses it if any of them
- * still counts on another journal.
+ * Leaders: tells a learner where the log stands without its former journal. As for a read, a quorum must have answered a heartbeat that
+ * was sent after the new journal was heard of: a leader that was replaced does not know whether the member has had a vote since.
+ */
+function release(server: Server, id: NodeId, identity: string): void {
+  const { currentTerm: term, commitIndex: index, termStartIndex, round } = server.state;
+  const peer = peerOf(server, id);
+  if (peer === undefined) return;
+  if (peer.returning?.identity !== identity) peer.returning = { identity, round };
+  const isConfirmed = reachedByQuorum(server, round, (other) => other.round) > peer.returning.round;
+  if (isConfirmed && index >= termStartIndex)
+    send(server, id, { type: 'introductionReply', identity, known: joiningNote({ term, index }) });
+}
+
+/** Joins as a new member does, and in the leader's term, so that it acknowledges nothing to an earlier one. */
+function acceptRelease(server: Server, identity: string, position: Position): void {
+  const { state, options } = server;
+  if (position.term > state.currentTerm) becomeFollower(server, position.term, null);
+  saveHardState(server); // a torn append must not leave the admission without the term
+  noteJoining(state, options.id, position, (note) =>
+    write(server, { type: 'introduced', member: options.id, identity: note }),
+  );
+  admit(server, identity);
+}
+
+/**
+ * Admits this server once enough members know its journal, or the leader has released its former one. Refuses it if any of them counts on
+ * another journal.
  */
 export function handleIntroductionReply(server: Server, from: NodeId, reply: IntroductionReply): void {
   const { state } = server;
   if (state.introduced || !voterIds(server).includes(from)) return;
   const denied = Object.values(state.introductions).includes(false);
-  const isKnown = noteAnswer(state, from, acceptRelease(server, reply));
+  const isKnown = noteAnswer(state, from, reply);
   if (isKnown === null || denied) return;
+  const released = positionIn(reply.known);
+  if (released !== null && !state.admitted) return acceptRelease(server, reply.identity, released);
   if (!isKnown) return deny(server, from);
-  const founders = voterIds(server).length;
-  const isReturning = state.acquaintances[server.options.id] !== undefined;
-  const needed = isReturning ? founders - 1 : introductionsNeeded(founders);
+  const needed = introductionsNeeded(voterIds(server).length);
   if (Object.keys(state.introductions).length >= needed) admit(server, reply.identity);
 }
 

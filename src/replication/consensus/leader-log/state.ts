@@ -99,6 +99,8 @@ export interface PeerState {
   skipped?: number;
   /** An entry that is larger, and that it said to lack: it needs a snapshot; 0 for none. */
   lacks?: number;
+  /** The new journal with which it asks to return, and the last heartbeat round before that was heard of. */
+  returning?: { readonly identity: string; readonly round: number };
   /** The commit index that it was last told. */
   toldCommit: number;
   /** Whether entries for it are being read from the journal. */

@@ -1,0 +1,71 @@
+import { describe, expect, it } from 'vitest';
+import { seededRandom, type NodeId } from '../../../src/entries/core.js';
+import type { LeaderLogOutput } from '../../../src/replication/consensus/leader-log/commands.js';
+import { budget } from '../../budget.js';
+import { scenarioOf, type ClientAction, type MembershipChange, type Scenario } from './raft-scenario.js';
+import { LogCluster, runCluster, type Host, type LogModule } from './raft-simulation.js';
+import * as raft from '../../../src/entries/raft.js';
+import * as zab from '../../../src/entries/zab.js';
+
+const SEEDS = budget(20, 60);
+
+/**
+ * The faults of the seed, but for those that lose disks. One founder is removed, wiped, started with its members and added, again and
+ * again. Now and then it is wiped and not removed.
+ */
+function withReturns(seed: number): Scenario {
+  const scenario = scenarioOf({ seed });
+  const random = seededRandom(seed, 5);
+  const founder = scenario.ids[seed % scenario.ids.length]!;
+  const faults = scenario.faults.filter(({ fault }) => !['wipe', 'bitFlip', 'diskFailure'].includes(fault.type));
+  const actions: ClientAction[] = scenario.actions.filter(({ type }) => type !== 'change');
+  const ask = (at: number, change: MembershipChange): void => {
+    actions.push({ type: 'change', at, change, cancelAfterMs: 300, crash: null });
+  };
+  const add = (id: NodeId): MembershipChange => ({ type: 'add', member: { id, address: null }, as: 'voter' });
+  for (const spare of scenario.spares) ask(scenario.faultyMs * random(), add(spare));
+  for (let at = 400; at + 1000 < scenario.faultyMs; at += 1100) {
+    if (random() < 0.9) for (const later of [0, 150, 300]) ask(at + later, { type: 'remove', member: founder });
+    faults.push({ at: at + 400 * random(), fault: { type: 'wipe', node: founder, downMs: 400 * random() } });
+    for (const later of [500, 850]) ask(at + later, add(founder));
+  }
+  actions.sort((a, b) => a.at - b.at);
+  return { ...scenario, founded: true, leaderChanges: [], faults, actions };
+}
+
+/** Counts the journals of founders that were released. */
+class Returns extends LogCluster {
+  readonly released = new Set<string>();
+
+  override check(host: Host): void {
+    super.check(host);
+    const { identity, acquaintances } = host.state();
+    if (identity !== null && acquaintances[host.id] !== undefined) this.released.add(identity);
+  }
+
+  /** A founder that is refused is started again, as by a supervisor. */
+  override deliver(host: Host, output: LeaderLogOutput): void {
+    if (output.type === 'denied') this.simulation.fault({ type: 'crash', node: host.id, downMs: 100 });
+    else super.deliver(host, output);
+  }
+
+  /** Only safety is asked, since no operator removes a founder once the faults are over. */
+  protected override canRecover(): boolean {
+    return false;
+  }
+}
+
+describe.each([
+  ['Raft', raft],
+  ['Zab', zab as LogModule],
+])('%s in simulation, with a founder that returns on empty journals', (_, protocol) => {
+  it(`keeps every invariant for ${SEEDS} seeds`, { timeout: 240_000 }, () => {
+    let returns = 0;
+    for (let seed = 1; seed <= SEEDS; seed++) {
+      const cluster = new Returns(withReturns(seed), protocol);
+      runCluster(cluster);
+      returns += cluster.released.size;
+    }
+    expect(returns).toBeGreaterThan(SEEDS / 20);
+  });
+});

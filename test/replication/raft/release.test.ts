@@ -1,0 +1,127 @@
+import { describe, expect, it } from 'vitest';
+import { create, initialState, replay } from '../../../src/entries/raft.js';
+import { configurationOf, Group, Server } from './script.js';
+
+const introduction = { type: 'introduction', identity: 'new c' } as const;
+const reply = (known: string) => ({ type: 'introductionReply', identity: 'new c', known }) as const;
+
+/** The founder `c` on an empty journal. */
+function returning({ admitted = false } = {}): Server {
+  const server = new Server('c');
+  const state = initialState(server.options);
+  replay(state, { type: 'identity', identity: 'new c', admitted, introduced: false });
+  replay(state, { type: 'configuration', index: 1, term: 1, data: configurationOf(['a', 'b', 'c']) });
+  server.machine = create(server.options, state);
+  return server;
+}
+
+/** A server that knows the first journals of the founders, and has `c` as a learner. */
+function member(id: string, members = ['a', 'b']): Server {
+  const server = new Server(id, { members, learners: ['c'], log: [1, 1], committed: 2 });
+  for (const other of ['a', 'b', 'c']) if (other !== id) server.state.acquaintances[other] = `old ${other}`;
+  return server;
+}
+
+describe('the former journal of a founder that is a learner', () => {
+  function leading(): Server {
+    const leader = member('a');
+    leader.elect();
+    leader.stored();
+    leader.accept('b');
+    return leader;
+  }
+
+  function confirm(leader: Server): void {
+    leader.pass(10);
+    leader.accept('b', leader.state.log.lastIndex, leader.state.round);
+  }
+
+  it('is released by the leader once a quorum has answered a later heartbeat', () => {
+    const leader = leading();
+    confirm(leader);
+    expect(leader.receive('c', introduction).sent('introductionReply')).toEqual([]);
+    expect(leader.receive('c', introduction).sent('introductionReply')).toEqual([]);
+    confirm(leader);
+    expect(leader.receive('c', introduction).sent('introductionReply')).toEqual([reply('joined 2 3')]);
+  });
+
+  it('is not released by a heartbeat that was sent for another journal', () => {
+    const leader = leading();
+    leader.receive('c', { ...introduction, identity: 'lost meanwhile' });
+    confirm(leader);
+    expect(leader.receive('c', introduction).sent('introductionReply')).toEqual([]);
+  });
+
+  it('is not released by a follower, whose log may be behind', () => {
+    const follower = member('b');
+    follower.append('a');
+    expect(follower.receive('c', introduction).sent('introductionReply')).toEqual([]);
+  });
+
+  it('is not released by founders that do not know yet that others have made it a voter', () => {
+    const voters = ['a', 'b', 'd', 'e', 'f'];
+    const [a, b, d, ...rest] = voters.map((id) => member(id, voters)) as [Server, Server, Server];
+    const before = new Group(a, b, d, ...rest);
+    before.campaign('a');
+    const after = new Group(member('c', voters), d, ...rest);
+    after.campaign('d');
+    after.command('d', {
+      type: 'changeMembers',
+      id: 1,
+      change: { type: 'add', member: { id: 'c', address: null }, as: 'voter' },
+    });
+    expect(after.said('d', 'membersChanged')).toHaveLength(1);
+
+    const c = returning();
+    const stale = new Group(a, b, c);
+    for (let beat = 0; beat < 3; beat++) {
+      stale.heartbeat('a');
+      stale.settle('c', c.pass(10));
+    }
+    expect([a.state.role, stale.count('introduction') > 0, c.state.admitted]).toEqual(['leader', true, false]);
+  });
+});
+
+describe('a founder whose former journal is released', () => {
+  it('helps no log to lead that ends before the release', () => {
+    const server = returning();
+    server.receive('b', reply('joined 3 8'));
+    const answers = [7, 8].flatMap((lastLogIndex) =>
+      server.receive('b', { type: 'preVote', term: 9, lastLogIndex, lastLogTerm: 3 }).sent('preVoteReply', 'b'),
+    );
+    expect(answers).toMatchObject([{ granted: false }, { granted: true }]);
+  });
+
+  it('acknowledges nothing to a leader of an earlier term', () => {
+    const server = returning();
+    for (const from of ['a', 'b']) server.receive(from, reply('joined 3 8'));
+    const answers = server.append('a', { term: 2, prevLogIndex: 1, prevLogTerm: 1, round: 1 });
+    expect([...answers.sent('appendEntriesReply'), ...server.stored().sent('appendEntriesReply')]).toMatchObject([
+      { success: false, term: 3 },
+    ]);
+  });
+
+  it('stores the term and the position before its admission', () => {
+    const { writes } = returning().receive('b', reply('joined 3 8'));
+    expect(writes.map(({ type }) => type)).toEqual(['hardState', 'introduced', 'identity']);
+  });
+
+  it('is refused if it has taken part already, as with newCluster', () => {
+    const server = returning({ admitted: true });
+    server.receive('b', reply('joined 3 8'));
+    expect(server.state.admitted).toBe(false);
+  });
+
+  it('takes no term that is too large to be stored', () => {
+    const server = returning();
+    server.receive('b', reply(`joined ${'9'.repeat(20)} 8`));
+    expect(server.state).toMatchObject({ admitted: false, currentTerm: 1 });
+  });
+
+  it('stays refused', () => {
+    const server = returning();
+    server.receive('a', reply('old c'));
+    server.receive('b', reply('joined 3 8'));
+    expect(server.state.admitted).toBe(false);
+  });
+});
