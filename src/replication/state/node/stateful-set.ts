@@ -5,7 +5,7 @@ import { InvalidOptionError } from '../../../base/core/errors.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { MAX_MEMBERS } from '../../../io/driver/members.js';
-import { addressOf, firstPods, ordinalOf, type PodSet } from '../stateful-set/set.js';
+import { addressOf, firstPods, MAX_DOMAIN_LENGTH, ordinalOf, type PodSet } from '../stateful-set/set.js';
 
 /** Where the pods of a StatefulSet find each other. The same in all of them; `{}` takes all defaults. */
 export interface StatefulSetOptions {
@@ -92,7 +92,11 @@ async function domainOf(options: StatefulSetOptions, name: string, around: Surro
   const { domain, service = name } = options;
   if (domain === undefined)
     return `${checkLabel('service', service)}.${checkLabel('namespace', await namespaceOf(options, around))}.svc`;
-  if (typeof domain === 'string' && domain.length <= 189 && domain.split('.').every((label) => LABEL.test(label)))
+  if (
+    typeof domain === 'string' &&
+    domain.length <= MAX_DOMAIN_LENGTH &&
+    domain.split('.').every((label) => LABEL.test(label))
+  )
     return domain;
   throw new InvalidOptionError('statefulSet.domain', domain, 'a DNS name such as app.shop.svc.cluster.local');
 }

@@ -126,7 +126,7 @@ class Pod implements Steward {
     const { set, transport } = this.#options;
     const { leader, failed } = this.#node.status();
     if (!this.#isNoted || failed !== null) return;
-    const hello: Hello = { type: 'hello', volume: this.#volume, leader };
+    const hello: Hello = { type: 'hello', domain: set.domain, volume: this.#volume, leader };
     for (const { id, connected } of transport.status().peers)
       if (connected && ordinalOf(set, id) !== null) this.#channel.send(id, hello);
   }
@@ -139,6 +139,8 @@ class Pod implements Steward {
       this.#pause.wake();
     }
     if (message?.type !== 'hello') return;
+    // Only the domain tells the set of a blank volume. Two with logs compare their foundings, so a set may change its domain.
+    if (message.domain !== set.domain && (message.volume.founding === null || this.#volume.founding === null)) return;
     const before = this.#heard.get(from)?.volume;
     this.#heard.set(from, { ...message, at: clock.now() });
     if (before?.id === message.volume.id && (before.founding === null) === (message.volume.founding === null)) return;

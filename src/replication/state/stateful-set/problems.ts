@@ -44,7 +44,7 @@ export function podProblems(view: PodView, node: NodeView, found: readonly Membe
 
 /** Two pods have the logs of different clusters. */
 export function strangerProblem(own: NodeId, member: NodeId): MemberProblem {
-  const message = `${member} and ${own} have the logs of two clusters: the founders began anew on empty volumes`;
+  const message = `${member} and ${own} have the logs of two clusters: the founders began anew on empty volumes, or one of the two has lost its stateful-set.json`;
   const remedy = `keep a copy of the older volume, and restore from it or delete it ${GUIDE}`;
   return { member, reason: 'other-cluster', message, remedy };
 }

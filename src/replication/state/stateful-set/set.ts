@@ -13,6 +13,9 @@ export interface PodSet {
   readonly removeAfterMs: number;
 }
 
+/** What DNS leaves of a name after that of a pod. */
+export const MAX_DOMAIN_LENGTH = 189;
+
 /** The ids of the pods with the lowest ordinals. */
 export function firstPods({ name }: PodSet, count: number): NodeId[] {
   return Array.from({ length: count }, (_, ordinal) => `${name}-${ordinal}`);

@@ -51,6 +51,8 @@ export class Controller {
   readonly claims = new Map<number, Claim>();
   /** Pods whose names are missing from DNS. */
   readonly unresolved = new Set<number>();
+  /** Pods that are started as those of another set with the same names, which stale addresses lead to. */
+  readonly foreign = new Set<number>();
   /** What pods have reported, and what they have logged. */
   readonly errors: unknown[] = [];
   readonly warnings: string[] = [];
@@ -79,7 +81,8 @@ export class Controller {
     const claim = this.claims.get(ordinal) ?? { journal: new MemoryStore(), noted: null };
     this.claims.set(ordinal, claim);
     this.#disconnect(ordinal);
-    const [set, { clock }] = [this.#set, this];
+    const { clock } = this;
+    const set = this.foreign.has(ordinal) ? { ...this.#set, domain: 'other.svc.test' } : this.#set;
     const transport = this.#network.transport(idOf(ordinal));
     const dials = new Set(firstPods(set, set.founders));
     transport.setAddress = (id, address) => void (address === null ? dials.delete(id) : dials.add(id));

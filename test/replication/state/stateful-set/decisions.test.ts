@@ -131,10 +131,11 @@ describe('a pod', () => {
 
   it('drops messages that are malformed', () => {
     const id = '0123456789abcdef';
-    const hello = { type: 'hello', volume: { id, founding: [id] }, leader: null };
+    const hello = { type: 'hello', domain: set.domain, volume: { id, founding: [id] }, leader: null };
     const volumes = [null, { id }, { id: 'a b', founding: null }, { id, founding: [1] }];
     const malformed = [
       ...[null, 'hello', { ...hello, type: 'other' }, { ...hello, leader: 1 }],
+      ...[undefined, 'a'.repeat(190)].map((domain) => ({ ...hello, domain })),
       ...[...volumes, { id, founding: Array(65).fill(id) }].map((volume) => ({ ...hello, volume })),
       { type: 'welcome', volume: { id, founding: null } },
     ];

@@ -114,6 +114,24 @@ describe('scaling', () => {
   });
 });
 
+describe('a blank pod of another set at a stale address', () => {
+  it('is not taken for a member that has lost its volume, and gets no data', async () => {
+    const set = await startPods(3);
+    set.foreign.add(2);
+    await set.wipe(2);
+    await set.run(LONG);
+    expect([set.claims.get(2)!.noted!.founding, set.members()]).toEqual([null, FOUNDERS]);
+  });
+
+  it('is not taken for a founder', async () => {
+    const set = new Controller();
+    set.foreign.add(2);
+    await set.scale(3);
+    await set.run(LONG);
+    expect(Array.from(set.claims.values(), ({ noted }) => noted!.founding)).toEqual([null, null, null]);
+  });
+});
+
 describe('a lost volume', () => {
   it.each([
     [3, [0]],
