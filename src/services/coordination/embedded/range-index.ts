@@ -1,6 +1,8 @@
 import { isIn, type KeyRange } from './read.js';
 import { afterPrefix } from './rows.js';
 
+type Keyed = readonly [key: string, ...unknown[]];
+
 /** A set of ranges that finds those of a key without a look at the others, as far as they are single keys or prefixes. */
 export class RangeIndex<Range extends KeyRange> {
   /** By the text with which all keys of the range begin; the others under the empty one. */
@@ -44,24 +46,39 @@ export class RangeIndex<Range extends KeyRange> {
     return [...this.#groups.values()].flatMap((group) => [...group]);
   }
 
-  /** For each range the changes of its keys, in their order. Ranges without any are left out. */
-  share<Change extends readonly [key: string, ...unknown[]]>(changes: readonly Change[]): Map<Range, Change[]> {
-    const found = new Map<Range, Change[]>();
-    for (const change of changes) {
-      for (const range of this.#rangesOf(change[0])) {
-        const own = found.get(range);
-        if (own === undefined) found.set(range, [change]);
-        else own.push(change);
+  /**
+   * For each range the changes of its keys, in their order. Ranges without any are left out. Equal ranges get the same list: a copy of a
+   * large revision for each watch of a prefix would fill the heap.
+   */
+  share<Change extends Keyed>(changes: readonly Change[]): Map<Range, readonly Change[]> {
+    const found = new Map<Range, readonly Change[]>();
+    for (const [group, near] of this.#byGroup(changes)) {
+      const lastByEnd = new Map<string | undefined, Range>();
+      for (const range of group) {
+        const last = lastByEnd.get(range.to);
+        const own = last?.from === range.from ? found.get(last)! : near.filter(([key]) => isIn(range, key));
+        if (own.length === 0) continue;
+        found.set(range, own);
+        lastByEnd.set(range.to, range);
       }
     }
     return found;
   }
 
-  *#rangesOf(key: string): Generator<Range> {
-    for (const length of this.#lengths.keys()) {
-      if (length > key.length) continue;
-      for (const range of this.#groups.get(key.slice(0, length)) ?? []) if (isIn(range, key)) yield range;
+  /** For each group the changes whose keys begin with its text. */
+  #byGroup<Change extends Keyed>(changes: readonly Change[]): Map<Set<Range>, Change[]> {
+    const found = new Map<Set<Range>, Change[]>();
+    for (const change of changes) {
+      const [key] = change;
+      for (const length of this.#lengths.keys()) {
+        const group = length > key.length ? undefined : this.#groups.get(key.slice(0, length));
+        if (group === undefined) continue;
+        const near = found.get(group);
+        if (near === undefined) found.set(group, [change]);
+        else near.push(change);
+      }
     }
+    return found;
   }
 }
 
