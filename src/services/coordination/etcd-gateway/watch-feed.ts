@@ -1,4 +1,5 @@
 import type { Clock } from '../../../base/core/clock.js';
+import { soon } from '../../../base/waiting/index.js';
 import { reporterOf, WATCH_FAILED } from '../background.js';
 import { accessOf, type StoreAccess } from '../embedded/access.js';
 import { RangeIndex } from '../embedded/range-index.js';
@@ -44,6 +45,7 @@ export class WatchFeed {
   readonly #access: StoreAccess;
   readonly #readers = new Set<Reader>();
   #following: AbortController | undefined;
+  #lastTurn = Promise.resolve();
   #revision = 0;
   #watches = 0;
   #keyBytes = 0;
@@ -87,6 +89,11 @@ export class WatchFeed {
   release(range: KeyRange): void {
     this.#watches--;
     this.#keyBytes -= bytesOf(range);
+  }
+
+  /** Waits for a turn of the event loop that no other stream has. Long work of all streams at once would cost a leader its place. */
+  turn(): Promise<void> {
+    return (this.#lastTurn = this.#lastTurn.then(() => new Promise((resolve) => soon(this.clock, resolve))));
   }
 
   /** Where the store is, with all that was acknowledged by now. Waits while there is no leader. */

@@ -1,7 +1,7 @@
-import { linkAbort, onAbort, soon, WakeablePause } from '../../../base/waiting/index.js';
+import { linkAbort, onAbort, WakeablePause } from '../../../base/waiting/index.js';
 import { ROW_BYTES } from '../embedded/history.js';
 import { PAGE_BYTES } from '../embedded/pages.js';
-import { FIRST_REVISION, type Head } from '../embedded/rows.js';
+import { FIRST_REVISION, type Head, type Row } from '../embedded/rows.js';
 import { WATCH_MS } from '../embedded/watch-hub.js';
 import { answerAt, type Answer } from './answers.js';
 import type { WantedWatch, WatchStreamRequest } from './requests.js';
@@ -33,6 +33,9 @@ const NO_WATCH = -1;
 
 /** How often a quiet watch with `progress_notify` gets the revision, in milliseconds. Kubernetes makes its bookmarks of these. */
 export const NOTICE_MS = 5000;
+
+/** From this size on, an answer waits for a turn of its own: about 1,000 small events. */
+const LARGE_BYTES = PAGE_BYTES / 10;
 
 /** How many watches go through the history before other work gets a turn. */
 const WATCHES_AT_A_TIME = 100;
@@ -238,21 +241,24 @@ export class WatchStream implements Reader {
   async *#sendEvents({ id, wanted }: Watch, page: EventPage): AsyncGenerator<Answer> {
     const fragments = fragmentsOf(wanted, page.events);
     for (const fragment of fragments) {
-      const events: object[] = [];
-      for (const event of fragment) {
-        const known = wanted.withPrevious ? event[3] : null;
-        events.push(
-          fromEvent(event, known === undefined ? await this.#feed.rowBefore(event, this.#over.signal) : known),
-        );
-      }
-      yield answerAt(page.revision, { watch_id: id, fragment: fragment !== fragments.at(-1), events });
+      if (page.bytes >= LARGE_BYTES) await this.#feed.turn();
+      const before: (Row | null)[] = [];
+      for (const event of wanted.withPrevious ? fragment : [])
+        before.push(event[3] === undefined ? await this.#feed.rowBefore(event, this.#over.signal) : event[3]);
+      yield {
+        ...answerAt(page.revision, { watch_id: id, fragment: fragment !== fragments.at(-1) }),
+        /** Made when the answer is encoded, and not kept while a slow reader takes it. */
+        get events(): object[] {
+          return fragment.map((event, at) => fromEvent(event, before[at] ?? null));
+        },
+      };
     }
   }
 
   /** Gives some of the watches that are behind a page from the history. */
   async #catchUp(): Promise<void> {
     const { signal } = this.#over;
-    await new Promise<void>((resolve) => soon(this.#feed.clock, resolve));
+    await this.#feed.turn();
     const watches: Watch[] = [];
     for (const watch of this.#behind) if (watches.push(watch) === WATCHES_AT_A_TIME) break;
     const after = Math.min(...watches.map((watch) => watch.after));

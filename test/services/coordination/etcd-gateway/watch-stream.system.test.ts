@@ -274,6 +274,38 @@ describe('large answers', () => {
     await together(five);
     expect((await client.lines()).slice(1)).toEqual(['0 a2 b2 c2 ... @2', '0 d2 e2 @2']);
   });
+
+  it('keep no copy of their events while they wait for a reader', async () => {
+    const { open, together } = await scene();
+    const client = open();
+    await client.send(create('', ALL));
+    await together(five);
+    const [, answer] = await client.read();
+    expect(answer!.events).toHaveLength(5);
+    expect(answer!.events).not.toBe(answer!.events);
+  });
+
+  it.each([
+    ['as they happen', 0],
+    ['from the history', 1],
+  ])('go to one stream in each turn of the event loop, %s', async (_, start) => {
+    const { open, together, feed } = await scene();
+    const turns: (() => void)[] = [];
+    const now = feed.clock.now();
+    const clients = [open(), open(), open()];
+    Object.assign(feed, { clock: { now: () => now, soon: (callback: () => void) => void turns.push(callback) } });
+    if (start > 0) await together(five);
+    for (const client of clients) await client.send(create('', { ...ALL, start }));
+    if (start === 0) await together(five);
+    const counts: number[] = [];
+    do {
+      for (const turn of turns.splice(0)) turn();
+      const answers: Heard[] = [];
+      for (const client of clients) answers.push(...(await client.read()));
+      counts.push(revisionsIn(answers).length);
+    } while (turns.length > 0);
+    expect(counts.filter((count) => count > 0)).toEqual([5, 5, 5]);
+  });
 });
 
 describe('a slow reader', () => {
