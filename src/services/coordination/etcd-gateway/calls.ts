@@ -79,7 +79,9 @@ export class EtcdCalls {
   async revoke(fields: Fields): Promise<Answer> {
     const isRevoked = await this.#linearizable.revoke(fields.id('ID'));
     if (!isRevoked) throw new QuorateError('session-lost', 'requested lease not found');
-    return this.#answer();
+    // A follower may not have applied it yet. The lease is gone also if this read fails.
+    const { revision } = await this.#linearizable.head().catch(() => this.#local.head());
+    return answerAt(revision);
   }
 
   /** Renews the lease of each request. One that is gone gets a TTL of 0. */
