@@ -30,7 +30,6 @@ const REMEDY = 'send less at once, or raise maxMessageBytes of the server';
 /** One call on a stream of HTTP/2, from its header fields to its trailers. */
 export class IncomingCall implements ArrivedCall, ServedStreams {
   readonly from: string;
-  readonly metadata: Metadata;
   readonly caller = this;
   readonly answerMetadata: AnswerMetadata = { headers: {}, trailers: {} };
   timeoutMs = Infinity;
@@ -57,8 +56,6 @@ export class IncomingCall implements ArrivedCall, ServedStreams {
   constructor(stream: ServerHttp2Stream, fields: IncomingHttpHeaders, from: string, settings: CallSettings) {
     this.from = from;
     this.path = fields[':path']?.slice(1) ?? '';
-    this.metadata = metadataOf(fields);
-    this.metadata['host'] = fields[':authority'] ?? fields.host ?? '';
     this.#stream = stream;
     this.#fields = fields;
     this.#settings = settings;
@@ -66,6 +63,11 @@ export class IncomingCall implements ArrivedCall, ServedStreams {
     const limits = { maxBytes: settings.maxMessageBytes, remedy: REMEDY, hold: (bytes: number) => this.#hold(bytes) };
     this.#input = new IncomingMessages(stream, fields['grpc-encoding'], limits);
     stream.on('aborted', () => this.#callerLeft()); // before the input seems to end
+  }
+
+  /** Made when a handler asks for it, which many never do. */
+  get metadata(): Metadata {
+    return Object.assign(metadataOf(this.#fields), { host: this.#fields[':authority'] ?? this.#fields.host ?? '' });
   }
 
   /** Aborts when the call ends without its handler. Made when it is first asked for. */
@@ -187,7 +189,7 @@ export class IncomingCall implements ArrivedCall, ServedStreams {
   /** Sends the header fields, unless that is past. */
   #respond(metadata = this.answerMetadata.headers): void {
     if (this.#stream.headersSent || !this.#isOpen) return;
-    this.#stream.respond(checkedFields(this.#head(), metadata), { waitForTrailers: true });
+    this.#stream.respond(checkedFields(this.#head(), metadata), WITH_TRAILERS);
   }
 
   #head(): OutgoingHttpHeaders {
@@ -231,6 +233,9 @@ export class IncomingCall implements ArrivedCall, ServedStreams {
     return !this.#stream.closed && !this.#stream.destroyed;
   }
 }
+
+/** Node.js is slow to add `endStream` to its copy of these, and gRPC has no use for a date. */
+const WITH_TRAILERS = { waitForTrailers: true, endStream: false, sendDate: false };
 
 const ENDED = new RequestError('cancelled', 'the call is over', { outcome: 'unknown' });
 
