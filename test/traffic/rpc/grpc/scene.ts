@@ -7,6 +7,7 @@ import { VirtualClock } from '../../../../src/entries/testing.js';
 import { envelope, EnvelopeReader } from '../../../../src/traffic/rpc/envelopes.js';
 import { parseStatus } from '../../../../src/traffic/rpc/grpc/fields.js';
 import { errorOfStatus } from '../../../../src/traffic/rpc/status.js';
+import { until } from '../../../engines/until.js';
 
 /** A server on a free port, which is closed after the test. */
 export async function serve(rpc: RpcServerOptions, options: Partial<GrpcServerOptions> = {}) {
@@ -16,9 +17,11 @@ export async function serve(rpc: RpcServerOptions, options: Partial<GrpcServerOp
   const grpc = await openGrpcServer(server, { listen: { host: '127.0.0.1', port: 0 }, onError, ...options });
   onTestFinished(async () => {
     const closed = grpc.close();
-    // A virtual clock would never reach the time limit of the close.
-    const running = setInterval(() => rpc.clock instanceof VirtualClock && rpc.clock.advance(1000), 5);
-    await closed.finally(() => clearInterval(running));
+    await until(() => {
+      if (rpc.clock instanceof VirtualClock) rpc.clock.advance(1000); // or it would never reach the time limit of the close
+      return Promise.resolve(grpc.status().state === 'closed');
+    });
+    await closed;
   });
   return { server, grpc, errors };
 }
@@ -45,7 +48,9 @@ export async function answerOf(stream: ClientHttp2Stream) {
   const path = String(stream.sentHeaders[':path']).slice(1);
   const [reader, messages, flags] = [new EnvelopeReader(2 ** 31, ''), [] as Buffer[], [] as number[]];
   let [headers, trailers]: (IncomingHttpHeaders | undefined)[] = [];
-  stream.on('response', (fields) => (headers = fields)).on('trailers', (fields) => (trailers = fields));
+  stream
+    .on('response', (fields) => (headers = fields))
+    .on('trailers', (fields: IncomingHttpHeaders) => (trailers = fields));
   stream.on('data', (piece: Buffer) =>
     reader.push(piece, (found) => (messages.push(Buffer.from(found.bytes)), flags.push(found.flags))),
   );

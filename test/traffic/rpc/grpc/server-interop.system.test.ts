@@ -50,7 +50,8 @@ async function start({ server, client: options, credentials, service = 'TestServ
     const given = [...(request === undefined ? [] : [request]), metadata, more];
     const gather = (_: unknown, answer?: Message) => answer && answers.push(answer);
     const last = Client.service[name]!.responseStream ? [] : [gather];
-    const stream = client[name]!(...given, ...last) as grpcJs.ClientDuplexStream<Message, Message>;
+    const begin = client[name] as (...all: unknown[]) => grpcJs.ClientDuplexStream<Message, Message>;
+    const stream = begin.call(client, ...given, ...last);
     stream.on('data', (answer: Message) => answers.push(answer)).on('error', () => {});
     stream.on('metadata', (given: grpcJs.Metadata) => headers.merge(given));
     const read = last.length === 0 && new Promise((resolve) => stream.on('end', resolve).on('error', resolve));
