@@ -242,6 +242,24 @@ describe('over HTTP/2', () => {
     await expect(text(stream)).rejects.toThrow('NGHTTP2_INTERNAL_ERROR');
   });
 
+  it('an answer that fails is reset in a later turn, since Node.js 20 may spin if it is handling another reset', async () => {
+    let body!: ReadableStreamDefaultController;
+    const server = createHttp2Server(
+      fetchListener(() => new Response(new ReadableStream({ start: (given) => void (body = given) })), {
+        onError: () => {},
+      }),
+    );
+    const session = connect(`http://127.0.0.1:${await listen(server)}`).on('error', () => {});
+    onTestFinished(() => session.destroy());
+    const stream = session.request();
+    const [[served]] = await Promise.all([once(server, 'stream'), once(stream, 'response')]);
+    const wasReset = new Promise((resolve) => setImmediate(() => resolve((served as typeof stream).destroyed)));
+    const answer = text(stream).catch(String);
+    body.error(new Error('the disk failed'));
+    expect(await wasReset).toBe(false);
+    expect(await answer).toContain('NGHTTP2_INTERNAL_ERROR');
+  });
+
   it('a body that the client gives up is not taken for a whole one', async () => {
     const began = deferred<Request>();
     const stream = await post((request) => (began.resolve(request), new Promise(() => {})));

@@ -111,7 +111,7 @@ export const httpMutants: readonly Mutant[] = [
     name: 'a body that broke off seems whole',
     suite: proxying,
     file: 'traffic/http/node/exchange.ts',
-    find: '    this.#response.destroy(',
+    find: '    cutShort(',
     replace: '    this.#response.end();\n    void (',
   },
   {
@@ -215,9 +215,9 @@ export const httpMutants: readonly Mutant[] = [
   {
     name: 'an answer that broke off seems whole in HTTP/2',
     suite: 'test/traffic/http/proxy-http2.test.ts',
-    file: 'traffic/http/node/exchange.ts',
-    find: 'http2StreamOf(this.#response) && new Error(',
-    replace: 'undefined && new Error(',
+    file: 'traffic/http/node/outgoing.ts',
+    find: 'response.destroy(new Error(',
+    replace: 'response.destroy(void new Error(',
   },
   {
     name: 'a request that a gateway answered with 504 counts as not sent',

@@ -8,7 +8,7 @@ import { awaitsContinue, writeHead, writeInformation, type AnswerHead } from './
 import { NO_BYTES, type Call } from './call.js';
 import type { ProxyFailure } from './error-page.js';
 import { trailersOf, type Fields } from './fields.js';
-import { hasLeft, http2StreamOf, onOver } from './outgoing.js';
+import { cutShort, hasLeft, http2StreamOf, onOver } from './outgoing.js';
 import { Proxied } from './proxied.js';
 import type { ProxyHost } from './proxy-host.js';
 import { forwardsLeft, requestBody } from './request.js';
@@ -133,8 +133,7 @@ export class Exchange extends Proxied {
   }
 
   protected cut(error: unknown): void {
-    // Without an error, a stream of HTTP/2 would end as if all were well.
-    this.#response.destroy(http2StreamOf(this.#response) && new Error('the answer broke off', { cause: error }));
+    cutShort(this.#response, error);
   }
 
   protected override end(result: RequestResult): void {

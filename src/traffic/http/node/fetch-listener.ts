@@ -6,7 +6,7 @@ import { reporter, type Report, type ReportOptions } from '../../../base/core/re
 import { onAbort } from '../../../base/waiting/index.js';
 import { toRequest } from './fetch-request.js';
 import { sendResponse } from './fetch-response.js';
-import { hasLeft, onOver } from './outgoing.js';
+import { cutShort, hasLeft, onOver } from './outgoing.js';
 import { Upload } from './upload.js';
 
 /** What a handler written for `fetch` looks like: so do those of Hono, Bun, Deno and workers. */
@@ -54,9 +54,8 @@ async function serve(
     await sendResponse(await answer(handler, incoming, upload, gone.signal), exchange);
   } catch (error) {
     if (!gone.signal.aborted) reportOnce(error);
-    // Without an error, HTTP/2 tells the client that the answer is whole.
-    if (outgoing.headersSent) outgoing.destroy(incoming.httpVersionMajor > 1 ? new Error('cut short') : undefined);
-    else await sendResponse(new Response(null, { status: 500 }), exchange).catch(() => outgoing.destroy());
+    if (outgoing.headersSent) cutShort(outgoing);
+    else await sendResponse(new Response(null, { status: 500 }), exchange).catch(() => cutShort(outgoing));
   }
 }
 

@@ -1,7 +1,7 @@
 import { validateHeaderValue, type IncomingMessage, type OutgoingHttpHeaders, type ServerResponse } from 'node:http';
 import { systemClock } from '../../../base/core/system.js';
 import { deferred, onAbort, unlessAborted, waitAtMost } from '../../../base/waiting/index.js';
-import type { Flushable } from './outgoing.js';
+import { http2StreamOf, type Flushable } from './outgoing.js';
 import type { Upload } from './upload.js';
 
 /** A request that is being answered. */
@@ -86,7 +86,11 @@ async function end(exchange: Exchange, last: Uint8Array | string): Promise<void>
   const drained = upload.drain(); // before `end`, after which Node.js would read an untouched body without a limit
   exchange.isEnded = true;
   outgoing.end(last);
-  if (!(await drained)) socket.destroy();
+  if (await drained) return;
+  // A client of HTTP/2 may keep its side of a stream open, and be slow to read. The last frame of its answer is that of the trailers.
+  const stream = http2StreamOf(outgoing);
+  if (stream?.writableFinished === false) stream.once('wantTrailers', () => setImmediate(() => stream.destroy()));
+  else socket.destroy();
 }
 
 /** @throws before anything is changed, if Node.js refuses the status or a field */

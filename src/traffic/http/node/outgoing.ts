@@ -23,6 +23,15 @@ export function hasLeft(response: ServerResponse): boolean {
 }
 
 /**
+ * Ends a response so that its client does not take it for a whole one, for which HTTP/2 needs an error. A stream is reset in a later turn:
+ * Node.js 20 spins for ever if that happens while it handles the reset of another that has unsent data.
+ */
+export function cutShort(response: ServerResponse, cause?: unknown): void {
+  if (http2StreamOf(response) === undefined) response.destroy();
+  else setImmediate(() => response.destroy(new Error('the answer broke off', { cause })));
+}
+
+/**
  * Calls a listener, maybe more than once, when a response takes nothing more: it was ended, by whichever part of the program, or its
  * client has left. Its own `close` does not come for a HEAD of HTTP/2, nor for one that waits behind another.
  */

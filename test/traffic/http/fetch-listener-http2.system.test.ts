@@ -1,0 +1,29 @@
+import { once } from 'node:events';
+import { connect, createServer, type Http2ServerRequest } from 'node:http2';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { deferred } from '../../../src/base/waiting/index.js';
+import { fetchListener } from '../../../src/entries/http/node.js';
+import { listen } from './serve-listener.js';
+
+it('sends the whole answer to a slow client of HTTP/2 that keeps its side open, and then closes the stream', async () => {
+  const [answer, gaveUp] = ['x'.repeat(10_000), deferred()];
+  const server = createServer(
+    fetchListener(({ body }) => {
+      body!.getReader().closed.catch(() => gaveUp.resolve());
+      return new Response(answer);
+    }),
+  );
+  const session = connect(`http://127.0.0.1:${await listen(server)}`, { settings: { initialWindowSize: 1000 } });
+  onTestFinished(() => session.destroy());
+  await once(session, 'localSettings');
+  const stream = session.request({ ':method': 'POST' });
+  const [request] = (await once(server, 'request')) as [Http2ServerRequest];
+  await gaveUp.promise;
+  let length = 0;
+  await once(
+    stream.on('data', (piece: Buffer) => (length += piece.length)),
+    'close',
+  );
+  expect(length).toBe(answer.length);
+  await vi.waitUntil(() => request.stream.destroyed, { timeout: 10_000 });
+});
