@@ -188,6 +188,12 @@ describe('the schemas of openApiOf', () => {
     expect(schemasFor(schema)['s.m0.input']).toEqual({ anyOf: [ref('a_b'), ref('a_b_/items')] });
   });
 
+  it('may have an id with a percent sign, which zod does not escape', () => {
+    const input = z.object({ share: z.number().meta({ id: '100%' }) });
+    const { schemas } = openApiOf([defineService('s', { m: method({ input }) })], INFO).components;
+    expect(schemas).toMatchObject({ 's.m.input': { properties: { share: ref('100_') } }, '100_': { type: 'number' } });
+  });
+
   it('tell references from data that looks like one', () => {
     const data = { $ref: '#' };
     const schemas = schemasFor({ default: data, properties: { $ref: { const: data }, default: data } });

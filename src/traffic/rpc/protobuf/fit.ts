@@ -137,7 +137,10 @@ function problemOfScalar(type: string, value: unknown): string | undefined {
       if (typeof value !== 'number') return 'must be a number';
       return type === 'double' || fitsFloat(value) ? undefined : 'does not fit a float; use a double';
     default: {
-      if (type.endsWith('64') && isWide(value) && isInteger(type, String(value))) return undefined;
+      if (type.endsWith('64') && isWide(value)) {
+        const [least, most] = isUnsigned(type) ? [0n, 2n ** 64n - 1n] : [-(2n ** 63n), 2n ** 63n - 1n];
+        return isInteger(type, String(value)) ? undefined : `must be a whole number from ${least} to ${most} (${type})`;
+      }
       const max = type.endsWith('64') ? Number.MAX_SAFE_INTEGER : 2 ** (isUnsigned(type) ? 32 : 31) - 1;
       const min = isUnsigned(type) ? 0 : Math.max(-max - 1, Number.MIN_SAFE_INTEGER);
       const fits = typeof value === 'number' && Number.isInteger(value) && value >= min && value <= max;

@@ -18,6 +18,13 @@ describe('64-bit integers', () => {
     }
   });
 
+  it.each([
+    ['int64', '9223372036854775808', '-9223372036854775808 to 9223372036854775807'],
+    ['uint64', '-1', '0 to 18446744073709551615'],
+  ])('are refused with the whole range of %s when a text is beyond it', (type, a, range) => {
+    expect(() => codecsOf(`${type} a = 1;`).input.encode({ a })).toThrow(range);
+  });
+
   it('keep a key whose eight bytes look like digits', () => {
     const { input } = codecsOf('map<int64, bool> a = 1;');
     const value = { a: { [String(0x3837363534333231n)]: true, 12345678: false } };
