@@ -15,6 +15,23 @@ export const json: Codec = {
   },
 };
 
+/** Texts, which are passed over, and numbers. */
+const TOKENS = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
+
+/** The same for callers in other languages: it refuses a 64-bit integer that `JSON.parse` would round. */
+export const exactJson: Codec = {
+  encode: (value) => json.encode(value),
+  decode(bytes) {
+    const [value, text] = [json.decode(bytes), new TextDecoder().decode(bytes)];
+    if (!/\d{16}/.test(text)) return value;
+    for (const [token] of text.matchAll(TOKENS)) {
+      const isRounded = /^-?\d{16,20}$/.test(token) && BigInt(Number(token)) !== BigInt(token);
+      if (isRounded) throw new MalformedError('the JSON has an integer that a number cannot hold; send it as a string');
+    }
+    return value;
+  },
+};
+
 /** Turns values into such as JSON can hold, and back. */
 export interface JsonMapping {
   toJson(value: unknown): unknown;

@@ -17,6 +17,7 @@ import {
   type ServiceDefinition,
   type StreamKind,
 } from './contract.js';
+import { exactJson, json } from './json.js';
 import { compose, type Handler, type Middleware } from './middleware.js';
 
 /**
@@ -93,8 +94,11 @@ export function routesOf(
 
 /** The codecs of a method as gRPC and Connect mean a content type: JSON is that of Protobuf, if the method has any. */
 export function standardCodecsOf({ codecs }: Route, type: string): MethodCodecs | undefined {
-  return (type === JSON_TYPE ? codecs.get(PROTOBUF_TYPE)?.json : undefined) ?? codecs.get(type);
+  const own = (type === JSON_TYPE ? codecs.get(PROTOBUF_TYPE)?.json : undefined) ?? codecs.get(type);
+  return own?.input === json ? EXACT_JSON : own;
 }
+
+const EXACT_JSON: MethodCodecs = { input: exactJson, output: exactJson };
 
 /** For a service from a `.proto` file, JSON is always that of Protobuf. */
 function ownCodecsOf({ codec }: ServiceDefinition): CallCodec[] {

@@ -66,6 +66,12 @@ describe('messages', () => {
     expect(String((await answer).messages)).toBe('"abc"');
   });
 
+  it('takes long digits in JSON that lose nothing', async () => {
+    const text = '["\\"9007199254740993",1000000000000000000,0.30000000000000004]';
+    const { messages } = await send((await start()).session, 's/echo', envelope(0, Buffer.from(text)));
+    expect(String(messages)).toBe(text);
+  });
+
   it('takes a message of exactly maxMessageBytes', async () => {
     const { session } = await start({ maxMessageBytes: 100 });
     expect((await send(session, 's/echo', frame('x'.repeat(98)))).status).toBe(0);
@@ -90,6 +96,7 @@ describe('messages', () => {
     ['a message that is cut short', frame('abc').subarray(0, 7), {}, 13],
     ['a prefix that is cut short', Uint8Array.of(0, 0), {}, 13],
     ['a message that the codec cannot read', envelope(0, Buffer.from('{')), {}, 13],
+    ['an integer in JSON that would be rounded', envelope(0, Buffer.from('{"id":9007199254740993}')), {}, 13],
     ['unknown flags', envelope(2, Buffer.from('1')), {}, 13],
     ['compression that is not named', envelope(1, gzipSync('1')), {}, 13],
     ['broken gzip', envelope(1, Buffer.from('1')), { 'grpc-encoding': 'gzip' }, 13],
