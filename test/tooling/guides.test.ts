@@ -25,7 +25,8 @@ afterAll(() => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-const files = readdirSync(guides).filter((file) => file.endsWith('.md') && file !== 'choosing.md'); // it has only tables
+const withoutProgram = ['choosing.md', 'how-it-is-tested.md', 'production.md']; // they have only tables and lists
+const files = readdirSync(guides).filter((file) => file.endsWith('.md') && !withoutProgram.includes(file));
 
 /** The TypeScript blocks of a guide. */
 function blocks(file: string): readonly string[] {
