@@ -12,31 +12,38 @@ export interface ChannelDriverOptions<Message, Command, Output, Write, State> ex
 > {
   /** Carries the messages. Stays open when the node ends. */
   readonly channel: Channel;
-  /** Checks what came from outside; `undefined` for what is no message. */
+  /** Validates an untrusted value. Returns `undefined` if it is not a valid message. */
   readonly parse: (value: unknown) => Message | undefined;
   /**
-   * The channel dropped a message at once, and says why. A machine that has a command for it learns sooner than by a timeout. Called while the
-   * machine's effects are carried out, and for each message: gather what is worth a command.
+   * Called with the reason when the channel drops a message at once, so that the machine need not wait for a timeout.
+   * It runs for each dropped message while effects are carried out, so combine the drops into few commands.
    */
   readonly dropped?: (to: NodeId, message: Message, reason: DropReason) => void;
-  /** Whether the node keeps a message back, to send it itself or not at all. Default: never. */
+  /**
+   * Returns `true` to keep a message from the channel. The node then sends it itself, or not at all. Default: never.
+   */
   readonly holds?: (to: NodeId, message: Message) => boolean;
-  /** A message is handed to the channel. Default: nobody wants to know. */
+  /** Called when a message is handed to the channel. Default: none. */
   readonly sent?: (to: NodeId, message: Message) => void;
-  /** A message came, and goes to the machine. Default: nobody wants to know. */
+  /** Called when a received message goes to the machine. Default: none. */
   readonly received?: (from: NodeId, message: Message) => void;
-  /** Somebody came or went. What the machine is told then comes before this news. */
+  /**
+   * Called when a peer connects or disconnects. Commands given here reach the machine before it learns of the change.
+   */
   readonly peerChanged?: () => void;
-  /** The node is over, and whoever waits for it must be told the reason. Called once, before `failed`. */
+  /** Called once when the node stops, before `failed`. Reject all pending calls with `reason`. */
   readonly ended: (reason: Error) => void;
 }
 
-/** What the status of every node says. */
+/** The status fields that every node has. */
 export interface NodeStatus {
   readonly id: NodeId;
-  /** Why this node is over, when its journal or something else of it failed: open it anew. `null` while it runs or is closed. */
+  /**
+   * The error that stopped this node, such as a journal failure; open the node again. `null` while it runs or after
+   * `close`.
+   */
   readonly failed: Error | null;
-  /** Whether it takes part: a new member does so once enough others know its journal. */
+  /** Whether the node takes part in the protocol. A new member does once enough other members know its journal. */
   readonly admitted: boolean;
   /** Received messages that were malformed. */
   readonly malformed: number;
@@ -44,7 +51,10 @@ export interface NodeStatus {
   readonly droppedMessages: number;
 }
 
-/** A {@link Driver} that takes part on a channel, as the node of a cluster does: from its making until it is closed or fails. */
+/**
+ * A {@link Driver} that sends and receives over a channel, as a cluster node does. It runs from construction until it
+ * is closed or fails.
+ */
 export class ChannelDriver<Message, Command, Output, Write, State> {
   readonly #options: ChannelDriverOptions<Message, Command, Output, Write, State>;
   readonly #driver: Driver<Message, Command, Output, Write, State>;
@@ -53,7 +63,7 @@ export class ChannelDriver<Message, Command, Output, Write, State> {
   #over: Error | null = null;
   #failed: Error | null = null;
 
-  /** @throws QuorateError with code `channel-in-use` when somebody listens to the channel already */
+  /** @throws QuorateError with code `channel-in-use` when the channel already has a listener */
   constructor(options: ChannelDriverOptions<Message, Command, Output, Write, State>) {
     this.#options = options;
     const { channel, dropped, holds, sent, peerChanged } = options;
@@ -77,12 +87,12 @@ export class ChannelDriver<Message, Command, Output, Write, State> {
     this.#driver.start();
   }
 
-  /** Why the node is over; `null` while it runs. */
+  /** Why the node has stopped; `null` while it runs. */
   get over(): Error | null {
     return this.#over;
   }
 
-  /** Why the node is over, if it failed; `null` while it runs, and when it was closed. */
+  /** The error that stopped the node; `null` while it runs or after `close`. */
   get failed(): Error | null {
     return this.#failed;
   }
@@ -92,34 +102,36 @@ export class ChannelDriver<Message, Command, Output, Write, State> {
     return this.#driver.diskSilentMs;
   }
 
-  /** What the driver knows of the status of its node. */
+  /** The fields of the node's status that the driver knows. */
   get status(): Pick<NodeStatus, 'failed' | 'malformed' | 'droppedMessages'> {
     return { failed: this.#failed, ...this.counters };
   }
 
-  /** What did not reach the machine, or its peers. */
+  /** Counts of messages that did not reach the machine or its peers. */
   get counters(): { readonly malformed: number; readonly droppedMessages: number } {
     return { malformed: this.#malformed, droppedMessages: this.#driver.droppedMessages };
   }
 
-  /** Asks the machine for something, or answers it. Ignored once the node is over. */
+  /** Gives the machine a command: a request, or the answer to an output. Ignored once the node has stopped. */
   command(command: Command): void {
     this.#driver.input({ type: 'command', command });
   }
 
-  /** Resolves when all that was asked for so far was taken in, and messages that wait for no disk have left. */
+  /**
+   * Resolves when the machine has processed all commands so far, and messages that do not wait for the disk are sent.
+   */
   taken(): Promise<void> {
     return new Promise((resolve) => soon(this.#options.clock, resolve));
   }
 
-  /** @throws ClosedError once the node is over, which says why if it failed */
+  /** @throws ClosedError once the node has stopped; after a failure the error gives the reason */
   requireOpen(): void {
     if (this.#over === null) return;
     const what = this.#failed === null ? 'the node' : `${this.#failed.message}. The node`;
     throw new ClosedError(what, { cause: this.#over });
   }
 
-  /** Ends the node because of an error that it cannot go on after. */
+  /** Stops the node because of a fatal error. */
   fail(error: unknown): void {
     if (this.#over !== null) return;
     this.#failed = nodeFailedError(error);
@@ -127,7 +139,7 @@ export class ChannelDriver<Message, Command, Output, Write, State> {
     this.#options.failed(error);
   }
 
-  /** Ends the node. Harmless when it is over. */
+  /** Stops the node. Does nothing if it has already stopped. */
   close(): void {
     if (this.#over === null) this.#end(new ClosedError('the node', { outcome: 'unknown' }));
   }

@@ -20,13 +20,13 @@ export interface DriverOptions<Message, Command, Output, Write, State> {
   /** Hands a message to the network. */
   readonly send: (to: NodeId, message: Message) => void;
   /**
-   * Makes writes durable, in the order of the calls; resolves when they are. May tell by `stored` how many of them are, as
-   * long as others are not.
+   * Makes writes durable in call order, and resolves when all are durable. It may call `stored` earlier with the number
+   * that are durable so far.
    */
   readonly store: (writes: readonly Write[], stored: (count: number) => void) => Promise<void>;
-  /** Carries an output out, or begins to; answers come back as commands. */
+  /** Carries out an output, or starts to. Results go back to the machine as commands. */
   readonly deliver: (output: Output) => void;
-  /** The machine is over: a write failed, or something threw that must not. Called at most once. */
+  /** Called at most once, when the machine stops because a write failed or something threw unexpectedly. */
   readonly failed: (error: unknown) => void;
   /** Inputs wait until this resolves. @internal */
   readonly startsAfter?: Promise<void> | undefined;
@@ -35,12 +35,14 @@ export interface DriverOptions<Message, Command, Output, Write, State> {
 }
 
 /**
- * Runs any {@link Machine} on a network, a journal and a clock: steps inputs, takes effects, and holds back what waits for
- * the disk. All inputs of one turn of the event loop (see `Clock.soon`) are stepped before effects are taken, which is where
- * batches come from. Writes are handed to the journal at once and not awaited; messages that need not
- * wait leave meanwhile.
+ * Runs any {@link Machine} on a network, a journal and a clock. It feeds inputs to the machine, carries out its
+ * effects, and holds back those that must wait for the disk.
  *
- * Never re-entrant: what arrives while a turn runs, a disk's immediate answer for instance, waits for its end.
+ * All inputs of one event loop turn (see `Clock.soon`) are processed before effects are taken, which forms batches.
+ * Writes go to the journal at once and are not awaited. Messages that do not depend on them are sent meanwhile.
+ *
+ * It is never re-entrant: anything that arrives during a turn, such as an immediate answer from the disk, waits until
+ * the turn ends.
  */
 export class Driver<Message, Command, Output, Write, State> {
   readonly #options: DriverOptions<Message, Command, Output, Write, State>;
@@ -64,14 +66,14 @@ export class Driver<Message, Command, Output, Write, State> {
   }
 
   /**
-   * Messages that were dropped because too many wait for the disk, which hangs: others go on asking meanwhile. A network
-   * may lose messages, so that no machine relies on them.
+   * The number of messages dropped because too many were waiting for a stalled disk. This is safe: machines already
+   * expect the network to lose messages.
    */
   get droppedMessages(): number {
     return this.#droppedMessages;
   }
 
-  /** How long the disk has finished nothing of what waits for it, in milliseconds; 0 while nothing waits. */
+  /** How long pending writes have made no progress, in milliseconds; 0 if none are pending. */
   get diskSilentMs(): number {
     return this.#written === this.#stored ? 0 : this.#options.clock.now() - this.#storedAt;
   }
@@ -81,7 +83,7 @@ export class Driver<Message, Command, Output, Write, State> {
     this.input({ type: 'wake' });
   }
 
-  /** Takes an input in, to be stepped before this turn of the event loop ends. Ignored once closed or failed. */
+  /** Queues an input, which is processed before this event loop turn ends. Ignored once closed or failed. */
   input(input: Input<Message, Command>): void {
     if (this.#over) return;
     this.#inbox.push(input);
@@ -90,7 +92,7 @@ export class Driver<Message, Command, Output, Write, State> {
     soon(this.#options.clock, this.#turn);
   }
 
-  /** Stops for good: nothing more leaves. Harmless when called twice. */
+  /** Stops permanently: nothing more is sent. Safe to call twice. */
   close(): void {
     this.#over = true;
     this.#inbox = [];

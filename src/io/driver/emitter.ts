@@ -1,15 +1,15 @@
 import { EventEmitter } from 'eventemitter3';
 
 /**
- * What the emitter of Node.js has and `eventemitter3` lacks. With it `once` and `on` of `node:events` take a node, also by their types:
- * `const [leader] = await once(node, 'leader')`.
+ * The methods of the Node.js `EventEmitter` that `eventemitter3` lacks. They let you pass a node to `once` and `on` of
+ * `node:events`, also in TypeScript: `const [leader] = await once(node, 'leader')`.
  */
 export interface NodeEmitter {
-  /** As `on`, before all listeners that are there. */
+  /** Like `on`, but the listener runs before the existing ones. */
   prependListener(event: string, listener: EventEmitter.ListenerFn): this;
-  /** As `once`, before all listeners that are there. */
+  /** Like `once`, but the listener runs before the existing ones. */
   prependOnceListener(event: string, listener: EventEmitter.ListenerFn): this;
-  /** As `listeners`. */
+  /** The same as `listeners`. */
   rawListeners(event: string): EventEmitter.ListenerFn[];
   /** 0: any number of listeners is fine. */
   getMaxListeners(): number;

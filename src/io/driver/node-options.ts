@@ -10,17 +10,17 @@ import { checkMethods } from './check-methods.js';
 import { checkGroup } from './group.js';
 import { checkMembers, type Member } from './members.js';
 
-/** What the node of any protocol is opened with. */
+/** The options that the nodes of all protocols share. */
 export interface NodeOptions {
   /** Carries messages; its id is the node's. Stays open when the node closes. */
   readonly transport: Transport;
-  /** Keeps what the node must not forget. Stays open when the node closes. */
+  /** Stores the node's durable state. Stays open when the node closes. */
   readonly journal: Journal;
   /** @defaultValue `systemClock` */
   readonly clock?: Clock;
   /**
-   * The channel of the transport, and the group in the journal: nodes of several clusters can share both. 1 to 64
-   * printable ASCII characters without spaces.
+   * The name of both the transport channel and the journal group. Nodes of several clusters can share a transport and a
+   * journal by using different names. 1 to 64 printable ASCII characters without spaces.
    * @defaultValue the name of the protocol: `'raft'`, `'zab'`, `'multi-paxos'`, `'registers'` or `'paxos'`
    */
   readonly group?: string;

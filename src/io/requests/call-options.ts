@@ -1,8 +1,8 @@
 import { checkOptionKeys } from '../../base/core/options.js';
 
-/** How a single call may be given up. */
+/** Options for cancelling a single call. */
 export interface CallOptions {
-  /** Rejects with `signal.reason` when it aborts. What was sent by then may still happen. */
+  /** Cancels the call, which rejects with `signal.reason`. A request that was already sent may still take effect. */
   readonly signal?: AbortSignal | undefined;
 }
 

@@ -3,13 +3,13 @@ import { TimeoutError } from '../../base/core/errors.js';
 import { checkSignal, Deadlines, deferred, holdProcess, onAbort, type Deferred } from '../../base/waiting/index.js';
 import type { CallOptions } from './call-options.js';
 
-/** A promise that somebody waits for, with the means to settle it. */
+/** A pending call, with the functions that settle its promise. */
 export interface OpenCall<Result> {
-  /** Ends the call well. */
+  /** Ends the call with a result. */
   readonly resolve: (result: Result) => void;
   /** Ends the call with an error. */
   readonly reject: (reason: unknown) => void;
-  /** When it is given up, on the clock of its {@link OpenCalls}. */
+  /** When the call times out, on the clock of its {@link OpenCalls}. */
   readonly deadline: number;
 }
 
@@ -22,7 +22,7 @@ export class OpenCalls<Key, Call extends OpenCall<never>> {
   /** Resolves when no call is left. */
   #drained: Deferred | null = null;
 
-  /** @param what - names the calls in the error of those that time out */
+  /** @param what - the name of the calls in timeout errors */
   constructor(clock: Clock, what: string, timeoutMs: number) {
     this.#clock = clock;
     this.#timeoutMs = timeoutMs;
@@ -39,7 +39,7 @@ export class OpenCalls<Key, Call extends OpenCall<never>> {
     return this.#calls.size;
   }
 
-  /** When a call that is made now is given up. */
+  /** The deadline for a call made now. */
   deadline(): number {
     return this.#clock.now() + this.#timeoutMs;
   }
@@ -71,7 +71,7 @@ export class OpenCalls<Key, Call extends OpenCall<never>> {
     return calls;
   }
 
-  /** Rejects every call, or those whose key fits. */
+  /** Rejects all calls, or only those for whose key `fits` returns `true`. */
   rejectAll(reason: unknown, fits: (key: Key) => boolean = () => true): void {
     for (const [key, call] of this.#calls) {
       if (!fits(key)) continue;
@@ -81,7 +81,7 @@ export class OpenCalls<Key, Call extends OpenCall<never>> {
     this.#tellIfEmpty();
   }
 
-  /** Resolves when no call waits: each has its answer, or was given up. */
+  /** Resolves when no call is pending: each was answered or given up. */
   async drained(): Promise<void> {
     if (this.#calls.size > 0) await (this.#drained ??= deferred()).promise;
   }
@@ -92,17 +92,17 @@ export class OpenCalls<Key, Call extends OpenCall<never>> {
     this.#drained = null;
   }
 
-  /** Stops the timer; the calls that are left must have been rejected. */
+  /** Stops the timer. Reject the remaining calls first. */
   close(): void {
     this.#deadlines.close();
   }
 }
 
 /**
- * Makes a call that the caller may give up through its signal.
+ * Makes a call that the caller may cancel with its signal.
  *
- * @param begin - gets the call; what it throws rejects the promise
- * @param clock - if this is the system's, the process stays alive until the call has ended
+ * @param begin - receives the call; if it throws, the promise rejects
+ * @param clock - if this is the system clock, the process stays alive until the call has ended
  */
 export function openCall<Result>(
   deadline: number,

@@ -22,11 +22,15 @@ import { trace, traced, type TracedRequest } from './traced.js';
 export interface RequestsOptions extends LogOptions {
   /** Times the requests. @defaultValue `systemClock` */
   readonly clock?: Clock;
-  /** Answers the requests of others. @defaultValue none: they are told so at once, until {@link Requests.serve} gives one */
+  /**
+   * Answers requests from peers.
+   *
+   * @defaultValue none: requests fail at once with `not-served`, until {@link Requests.serve} sets a handler
+   */
   readonly handler?: RequestHandler;
   /**
-   * Told of each mistake of a handler, such as an error that is no `QuorateError`: requesters get the code `internal`, and nothing of
-   * its text.
+   * Called for each bug in a handler, such as throwing an error that is not a `QuorateError`. The requester gets the
+   * code `internal`, without the error's message.
    *
    * @defaultValue `log` gets it
    */
@@ -37,18 +41,22 @@ export interface RequestsOptions extends LogOptions {
    * @defaultValue 5000: longer than an election, so that a request survives one, and shorter than people wait
    */
   readonly timeoutMs?: number;
-  /** How many own requests may be pending. @defaultValue 4096: keeps the memory of a stalled peer's requests small */
+  /**
+   * How many outgoing requests may be pending.
+   *
+   * @defaultValue 4096: keeps the memory of a stalled peer's requests small
+   */
   readonly maxPending?: number;
-  /** How many requests of others may be served at a time. @defaultValue 4096 */
+  /** How many incoming requests may be served at a time. @defaultValue 4096 */
   readonly maxServing?: number;
   /**
    * How many requests of one peer may be served at a time.
    *
-   * @defaultValue half of `maxServing`, rounded up: the flood of one peer leaves room for the others
+   * @defaultValue half of `maxServing`, rounded up: one peer that floods this node leaves room for the others
    */
   readonly maxServingPerPeer?: number;
   /**
-   * Draws the number that tells this run from others of the same node, uniform in [0, 1).
+   * Returns a uniform random number in [0, 1). Used for the id that tells this run of the node from its other runs.
    *
    * @defaultValue `systemRandom`
    */
@@ -59,7 +67,7 @@ const KEYS = 'clock handler onError log timeoutMs maxPending maxServing maxServi
 
 /** Options of one request. */
 export interface RequestOptions {
-  /** Stops waiting. The request may have happened all the same. */
+  /** Stops waiting for the answer. The request may still take effect. */
   readonly signal?: AbortSignal | undefined;
   /** How long to wait, in milliseconds. @defaultValue that of `openRequests` */
   readonly timeoutMs?: number;
@@ -69,36 +77,36 @@ const NO_OPTIONS: RequestOptions = {};
 
 /** What {@link Requests} counted since it was opened, and how busy it is. */
 export interface RequestsStatus {
-  /** Own requests that wait for an answer. */
+  /** Outgoing requests that wait for an answer. */
   readonly pending: number;
-  /** Requests of others being served. */
+  /** Incoming requests being served. */
   readonly serving: number;
-  /** Requests of others that a handler was called for. */
+  /** Incoming requests that were passed to a handler. */
   readonly served: number;
-  /** Requests of others turned away because too many were being served. */
+  /** Incoming requests rejected because too many were being served. */
   readonly overloaded: number;
-  /** Requests of others that arrived again while being served. */
+  /** Incoming requests that arrived again while being served. */
   readonly duplicates: number;
   /** Answers that could not be sent. */
   readonly repliesDropped: number;
   /** Answers that nobody waited for: late, repeated, or meant for an earlier run. */
   readonly lateReplies: number;
-  /** Messages that were no envelopes. */
+  /** Messages that were not a valid request or answer. */
   readonly malformed: number;
 }
 
 /**
- * The answer of a peer that a request did not succeed, with the peer's `code`, message and outcome. Handlers throw it
- * to answer with a code of their own.
+ * A peer's answer that a request failed, with the peer's `code`, message and outcome. Throw it in a handler to answer
+ * with your own code.
  */
 export class RequestError extends QuorateError {
   static override get name(): string {
     return 'RequestError';
   }
 
-  /** Plain data that the peer sent along, such as a hint where the leader is. It comes from outside: parse it. */
+  /** Plain data that the peer attached, such as a hint where the leader is. It is untrusted: validate it. */
   readonly details: unknown;
-  /** After how many milliseconds the request may pass, if the peer knows it. */
+  /** How long to wait before a retry may succeed, in milliseconds, if the peer knows. */
   readonly retryAfterMs?: number | undefined;
 
   constructor(
@@ -115,32 +123,33 @@ export class RequestError extends QuorateError {
 /** Requests and answers over one channel, in both directions. Made by {@link openRequests}. */
 export interface Requests extends AsyncDisposable {
   /**
-   * Asks a peer and waits for its answer, and keeps the process alive meanwhile.
-   * There are three results: the answer; an error with outcome `failed`, when it
-   * certainly had no effect; an error with outcome `unknown`, when nobody can say.
+   * Sends a request to a peer and waits for the answer, keeping the process alive meanwhile. There are three results:
+   * the answer; an error with outcome `failed` if the request certainly had no effect; an error with outcome `unknown`
+   * if it may have had one.
    *
-   * @throws What certainly had no effect, outcome `failed`: `unreachable` (the peer is not connected), `not-served` (it has no
-   * handler yet), `too-large`, `overloaded` (`maxPending` requests wait, here or there, or too much waits to be sent), `closed`
-   * @throws What may have had an effect, outcome `unknown`: `timeout`, `connection-lost`, `closed` while it waited, `internal` (the
-   * handler failed), `reply-dropped` (the peer could not send its answer)
+   * @throws With outcome `failed`: `unreachable` (the peer is not connected), `not-served` (it has no handler yet),
+   * `too-large`, `overloaded` (`maxPending` requests wait, here or there, or too much waits to be sent), `closed`
+   * @throws With outcome `unknown`: `timeout`, `connection-lost`, `closed` while it waited, `internal` (the handler
+   * failed), `reply-dropped` (the peer could not send its answer)
    * @throws RequestError with the code and outcome that the handler of the peer gave
-   * @throws The reason of the signal: a request that was sent may have happened all the same
+   * @throws The reason of the signal: a request that was sent may still take effect
    */
   request(to: NodeId, body: unknown, options?: RequestOptions): Promise<unknown>;
   /**
-   * Answers the requests of others by this handler from now on. Open the channel as soon as there is a transport, and serve once
-   * the node behind it runs: whoever asks before that learns at once that nothing has happened, and can ask another node.
+   * Answers incoming requests with this handler from now on. Open the channel as soon as you have a transport, and call
+   * `serve` once your node runs. Earlier requests then fail at once with no effect, so callers can try another node.
    */
   serve(handler: RequestHandler): void;
   /** Counters, as of now. */
   status(): RequestsStatus;
-  /** Gives the channel free and rejects what is pending, with outcome `unknown`. Closing twice is harmless. */
+  /** Releases the channel and rejects pending requests with outcome `unknown`. Closing twice is harmless. */
   close(): Promise<void>;
 }
 
 /**
- * Request and answer over any channel, of which it becomes the listener: one process asks and serves on the same
- * channel. A client is a peer that gives no handler. It does not send again: only the caller knows whether that is safe.
+ * Adds requests and answers to any channel, and becomes the channel's listener. One process can both send and serve
+ * requests on it; a client simply sets no handler. Requests are never retried: only the caller knows whether that is
+ * safe.
  *
  * Costs one message each way, and one timer for all requests together.
  *

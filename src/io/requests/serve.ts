@@ -9,23 +9,25 @@ import type { Envelope, ErrorEnvelope, RequestEnvelope } from './request-envelop
 import { ServedRequests, type Requester } from './served-requests.js';
 import { trace, traced, type TracedService } from './traced.js';
 
-/** What a {@link RequestHandler} is told besides the body. */
+/** What a {@link RequestHandler} receives besides the body. */
 export interface RequestContext {
-  /** Who asks. */
+  /** The node that sent the request. */
   readonly from: NodeId;
-  /** The run of whoever asks: another number each time that it opens the channel. */
+  /** Identifies the requester's run. It changes each time the requester opens the channel. */
   readonly run: number;
-  /** The number of the request in that run. One that comes again has the same. */
+  /** The number of the request within that run. A duplicate has the same number. */
   readonly id: number;
   /** Aborts when nobody waits for the answer any more: the requester gave up or is gone, or this side closes. */
   readonly signal: AbortSignal;
 }
 
 /**
- * Answers a request with a value, or by throwing. A thrown {@link QuorateError} reaches the requester with its code,
- * message and outcome, and `details` and `retryAfterMs` if it has them; any other error as code `internal` with outcome `unknown`, and
- * nothing of its text. The body comes from outside: parse it before use. A handler may see one request twice where the
- * channel duplicates messages, or where the requester sends it again.
+ * Answers a request by returning a value or by throwing. A thrown {@link QuorateError} reaches the requester with its
+ * code, message and outcome, and with `details` and `retryAfterMs` if set. Any other error arrives as code `internal`
+ * with outcome `unknown`, without its message.
+ *
+ * The body is untrusted: validate it before use. A handler may see a request twice if the channel duplicates messages
+ * or the requester retries.
  */
 export type RequestHandler = (body: unknown, context: RequestContext) => unknown;
 

@@ -3,8 +3,8 @@ import type { NodeId } from '../../base/core/node-id.js';
 /** What subscribers of all tracing channels of this library get. */
 export interface TracedWork {
   /**
-   * Runs the work, for instance with a span as the active one. For the subscriber of `start` to set. It must call `run` once, before it
-   * returns, and settle as that does.
+   * Wraps the work, for example to make a span active. A subscriber of `start` may set it. It must call `run` once
+   * before it returns, and settle with the same result.
    *
    * @defaultValue none
    */
@@ -17,7 +17,7 @@ export interface TracedRequest extends TracedWork {
   readonly channel: string;
   readonly to: NodeId;
   /**
-   * The place of the request in a trace (W3C Trace Context), which travels with it. For the subscriber of `start` to set.
+   * The request's trace context (W3C Trace Context), which is sent with it. A subscriber of `start` may set it.
    *
    * @defaultValue none
    */
@@ -29,13 +29,13 @@ export interface TracedService extends TracedWork {
   /** The name of the channel between the nodes, such as `rpc`. */
   readonly channel: string;
   readonly from: NodeId;
-  /** What the requester set. It comes from outside. */
+  /** The trace context that the requester set. It is untrusted. */
   readonly traceparent?: string;
 }
 
 /** What subscribers of the tracing channel `quorate:propose` get: a proposal to a replicated log, until it is applied. */
 export interface TracedProposal extends TracedWork {
-  /** How large the command is. */
+  /** The size of the command, in bytes. */
   readonly bytes: number;
 }
 

@@ -12,15 +12,15 @@ import { Statements } from './statements.js';
 /** The databases whose SQL this package knows. MariaDB counts as `mysql`. */
 export type SqlDialect = 'postgres' | 'mysql' | 'sqlite';
 
-/** A connection that one transaction has for itself. */
+/** A connection reserved for one transaction. */
 export interface SqlConnection {
   readonly query: DriverQuery;
-  /** The driver's own object for it, which `connectionOf` gives to ORMs. @defaultValue none */
+  /** The driver's own connection object, which `connectionOf` gives to ORMs. @defaultValue none */
   readonly driver?: unknown;
   /**
    * Gives the connection back.
    *
-   * @param isBroken - it must not be used again
+   * @param isBroken - `true` if the connection must not be reused
    */
   readonly release: (isBroken: boolean) => unknown;
 }
@@ -31,14 +31,15 @@ export interface DatabaseOptions {
   /** Takes a connection out of a pool. */
   readonly connect: () => SqlConnection | Promise<SqlConnection>;
   /**
-   * How often a transaction is begun again when the database rolled it back for the sake of another one: a deadlock, or rows that changed.
+   * How many times to retry a transaction that the database rolled back because of a conflict: a deadlock, or rows that
+   * another transaction changed.
    *
    * @defaultValue 10
    */
   readonly maxRetries?: number;
   /** @defaultValue `systemClock` */
   readonly clock?: Clock;
-  /** Spreads repeated attempts. @defaultValue the platform's */
+  /** Random numbers for the jitter between retries. @defaultValue the platform's */
   readonly random?: () => number;
 }
 
@@ -52,17 +53,17 @@ export const SETTINGS = 'maxRetries clock random';
 
 /** How a transaction begins and ends. */
 export interface TransactionBounds {
-  /** If it fails, no transaction was begun. */
+  /** Begins the transaction. If it fails, no transaction was begun. */
   readonly begin: (query: Query) => Promise<unknown>;
-  /** Makes it last. */
+  /** Makes the transaction durable, as COMMIT does. */
   readonly end: (query: Query) => Promise<unknown>;
-  /** Takes it back; also when the database did so already, and then it may fail. */
+  /** Rolls the transaction back. Also called if the database has already rolled back; it may fail in that case. */
   readonly undo: (query: Query) => Promise<unknown>;
   /** Whether the connection is closed afterwards; read when the transaction has ended. @defaultValue `false` */
   readonly closes?: boolean;
   /**
-   * Whether the work fails with `transaction-over` if one of its statements ends the transaction, as COMMIT does.
-   * Otherwise there is a warning, and `begin` runs again for the rest.
+   * What happens if a statement of the work, such as COMMIT, ends the transaction. With `true` the work fails with
+   * `transaction-over`. With `false` there is a warning, and `begin` runs again for the remaining statements.
    *
    * @defaultValue `false`
    */
@@ -82,7 +83,8 @@ const LOCAL: Readonly<Record<SqlDialect, TransactionBounds>> = {
 };
 
 /**
- * Runs transactions on connections of any driver. `postgresDatabase`, `mysqlDatabase` and `sqliteDatabase` make one of a pool.
+ * Runs transactions on connections of any driver. `postgresDatabase`, `mysqlDatabase` and `sqliteDatabase` create one
+ * from a pool.
  */
 export class Database {
   readonly dialect: SqlDialect;
@@ -104,16 +106,19 @@ export class Database {
   }
 
   /**
-   * Runs `work` in a transaction. If it throws, nothing of it happens. `work` runs again when the database ends it for
-   * the sake of another transaction, so it should do nothing but queries. Keeps the process alive between attempts.
+   * Runs `work` in a transaction, and rolls back if it throws. If the database aborts the transaction because of a
+   * conflict with another one, `work` runs again, so it should do nothing but queries. Keeps the process alive between
+   * attempts.
    *
-   * Statements run one after another. Once an error has ended the transaction, the rest are refused, and this call fails
-   * or begins again even if `work` has caught the error.
+   * Statements run one after another. Once an error has ended the transaction, further statements are rejected, and
+   * this call fails or retries even if `work` caught the error.
    *
    * @param bounds - for a transaction that does not end by COMMIT, such as a prepared one
    * @throws what `work` throws
-   * @throws QuorateError with code `commit-unknown` and outcome `unknown`: the connection ended before the answer to COMMIT
-   * @throws QuorateError with code `database-unavailable`: there is no connection, or it ended before the end; nothing happened
+   * @throws QuorateError with code `commit-unknown` and outcome `unknown`: the connection ended before the answer to
+   * COMMIT
+   * @throws QuorateError with code `database-unavailable`: there is no connection, or it was lost before the commit;
+   * nothing was changed
    */
   async transaction<Result>(
     work: (query: Query) => Result | Promise<Result>,
@@ -144,7 +149,8 @@ export class Database {
    * Gives `work` a connection of its own, without a transaction. Where MariaDB or MySQL has `autocommit` off, its
    * statements are committed when it returns, and rolled back when it throws.
    *
-   * @param work - runs statements by its first argument; its second one has the connection closed afterwards, instead of used again
+   * @param work - runs statements with `query`; calling `discard` closes the connection afterwards instead of reusing
+   * it
    * @throws what `work` throws
    * @throws QuorateError with code `database-unavailable`, or `commit-unknown` as {@link transaction}
    */

@@ -43,7 +43,7 @@ export interface PostgresPool {
 const ignore = (): void => {};
 
 /**
- * Transactions in PostgreSQL by a pool of `pg` or of the package `postgres`.
+ * Creates a `Database` for PostgreSQL from a pool of `pg` or of the package `postgres`.
  *
  * @throws InvalidOptionError
  */
@@ -100,7 +100,7 @@ const withPlainEnd = (text: string): string =>
   text === 'COMMIT' || text === 'ROLLBACK' ? `${text} AND NO CHAIN NO RELEASE` : text;
 
 /**
- * Transactions in MariaDB or MySQL by a pool of `mysql2/promise` or `mariadb`.
+ * Creates a `Database` for MariaDB or MySQL from a pool of `mysql2/promise` or `mariadb`.
  *
  * @throws InvalidOptionError
  */
@@ -128,7 +128,7 @@ const MAX_PREPARED = 100;
 export interface SqliteHandle {
   /** Prepares a statement. */
   prepare(text: string): {
-    /** Whether it gives rows; `node:sqlite` lacks it, and its `all` runs any statement. */
+    /** Whether the statement returns rows. `node:sqlite` lacks this field; its `all` runs any statement. */
     readonly reader?: boolean;
     /** Runs it, and returns its rows. */
     all(...values: never[]): unknown;
@@ -138,9 +138,11 @@ export interface SqliteHandle {
 }
 
 /**
- * Transactions in SQLite by `better-sqlite3`, `libsql` or `node:sqlite`, one after another. Open a handle for this alone: statements that others
- * run on it would fall into a transaction that is under way. In a transaction use its `query` alone: a second transaction of the same database
- * would wait for the first one for ever.
+ * Creates a `Database` for SQLite from a handle of `better-sqlite3`, `libsql` or `node:sqlite`. Transactions run one at
+ * a time.
+ *
+ * Use the handle for nothing else: other statements on it would become part of the running transaction. Inside a
+ * transaction, use only its `query`: a nested transaction on the same database would wait forever.
  *
  * @throws InvalidOptionError
  */

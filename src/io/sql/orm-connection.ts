@@ -15,7 +15,7 @@ const guarded = new WeakMap<Statements, unknown>();
  * the ORM begins on it becomes a savepoint.
  *
  * @typeParam Connection - its type in the driver, such as `pg.PoolClient`; not checked
- * @param query - what the work of a transaction, a step or an inbox got; not a function that wraps it
+ * @param query - the `query` passed to a transaction, a step or an inbox, not a wrapper around it
  * @throws InvalidOptionError for another function, or if the `connect` of the `Database` gives no `driver`
  */
 export function connectionOf<Connection = unknown>(query: DriverQuery): Connection {

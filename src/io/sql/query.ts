@@ -1,7 +1,7 @@
-/** A row by the names of its columns. */
+/** A row, keyed by column name. */
 export type Row = Readonly<Record<string, unknown>>;
 
-/** Runs one statement, and resolves with its rows; with none for statements that give none. */
+/** Runs one statement and resolves with its rows. The array is empty if the statement returns no rows. */
 export type Query = (text: string, values?: readonly unknown[]) => Promise<readonly Row[]>;
 
 /**
@@ -67,8 +67,8 @@ export function commandOf(rows: readonly Row[]): string {
 /**
  * How many rows an INSERT, UPDATE or DELETE has affected, as its driver counts them.
  *
- * @param rows - the very list that the query resolved with
- * @returns `undefined` if the driver does not say it: for `node:sqlite`, and for RETURNING in SQLite and MariaDB
+ * @param rows - the array that the query resolved with, not a copy
+ * @returns `undefined` if the driver does not report it: for `node:sqlite`, and for RETURNING in SQLite and MariaDB
  */
 export function affectedRows(rows: readonly Row[]): number | undefined {
   const { count, command } = rows as unknown as Row; // the package postgres has them on the list

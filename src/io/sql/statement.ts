@@ -36,11 +36,11 @@ export function statement(dialect: SqlDialect, text: string): Statement {
 const ANY_PARAMETER_OR_QUOTED = new RegExp(`${PARAMETER_OR_QUOTED.source}|\\?`, 'g');
 
 /**
- * Makes a query for `Outbox.add`, `Inbox.enter` and `BranchFence.enter` of a function that runs SQL templates, as the
- * transactions of most ORMs have one. It is meant for the statements of this package, in which each `$1` and `?`
- * outside of quotes is a parameter.
+ * Turns a function that runs SQL tagged templates, as most ORM transactions have, into a query for `Outbox.add`,
+ * `Inbox.enter` and `BranchFence.enter`. Use it only for this package's statements: it treats each `$1` and `?` outside
+ * quotes as a parameter.
  *
- * @param run - gets the parts of a statement and the values between them, as a tag of a template does
+ * @param run - gets the parts of a statement and the values between them, like a template tag
  * @throws InvalidOptionError
  */
 export function templateQuery(run: (parts: TemplateStringsArray, ...values: never[]) => unknown): DriverQuery {

@@ -37,8 +37,8 @@ interface MemoryGroup {
 }
 
 /**
- * What a {@link MemoryJournal} has stored: its disk, so to speak. It outlives the journal: a new one made with the same
- * store finds everything again. Only one open journal at a time should use it.
+ * Holds the data of a {@link MemoryJournal}, in place of a disk. A new journal with the same store finds all the data
+ * again. Only one open journal at a time should use it.
  */
 export class MemoryStore {
   /** How many records were ever appended. @internal */
@@ -68,11 +68,10 @@ export interface MemoryJournalOptions {
 }
 
 /**
- * A {@link Journal} without a disk: what resolved is stored as long as its {@link MemoryStore} lives. Not for members of
- * a real cluster: one that forgets its vote or its log when it restarts breaks the promises of the protocol. It never
- * fails a write.
+ * A {@link Journal} in memory. Data lasts as long as its {@link MemoryStore}, and writes never fail. Do not use it in a
+ * real cluster: a member that forgets its vote or log on restart breaks the protocol's guarantees.
  *
- * Appending and truncating cost O(1) a record, a checkpoint or a replay of one group O(records of the group).
+ * Appending and truncating cost O(1) per record. A checkpoint or a replay of one group costs O(records of the group).
  */
 export class MemoryJournal implements Journal {
   readonly #store: MemoryStore;

@@ -2,9 +2,11 @@ import { checkCustomOptions, type CustomTransportOptions } from './custom/option
 import { CustomNode, type CustomTransport } from './custom/transport.js';
 
 /**
- * Makes a transport of a function that sends packets. Give those that arrive to `receive`. It has the channels, codecs, limits and counters.
+ * Creates a transport from your own function that sends packets. Pass incoming packets to the transport's `receive`.
+ * The transport adds channels, codecs, limits and counters.
  *
- * Packets are neither encrypted nor signed, and name their sender and its address themselves: let only members reach `receive`.
+ * Packets are neither encrypted nor signed, and the sender's id and address in them are not verified. Let only members
+ * reach `receive`.
  *
  * @throws InvalidOptionError
  */

@@ -10,17 +10,17 @@ import { bindSocket } from './udp/socket.js';
 const TRIES = 20;
 
 /**
- * Opens a transport. Resolves as soon as it receives.
+ * Opens a transport for large groups. Resolves as soon as it listens.
  *
- * A message that fits into a datagram travels as one, and may be lost. Others, and all of a channel with `stream: true`, go over a
- * connection, which is dialled for them and closed when nothing was said for a while. They are lost only when that breaks. Order is kept
- * by neither.
+ * A message that fits in a datagram is sent as one, and may be lost. Larger messages, and all messages of a channel
+ * with `stream: true`, use a connection that opens on demand and closes when idle. They are lost only if the connection
+ * breaks. Neither way keeps messages in order.
  *
- * Like UDP it notices nobody come or go, so listeners are told nothing of peers: use `quorate/membership`.
+ * Like UDP, it does not report peers connecting or disconnecting: use `quorate/membership` for that.
  *
  * @throws InvalidOptionError
- * @throws QuorateError with code `address-in-use` when another program receives there, `address-unavailable` when this
- * machine cannot receive there
+ * @throws QuorateError with code `address-in-use` when another program listens on the address, `address-unavailable`
+ * when this machine cannot listen there
  */
 export async function openGossipTransport(options: GossipTransportOptions): Promise<GossipTransport> {
   const checked = checkGossipOptions(options);

@@ -24,24 +24,25 @@ export interface MemoryNetworkOptions {
    */
   readonly codec?: Codec;
   /**
-   * How many messages may be under way from one node to another. Beyond it they are dropped and counted.
+   * How many messages may be in flight from one node to another. Further messages are dropped and counted.
    *
    * @defaultValue 65,536: far above what protocols keep in flight, and a bound on what a stalled test can pile up
    */
   readonly maxQueuedMessages?: number;
 }
 
-/** What a node of a {@link MemoryNetwork} may have of its own. */
+/** Options for one node of a {@link MemoryNetwork}. */
 export interface MemoryTransportOptions {
   /**
-   * The largest message that it sends and takes, encoded, in bytes: for tests of nodes with unequal limits. Needs the `codec` of
-   * the network.
+   * The largest encoded message that this node sends and accepts, in bytes. For testing nodes with different limits.
+   * Needs the network's `codec`.
    *
    * @defaultValue none
    */
   readonly maxMessageBytes?: number;
   /**
-   * What others are told that it can do: for tests of clusters with more than one version. See `features` of `PeerStatus`.
+   * The features that this node announces to peers. For testing clusters with mixed versions. See `features` of
+   * `PeerStatus`.
    *
    * @defaultValue all that this version can do
    */
@@ -49,11 +50,12 @@ export interface MemoryTransportOptions {
 }
 
 /**
- * A network within the process. All transports made from it reach each other by id; addresses are accepted and not
- * used. Messages between two nodes arrive in order, exactly once, never inside `send`. It loses nothing by itself; the
- * network of a `Simulation` does.
+ * A network inside one process. Its transports reach each other by id; addresses are accepted but ignored. Messages
+ * between two nodes arrive in order and exactly once, never during `send`. It loses no messages by itself; for that,
+ * use the network of a `Simulation`.
  *
- * Without latency nodes talk in microtasks: two that answer each other for ever keep timers from running.
+ * Without latency, messages are delivered in microtasks, so two nodes that answer each other forever keep timers from
+ * running.
  */
 export class MemoryNetwork {
   readonly #nodes = new Map<NodeId, MemoryNode>();
@@ -101,7 +103,7 @@ export class MemoryNetwork {
     return node;
   }
 
-  /** Cuts two nodes off from each other. What is under way between them is lost. Nodes need not be open. */
+  /** Disconnects two nodes. Messages in flight between them are lost. The nodes need not be open. */
   disconnect(a: NodeId, b: NodeId): void {
     this.#cut.add(pair(a, b));
     this.#noticeBoth(a, b);

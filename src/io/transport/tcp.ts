@@ -4,17 +4,17 @@ import { SecureNode, type SecureTransport } from './tcp/secure-node.js';
 
 /** A transport over TCP, made by `openTcpTransport`. */
 export interface TcpTransport extends SecureTransport {
-  /** `host:port` where this transport listens, with the port that it really got; `null` for a client. */
+  /** The `host:port` that this transport listens on, with the actual port; `null` for a client. */
   readonly address: string | null;
 }
 
 /**
- * Opens a transport: listens, unless it is a client, and begins to dial the peers that have an address. Resolves as
- * soon as it listens; see `connected` to wait for a peer.
+ * Opens a TCP transport. It listens, unless it is a client, and starts connecting to the peers that have an address.
+ * Resolves as soon as it listens; use `connected` to wait for a peer.
  *
- * While a peer is not connected, messages to it are dropped at once rather than queued: what waited for a peer that
- * was away is stale when it comes back, and a message that was never handed over has certainly had no effect.
- * Messages that a codec cannot encode make `send` throw, because that is a mistake of the program.
+ * Messages to a disconnected peer are dropped at once, not queued: they would be stale when the peer returns, and a
+ * dropped message certainly had no effect. `send` throws if the codec cannot encode a message, because that is a bug in
+ * the program.
  *
  * @throws InvalidOptionError
  * @throws QuorateError with code `address-in-use` when another program listens there, `address-unavailable` when this

@@ -4,21 +4,21 @@ import { bindSocket } from './udp/socket.js';
 import { UdpNode, type UdpTransport } from './udp/transport.js';
 
 /**
- * Opens a transport. Resolves as soon as it receives.
+ * Opens a UDP transport. Resolves as soon as it listens.
  *
- * Messages may be lost, repeated and reordered, as the seam allows. A peer that has no address is answered where its
- * last valid datagram came from. With a `secret` only nodes that know it are heard; a datagram that was overheard can
- * still be sent again by others, and answers then go where that came from until the peer is heard again, which is why
- * this never replaces an address that the program told.
+ * Messages may be lost, duplicated and reordered. Messages to a peer without a configured address go to the source of
+ * its last valid datagram. With a `secret`, only nodes that know it are accepted. An attacker can still replay a
+ * captured datagram, which redirects those messages until the peer sends again. A configured address is therefore never
+ * replaced.
  *
- * UDP notices nobody come or go, so listeners are told nothing of peers: use heartbeats. In `status()` a peer counts as
- * connected when it was heard from within `heardWithinMs`.
+ * UDP does not report peers connecting or disconnecting: use heartbeats for that. In `status()`, a peer counts as
+ * connected if a datagram came from it within `heardWithinMs`.
  *
- * `close` waits for nothing but the socket. A lookup of a name that is under way goes on until the system gives it up.
+ * `close` waits only for the socket. A DNS lookup in progress continues until the system ends it.
  *
  * @throws InvalidOptionError
- * @throws QuorateError with code `address-in-use` when another program receives there, `address-unavailable` when this
- * machine cannot receive there
+ * @throws QuorateError with code `address-in-use` when another program listens on the address, `address-unavailable`
+ * when this machine cannot listen there
  */
 export async function openUdpTransport(options: UdpTransportOptions): Promise<UdpTransport> {
   const checked = checkUdpOptions(checkOptionKeys('openUdpTransport', options, `${DATAGRAM_KEYS} maxQueuedBytes`));

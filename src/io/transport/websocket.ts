@@ -8,7 +8,7 @@ import { dialPlatform, type WebSocketConstructor } from './websocket/platform-st
 /** What {@link openWebSocketTransport} takes. */
 export interface WebSocketTransportOptions extends StreamTransportOptions {
   /**
-   * Dials with this in place of the platform's own.
+   * The `WebSocket` class to connect with, instead of the platform's.
    *
    * @defaultValue `globalThis.WebSocket`, which browsers, Deno, Bun, and Node from 22 on have
    */
@@ -16,9 +16,9 @@ export interface WebSocketTransportOptions extends StreamTransportOptions {
 }
 
 /**
- * Opens a transport and begins to dial the peers that have an address, a URL `ws://host:port/path` or `wss://...`.
- * Nothing listens. `close` may leave the platform to finish closing a WebSocket whose other side does not answer: there
- * is no way to insist.
+ * Opens a WebSocket client transport, which does not listen. It starts connecting to the peers that have an address: a
+ * URL `ws://host:port/path` or `wss://...`. If a peer does not answer, `close` may finish before its WebSocket has
+ * closed, because the platform cannot force that.
  *
  * @throws InvalidOptionError
  */

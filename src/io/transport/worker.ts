@@ -2,12 +2,13 @@ import { checkPortOptions, type PortTransportOptions } from './worker/options.js
 import { PortNode, type PortTransport } from './worker/transport.js';
 
 /**
- * Opens a transport whose peers are reached through ports: a `MessagePort`, a `Worker`, `parentPort`, or the global scope
- * of a worker. Messages cross as bytes that the codec made, in order, so that nothing is shared and both sides check what
- * they get as over TCP. Peers are connected when each has said hello, and a port to the wrong node is refused.
+ * Opens a transport that reaches peers through message ports: a `MessagePort`, a `Worker`, `parentPort`, or a worker's
+ * global scope. Messages are encoded by the codec and arrive in order. As over TCP, no memory is shared and both sides
+ * validate what they receive. Peers are connected after a handshake, and a port that leads to the wrong node is
+ * refused.
  *
- * Not for nodes in one thread: `MemoryNetwork` is several times as fast. Not for handing over large buffers: they are
- * copied, which `postMessage` alone would not do.
+ * For nodes in one thread, use `MemoryNetwork`, which is several times as fast. To transfer large buffers, use
+ * `postMessage` directly: this transport copies them.
  *
  * @throws InvalidOptionError
  */

@@ -26,7 +26,7 @@ export class Ciphers {
 }
 
 /**
- * Decrypts what a backup of an encrypted journal replays, for `seedNewCluster` of `quorate/raft`.
+ * Decrypts the replay of a backup of an encrypted journal, for `seedNewCluster` of `quorate/raft`.
  *
  * @throws InvalidOptionError; when it is read, the errors of an `EncryptedJournal`
  */

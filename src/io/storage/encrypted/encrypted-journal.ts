@@ -16,14 +16,14 @@ import { keyNameIn } from './format.js';
 import type { EncryptionOptions } from './keyring.js';
 
 /**
- * A {@link Journal} that encrypts what another one stores: the data of records and checkpoints, by AES-256-GCM. It hides
- * what they say, and notices when they are changed or moved. It hides neither the names of groups nor indexes, sizes and
- * times, and does not notice an older copy of the whole journal.
+ * A {@link Journal} that wraps another journal and encrypts the data of records and checkpoints with AES-256-GCM. It
+ * detects data that was changed or moved. It does not hide group names, indexes, sizes or times, and does not detect
+ * that the whole journal was replaced by an older copy.
  *
- * A record becomes 40 bytes longer, and costs some microseconds.
+ * Encryption adds 40 bytes and a few microseconds to each record.
  *
- * Reading rejects with a `QuorateError`: `journal-key` when a key is missing, `journal-plain` for what is not encrypted,
- * `journal-damaged` for what does not open.
+ * Reads reject with a `QuorateError`: `journal-key` if a key is missing, `journal-plain` if data is not encrypted,
+ * `journal-damaged` if data cannot be decrypted.
  */
 export class EncryptedJournal implements Journal {
   readonly #journal: Journal & Partial<Pick<FileJournal, 'directory' | 'status'>>;
@@ -35,19 +35,20 @@ export class EncryptedJournal implements Journal {
     this.#ciphers = new Ciphers('EncryptedJournal', options);
   }
 
-  /** The directory of the journal below; `undefined` when that is not in files. */
+  /** The directory of the wrapped journal; `undefined` if that is not a file journal. */
   get directory(): string | undefined {
     return this.#journal.directory;
   }
 
-  /** How large the journal below is, and how long its disk takes; empty when that is not in files. O(segments). */
+  /** The size and disk latency of the wrapped journal; empty if that is not a file journal. O(segments). */
   status(): Partial<FileJournalStatus> {
     return this.#journal.status?.() ?? {};
   }
 
   /**
-   * Takes other options from now on, to change the key: the new one first. Keep the old ones until
-   * {@link EncryptedJournal.keysInUse} leaves them out: when checkpoints have replaced all that they encrypted.
+   * Replaces the options, to rotate keys. Put the new key first. Keep each old key until
+   * {@link EncryptedJournal.keysInUse} no longer lists it, which is once checkpoints have replaced all data that it
+   * encrypted.
    *
    * @throws InvalidOptionError
    */
@@ -55,7 +56,10 @@ export class EncryptedJournal implements Journal {
     this.#ciphers = new Ciphers('useKeys', options);
   }
 
-  /** The names of the keys, as of `keyId`, that the journal needs, and `plain` for what is not encrypted. Reads all of it. */
+  /**
+   * The ids (see `keyId`) of the keys that the journal needs, plus `plain` if some data is not encrypted. Reads the
+   * whole journal.
+   */
   async keysInUse(): Promise<string[]> {
     const found = new Set<string>();
     for await (const item of this.#journal.replay()) {
@@ -110,7 +114,7 @@ export class EncryptedJournal implements Journal {
     return this.#ciphers.checkpoints.piece(group, read, offset, maxBytes);
   }
 
-  /** Closes the journal below. */
+  /** Closes the wrapped journal. */
   close(): Promise<void> {
     return this.#journal.close();
   }

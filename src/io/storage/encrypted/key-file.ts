@@ -3,8 +3,8 @@ import { InvalidOptionError } from '../../../base/core/errors.js';
 import { KEY_BYTES } from './keyring.js';
 
 /**
- * Reads keys from a text file: one a line as 64 hexadecimal digits or in base64, the newest first. Empty lines and lines that begin
- * with `#` do not count.
+ * Reads keys from a text file: one per line, as 64 hexadecimal digits or in base64, newest first. Empty lines and lines
+ * that begin with `#` are ignored.
  *
  * @throws (as rejections) InvalidOptionError naming the file and the line, never the key; what the file system throws
  */

@@ -21,7 +21,7 @@ export interface DerivedKey {
 }
 
 /**
- * The name of a key, as errors and `keysInUse` give it: 8 hexadecimal digits that do not tell the key.
+ * The id of a key, as shown by errors and `keysInUse`: 8 hexadecimal digits that do not reveal the key.
  *
  * @throws InvalidOptionError when it is not 32 bytes long
  */
@@ -29,13 +29,13 @@ export function keyId(key: Uint8Array): string {
   return idOf(checkKey('key', key)).toString('hex');
 }
 
-/** Options of everything that reads what is encrypted. */
+/** Options for encrypting and decrypting a journal. */
 export interface EncryptionOptions {
-  /** Keys of 32 random bytes. The first one encrypts what is written; all decrypt what they once encrypted. */
+  /** Keys of 32 random bytes each. The first key encrypts new data; all keys are used to decrypt. */
   readonly keys: readonly Uint8Array[];
   /**
-   * Whether what is not encrypted is read, too: while a journal that was used without encryption is encrypted. Who can write
-   * to the disk can then forge records.
+   * Whether to read unencrypted data too. Use it while you migrate an unencrypted journal. Anyone who can write to the
+   * disk can then forge records.
    *
    * @defaultValue `false`: such a record is an error
    */

@@ -16,18 +16,18 @@ import { copyFailure } from './system-failure.js';
 const COPY_BYTES = 1024 * 1024;
 
 /**
- * Copies a journal, closed or in use, to a new directory: everything that was acknowledged when the call began, and
- * perhaps some of what came since. Whole records only. The copy is synced, then read back and compared, and gets the
- * file that makes it a backup last: an interrupted one is none.
+ * Copies a journal, open or closed, to a new directory. The copy has everything acknowledged before the call, and
+ * perhaps some later records, but never part of a record. It is synced, read back and compared. The file that marks it
+ * as a backup is written last, so an interrupted copy does not count as one.
  *
- * No journal can be opened on a backup, because a member that is started on an older copy has forgotten what it voted
- * and acknowledged.
+ * A backup cannot be opened as a journal: a member started on an older copy would have forgotten its votes and
+ * acknowledgements.
  *
- * @param directory - of the journal
- * @param target - of the backup; must not exist or be empty, and its parent must exist
+ * @param directory - the journal's directory
+ * @param target - the backup's directory; must not exist or be empty, and its parent must exist
  * @returns what the backup holds
  * @throws (as rejections) JournalError: what {@link inspectFileJournal} throws for a damaged journal;
- *   `journal-directory`, `journal-full`, `journal-permission` or `journal-failed` when the target cannot be written
+ * `journal-directory`, `journal-full`, `journal-permission` or `journal-failed` when the target cannot be written
  */
 export function backupFileJournal(directory: string, target: string): Promise<JournalReport> {
   return backUp(directory, target, nodeFileLayer);
@@ -111,22 +111,23 @@ export async function writeBackup(
 
 /** A backup that is open for reading. */
 export interface JournalBackup extends AsyncDisposable {
-  /** Of which cluster the journal was. */
+  /** The cluster that the journal belonged to. */
   readonly cluster: string;
-  /** Whose journal it was. */
+  /** The node that the journal belonged to. */
   readonly node: NodeId;
   /** When it was taken, as an ISO date, by the clock of that machine. */
   readonly takenAt: string;
-  /** Everything in it, as `replay` of the journal would have streamed it. May be called again. */
+  /** Streams the whole backup, as the journal's `replay` would. May be called again. */
   replay(): AsyncIterable<ReplayItem>;
-  /** Closes its files. Not while a replay is under way. */
+  /** Closes the backup's files. Do not call it during a replay. */
   close(): Promise<void>;
 }
 
 /**
- * Opens a backup for reading, after its segments were verified.
+ * Verifies the segments of a backup and opens it for reading.
  *
- * @throws (as rejections) what {@link inspectFileJournal} throws; JournalError `journal-directory` when it is no backup
+ * @throws (as rejections) what {@link inspectFileJournal} throws; JournalError `journal-directory` when it is not a
+ * backup
  */
 export async function openJournalBackup(directory: string): Promise<JournalBackup> {
   const path = checkDirectory('directory', directory);

@@ -2,7 +2,7 @@ import { QuorateError } from '../../../base/core/errors.js';
 import { reasonOf } from '../../../base/core/reason.js';
 
 /**
- * What a {@link JournalError} says went wrong. These names are stable:
+ * The codes of a {@link JournalError}. These names are stable:
  *
  * - `journal-corrupt`: stored bytes are damaged
  * - `journal-missing-file`: a file of the journal, or its directory, is gone
@@ -16,7 +16,7 @@ import { reasonOf } from '../../../base/core/reason.js';
  * - `journal-stalled`: the disk did not answer within the time that `close` waits
  * - `journal-read`: a read failed; the journal goes on
  *
- * While a journal is open, a failed write ends it, whatever the code: it refuses everything until it is opened anew.
+ * After a failed write, whatever its code, the journal rejects all calls until you open it again.
  */
 export type JournalErrorCode =
   | 'journal-corrupt'
@@ -51,7 +51,7 @@ export class JournalError extends QuorateError {
   declare readonly code: JournalErrorCode;
   /** The file or directory concerned. */
   readonly path: string;
-  /** The byte in that file where the damage begins; absent when no single place is to blame. */
+  /** The byte in that file where the damage begins; `undefined` if the error has no single position. */
   readonly offset: number | undefined;
 
   constructor(code: JournalErrorCode, message: string, options: JournalErrorOptions) {

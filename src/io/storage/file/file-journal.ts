@@ -21,7 +21,7 @@ import { stalled } from './system-failure.js';
 
 /** How large a file journal is at the moment. */
 export interface FileJournalStatus {
-  /** Segment files, those included that only stand for what was freed. */
+  /** The number of segment files, including placeholders for freed segments. */
   readonly segments: number;
   /** Bytes of all segment files. */
   readonly segmentBytes: number;
@@ -32,8 +32,8 @@ export interface FileJournalStatus {
 }
 
 /**
- * A {@link Journal} in a directory of a local disk, made by `openFileJournal`. Entries cost twelve bytes of memory each
- * until a checkpoint drops them. Not for a network file system, whose fsync and locks may promise less.
+ * A {@link Journal} in a directory on a local disk, made by `openFileJournal`. Each entry uses 12 bytes of memory until
+ * a checkpoint drops it. Do not use a network file system: its fsync and locks may give weaker guarantees.
  */
 export class FileJournal implements Journal {
   readonly #store: Store;
@@ -69,13 +69,13 @@ export class FileJournal implements Journal {
   }
 
   /**
-   * Appends records; resolves when they are durable. Calls of one turn, and those made while the disk is busy, share
-   * one write and one fsync, for up to 2 MiB of records each time.
+   * Appends records, and resolves when they are durable. Calls made in one event loop turn, or while the disk is busy,
+   * share one write and one fsync, for up to 2 MiB of records.
    *
-   * @throws (as rejections) InvalidOptionError; OverloadedError when more than `maxQueuedBytes` of a group would wait, also
-   *   for what the group appends behind that in the same turn; JournalError: `journal-full`,
-   *   `journal-permission`, `journal-missing-file` or `journal-failed` when the disk refused, `journal-stalled` when it hung
-   *   and the journal was closed; with outcome `unknown` for what was under way, and `failed` for what was never begun
+   * @throws (as rejections) InvalidOptionError; OverloadedError when more than `maxQueuedBytes` of a group would wait,
+   * and for the group's later appends in the same turn; JournalError: `journal-full`, `journal-permission`,
+   * `journal-missing-file` or `journal-failed` when the disk refused, `journal-stalled` when it hung and the journal
+   * was closed; with outcome `unknown` for appends in progress, and `failed` for appends not yet started
    */
   append(records: readonly JournalRecord[]): Promise<void> {
     try {
@@ -96,8 +96,8 @@ export class FileJournal implements Journal {
   }
 
   /**
-   * Streams what is durable when the iteration begins, with a window of 64 KiB (or one record). O(bytes of the segments), and
-   * with `group` O(bytes of its records).
+   * Streams the data that is durable when the iteration begins, reading 64 KiB (or one record) at a time. O(bytes of
+   * the segments); with `group`, O(bytes of that group's records).
    */
   replay(options: ReplayOptions = {}): AsyncGenerator<ReplayItem, void, void> {
     const { group, signal } = checkReplay(options);
@@ -106,10 +106,10 @@ export class FileJournal implements Journal {
   }
 
   /**
-   * Replaces what is below, then frees the segments that nobody needs any more.
+   * Stores a checkpoint in place of the records that it covers, then frees the segments that are no longer needed.
    *
-   * @throws (as rejections) InvalidOptionError; QuorateError `checkpoint-under-way` when one of the group is; whatever
-   *   `chunks` throws; ClosedError; the JournalErrors of {@link FileJournal.append}
+   * @throws (as rejections) InvalidOptionError; QuorateError `checkpoint-under-way` when the group is already writing a
+   * checkpoint; whatever `chunks` throws; ClosedError; the JournalErrors of {@link FileJournal.append}
    */
   async checkpoint(group: string, chunks: AsyncIterable<Uint8Array>, options: CheckpointOptions): Promise<void> {
     this.#refuse();
@@ -141,12 +141,11 @@ export class FileJournal implements Journal {
   }
 
   /**
-   * Waits for the appends under way, ends checkpoints that still wait for their source (they reject with ClosedError),
-   * and gives the directory free.
+   * Waits for appends in progress and unlocks the directory. Checkpoints that still wait for their source reject with
+   * ClosedError.
    *
-   * A disk that hangs is waited for as long as `closeTimeoutMs` says. Then this call and the appends under way reject,
-   * but the directory stays locked until the disk answers or the process ends: a write that it has already may still
-   * arrive, and must not meet another journal there.
+   * If the disk hangs, this call and the appends in progress reject after `closeTimeoutMs`. The directory then stays
+   * locked until the disk answers or the process ends, because a late write could damage a journal opened there.
    *
    * @throws (as a rejection) JournalError `journal-stalled` with outcome `unknown`
    */

@@ -1,6 +1,6 @@
 /**
- * Why a sync is made: one name for each place in the journal that makes one. Tests switch off one purpose at a time and
- * require that a crash then loses something, so that no sync is there in vain and none can be forgotten.
+ * The reason for a sync: one name for each place where the journal syncs. Tests turn off one purpose at a time and
+ * check that a crash then loses data, which shows that each sync is needed.
  */
 export type SyncPurpose =
   | 'journal-parent'
@@ -14,7 +14,7 @@ export type SyncPurpose =
   | 'stub-file'
   | 'stub-directory';
 
-/** How {@link FileLayer.open} opens: `create` empties a file that exists, the others want it to be there. */
+/** The mode for {@link FileLayer.open}. `create` empties an existing file; the other modes need the file to exist. */
 export type OpenMode = 'create' | 'read' | 'update';
 
 /** An open file of a {@link FileLayer}. */
@@ -27,11 +27,11 @@ export interface OpenFile {
   truncate(size: number): Promise<void>;
   /** The size in bytes. */
   size(): Promise<number>;
-  /** Whether the file has a name still: writes to one that was removed are lost with the last of its users. */
+  /** Whether the file still has a name. Writes to a removed file are lost when its last handle closes. */
   isLinked(): Promise<boolean>;
   /** Resolves when the content and the size of the file are durable. Its directory entry need not be. */
   sync(purpose: SyncPurpose): Promise<void>;
-  /** Gives the file free. What was not synced may be lost. */
+  /** Closes the file. Data that was not synced may be lost. */
   close(): Promise<void>;
 }
 
@@ -47,19 +47,19 @@ export interface FileLayer {
   /**
    * Opens a file.
    *
-   * @param writesSync - a hint: each write will be synced at once, so that one that is durable by itself costs less.
-   * {@link OpenFile.sync} is called all the same.
+   * @param writesSync - a hint: each write will be synced at once, so the layer may use synchronous writes, which cost
+   * less. {@link OpenFile.sync} is called anyway.
    */
   open(path: string, mode: OpenMode, writesSync?: boolean): Promise<OpenFile>;
-  /** Atomically gives a file another name; a file that had it is replaced. */
+  /** Renames a file atomically, replacing any file that has the new name. */
   rename(from: string, to: string): Promise<void>;
   /** Removes a file. */
   remove(path: string): Promise<void>;
   /** Resolves when the names in the directory (created, renamed, removed) are durable. */
   syncDirectory(path: string, purpose: SyncPurpose): Promise<void>;
   /**
-   * Takes the directory for this journal alone and resolves to the function that gives it back. The end of the process
-   * gives it back too, however it ends.
+   * Locks the directory for this journal, and resolves to a function that unlocks it. The lock is also released when
+   * the process ends, even by a crash.
    *
    * @throws JournalError with code `journal-locked` when another journal holds it
    */

@@ -13,24 +13,24 @@ export interface JournalReport {
   readonly directory: string;
   readonly cluster: string;
   readonly node: string;
-  /** Of a backup: when it was taken, as an ISO date. Of a journal: null. */
+  /** When the backup was taken, as an ISO date; `null` for a journal. */
   readonly takenAt: string | null;
   readonly groups: readonly JournalGroupReport[];
   /** Bytes of the files that count. */
   readonly bytes: number;
   /**
-   * What the next opening cuts off: the rest of a write that a crash interrupted or that is under way. Damage to the very
-   * last write looks the same.
+   * The incomplete last write, which the next open cuts off. A crash interrupted it, or it is still in progress. Damage
+   * to the very last write looks the same.
    */
   readonly unfinished: { readonly path: string; readonly offset: number; readonly bytes: number } | null;
 }
 
-/** What is in a journal of one group. */
+/** What a journal holds for one group. */
 export interface JournalGroupReport {
   readonly group: string;
   /** The index of the first entry that is kept; 0 when there is none. */
   readonly firstIndex: number;
-  /** That of the last one; 0 when there is none. */
+  /** The index of the last entry; 0 when there is none. */
   readonly lastIndex: number;
   /** Records with index 0, votes for instance. */
   readonly otherRecords: number;
@@ -38,11 +38,11 @@ export interface JournalGroupReport {
 }
 
 /**
- * Reads and verifies everything in a journal or a backup, and changes nothing; also beside the process that has the
- * journal open, as of one moment. O(bytes of the files).
+ * Reads and verifies a whole journal or backup without changing it. It also works while another process has the journal
+ * open, and then reports the state at one moment. O(bytes of the files).
  *
  * @throws (as rejections) JournalError: `journal-corrupt` or `journal-missing-file` when it is damaged,
- *   `journal-directory` when no journal is there, and what opening a journal throws
+ * `journal-directory` when no journal is there, and what opening a journal throws
  */
 export async function inspectFileJournal(directory: string): Promise<JournalReport> {
   return withFrozenJournal(checkDirectory('directory', directory), report);

@@ -17,14 +17,14 @@ import { Store } from './store.js';
 import { openFailure } from './system-failure.js';
 
 /**
- * Opens the journal in a directory, which is created when it is missing, and recovers from whatever happened to the
- * process that had it before: what a crash left of the last write is cut off, unfinished files are removed.
+ * Opens the journal in a directory, and creates the directory if it is missing. After a crash it recovers: it cuts off
+ * an incomplete last write and removes unfinished files.
  *
  * O(bytes of the segments): all of them are read and verified.
  *
  * @throws (as rejections) InvalidOptionError; JournalError with code `journal-locked`, `journal-mismatch`,
- *   `journal-backup`, `journal-corrupt`, `journal-missing-file`, `journal-directory`, `journal-permission`, `journal-full`
- *   or `journal-failed`
+ * `journal-backup`, `journal-corrupt`, `journal-missing-file`, `journal-directory`, `journal-permission`,
+ * `journal-full` or `journal-failed`
  */
 export async function openFileJournal(options: FileJournalOptions): Promise<FileJournal> {
   const checked = checkFileJournalOptions(Object(options) as FileJournalOptions);

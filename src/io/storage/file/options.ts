@@ -11,31 +11,31 @@ import { MAX_DATA_BYTES } from './record-format.js';
 
 /** Options of `openFileJournal`. */
 export interface FileJournalOptions {
-  /** The directory of this journal alone. Created when missing; its parent must exist. */
+  /** A directory used only by this journal. Created when missing; its parent must exist. */
   readonly directory: string;
   /** The name of the cluster, 1 to 128 printable ASCII characters. Stored, and compared at each opening. */
   readonly cluster: string;
   /** The node whose journal it is. Stored, and compared at each opening. */
   readonly node: NodeId;
   /**
-   * A segment that reached this many bytes is followed by a new one. Space is freed by whole segments: smaller ones free
-   * it sooner, larger ones need fewer open files.
+   * The size in bytes at which a new segment file is started. Space is freed in whole segments: smaller ones free it
+   * sooner, larger ones need fewer open files.
    *
    * @defaultValue 16 MiB: a hundred open files for 1.6 GB, and creating one costs little beside filling it
    */
   readonly segmentBytes?: number;
   /**
-   * How many bytes of records may wait for the disk in each group; an append beyond is refused with `overloaded`. Groups do
-   * not count for each other, so that a busy one has no append of another refused: all together may need as many times the
-   * memory as there are groups.
+   * How many bytes of records may wait for the disk, per group. Further appends are rejected with `overloaded`. A busy
+   * group does not block other groups, so total memory can reach this limit times the number of groups.
    *
-   * @defaultValue 32 MiB: a tenth of a second of a fast disk, and twice what a leader of Raft or Multi-Paxos lets wait
+   * @defaultValue 32 MiB: a tenth of a second of a fast disk, and twice what a leader of Raft or Multi-Paxos queues at
+   * most
    */
   readonly maxQueuedBytes?: number;
   /**
    * How long `close` waits for a disk that does not answer, in milliseconds.
    *
-   * @defaultValue 10,000: longer than a disk that is only slow takes, shorter than a supervisor waits before it kills
+   * @defaultValue 10,000: enough for a slow disk, and less than a supervisor waits before it kills a process
    */
   readonly closeTimeoutMs?: number;
   /** For `closeTimeoutMs`; for tests. @defaultValue that of the system */

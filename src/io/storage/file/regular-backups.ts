@@ -14,11 +14,17 @@ import { copyFailure } from './system-failure.js';
 
 /** Options of {@link backUpRegularly}. */
 export interface RegularBackupsOptions extends ReportOptions {
-  /** Of the journal, which may be in use. */
+  /** The journal's directory. The journal may be in use. */
   readonly directory: string;
-  /** Gets a directory for each backup, named by its time. Created when missing; its parent must exist. For this journal alone. */
+  /**
+   * Where backups go, each in a subdirectory named by its time. Use it for this journal only. Created when missing; its
+   * parent must exist.
+   */
   readonly target: string;
-  /** From one backup to the next, in milliseconds. When the last one is younger at the start, the first one waits. */
+  /**
+   * The time between backups, in milliseconds. At the start, if the latest backup is more recent than this, the next
+   * one waits until it is due.
+   */
   readonly everyMs: number;
   /**
    * How many backups to keep; older ones are removed after a new one is complete and checked.
@@ -27,17 +33,17 @@ export interface RegularBackupsOptions extends ReportOptions {
    */
   readonly keep?: number;
   /**
-   * Looks at each new backup, and throws when it is of no use: it is removed then. `checkSeed` of `quorate/raft` tries to found a
-   * cluster on it.
+   * Checks each new backup. If it throws, the backup is removed. `checkSeed` of `quorate/raft` tests whether a new
+   * cluster can start from the backup.
    *
    * @defaultValue none: the copy was read back and compared with the journal
    */
   readonly check?: (backup: JournalBackup) => Promise<unknown>;
-  /** Told of each backup that is complete and checked. */
+  /** Called for each backup that is complete and checked. */
   readonly onBackup?: (report: JournalReport) => void;
   /** Gets the error of each failed backup. If it throws, the backups end. @defaultValue `onError` or `log` gets it */
   readonly onFailure?: (error: unknown) => void;
-  /** Ends it; a backup under way is completed. */
+  /** Stops the backups. A backup in progress is completed. */
   readonly signal: AbortSignal;
   /** @defaultValue that of the system */
   readonly clock?: Clock;
@@ -46,8 +52,8 @@ export interface RegularBackupsOptions extends ReportOptions {
 const KEYS = 'directory target everyMs keep check onBackup onFailure signal clock onError log';
 
 /**
- * Backs a journal up, again and again, and resolves when the signal aborts. After a failure it tries again in a tenth
- * of `everyMs`, and removes no complete backup meanwhile.
+ * Backs up a journal periodically, and resolves when the signal aborts. After a failure it retries in a tenth of
+ * `everyMs`, and removes no complete backup meanwhile.
  *
  * @throws (as rejections) InvalidOptionError; JournalError when the target cannot be used at the start
  */

@@ -9,7 +9,10 @@ import { checkAddresses, checkCodecs, checkReports, type Reports } from '../opti
 /** Where a packet goes. */
 export interface Destination {
   readonly id: NodeId;
-  /** What `addresses` or `setAddress` said, or else the last packet of that node; empty where nodes have no `address`. */
+  /**
+   * The address from `addresses` or `setAddress`, or else from that node's last packet. Empty if nodes have no
+   * `address`.
+   */
   readonly address: string;
 }
 
@@ -18,16 +21,17 @@ export interface CustomTransportOptions extends ReportOptions {
   /** The node at this end. */
   readonly id: NodeId;
   /**
-   * Takes a packet to the `receive` of another node. It may lose, repeat or reorder packets, but not change them. A packet counts as queued until
-   * the promise that it returns is settled, so give that a time limit. What it throws shows in `status()`. The first
-   * failure of a series also goes to `onError` or `log`, unless it is a temporary error of the network.
+   * Delivers a packet to `receive` on another node. It may lose, duplicate or reorder packets, but must not change
+   * them. If it returns a promise, the packet counts as queued until that settles, so give it a timeout. Its errors
+   * show in `status()`. The first failure in a row also goes to `onError` or `log`, unless it is a temporary network
+   * error.
    */
   readonly send: (packet: Uint8Array<ArrayBuffer>, to: Destination) => unknown;
   /** Where others reach this node, in any form that `send` understands. @defaultValue none: `send` finds nodes by their ids */
   readonly address?: string;
-  /** Where the others are; nodes of clusters add their members. @defaultValue none */
+  /** The addresses of other nodes. Cluster nodes add those of their members. @defaultValue none */
   readonly addresses?: Readonly<Record<NodeId, string>>;
-  /** Frees what carries the packets, when the transport closes. @defaultValue nothing */
+  /** Called when the transport closes, to release whatever carries the packets. @defaultValue nothing */
   readonly close?: () => unknown;
   /** The largest message, in bytes; a packet has up to 600 more. @defaultValue 8 MiB */
   readonly maxMessageBytes?: number;
@@ -35,7 +39,7 @@ export interface CustomTransportOptions extends ReportOptions {
   readonly maxQueuedBytes?: number;
   /** Turns messages into bytes. @defaultValue `messagePackCodec()` */
   readonly codec?: Codec;
-  /** Codecs of single channels, by name, where the general one is too slow. @defaultValue none */
+  /** Codecs for individual channels, by channel name, where `codec` is too slow. @defaultValue none */
   readonly codecs?: Readonly<Record<string, Codec>>;
 }
 

@@ -12,9 +12,9 @@ export const KEY_ID_BYTES = 4;
 /** What is derived from a secret here proves nothing to a protocol that is given the same secret. */
 const PURPOSE = 'quorate/transport/gossip 1';
 
-/** A key as others may see it. */
+/** The public information about a key. */
 export interface KeyStatus {
-  /** Eight hexadecimal digits that follow from the secret and do not give it away: equal on all members. */
+  /** Eight hexadecimal digits derived from the secret, without revealing it. The same on all members. */
   readonly id: string;
   /** Whether this node encrypts with it; it accepts all others as well. */
   readonly isPrimary: boolean;
@@ -28,29 +28,30 @@ export interface Key {
 }
 
 /**
- * The keys of one node. It encrypts with the first one and accepts all, so that a group changes its key without a gap: add the new
- * one everywhere, then use it everywhere, then remove the old one everywhere. Each change counts from the next message on.
+ * The keys of one node. The node encrypts with the first key and accepts all of them. To rotate a key without downtime,
+ * `add` the new key on all nodes, then `use` it on all, then `remove` the old key on all. Each change applies from the
+ * next message.
  *
- * Changes are not stored: a member that starts again has the keys of its options, so renew those as well.
+ * Changes are not stored. A restarted member has the keys from its options, so update those too.
  */
 export interface Keyring {
   /** All keys, the one that encrypts first. */
   status(): KeyStatus[];
   /**
-   * Accepts one more key. One that is there already is no harm.
+   * Accepts one more key. Adding a key twice is harmless.
    *
    * @returns its id
    * @throws InvalidOptionError when it is shorter than 16 bytes, OverloadedError when there are 8 keys already
    */
   add(secret: Secret): string;
   /**
-   * Encrypts with that key from now on. Do so when all members accept it: the others do not understand this node.
+   * Encrypts with this key from now on. Add it on all members first: those without it cannot read this node's messages.
    *
    * @throws InvalidOptionError when there is no such key
    */
   use(id: string): void;
   /**
-   * Stops accepting that key. One that is not there is no harm.
+   * Stops accepting this key. An unknown id is ignored.
    *
    * @throws InvalidOptionError when it is the one that encrypts
    */

@@ -17,28 +17,29 @@ import { SEAL_BYTES } from './seal.js';
 /** What `openGossipTransport` takes. */
 export interface GossipTransportOptions extends Omit<UdpTransportOptions, 'secret' | 'maxQueuedBytes'> {
   /**
-   * A secret that all nodes share: at least 16 bytes (a string counts as UTF-8); draw 32 at random. All that is said is then encrypted
-   * and authenticated with AES-256-GCM. With a list of up to eight, the first one encrypts and all are accepted. See `Keyring` for how
-   * to replace it while the nodes run. A byte-order mark before it and the end of a line behind it make no difference.
+   * A secret shared by all nodes: at least 16 bytes (a string counts as UTF-8); 32 random bytes are best. All traffic
+   * is then encrypted and authenticated with AES-256-GCM. In a list of up to eight, the first encrypts and all are
+   * accepted. See `Keyring` to rotate it while nodes run. A leading byte-order mark and a trailing line break are
+   * ignored.
    *
-   * @defaultValue none: whoever reaches the port can read everything and claim to be any node
+   * @defaultValue none: anyone who can reach the port can read everything and claim to be any node
    */
   readonly secret?: Secret | readonly Secret[];
   /**
-   * The largest encoded message, in bytes. As much again may wait for each peer.
+   * The largest encoded message, in bytes. The same amount may be queued for each peer.
    *
-   * @defaultValue 8 MiB: what a member says of a group of tens of thousands
+   * @defaultValue 8 MiB: enough for the state of a group with tens of thousands of members
    */
   readonly maxMessageBytes?: number;
   /**
-   * How many connections may be open at once: so many that this node dialled, and so many that others did. A new one takes the place of
-   * one on which nothing waits.
+   * How many connections may be open at once, counted separately for outgoing and incoming ones. At the limit, a new
+   * connection replaces one with nothing pending.
    *
    * @defaultValue 256: a member of a large group has a few at a time
    */
   readonly maxConnections?: number;
   /**
-   * After how long a connection is closed on which nothing was said, in milliseconds.
+   * How long a connection may be idle before it is closed, in milliseconds.
    *
    * @defaultValue 5000: long enough for a question and its answer
    */

@@ -20,15 +20,16 @@ import { Streams, type StreamsUser } from './streams.js';
 
 /** A transport for large groups, made by `openGossipTransport`. */
 export interface GossipTransport extends Transport {
-  /** `host:port` where this transport receives, with the port that it really got: the same for datagrams and connections. */
+  /** The `host:port` that this transport listens on, with the actual port. Datagrams and connections share it. */
   readonly address: string;
   /** The keys that it encrypts with and accepts; `null` when it was opened without `secret`. */
   readonly keyring: Keyring | null;
   /**
-   * The id of the node at an address. Asks until it answers, so give it a `signal`. Its own id at the address of this node.
+   * Resolves to the id of the node at an address, which may be this node. It retries until that node answers, so pass a
+   * `signal`.
    *
-   * @throws InvalidOptionError when the address is wrong; QuorateError with code `same-id` when another process there has the id of
-   * this node; {@link ClosedError}; the reason of the signal
+   * @throws InvalidOptionError when the address is wrong; QuorateError with code `same-id` when another process there
+   * has the id of this node; {@link ClosedError}; the reason of the signal
    */
   identify(address: string, options?: { readonly signal?: AbortSignal }): Promise<NodeId>;
 }

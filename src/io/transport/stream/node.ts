@@ -15,10 +15,10 @@ import { Waiters } from './waiters.js';
 
 /** A transport over connections that carry streams of bytes: one with each peer. */
 export interface StreamTransport extends Transport {
-  /** Where others dial this transport, with the port that it really got; `null` for a client. */
+  /** The address that peers connect to, with the actual port; `null` for a client. */
   readonly address: string | null;
   /**
-   * Resolves once the peer is connected, at once when it is. A peer without an address is waited for, too.
+   * Resolves once the peer is connected, or immediately if it already is. It also waits for a peer that has no address.
    *
    * @throws ClosedError when the transport is closed first; the reason of the signal when that aborts first
    */

@@ -19,14 +19,14 @@ export interface StreamTransportOptions extends ReportOptions {
   /** Where others are reached, in the form of the transport. An entry for this node is ignored. */
   readonly addresses?: Readonly<Record<NodeId, string>>;
   /**
-   * Tells two runs of this node apart, so that peers give up the connection of the former one at once; a gpid fits.
+   * Identifies this run of the node, so that peers drop the connection to the previous run at once. A gpid works.
    *
    * @defaultValue a random string, which is enough to tell runs apart
    */
   readonly incarnation?: string;
   /** Turns messages into bytes. Both sides must use the same. @defaultValue `messagePackCodec()` */
   readonly codec?: Codec;
-  /** Codecs of single channels, by name, where the general one is too slow. @defaultValue none */
+  /** Codecs for individual channels, by channel name, where `codec` is too slow. @defaultValue none */
   readonly codecs?: Readonly<Record<string, Codec>>;
   /**
    * The largest frame accepted and sent, in bytes; a message may be one byte shorter.
@@ -41,8 +41,8 @@ export interface StreamTransportOptions extends ReportOptions {
    */
   readonly maxQueuedBytes?: number;
   /**
-   * How many connections that others dialed there may be at once. At the limit the oldest one that has not said hello yet
-   * gives way to a new one. Those that this node dials do not count: their number is that of the addresses.
+   * How many incoming connections may be open at once. At the limit, a new one replaces the oldest that has not sent
+   * its hello yet. Outgoing connections do not count: there is one per address.
    *
    * @defaultValue 1024: below the usual limit on open files
    */
@@ -54,18 +54,20 @@ export interface StreamTransportOptions extends ReportOptions {
    */
   readonly handshakeTimeoutMs?: number;
   /**
-   * How long a peer may say nothing after something was sent to it, in milliseconds, before the connection is given up. Peers that
-   * have nothing to say answer pings, so a silent one is out of reach, or busy without a pause. After a second it is dialled a
-   * second time, so that it is found at once when the network is back; one that is only busy goes on with the old connection.
+   * How long a peer may stay silent after something was sent to it before the connection is closed, in milliseconds.
+   * Idle peers answer pings, so a silent peer is unreachable or too busy to answer. After one second, a second
+   * connection is tried, so that the peer is found as soon as the network recovers. A peer that was only busy keeps the
+   * old connection.
    *
-   * @defaultValue 5000: longer than programs are busy without a pause
+   * @defaultValue 5000: longer than programs usually block
    */
   readonly silenceTimeoutMs?: number;
   /**
-   * How often the peers that this node has dialled are asked for a sign of life, in milliseconds; 0 for never. A few bytes, so that
-   * proxies between do not close connections on which nothing is said, and those that are lost are noticed and made anew.
+   * How often to ping the peers that this node has dialed, in milliseconds; 0 for never. Pings of a few bytes keep
+   * proxies from closing idle connections, and detect lost connections so that they are reopened.
    *
-   * @defaultValue 25,000 over WebSockets: proxies usually wait for 30 s or longer. 0 over TCP, where the system asks (`keepAliveMs`)
+   * @defaultValue 25,000 over WebSockets: proxies usually wait for 30 s or longer. 0 over TCP, where the operating
+   * system probes (`keepAliveMs`)
    */
   readonly pingIntervalMs?: number;
   /**
@@ -76,7 +78,7 @@ export interface StreamTransportOptions extends ReportOptions {
    */
   readonly reconnectMinMs?: number;
   /**
-   * The longest wait between dials, in milliseconds. One that took longer is followed by the next at once.
+   * The longest wait between dials, in milliseconds. If an attempt takes longer than this, the next one starts at once.
    *
    * @defaultValue 1000: a node that comes back is found within a second
    */
@@ -84,24 +86,26 @@ export interface StreamTransportOptions extends ReportOptions {
   /**
    * How long `close` tries to send what is queued, in milliseconds.
    *
-   * @defaultValue 200: enough for a peer that reads, soon over for one that does not
+   * @defaultValue 200: enough for a peer that reads, and a short delay if the peer does not read
    */
   readonly closeGraceMs?: number;
   /**
-   * A secret that all nodes of the cluster share, of at least 16 bytes; draw 32 at random. Both sides of a connection
-   * prove that they hold it, by HMAC over fresh nonces; it is never sent. A node with a secret and one without refuse
-   * each other. It does not protect what is said once the connection is made: whoever can change what is on the network
-   * needs TLS against them. With a list of up to four, the first one signs and all are accepted, so that a secret can be
-   * replaced node by node. A byte-order mark before it and the end of a line behind it make no difference.
+   * A secret shared by all nodes of the cluster: at least 16 bytes; 32 random bytes are best. Both sides of a
+   * connection prove that they have it, by HMAC over fresh nonces; the secret is never sent. A node with a secret and a
+   * node without one refuse each other.
    *
-   * @defaultValue none: whoever reaches the port is believed, unless TLS checks certificates
+   * It does not protect messages after the handshake: use TLS against attackers who can change network traffic. In a
+   * list of up to four, the first signs and all are accepted, so you can rotate the secret node by node. A leading
+   * byte-order mark and a trailing line break are ignored.
+   *
+   * @defaultValue none: anyone who can reach the port is trusted, unless TLS checks certificates
    */
   readonly secret?: Secret | readonly Secret[];
   /**
-   * Told of refused connections and failed dials, for logs: once for each reason and peer until that peer was connected.
-   * Never for decisions: `status().refused` counts each.
+   * Called for refused connections and failed dials, once per reason and peer until that peer connects. Use it only for
+   * logging; `status().refused` counts every refusal.
    *
-   * @defaultValue a peer that is set up wrongly is reported to `onError` or `log`. Peers that are down, and strangers,
+   * @defaultValue a misconfigured peer is reported to `onError` or `log`. Peers that are down, and unknown callers,
    * show only in `log`, at the level `debug`
    */
   readonly onConnectionProblem?: (error: QuorateError) => void;

@@ -18,7 +18,7 @@ export interface Transcript {
   readonly acceptor: Uint8Array;
 }
 
-/** A shared secret: bytes, or a text whose UTF-8 bytes are taken. */
+/** A shared secret: bytes, or a string, which is encoded as UTF-8. */
 export type Secret = string | Uint8Array;
 
 const HMAC = { name: 'HMAC', hash: 'SHA-256' };

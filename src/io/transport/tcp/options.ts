@@ -21,17 +21,17 @@ export interface TcpTransportOptions extends StreamTransportOptions {
   /** Where others are reached, as `host:port`, an IPv6 host in brackets. An entry for this node is ignored. */
   readonly addresses?: Readonly<Record<NodeId, string>>;
   /**
-   * How long a connection may be silent before the system probes it, in milliseconds, rounded up to whole seconds; 0 never
-   * probes. It finds peers that vanished while nothing was sent to them, some ten seconds after the first probe. See
-   * `silenceTimeoutMs` for those to which something was sent.
+   * How long a connection may be idle before the operating system probes it (TCP keep-alive), in milliseconds, rounded
+   * up to whole seconds; 0 for never. A peer that vanished while idle is detected about ten seconds after the first
+   * probe. For peers that stop answering messages, see `silenceTimeoutMs`.
    *
    * @defaultValue 10,000
    */
   readonly keepAliveMs?: number;
   /**
-   * Encrypts all connections, and lets certificates say who is at the other end. All nodes must have it.
+   * Encrypts all connections, and identifies peers by their certificates. If one node uses TLS, all must.
    *
-   * @defaultValue none: what is said can be read and changed on the way
+   * @defaultValue none: traffic can be read and changed in transit
    */
   readonly tls?: TlsOptions;
 }

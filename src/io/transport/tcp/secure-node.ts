@@ -4,11 +4,11 @@ import { StreamNode, type StreamTransport } from '../stream/node.js';
 import type { CheckedStreamOptions } from '../stream/options.js';
 import { checkTls, type CheckedTls, type TlsOptions } from './tls-options.js';
 
-/** A transport that can have TLS, and takes renewed certificates while it runs. */
+/** A transport that supports TLS and can renew its certificates while it runs. */
 export interface SecureTransport extends StreamTransport {
   /**
-   * Takes renewed certificates for the connections that are made from now on; those that are open stay.
-   * `clientCertificates` stays as it was. When it throws, the former certificates stay in use.
+   * Uses new certificates for future connections. Open connections and `clientCertificates` do not change. If it
+   * throws, the old certificates stay in use.
    *
    * @throws InvalidOptionError also when the transport was opened without `tls`
    */

@@ -8,27 +8,30 @@ import { pemText } from '../../../base/core/pem.js';
 import { namesNode } from '../stream/handshake.js';
 import { namesIn } from './certificate.js';
 
-/** Text or bytes in the PEM form, in UTF-8 or UTF-16. Variables of the environment may have `\n`, or spaces, where lines end. */
+/**
+ * PEM data as a string or as bytes, in UTF-8 or UTF-16. Line breaks may be written as `\n` or as spaces, as in
+ * environment variables.
+ */
 export type Pem = string | Uint8Array;
 
 /**
- * TLS, and who is believed. Versions 1.2 and 1.3 are spoken. All certificates of a cluster are made by authorities of
- * its own, never by public ones: whoever has a certificate of such an authority is the node that it names.
+ * TLS settings, and which peers to trust. TLS 1.2 and 1.3 are supported. Use the cluster's own certificate authorities,
+ * never public ones: anyone with a certificate from a trusted authority is accepted as the node that it names.
  *
- * A certificate names a node by a DNS name that is the id, or by a URI `quorate:ID`, among its subject alternative
- * names; where it has neither, by the common name of its subject. It may name several.
+ * A certificate names a node in its subject alternative names: as a DNS name equal to the id, or as a URI `quorate:ID`.
+ * If it has neither, the subject's common name is used. One certificate may name several nodes.
  */
 export interface TlsOptions {
-  /** The certificate of this node, followed by those between it and the authority, if any. */
+  /** This node's certificate, followed by any intermediate certificates. */
   readonly cert?: Pem;
   /** The private key of that certificate, not encrypted. */
   readonly key?: Pem;
-  /** The authorities whose certificates are accepted. Those of the system are not. */
+  /** The certificate authorities to trust. The system's authorities are not trusted. */
   readonly ca: Pem | readonly Pem[];
   /**
-   * Whether the side that dials shows a certificate too (mutual TLS), and is the node that it names. Without it only the
-   * side that was dialed is known; give a `secret` then, or serve whoever comes. All nodes must have the same. A client
-   * needs no `cert` and `key` without it.
+   * Whether the dialing side must also show a certificate that names it (mutual TLS). With `false`, only the listening
+   * side is authenticated, so set a `secret` or accept any caller; a client then needs no `cert` and `key`. All nodes
+   * must use the same value.
    *
    * @defaultValue true: in a cluster nobody is anonymous
    */

@@ -16,7 +16,7 @@ import { overhead } from './datagram.js';
 export interface UdpTransportOptions extends ReportOptions {
   /** The id of this node. */
   readonly id: NodeId;
-  /** The name of the cluster, 1 to 255 bytes as UTF-8. Nodes of different clusters do not hear each other. */
+  /** The name of the cluster, 1 to 255 bytes as UTF-8. Nodes of different clusters ignore each other. */
   readonly cluster: string;
   /**
    * Where to receive: `host` is the interface, which should be an address that others can send to, and port 0 takes a
@@ -30,57 +30,57 @@ export interface UdpTransportOptions extends ReportOptions {
    */
   readonly addresses?: Readonly<Record<NodeId, string>>;
   /**
-   * A secret that all nodes of the cluster share: at least 16 bytes (a string counts as UTF-8); draw 32 at random. Each
-   * datagram then carries 16 bytes of HMAC-SHA256, and those without a right one are refused. It costs some microseconds
-   * a datagram. With a list of up to four, the first one signs and all are accepted, so that a secret can be replaced node
-   * by node. A byte-order mark before it and the end of a line behind it make no difference.
+   * A secret shared by all nodes of the cluster: at least 16 bytes (a string counts as UTF-8); 32 random bytes are
+   * best. Each datagram then carries a 16-byte HMAC-SHA256 tag, which costs a few microseconds. Datagrams without a
+   * valid tag are refused. In a list of up to four, the first signs and all are accepted, so you can rotate the secret
+   * node by node. A leading byte-order mark and a trailing line break are ignored.
    *
-   * @defaultValue none: whoever reaches the port can claim to be any node
+   * @defaultValue none: anyone who can reach the port can claim to be any node
    */
   readonly secret?: string | Uint8Array | readonly (string | Uint8Array)[];
   /** Turns messages into bytes. Both sides must use the same. @defaultValue `messagePackCodec()` */
   readonly codec?: Codec;
-  /** Codecs of single channels, by name, where the general one is too slow. @defaultValue none */
+  /** Codecs for individual channels, by channel name, where `codec` is too slow. @defaultValue none */
   readonly codecs?: Readonly<Record<string, Codec>>;
   /**
    * The largest datagram sent and accepted, in bytes, names and tag included; at most 65,507. The same on all nodes.
    *
-   * @defaultValue 1200: what every path carries in one piece, because IPv6 demands 1280 of which headers take 48 and
-   * tunnels some (QUIC starts from it too: RFC 9000, section 14). A larger datagram may travel in fragments, and is lost
-   * when one of them is
+   * @defaultValue 1200: fits every network path. IPv6 guarantees 1280 bytes, of which headers take 48 and tunnels some
+   * more (QUIC also starts at 1200: RFC 9000, section 14). A larger datagram may be fragmented, and is lost if any
+   * fragment is lost
    */
   readonly maxDatagramBytes?: number;
   /**
-   * How many bytes may be with the system and not yet sent, to all peers together. Beyond it messages are dropped and
-   * counted. What is sent in one go counts until the next turn of the event loop.
+   * How many bytes may wait to be sent, for all peers together. Further messages are dropped and counted. Messages sent
+   * in one event loop turn count until the next turn.
    *
    * @defaultValue 1 MiB: above what sockets buffer by default, so that a burst which could be sent is not dropped here
    */
   readonly maxQueuedBytes?: number;
   /**
-   * How many peers without an address of their own are remembered by where their datagrams came from. Beyond it the one
-   * that was silent for longest is forgotten until it sends again.
+   * How many peers without a configured address are remembered by the source of their datagrams. At the limit, the peer
+   * that has been silent longest is forgotten until it sends again.
    *
    * @defaultValue 1024: some hundred KiB
    */
   readonly maxLearnedPeers?: number;
   /**
-   * How many bytes the system keeps of what arrived and was not taken out yet. What does not fit is lost, and nobody
-   * counts it. Systems have limits of their own.
+   * The size of the socket's receive buffer, in bytes. Datagrams that do not fit are lost without being counted. The
+   * operating system may limit the size.
    *
    * @defaultValue that of the system
    */
   readonly receiveBufferBytes?: number;
   /**
-   * How long the address of a name is used before the name is looked up again, in milliseconds. Lookups happen when an
-   * address is told and when something is sent, one at a time for each peer.
+   * How long a resolved host name is cached, in milliseconds. Lookups happen when an address is set and when a message
+   * is sent, one at a time per peer.
    *
-   * @defaultValue 30,000: a node that moved is found within half a minute, for a lookup every half a minute
+   * @defaultValue 30,000: a node that moved is found within half a minute
    */
   readonly resolveEveryMs?: number;
   /**
-   * For how long after its last datagram a peer counts as connected in `status()`, in milliseconds. Nothing else depends
-   * on it; decide by heartbeats.
+   * How long after its last datagram a peer counts as connected in `status()`, in milliseconds. It affects nothing
+   * else; use heartbeats to detect failures.
    *
    * @defaultValue 10,000: ten heartbeats of a second
    */

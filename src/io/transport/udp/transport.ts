@@ -10,7 +10,7 @@ import type { BoundSocket } from './socket.js';
 
 /** A transport over UDP, made by `openUdpTransport`. */
 export interface UdpTransport extends Transport {
-  /** `host:port` where this transport receives, with the port that it really got. */
+  /** The `host:port` that this transport listens on, with the actual port. */
   readonly address: string;
 }
 

@@ -7,7 +7,7 @@ import { inMessages, MAX_MESSAGE_BYTES } from './message.js';
 export interface PlatformWebSocket {
   /** Is set to `arraybuffer`. */
   binaryType: string;
-  /** Bytes that `send` took and that have not left. */
+  /** Bytes passed to `send` that are not yet sent. */
   readonly bufferedAmount: number;
   /** Sends a binary message, of which it takes a copy. */
   send(data: Uint8Array<ArrayBuffer>): void;

@@ -1,24 +1,24 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
 
 /**
- * What the transport needs of a port: a `MessagePort`, `Worker` or `parentPort` of Node, or a `MessagePort`, `Worker` or
- * the global scope of a dedicated worker in a browser. Events are heard by `on`, or by `addEventListener` where there is
- * no `on`.
+ * What the transport needs of a port: a `MessagePort`, `Worker` or `parentPort` of Node, or a `MessagePort`, `Worker`
+ * or the global scope of a dedicated worker in a browser. The transport listens with `on` if the port has it, otherwise
+ * with `addEventListener`.
  */
 export interface MessagePortLike {
   /** Sends a value to the other end, and hands over the memory of what is in `transfer`. */
   postMessage(message: unknown, transfer: ArrayBuffer[]): void;
-  /** Begins to hear an event: what was posted comes as it is. */
+  /** Adds a listener, which receives the posted value itself. */
   on?(event: string, listener: (value: unknown) => void): unknown;
   /** Undoes `on`. */
   off?(event: string, listener: (value: unknown) => void): unknown;
-  /** Begins to hear an event: what was posted is its `data`. */
+  /** Adds a listener, which receives an event with the posted value in `data`. */
   addEventListener?(event: string, listener: (event: unknown) => void): void;
   /** Undoes `addEventListener`. */
   removeEventListener?(event: string, listener: (event: unknown) => void): void;
-  /** Begins delivery, where that is not done by listening. */
+  /** Starts delivery, for ports where adding a listener does not. */
   start?(): void;
-  /** Ends a `MessagePort`, and is left alone where it ends a worker. */
+  /** Closes a `MessagePort`. The transport does not call it where it would end a worker. */
   close?(): void;
 }
 

@@ -14,11 +14,11 @@ export interface PortTransportOptions extends ReportOptions {
   readonly id: NodeId;
   /** The name of the cluster, 1 to 255 bytes as UTF-8. Nodes of different clusters refuse each other. */
   readonly cluster: string;
-  /** A port for each peer, whose other end that peer has. See `connect` of {@link PortTransport}. @defaultValue none */
+  /** One port per peer; that peer holds the other end. See `connect` of {@link PortTransport}. @defaultValue none */
   readonly ports?: Readonly<Record<NodeId, MessagePortLike>>;
   /** Turns messages into bytes. Both sides must use the same. @defaultValue `messagePackCodec()` */
   readonly codec?: Codec;
-  /** Codecs of single channels, by name, where the general one is too slow. @defaultValue none */
+  /** Codecs for individual channels, by channel name, where `codec` is too slow. @defaultValue none */
   readonly codecs?: Readonly<Record<string, Codec>>;
   /**
    * The largest message accepted and sent, encoded, in bytes.
@@ -27,13 +27,13 @@ export interface PortTransportOptions extends ReportOptions {
    */
   readonly maxMessageBytes?: number;
   /**
-   * How many bytes may wait for one peer, here and in the port, until it has taken them out. Beyond it messages are
-   * dropped and counted: a port itself queues without a limit.
+   * How many bytes may be queued for one peer, in the transport and in the port together. Further messages are dropped
+   * and counted. A port by itself has no limit.
    *
    * @defaultValue 16 MiB, or twice `maxMessageBytes`: as over TCP
    */
   readonly maxQueuedBytes?: number;
-  /** Told of each port that was refused, for logs. Never for decisions. @defaultValue `onError` or `log` gets it */
+  /** Called for each refused port. Use it only for logging. @defaultValue `onError` or `log` gets it */
   readonly onConnectionProblem?: (error: QuorateError) => void;
   /** @deprecated The former name of `onConnectionProblem`. */
   readonly onRefused?: (error: QuorateError) => void;

@@ -16,18 +16,18 @@ import type { CheckedOptions } from './options.js';
 /** A transport over message ports, made by `openPortTransport`. */
 export interface PortTransport extends Transport {
   /**
-   * Reaches a node through a port from now on; the other end belongs to that node. The transport takes the port over: it
-   * must carry nothing else, serves one connection, and a `MessagePort` (also `parentPort`) is closed when that is over.
-   * A `Worker` is not ended. A port that the node was reached through before is given up.
+   * Connects to a node through a port, replacing any earlier port to that node. The node must hold the other end. The
+   * transport takes over the port: use it for nothing else, and for one connection only. When the connection ends, a
+   * `MessagePort` (also `parentPort`) is closed, but a `Worker` is not terminated.
    *
    * @throws InvalidOptionError
    * @throws ClosedError when the transport is closed
    */
   connect(id: NodeId, port: MessagePortLike): void;
-  /** Posts what is queued for a node and gives its port up. Harmless when there is none. */
+  /** Sends the messages queued for a node and releases its port. Does nothing if the node has no port. */
   disconnect(id: NodeId): void;
   /**
-   * Resolves once the peer is connected, at once when it is. A peer without a port is waited for, too.
+   * Resolves once the peer is connected, or immediately if it already is. It also waits for a peer that has no port.
    *
    * @throws ClosedError when the transport is closed first; the reason of the signal when that aborts first
    */

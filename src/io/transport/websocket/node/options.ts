@@ -17,9 +17,12 @@ export type WebSocketListen =
       readonly path?: string;
     })
   | {
-      /** Listens already or will; with what certificates is up to it. It is not closed with the transport. */
+      /**
+       * Your server, which may start listening later. It uses its own certificates, and stays open when the transport
+       * closes.
+       */
       readonly server: HttpServer | HttpsServer;
-      /** The path of the URL; requests to upgrade for others are left to other listeners. @defaultValue `/` */
+      /** The path of the URL. Upgrade requests for other paths are left to other listeners. @defaultValue `/` */
       readonly path?: string;
     };
 
@@ -29,25 +32,25 @@ export interface WebSocketNodeTransportOptions extends WebSocketTransportOptions
   readonly listen: WebSocketListen | null;
   /**
    * The origins of web pages that may connect, as browsers send them: `https://app.example`, `chrome-extension://ID`,
-   * `capacitor://localhost`, or `null` for pages without one. `*` stands for all. Other programs than browsers send none and are
-   * not asked.
+   * `capacitor://localhost`, or `null` for pages without one. `*` stands for all. Clients other than browsers send no
+   * origin and are not checked.
    *
-   * @defaultValue none: any page that somebody on this network looks at could dial this node
+   * @defaultValue none: otherwise any page opened on this network could connect to this node
    */
   readonly origins?: readonly string[];
   /**
-   * Encrypts all connections, and lets certificates say who is at the other end; see {@link TlsOptions}. Addresses are
-   * then `wss://...`. A server that was given has its own certificates, must ask for those of clients, and use the same
-   * authorities.
+   * Encrypts all connections, and identifies peers by their certificates; see {@link TlsOptions}. Addresses are then
+   * `wss://...`. If you pass your own server, it uses its own certificates, and must request client certificates and
+   * trust the same authorities.
    *
-   * @defaultValue none: an address `wss://...` is then checked as by a browser, which asks a public authority whether
-   * the certificate fits the name of the host
+   * @defaultValue none: an address `wss://...` is then checked as in a browser: the certificate must come from a public
+   * authority and match the host name
    */
   readonly tls?: TlsOptions;
   /** As for TCP: how long a connection may be silent before the system probes it, in milliseconds. @defaultValue 10,000 */
   readonly keepAliveMs?: number;
   /**
-   * Dials with this in place of the package `ws`. It cannot be given `tls`.
+   * The `WebSocket` class to connect with, instead of that of the package `ws`. Cannot be combined with `tls`.
    *
    * @defaultValue `WebSocket` of `ws`
    */

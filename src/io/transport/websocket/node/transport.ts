@@ -6,16 +6,16 @@ import type { CheckedWebSocketOptions } from './options.js';
 /** A transport over WebSockets on Node, made by `openWebSocketTransport`. */
 export interface WebSocketTransport extends SecureTransport {
   /**
-   * The URL that others dial, with the port that it really got; `null` for a client, and on a server that was given and
-   * did not listen yet.
+   * The URL that peers connect to, with the actual port. `null` for a client, or if your own server was not listening
+   * yet.
    */
   readonly address: string | null;
   /**
-   * Takes renewed certificates for the connections that are made from now on; those that are open stay.
-   * `clientCertificates` stays as it was. When it throws, the former certificates stay in use.
+   * Uses new certificates for future connections. Open connections and `clientCertificates` do not change. If it
+   * throws, the old certificates stay in use.
    *
-   * Not for a transport that listens on a server that it was given: the certificates are those of the server, and
-   * `server.setSecureContext({ cert, key, ca })` renews them. What such a transport dials with stays until it is closed.
+   * If the transport listens on your own server, call `server.setSecureContext({ cert, key, ca })` instead. Such a
+   * transport keeps its certificates for outgoing connections until it is closed.
    *
    * @throws InvalidOptionError also when the transport was opened without `tls`
    * @throws QuorateError with code `server-not-owned` when it listens on a server that it was given
