@@ -4,16 +4,24 @@ import type { MemberEvent } from './events.js';
 import type { Verdict } from './part.js';
 import type { Json } from './to-json.js';
 
-/** How one member of a cluster is. */
+/** The health of one member of a cluster. */
 export interface MemberView {
   readonly id: NodeId;
   readonly address: string | null;
   readonly role: 'leader' | 'follower' | 'learner';
   /** `well`: it takes part. `behind`: it is being sent a snapshot, or is a backup that is not in sync. `away`: it does not answer, or cannot work. */
   readonly state: 'well' | 'behind' | 'away';
-  /** Since when it is `away`, as in ISO 8601: the earliest time that another member has noted. @defaultValue not known, or it is not away */
+  /**
+   * When the member became `away`, in ISO 8601: the earliest time that another member recorded.
+   *
+   * @defaultValue not known, or it is not away
+   */
   readonly awaySince?: string;
-  /** Set when it is `away` only because no member that could know has answered: it may be well. @defaultValue `false` */
+  /**
+   * Set if the member is shown as `away` only because no member that could know has answered. It may be healthy.
+   *
+   * @defaultValue `false`
+   */
   readonly isUnknown?: boolean;
   /** Its version of this library. @defaultValue it did not answer, or has 0.1 */
   readonly version?: string;
@@ -22,8 +30,8 @@ export interface MemberView {
   /** What is wrong with it, and what to do; `null` when all is well. */
   readonly problem: Pick<MemberProblem, 'message' | 'remedy'> | null;
   /**
-   * Its parts by name with their status, as at `/status`: the one of the cluster has what the member says of itself. `null` when it did
-   * not answer, or has no inspection.
+   * The status of each of the member's parts, by name, as at `/status`. The cluster's part has the member's own view of
+   * itself. `null` if the member did not answer or has no inspection.
    */
   readonly parts: Json;
 }
@@ -37,15 +45,15 @@ export interface StoreView {
   readonly maxBytes: number | null;
 }
 
-/** How a cluster is, as one of its members finds out. */
+/** The health of a cluster, as seen by one of its members. */
 export interface ClusterView extends Verdict {
-  /** The part that belongs to it. */
+  /** The name of the part that belongs to this cluster. */
   readonly part: string;
-  /** How many more voters may fail before it decides nothing. */
+  /** How many more voters can fail while the cluster still makes progress. */
   readonly mayFail: number;
   readonly leader: NodeId | null;
   readonly members: readonly MemberView[];
-  /** What it holds, as the leader says if that answers. @defaultValue it is not a store */
+  /** The size of the store, as reported by the leader if it answers. @defaultValue it is not a store */
   readonly store?: StoreView;
   /**
    * The last 20 events of each other member that answered.

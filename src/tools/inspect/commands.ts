@@ -12,7 +12,7 @@ import { failureOf, type NamedPart } from './parts.js';
 import type { CommandArguments, PartArgument, PartCommand } from './part.js';
 import { toJson, type Json } from './to-json.js';
 
-/** What is written down of a command, whatever came of it. */
+/** The audit record of a command, whatever its outcome. */
 export interface CommandRecord {
   /** Who gave it: the name of the token. */
   readonly who: string;
@@ -22,7 +22,7 @@ export interface CommandRecord {
   /** When it began, as in ISO 8601. */
   readonly at: string;
   readonly tookMs: number;
-  /** `failed`: it has changed nothing. `unknown`: it may have been done, so look before you repeat it. */
+  /** `failed`: nothing was changed. `unknown`: the command may have taken effect, so check before you repeat it. */
   readonly outcome: 'done' | 'failed' | 'unknown';
   /** Why it was not done. */
   readonly error?: { readonly code: string; readonly message: string };

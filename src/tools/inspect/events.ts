@@ -53,7 +53,7 @@ export class EventLog {
   }
 }
 
-/** An event of another member, with the time of its clock. */
+/** An event of another member, timed by that member's clock. */
 export interface MemberEvent extends InspectedEvent {
   readonly member: NodeId;
 }

@@ -14,17 +14,18 @@ import { Probes } from './probes.js';
 
 /** Answers requests about a process and its cluster. Made by {@link inspect}. */
 export interface Inspection extends AsyncDisposable {
-  /** Answers a request of any server whose handlers are as for `fetch`. */
+  /** Handles a request, in any server that uses the `Request` and `Response` of `fetch`. */
   (request: Request): Promise<Response>;
-  /** Ends event streams at once, and gives the transport free. Close it before the parts. Closing twice is harmless. */
+  /** Ends event streams at once, and releases the transport. Close it before the parts. Closing twice is harmless. */
   close(): Promise<void>;
 }
 
 /**
- * Shows whether a cluster is well, to people as a page and to programs as JSON; answers the probes of orchestrators; and lets operators give
- * commands. `inspect({ member })` is enough. For Node.js see `openInspection` of `quorate/inspect/node`.
+ * Creates a request handler that shows the health of a cluster as a web page and as JSON. It also answers the probes of
+ * orchestrators and lets operators run commands. `inspect({ member })` is enough. For Node.js see `openInspection` of
+ * `quorate/inspect/node`.
  *
- * Between requests it keeps the last 200 events, and asks each member of a cluster once a second who is away.
+ * In the background it keeps the last 200 events, and asks each cluster member once a second which members are away.
  *
  * @param parts - what is shown, by name
  * @throws InvalidOptionError

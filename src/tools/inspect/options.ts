@@ -18,27 +18,37 @@ export interface MetricsSource {
 /** Options of `inspect`. */
 export interface InspectOptions extends ReportOptions {
   /**
-   * Opens the inspection to those who send it in the header `Authorization: Bearer TOKEN`: at least 16 random characters. Give one to each
-   * person or program, `{ ann: '...', ci: '...' }`, and records of commands say who gave them. Probes and metrics need none.
+   * The token that requests must send in the header `Authorization: Bearer TOKEN`: at least 16 random characters. With
+   * one token per person or program, `{ ann: '...', ci: '...' }`, command records show who ran each command. Probes and
+   * metrics need no token.
    *
    * @defaultValue none: all who can connect may read, and there are no commands
    */
   readonly token?: Token;
   /**
-   * The host names of this server besides `localhost`, without ports; behind a proxy those that the proxy passes on. Requests for others are
-   * refused, so that no page of another site can read along. Addresses are always fine.
+   * The host names of this server besides `localhost`, without ports. Behind a proxy, list the names that the proxy
+   * forwards. Requests for other names are refused, so that pages of other sites cannot read the inspection. IP
+   * addresses are always accepted.
    *
    * @defaultValue none
    */
   readonly hosts?: Iterable<string>;
-  /** Where the inspection is, if your framework leaves that in the URLs of requests: `'/cluster'`. @defaultValue `''` */
+  /**
+   * The path that the inspection is mounted at, such as `'/cluster'`, if your framework leaves it in request URLs.
+   *
+   * @defaultValue `''`
+   */
   readonly path?: string;
   /** Answers `/metrics`. @defaultValue none */
   readonly metrics?: MetricsSource;
-  /** Gets a record of each command, whatever came of it: write it where it stays. @defaultValue it is only among the events */
+  /**
+   * Called with a record of each command, whatever its outcome. Write it to a durable log.
+   *
+   * @defaultValue commands appear only among the events
+   */
   readonly onCommand?: (record: CommandRecord) => void;
   /**
-   * By which members ask each other how they are.
+   * The transport over which members ask each other for their status.
    *
    * @defaultValue that of the first part that has one, as members of `openMember` and `openStore` do
    */

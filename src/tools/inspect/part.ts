@@ -1,29 +1,29 @@
 /**
- * Something that `inspect` shows, such as a member of a cluster or a limiter. Everything of this library that has a `status()` is one as it
- * is; give an object of your own `commands` and `events` too, if it has any.
+ * Something that `inspect` shows, such as a cluster member or a limiter. Every object of this library that has
+ * `status()` is already a part. Your own objects may also have `commands` and `events`.
  */
 export interface Part {
   /**
-   * What it is, for the page: it shows the kinds that it knows in their own way, and others as plain values.
+   * The kind of part. The page has special views for the kinds that it knows, and shows others as plain values.
    *
-   * @defaultValue found by what the part can do; `'other'` where that says nothing
+   * @defaultValue detected from the part's methods, or else `'other'`
    */
   readonly kind?: string;
-  /** Where it stands, as of now: plain data. Called for each look at the page, so it should cost little. */
+  /** Returns the current status as plain data. Called for each view of the page, so keep it cheap. */
   status(): unknown;
-  /** Whether all is well with it: said at the top of the page. @defaultValue nothing is said there */
+  /** Returns the part's health, which is shown at the top of the page. @defaultValue nothing is shown there */
   readonly verdict?: () => Verdict | null;
-  /** What operators can have it do, by name. @defaultValue those that the library has for a part of this kind */
+  /** The commands that operators can run, by name. @defaultValue those that the library has for a part of this kind */
   readonly commands?: Readonly<Record<string, PartCommand>>;
-  /** Calls the listener for each event from now on. Returns a function that ends it. @defaultValue none */
+  /** Calls the listener for each event from now on. Returns a function that removes the listener. @defaultValue none */
   readonly events?: (listener: (event: PartEvent) => void) => () => void;
-  /** What the probes ask besides. @defaultValue those that the library has for a part of this kind */
+  /** Extra checks for the probes. @defaultValue those that the library has for a part of this kind */
   readonly checks?: PartChecks;
 }
 
-/** Whether all is well, in one sentence. */
+/** A summary of health, in one sentence. */
 export interface Verdict {
-  /** `down`: it does not do its work now. `warning`: it does, and something is wrong. */
+  /** `down`: the part is not working now. `warning`: it works, but something is wrong. */
   readonly level: 'well' | 'warning' | 'down';
   readonly verdict: string;
 }
@@ -36,26 +36,33 @@ export interface PartEvent {
   readonly message: string;
 }
 
-/** What probes ask a {@link Part}. A check that throws has failed, and its message says why. */
+/** The checks that probes run on a {@link Part}. A check fails by throwing, and the error's message is the reason. */
 export interface PartChecks {
-  /** Throws when only a restart of this process helps. It must not ask other members: all would restart at once. */
+  /**
+   * Throws if only a restart of this process can help. It must not depend on other members, or all would restart at
+   * once.
+   */
   live?(): void;
   /** Throws when this process should get no traffic now. The signal aborts when the time for an answer is up. */
   ready?(signal: AbortSignal): void | Promise<void>;
 }
 
-/** Something that operators can have a {@link Part} do. */
+/** A command that operators can run on a {@link Part}. */
 export interface PartCommand {
-  /** What will happen, in a sentence that the page shows before it asks: `Hands leadership to another member.` */
+  /**
+   * What will happen, in a sentence that the page shows before it asks for confirmation:
+   * `Hands leadership to another member.`
+   */
   readonly description: string;
-  /** What it takes, by name. Checked before `run`: others are refused. @defaultValue nothing */
+  /** The arguments, by name. They are validated before `run`, and unknown ones are rejected. @defaultValue nothing */
   readonly args?: Readonly<Record<string, PartArgument>>;
-  /** Whether it can be given now: others are not shown. @defaultValue always */
+  /** Whether the command can run now. Unavailable commands are hidden. @defaultValue always */
   readonly isAvailable?: () => boolean;
   /**
-   * Does it, and returns what is worth telling. A thrown `QuorateError` with outcome `unknown` is recorded as such: it may have happened.
+   * Runs the command and returns a result for the operator. If it throws a `QuorateError` with outcome `unknown`, the
+   * record says that the command may have taken effect.
    *
-   * @param args - checked; those that are optional may be missing
+   * @param args - already validated; optional ones may be missing
    */
   run(args: CommandArguments, signal: AbortSignal): unknown;
 }
@@ -63,18 +70,18 @@ export interface PartCommand {
 /** The values that a {@link PartCommand} runs with, by name. */
 export type CommandArguments = Readonly<Record<string, string | number | boolean | undefined>>;
 
-/** What a {@link PartCommand} takes. */
+/** An argument of a {@link PartCommand}. */
 export interface PartArgument {
   readonly type: 'text' | 'number' | 'boolean';
   /** What it is, in a few words. */
   readonly description: string;
   /** Whether it may be left out. @defaultValue `false` */
   readonly optional?: boolean;
-  /** The values that are allowed, as of now. @defaultValue all of the type */
+  /** The values that are allowed, as of now. @defaultValue any value of the type */
   readonly choices?: () => readonly string[];
   /**
-   * For a `boolean` that skips a safety check: the code of the error with which that check refuses. The page offers it only after
-   * that refusal.
+   * For a `boolean` that skips a safety check: the error code of that check. The page offers the argument only after
+   * the command has failed with this code.
    *
    * @defaultValue it is always offered
    */

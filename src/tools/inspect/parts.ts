@@ -17,8 +17,8 @@ import { commitKind, transactionsKind } from './kinds/transactions.js';
 import type { Part } from './part.js';
 
 /**
- * What is shown, by the names that it has on the page and in URLs. A promise stands for a part that is being opened: until it is there, the
- * startup probe fails, and so do the others where it rejects.
+ * The parts to show, by the names used on the page and in URLs. Pass a promise for a part that is still opening. The
+ * startup probe fails until the promise resolves; if it rejects, the other probes fail too.
  */
 export type Parts = Readonly<Record<string, Part | Promise<Part>>>;
 

@@ -1,7 +1,7 @@
 import { isBytes } from '../../base/core/bytes.js';
 import { isQuorateError } from '../../base/core/errors.js';
 
-/** What `JSON.stringify` writes as it is. */
+/** A value that `JSON.stringify` writes without loss. */
 export type Json = string | number | boolean | null | readonly Json[] | { readonly [name: string]: Json };
 
 /** How many values one answer has at most: a status is for people, and what is larger would hold up the process. */

@@ -7,7 +7,10 @@ import { counter } from './metric.js';
 
 export { pinoLog, winstonLog } from '../../base/core/log.js';
 
-/** For `console`. All goes to the standard error output: programs may have JSON on the other one. */
+/**
+ * A log that writes to `console`. All levels go to standard error, so that standard output stays free for the program,
+ * for example for JSON.
+ */
 export function consoleLog(output: { error(...values: readonly unknown[]): void }): Log {
   return (level, event, fields) => output.error(...consoleValues(`${level}: ${event}`, fields));
 }
@@ -29,7 +32,7 @@ export function countLines(logger: Logger): CountedLog {
   return Object.assign(counted, { status: () => ({ ...lines }) });
 }
 
-/** How many lines a log had, by level: an alert on errors needs no search through logs. */
+/** Collects the number of log lines by level, so that you can alert on errors without searching logs. */
 export function logMetrics(log: CountedLog): Collector<ReturnType<CountedLog['status']>> {
   return collector(
     () => log.status(),
@@ -38,8 +41,8 @@ export function logMetrics(log: CountedLog): Collector<ReturnType<CountedLog['st
 }
 
 /**
- * Writes what happens on a node of Raft or Multi-Paxos to a log: `logEvents(member.node, log)`. Not its event `failed`: the program must end
- * then, or open the node again.
+ * Logs the events of a Raft or Multi-Paxos node: `logEvents(member.node, log)`. It does not handle the event `failed`:
+ * on that event, your program must exit or open the node again.
  */
 export function logEvents<Result>(
   node: Pick<RaftNode<Result>, 'on'> | Pick<MultiPaxosNode<Result>, 'on'>,

@@ -1,8 +1,9 @@
 import type { HistogramStatus } from '../../base/core/histogram.js';
 
 /**
- * A value to show: true is 1, false is 0. Without one (`null`, `undefined`) nothing is shown. Histograms have a `HistogramStatus`.
- * Where no types prevent it, a bigint, a text such as `'42'` and a `Histogram` are converted. Anything else, such as a promise, is reported as an error.
+ * The value of a metric. `true` is 1 and `false` is 0; `null` and `undefined` are omitted. Histograms use a
+ * `HistogramStatus`. In untyped code, a bigint, a numeric string such as `'42'` and a `Histogram` are converted.
+ * Anything else, such as a promise, is reported as an error.
  */
 export type MetricValue = number | boolean | HistogramStatus | null | undefined;
 
@@ -10,14 +11,15 @@ export type MetricValue = number | boolean | HistogramStatus | null | undefined;
 export type MetricRow = readonly [...labels: string[], value: MetricValue];
 
 /**
- * What a metric of that name is, and how it is read from a source. Made by {@link gauge}, {@link counter} and {@link histogram}.
+ * The definition of a metric, and how to read it from a source. Made by {@link gauge}, {@link counter} and
+ * {@link histogram}.
  *
  * @typeParam Source - what a {@link Collector} reads, most often a `status()`
  */
 export interface Metric<Source = unknown> {
   readonly type: 'gauge' | 'counter' | 'histogram';
   readonly name: string;
-  /** What it says, in one sentence. */
+  /** A description of the metric, in one sentence. */
   readonly help: string;
   /** The names of the labels. */
   readonly labels: readonly string[];
@@ -26,7 +28,7 @@ export interface Metric<Source = unknown> {
 }
 
 /**
- * A number that goes up and down.
+ * Defines a gauge: a number that goes up and down.
  *
  * @example gauge('jobs_waiting', 'Jobs that wait for a worker.', (queue) => queue.length)
  * @example gauge('jobs', 'Jobs by state.', ['state'], (queue) => [['waiting', 5], ['running', 1]])
@@ -43,7 +45,10 @@ export function gauge<Source>(name: string, help: string, ...rest: Rest<Source>)
   return metric('gauge', name, help, rest);
 }
 
-/** A number that only grows, and begins again at 0 when the process does. Its name ends in `_total`. Takes what {@link gauge} takes. */
+/**
+ * Defines a counter: a number that only grows, and resets to 0 when the process restarts. Its name ends in `_total`.
+ * Takes the same arguments as {@link gauge}.
+ */
 export function counter<Source>(name: string, help: string, read: (source: Source) => MetricValue): Metric<Source>;
 export function counter<Source>(
   name: string,
@@ -56,7 +61,8 @@ export function counter<Source>(name: string, help: string, ...rest: Rest<Source
 }
 
 /**
- * How many values were how large: what the `Histogram` of `quorate/core` counts, in seconds or bytes. Takes what {@link gauge} takes.
+ * Defines a histogram: the distribution of values, in seconds or bytes, as counted by `Histogram` of `quorate/core`.
+ * Takes the same arguments as {@link gauge}.
  */
 export function histogram<Source>(name: string, help: string, read: (source: Source) => MetricValue): Metric<Source>;
 export function histogram<Source>(

@@ -9,14 +9,15 @@ import { checkNotPromised } from './values.js';
 
 /** Where metrics come from. The library has one for each of its parts, such as `raftMetrics`; {@link collector} makes others. */
 export interface Collector<Source = unknown> {
-  /** Reads all numbers at once, so that they fit each other. Called at each scrape; must not wait for anything. */
+  /** Reads all numbers at once, so that they are consistent. Called at each scrape; must be synchronous. */
   readonly read: () => Source;
-  /** What to show of them. */
+  /** The metrics to derive from the result of `read`. */
   readonly metrics: readonly Metric<Source>[];
 }
 
 /**
- * Metrics of your own: `collector(() => queue.status(), [gauge('jobs_waiting', 'Jobs that wait.', (status) => status.waiting)])`.
+ * Creates a collector for your own metrics:
+ * `collector(() => queue.status(), [gauge('jobs_waiting', 'Jobs that wait.', (status) => status.waiting)])`.
  *
  * @param read - reads all numbers at once, at each scrape
  */
@@ -26,7 +27,11 @@ export function collector<Source>(read: () => Source, metrics: readonly Metric<S
 
 /** Options of {@link Metrics}. */
 export interface MetricsOptions extends ReportOptions {
-  /** Labels of all metrics, such as the number of a worker. @defaultValue none: Prometheus adds the address that it asked */
+  /**
+   * Labels of all metrics, such as the number of a worker.
+   *
+   * @defaultValue none: Prometheus adds the address that it scraped
+   */
   readonly labels?: Labels;
   /**
    * How many series to show. Beyond it the largest collectors and metrics are cut.
@@ -57,8 +62,9 @@ export const ownMetrics: readonly Metric<{ readonly errors: number; readonly mis
 ];
 
 /**
- * The metrics of a process, for Prometheus and what else reads its format. Collectors are asked at each scrape, so metrics cost nothing
- * in between. Not for `process_*` and `nodejs_*`: `prom-client` has those, and `registerMetrics` adds these to its registry.
+ * The metrics of a process, in the Prometheus format. Collectors are read at each scrape, so metrics cost nothing in
+ * between. It has no `process_*` or `nodejs_*` metrics: get those from `prom-client`, and add this library's metrics to
+ * its registry with `registerMetrics`.
  */
 export class Metrics {
   readonly #entries = new Set<Entry>();
@@ -84,9 +90,11 @@ export class Metrics {
   /**
    * Shows the metrics of a collector from now on.
    *
-   * @param labels - tell it from other collectors with the same metrics: `metrics.add(cacheMetrics(users), { cache: 'users' })`
+   * @param labels - distinguish it from other collectors with the same metrics:
+   * `metrics.add(cacheMetrics(users), { cache: 'users' })`
    * @returns a function that removes it
-   * @throws InvalidOptionError for a name that Prometheus does not allow, and when two collectors would give the same series
+   * @throws InvalidOptionError for a name that Prometheus does not allow, and when two collectors would give the same
+   * series
    */
   add<Source>(collector: Collector<Source>, labels: Labels = {}): () => void {
     checkRecord('labels', labels, 'an object with a text for each name');
@@ -145,7 +153,9 @@ export class Metrics {
       );
   }
 
-  /** All values now, those of each collector by themselves. Does not throw: errors of collectors go to `onError`. */
+  /**
+   * Returns all current values, separately for each collector. Does not throw: errors of collectors go to `onError`.
+   */
   collect(): MetricFamily[] {
     const read = Array.from(this.#entries, ({ collector, labels }) => ({
       kind: collector.metrics[0]?.name,
@@ -169,7 +179,7 @@ export class Metrics {
     return [...families, ...ownMetrics.map((metric) => readFamily(metric, health, this.#labels, this.#failed))];
   }
 
-  /** What a scraper gets whose header `Accept` is this. Does not throw. */
+  /** Renders the response to a scrape with this `Accept` header. Does not throw. */
   render(accept?: string | null): RenderedMetrics {
     return renderMetrics(this.collect(), accept);
   }

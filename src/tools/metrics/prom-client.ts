@@ -9,15 +9,15 @@ export interface PromClientRegistry {
   readonly contentType: string;
   /** Adds a metric. */
   registerMetric(metric: never): void;
-  /** Removes one. */
+  /** Removes a metric. */
   removeSingleMetric(name: string): void;
-  /** Those that it has. */
+  /** Returns the registered metrics. */
   getMetricsAsArray(): readonly { readonly name: string; readonly type: unknown }[];
 }
 
 /**
- * Shows all metrics in a registry of `prom-client`, too: `registerMetrics(metrics, register)`. Collectors that are added or removed later
- * follow. They are read once for each scrape.
+ * Adds all metrics to a `prom-client` registry: `registerMetrics(metrics, register)`. The registry stays up to date as
+ * collectors are added or removed. Collectors are read once per scrape.
  *
  * @returns a function that takes them out of the registry
  * @throws InvalidOptionError if the registry has one of the names; `metrics.add` then throws likewise

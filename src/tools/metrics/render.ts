@@ -9,8 +9,9 @@ export interface RenderedMetrics {
 }
 
 /**
- * Metrics in the format that a scraper prefers. For several processes behind one address: each sends what `collect` of its `Metrics`
- * returned, and one of them answers with all. Give each `Metrics` a label of its own, or their series mix.
+ * Renders metrics in the format that a scraper prefers. Use it for several processes behind one address: each process
+ * sends the result of `collect` to one process, which answers the scrape. Give each `Metrics` its own label, or their
+ * series get mixed up.
  *
  * @param accept - the header `Accept` of the scraper
  */

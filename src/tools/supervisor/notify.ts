@@ -5,9 +5,9 @@ import { checkOptionKeys } from '../../base/core/options.js';
 export interface Notice {
   /** Whether it can do its work. @defaultValue `true` */
   readonly ready?: boolean;
-  /** Whether it leads a group, so that an upgrade comes to it last. @defaultValue `false` */
+  /** Whether the program leads a group. Leaders are upgraded last. @defaultValue `false` */
   readonly leader?: boolean;
-  /** How it is, in a line that operators see. @defaultValue none */
+  /** A line of status text for operators. @defaultValue none */
   readonly status?: string;
 }
 
@@ -15,11 +15,13 @@ export interface Notice {
 export const NOTIFY_VARIABLE = 'QUORATE_NOTIFY';
 
 /**
- * Tells the supervisor that started this process how it is. Each call replaces what was said before. Without a supervisor it does nothing.
+ * Reports the status of this process to the supervisor that started it. Each call replaces the previous report. Without
+ * a supervisor it does nothing.
  *
- * Programs in other languages write the same lines to the file that `QUORATE_NOTIFY` names: `READY=1`, `LEADER=1`, `STATUS=text`.
+ * Programs in other languages write the same lines to the file that `QUORATE_NOTIFY` names: `READY=1`, `LEADER=1`,
+ * `STATUS=text`.
  *
- * @throws whatever keeps the file from being written
+ * @throws the file system's error if the file cannot be written
  */
 export function notifySupervisor(notice: Notice = {}): void {
   const {

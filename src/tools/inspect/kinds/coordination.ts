@@ -15,8 +15,9 @@ interface LockView {
 }
 
 /**
- * Shows who holds the locks, who won the elections and who offers the services of a store, on any engine: `{ store, locks: coordinationPart(store) }`.
- * Each look costs three requests to the store, and reads the first 1000 entries of each kind.
+ * Shows the lock holders, election winners and service instances of a store, on any engine:
+ * `{ store, locks: coordinationPart(store) }`. Each status read costs three requests to the store, and reads the first
+ * 1000 entries of each kind.
  */
 export function coordinationPart(store: Pick<CoordinationStore, 'list'>): Part {
   const list = async (prefix: string): Promise<readonly Entry[]> => (await store.list(prefix, { limit: MOST })).entries;

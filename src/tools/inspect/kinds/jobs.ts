@@ -23,7 +23,7 @@ const MAX_OF_QUEUE = 10;
 
 /** The status of a `Jobs`. */
 export interface JobsView extends EngineView {
-  /** Those with dead letters first. */
+  /** The queues, those with dead letters first. */
   readonly queues: readonly QueueView[];
   /** How many queues are left out. */
   readonly moreQueues: number;

@@ -29,7 +29,7 @@ const STALLED_MS = 60_000;
 /** The status of a `Streams`. */
 export interface StreamsView extends EngineView {
   readonly streams: readonly Omit<StreamCounts, 'groups'>[];
-  /** Those that were trimmed first, then those with dead letters, then paused ones, then by lag. */
+  /** The groups: trimmed ones first, then those with dead letters, then paused ones, then by lag. */
   readonly groups: readonly GroupView[];
   /** How many streams are left out. */
   readonly moreStreams: number;
@@ -37,7 +37,7 @@ export interface StreamsView extends EngineView {
   readonly moreGroups: number;
 }
 
-/** A group, with its oldest dead letters. Of its partitions it has the trimmed ones and those that lag most. */
+/** A group, with its oldest dead letters. Only trimmed partitions and those that lag most are listed. */
 export interface GroupView extends GroupStatus {
   /** Whether retention has removed records that it has not handled. */
   readonly isTrimmed: boolean;

@@ -18,7 +18,7 @@ const NOT_YET = 'it has not answered yet';
 /** How many characters of a user's text are shown. */
 const MAX_TEXT = 2000;
 
-/** What the status of jobs and of streams says of their engine. */
+/** The state of the engine, in the status of jobs and of streams. */
 export interface EngineView {
   readonly engine: string;
   /** Why there are no counts. */

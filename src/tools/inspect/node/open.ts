@@ -13,10 +13,10 @@ import { disksPart, processPart } from './parts.js';
 
 /** Options of {@link openInspection}. */
 export interface OpenInspectionOptions extends Omit<InspectOptions, 'path'> {
-  /** @defaultValue 0: a free one, which `url` has */
+  /** @defaultValue 0: any free port; `url` shows which */
   readonly port?: number;
   /**
-   * The address to listen on. Other machines reach it at `0.0.0.0`, which needs a `token`.
+   * The address to listen on. To let other machines connect, use `0.0.0.0`, which requires a `token`.
    *
    * @defaultValue `'127.0.0.1'`: programs on this machine only
    */
@@ -25,9 +25,9 @@ export interface OpenInspectionOptions extends Omit<InspectOptions, 'path'> {
 
 /** An inspection that listens. Made by {@link openInspection}. */
 export interface OpenInspection extends AsyncDisposable {
-  /** Where the page is. */
+  /** The URL of the page. */
   readonly url: string;
-  /** Ends the server and all that it answers at once. Close it before the parts. Closing twice is harmless. */
+  /** Stops the server and ends all open responses at once. Close it before the parts. Closing twice is harmless. */
   close(): Promise<void>;
 }
 
@@ -41,8 +41,8 @@ const MAX_HEADER_BYTES = 8 * 1024;
 const MAX_CONNECTIONS = 128;
 
 /**
- * Serves an inspection by a server of its own: `await openInspection({ member }, { port: 4180 })`. Shows this process, too, and the disks that
- * members have their journals on. To have it on a server of yours, see `inspectionListener`.
+ * Serves an inspection on its own HTTP server: `await openInspection({ member }, { port: 4180 })`. It also shows this
+ * process and the disks that hold the members' journals. To use your own server, see `inspectionListener`.
  *
  * @throws InvalidOptionError
  * @throws QuorateError with code `unknown-option` for a misspelt `token`, `address-in-use` or `address-unavailable`

@@ -3,7 +3,7 @@ import { getHeapStatistics } from 'node:v8';
 import { memberOf, type Parts, type PartsOrEngines } from '../parts.js';
 import type { Part } from '../part.js';
 
-/** This process: its version of Node.js, how long it runs, and what it uses. */
+/** Shows this process: its Node.js version, uptime and resource use. */
 export function processPart(): Part {
   return {
     kind: 'process',
@@ -25,7 +25,7 @@ export function processPart(): Part {
   };
 }
 
-/** The disks on which parts have their journals: how large they are, and how much is free for this process. */
+/** Shows the disks that hold the journals of the parts: their size, and the space available to this process. */
 export function disksPart(parts: Parts | PartsOrEngines): Part {
   const opened: unknown[] = Object.values(parts);
   // The inspection reports a part that cannot be opened.

@@ -7,7 +7,10 @@ import { counter, gauge, histogram, type MetricRow } from '../metric.js';
 
 const LIMITS_SECONDS = DURATIONS_MS.map((ms) => ms / 1000);
 
-/** Calls of `quorate/rpc` by method, as its middleware `callMetrics` counted them. Add it with `{ side: 'server' }` or `'client'`. */
+/**
+ * Collects calls of `quorate/rpc` by method, as counted by the `callMetrics` middleware. Add it with
+ * `{ side: 'server' }` or `'client'`.
+ */
 export function rpcMetrics(calls: {
   status(): Readonly<Record<string, MethodMetrics>>;
 }): Collector<Readonly<Record<string, MethodMetrics>>> {
@@ -42,7 +45,7 @@ export function rpcMetrics(calls: {
 
 const STATES = ['up', 'down', 'ejected', 'draining'] as const satisfies readonly ServerStatus['state'][];
 
-/** The servers behind a `balancedFetch` or a `reverseProxy` of `quorate/http`. */
+/** Collects metrics of the servers behind a `balancedFetch` or a `reverseProxy` of `quorate/http`. */
 export function serverMetrics(balanced: { status(): readonly ServerStatus[] }): Collector<readonly ServerStatus[]> {
   const each = (field: 'weight' | 'inFlight' | 'requests' | 'failures') => (servers: readonly ServerStatus[]) =>
     servers.map((server): MetricRow => [server.url, server[field]]);

@@ -12,8 +12,9 @@ export type JobsReading = { readonly queues: readonly QueueCounts[]; readonly ag
 const STATES = ['waiting', 'running', 'done', 'dead'] as const;
 
 /**
- * The queues of a `Jobs`. A scrape cannot wait for an engine, so this counts in the background, at once and then each `everyMs`. While that
- * fails, the counts are left out and `quorate_jobs_up` is 0. All processes see the same queues, so one or two of them are enough.
+ * Collects metrics of the queues of a `Jobs`. A scrape cannot wait for the engine, so this counts in the background: at
+ * once, and then every `everyMs`. While counting fails, the counts are omitted and `quorate_jobs_up` is 0. All
+ * processes see the same queues, so add it in only one or two.
  *
  * @throws InvalidOptionError
  */
@@ -59,7 +60,10 @@ function queueMetrics(): Metric<JobsReading>[] {
 
 const OUTCOMES = ['done', 'retried', 'dead', 'lost'] as const;
 
-/** A worker of `quorate/jobs`. Add it with its queue: `metrics.add(workerMetrics(worker), { queue: 'mail' })`. */
+/**
+ * Collects metrics of a worker of `quorate/jobs`. Add it with its queue:
+ * `metrics.add(workerMetrics(worker), { queue: 'mail' })`.
+ */
 export function workerMetrics(worker: Pick<Worker, 'status' | 'durations'>): Collector<WorkerStatus & WorkerDurations> {
   return collector(
     () => ({ ...worker.status(), ...worker.durations() }),

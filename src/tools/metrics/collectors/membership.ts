@@ -15,7 +15,7 @@ type Count = 'slowness' | 'queuedNews' | 'accused' | 'refuted' | 'pauses' | 'ref
 
 const of = (field: Count) => (reading: GroupReading) => reading.status[field];
 
-/** Who is in a group, as this member sees it, by the names that memberlist gives them. */
+/** Collects metrics of a group's members as this member sees them, under the metric names of memberlist. */
 export function membershipMetrics(membership: {
   status(): MembershipStatus;
   members(): readonly Member[];

@@ -5,7 +5,7 @@ import type { CircuitBreakerStatus } from '../../../traffic/resilience/breaker/c
 import { collector, type Collector } from '../metrics.js';
 import { counter, gauge } from '../metric.js';
 
-/** What the limits of `quorate/resilience` count; each has some of it. */
+/** The counters of the limits in `quorate/resilience`. Each limit has some of them. */
 export interface LimitStatus {
   readonly allowed?: number;
   readonly passed?: number;
@@ -17,7 +17,10 @@ export interface LimitStatus {
   readonly timedOut?: number;
 }
 
-/** Any limit of `quorate/resilience`: `RateLimiter`, `LeakyQueue`, `ConcurrencyLimiter`, `Bulkhead`, `TimeLimit`. */
+/**
+ * Collects metrics of any limit of `quorate/resilience`: `RateLimiter`, `LeakyQueue`, `ConcurrencyLimiter`, `Bulkhead`,
+ * `TimeLimit`.
+ */
 export function limitMetrics(limit: { status(): LimitStatus }): Collector<LimitStatus> {
   return collector(
     () => limit.status(),
@@ -35,7 +38,7 @@ export function limitMetrics(limit: { status(): LimitStatus }): Collector<LimitS
 
 const BREAKER_STATES = ['closed', 'open', 'half-open'] as const satisfies readonly CircuitBreakerStatus['state'][];
 
-/** A `CircuitBreaker` of `quorate/resilience`. */
+/** Collects metrics of a `CircuitBreaker` of `quorate/resilience`. */
 export function breakerMetrics(breaker: { status(): CircuitBreakerStatus }): Collector<CircuitBreakerStatus> {
   return collector(
     () => breaker.status(),
@@ -50,7 +53,7 @@ export function breakerMetrics(breaker: { status(): CircuitBreakerStatus }): Col
   );
 }
 
-/** A `Cache` of `quorate/cache`. */
+/** Collects metrics of a `Cache` of `quorate/cache`. */
 export function cacheMetrics(cache: { status(): CacheStatus }): Collector<CacheStatus> {
   return collector(
     () => cache.status(),
@@ -77,7 +80,7 @@ export function cacheMetrics(cache: { status(): CacheStatus }): Collector<CacheS
   );
 }
 
-/** A `Coordinator` of `quorate/transaction`. */
+/** Collects metrics of a `Coordinator` of `quorate/transaction`. */
 export function transactionMetrics(coordinator: { status(): CoordinatorStatus }): Collector<CoordinatorStatus> {
   return collector(
     () => coordinator.status(),
@@ -98,7 +101,7 @@ export function transactionMetrics(coordinator: { status(): CoordinatorStatus })
   );
 }
 
-/** A `CommitNode` of `quorate/transaction/commit`. */
+/** Collects metrics of a `CommitNode` of `quorate/transaction/commit`. */
 export function commitMetrics(node: { status(): CommitStatus }): Collector<CommitStatus> {
   return collector(
     () => node.status(),

@@ -2,14 +2,17 @@ import type { NodeId } from '../../../base/core/node-id.js';
 import { gauge } from '../metric.js';
 import { collector, type Collector } from '../metrics.js';
 
-/** What of its status a node of `quorate/primary-backup` adds to that of a log. */
+/** The status fields that a node of `quorate/primary-backup` has beyond those of a log. */
 export interface InSyncReading {
   readonly id: NodeId;
   readonly inSync: readonly NodeId[];
   readonly copies: number;
 }
 
-/** The in-sync set of a node of `quorate/primary-backup`, as it last saw it in the store. `raftMetrics` has the rest. */
+/**
+ * Collects metrics of the in-sync set, as a node of `quorate/primary-backup` last saw it in the store. Use
+ * `raftMetrics` for the node's other metrics.
+ */
 export function primaryBackupMetrics(node: { status(): InSyncReading }): Collector<InSyncReading> {
   return collector(
     () => node.status(),

@@ -11,16 +11,16 @@ import { peerMetrics } from './transport.js';
 
 /** A `RaftNode` or a `MultiPaxosNode`. */
 export interface ObservedNode {
-  /** Where it stands. */
+  /** Returns the node's current status. */
   status(): RaftNodeStatus | MultiPaxosNodeStatus;
 }
 
-/** What `openMember`, `openReplica` and `openStore` return; or such parts of your own. */
+/** The result of `openMember`, `openReplica` or `openStore`, or your own object with these fields. */
 export interface ObservedMember {
   readonly node: ObservedNode;
   /** Adds messages and bytes by peer. */
   readonly transport?: Pick<Transport, 'status'>;
-  /** Adds how long the disk takes, if it is that of `openFileJournal`. */
+  /** Adds disk latency, if the journal comes from `openFileJournal`. */
   readonly journal?: object;
 }
 
@@ -34,11 +34,11 @@ export interface MemberReading {
 
 /** A node with any status, such as one of Zab or primary-backup. */
 export interface ObservedLogNode<Status> {
-  /** Where it stands. */
+  /** Returns the node's current status. */
   status(): Status;
 }
 
-/** Such a node, or a member that has one. */
+/** A log node, or a member that has one. */
 export type ObservedLog<Status> =
   ObservedLogNode<Status> | (Omit<ObservedMember, 'node'> & { readonly node: ObservedLogNode<Status> });
 
@@ -138,9 +138,9 @@ const metrics: readonly Metric<LogReading<AnyStatus>>[] = [
 ];
 
 /**
- * What operators watch first: who leads, how the log grows, proposals, disk and peers, by the names that etcd gives them. For a member of
- * `quorate/state`, `quorate/coordination`, Raft or Multi-Paxos. Of a node alone it has nothing of transport and disk: give it
- * `{ node, transport, journal }`.
+ * Collects the main metrics of a replicated log, under the names that etcd uses: leader, log growth, proposals, disk
+ * and peers. For a member of `quorate/state`, `quorate/coordination`, Raft or Multi-Paxos. A node alone gives no
+ * transport or disk metrics; to get them, pass `{ node, transport, journal }`.
  */
 export function raftMetrics(source: ObservedNode | ObservedMember): Collector<MemberReading>;
 /** The same metrics, under the same names, for Zab and primary-backup. */
@@ -160,7 +160,7 @@ export function raftMetrics<Status extends AnyStatus>(source: ObservedLog<Status
   return collector(read, metrics);
 }
 
-/** Clients of a replicated state, for a member of `quorate/state` or `quorate/coordination`. */
+/** Collects metrics of the clients of a replicated state, for a member of `quorate/state` or `quorate/coordination`. */
 export function sessionMetrics(member: {
   status(): { readonly sessions: SessionMachineStatus };
 }): Collector<SessionMachineStatus> {
@@ -174,7 +174,10 @@ export function sessionMetrics(member: {
   );
 }
 
-/** Keys, leases, locks and watches of the embedded store of `quorate/coordination`, as this member has them. */
+/**
+ * Collects metrics of the keys, leases, locks and watches of the embedded store of `quorate/coordination`, as this
+ * member has them.
+ */
 export function storeMetrics(store: { contents(): StoreContents }): Collector<StoreContents> {
   return collector(
     () => store.contents(),

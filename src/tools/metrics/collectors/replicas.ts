@@ -3,7 +3,7 @@ import type { ReplicaRouterStatus } from '../../../services/replicas/status.js';
 import { counter, gauge } from '../metric.js';
 import { collector, type Collector } from '../metrics.js';
 
-/** What `openReplicaRouter` returns. */
+/** Collects metrics of a router from `openReplicaRouter`. */
 export function replicaRouterMetrics(router: Pick<ReplicaRouter, 'status'>): Collector<ReplicaRouterStatus> {
   return collector(
     () => router.status(),

@@ -14,8 +14,9 @@ export type StreamsReading = { readonly streams: readonly StreamCounts[]; readon
 const sum = (numbers: readonly number[]): number => numbers.reduce((all, one) => all + one, 0);
 
 /**
- * The streams and groups of a `Streams`. It counts in the background, at once and then each `everyMs`. While that fails, the counts are
- * left out and `quorate_streams_up` is 0. All processes see the same streams, so one or two of them are enough.
+ * Collects metrics of the streams and groups of a `Streams`. It counts in the background: at once, and then every
+ * `everyMs`. While counting fails, the counts are omitted and `quorate_streams_up` is 0. All processes see the same
+ * streams, so add it in only one or two.
  *
  * @throws InvalidOptionError
  */
@@ -62,7 +63,10 @@ function ofGroups(name: string, help: string, read: (group: GroupStatus) => numb
 
 const OUTCOMES = ['handled', 'retried', 'dead'] as const;
 
-/** A consumer of `quorate/stream`. Add it with its names: `metrics.add(consumerMetrics(consumer), { stream: 'orders', group: 'mail' })`. */
+/**
+ * Collects metrics of a consumer of `quorate/stream`. Add it with its names:
+ * `metrics.add(consumerMetrics(consumer), { stream: 'orders', group: 'mail' })`.
+ */
 export function consumerMetrics(consumer: Pick<Consumer, 'status'>): Collector<ConsumerStatus> {
   return collector(
     () => consumer.status(),
@@ -82,7 +86,10 @@ export function consumerMetrics(consumer: Pick<Consumer, 'status'>): Collector<C
   );
 }
 
-/** What `openShards` returns. Add it with its name: `metrics.add(shardMetrics(rooms), { shards: 'rooms' })`. */
+/**
+ * Collects metrics of the shards from `openShards`. Add it with its name:
+ * `metrics.add(shardMetrics(rooms), { shards: 'rooms' })`.
+ */
 export function shardMetrics(shards: Pick<Shards, 'status'>): Collector<ShardsStatus> {
   return collector(
     () => shards.status(),

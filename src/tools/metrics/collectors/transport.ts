@@ -34,7 +34,10 @@ const metrics: readonly Metric<TransportStatus>[] = [
   ),
 ];
 
-/** Messages and bytes of any transport, by peer. The one of a member of a cluster is in {@link raftMetrics}. */
+/**
+ * Collects the messages and bytes of any transport, by peer. {@link raftMetrics} already includes the transport of a
+ * cluster member.
+ */
 export function transportMetrics(transport: { status(): TransportStatus }): Collector<TransportStatus> {
   return collector(() => transport.status(), metrics);
 }

@@ -35,7 +35,7 @@ export interface UsedSpan {
   end(): void;
 }
 
-/** Options of what works with OpenTelemetry. `log` gets the reason if nothing will be recorded. */
+/** Options of the OpenTelemetry functions. `log` gets the reason if nothing will be recorded. */
 export interface OpenTelemetryOptions extends LogOptions {
   /**
    * Gets the reason if nothing will be recorded: no SDK is registered, or another copy of `@opentelemetry/api` has it.

@@ -47,13 +47,15 @@ interface SpanPlan {
 const RPC = 'rpc';
 
 /**
- * Makes spans of OpenTelemetry for calls of states and stores, requests between processes, proposals, jobs, records of streams, and messages of outboxes and inboxes.
- * Traces go on from client to leader, from `add` to each attempt of a job, from `append` to each attempt at a record, and from an outbox with `traces` to the inbox. Call it once in each process, after the SDK has started.
- * For Node.js. Calls of `quorate/rpc` need {@link callSpans}.
+ * Creates OpenTelemetry spans for calls to states and stores, requests between processes, proposals, jobs, stream
+ * records, and outbox and inbox messages. Call it once per process, after the SDK has started. For Node.js. For calls
+ * of `quorate/rpc`, use {@link callSpans}.
  *
- * Requests and proposals get a span only inside a trace, so there are none for keep-alives and the like.
+ * Traces continue from client to leader, from `add` to each attempt of a job, from `append` to each attempt at a
+ * record, and from an outbox with `traces` to the inbox. Requests and proposals get a span only inside a trace, so
+ * keep-alives and the like get none.
  *
- * @returns a function that ends it
+ * @returns a function that stops the tracing
  * @throws InvalidOptionError
  */
 export function channelSpans(api: OpenTelemetryApi, options?: OpenTelemetryOptions): () => void {

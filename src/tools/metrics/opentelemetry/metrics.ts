@@ -17,8 +17,9 @@ interface Meter {
 }
 
 /**
- * Gives all metrics to OpenTelemetry, too, by the same names. Its API takes no finished histograms: theirs are counters that end in `_bucket`,
- * `_sum` and `_count`. Call it once, after all collectors were added and the SDK has started.
+ * Also exports all metrics to OpenTelemetry, under the same names. Its API does not accept aggregated histograms, so
+ * each histogram becomes counters that end in `_bucket`, `_sum` and `_count`. Call it once, after you have added all
+ * collectors and the SDK has started.
  *
  * @throws InvalidOptionError
  */

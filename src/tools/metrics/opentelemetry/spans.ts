@@ -29,9 +29,9 @@ interface Meter {
 }
 
 /**
- * Middleware of `quorate/rpc` that makes a span of OpenTelemetry for each call, by its conventions, and records
- * `rpc.client.call.duration` or `rpc.server.call.duration`. Traces go on from client to server. It takes the place of the middleware
- * `tracing`, which needs no package.
+ * Middleware for `quorate/rpc` that creates a span for each call, following the OpenTelemetry conventions, and records
+ * `rpc.client.call.duration` or `rpc.server.call.duration`. Traces continue from client to server. Use it instead of
+ * the `tracing` middleware, which needs no package.
  *
  * @throws InvalidOptionError
  */

@@ -17,11 +17,17 @@ const LOOK_MS = 20;
 
 /** What {@link AgentClient.status} finds. */
 export interface FoundStatus extends AgentStatus {
-  /** Whether the agent runs. Without it the rest is what it knew last, and an upgrade stands still until an agent runs again. */
+  /**
+   * Whether the agent is running. If not, the other fields are its last known status, and any upgrade pauses until an
+   * agent runs again.
+   */
   readonly running: boolean;
 }
 
-/** Asks the agent that uses a folder of this machine, from another process. Whoever may write to the folder may ask. */
+/**
+ * Controls an agent from another process on the same machine, through the agent's folder. Anyone who can write to the
+ * folder can control the agent.
+ */
 export class AgentClient {
   readonly #directory: string;
 
@@ -36,7 +42,7 @@ export class AgentClient {
       );
   }
 
-  /** How the agent and its programs are. @throws QuorateError with code `state-damaged` */
+  /** Returns the status of the agent and its programs. @throws QuorateError with code `state-damaged` */
   status(): FoundStatus {
     const { agent, status } = readJson(join(this.#directory, STATUS_FILE)) as PublishedStatus;
     return { running: isAlive(agent), ...status };

@@ -44,8 +44,8 @@ const SESSION_FILE = 'session.json';
 const GIVEN_FILE = 'programs.json';
 
 /**
- * Starts, watches and restarts programs on this machine, and upgrades them. It keeps its state in a folder: an agent that was killed is replaced by
- * starting another one on the same folder, which takes over the programs as they run. Needs Linux.
+ * Starts, watches, restarts and upgrades programs on this machine. Needs Linux. The agent keeps its state in a folder.
+ * If it is killed, start another agent on the same folder, which takes over the running programs.
  *
  * @throws QuorateError `agent-running` when another agent uses the folder, `unsupported-platform`, `state-damaged`
  * @throws InvalidOptionError
@@ -85,7 +85,7 @@ async function lock(directory: string): Promise<() => Promise<void>> {
 
 /** Runs programs on this machine. Made by {@link openAgent}. */
 export class Agent implements AsyncDisposable {
-  /** What the page of `quorate/inspect` knows it by. */
+  /** Identifies this kind of part to the page of `quorate/inspect`. */
   readonly kind = 'agent';
   /** What operators can do on that page. */
   readonly commands: Readonly<Record<string, PartCommand>>;
@@ -334,13 +334,13 @@ export class Agent implements AsyncDisposable {
     for (const listener of this.#listeners) tell(() => listener({ name, message }));
   }
 
-  /** Calls the listener for each event from now on. Returns a function that ends it. */
+  /** Calls the listener for each event from now on. Returns a function that removes the listener. */
   readonly events = (listener: (event: AgentEvent) => void): (() => void) => {
     this.#listeners.add(listener);
     return () => void this.#listeners.delete(listener);
   };
 
-  /** How the programs are. Costs O(programs). */
+  /** Returns the status of the programs. Costs O(programs). */
   status(): AgentStatus {
     const programs = this.#supervision.names.map((name): ProgramStatus => {
       const program = this.#programs.get(name)!;
@@ -362,7 +362,8 @@ export class Agent implements AsyncDisposable {
   /**
    * Resolves when all programs are ready, or have exited and are not to start again.
    *
-   * @throws QuorateError with code `program-failed` when one is given up; ClosedError; the reason of the signal
+   * @throws QuorateError with code `program-failed` when the agent gives up on a program; ClosedError; the reason of
+   * the signal
    */
   async ready(options?: CallOptions): Promise<void> {
     const signal = checkSignal(checkOptionKeys('ready', options, 'signal')?.signal);
@@ -378,8 +379,8 @@ export class Agent implements AsyncDisposable {
   }
 
   /**
-   * Upgrades all programs to a version, one after the other. It goes on by itself, and goes back if the version is bad: see `rollout` in
-   * {@link Agent.status}.
+   * Starts upgrading all programs to a version, one after the other. The upgrade runs in the background, and rolls back
+   * if the version is bad: see `rollout` in {@link Agent.status}.
    *
    * @throws QuorateError with code `no-versions`, `no-such-version` or `rollout-running`
    */
@@ -387,7 +388,11 @@ export class Agent implements AsyncDisposable {
     this.#assignments.deploy(version, this.#members());
   }
 
-  /** Undoes the upgrade that is under way, or else the change of options. @throws QuorateError with code `no-rollout` */
+  /**
+   * Rolls back the upgrade in progress or, if there is none, the change of options.
+   *
+   * @throws QuorateError with code `no-rollout`
+   */
   abort(): void {
     this.#assignments.abort();
   }
@@ -401,10 +406,12 @@ export class Agent implements AsyncDisposable {
   }
 
   /**
-   * Takes over another list of programs: starts new ones, and stops those that it lacks. Those with another `command`, `cwd` or `env` restart one
-   * after the other, by the rules of an upgrade, and go back if that fails: see `change` in {@link Agent.status}. Other options need no restart.
+   * Replaces the list of programs: starts new ones and stops those no longer listed. Programs whose `command`, `cwd` or
+   * `env` changed restart one after the other, as in an upgrade, and roll back if that fails: see `change` in
+   * {@link Agent.status}. Other options need no restart.
    *
-   * @param versions - the version of each program, when others decide on it; then they also decide on the order, and all holds at once
+   * @param versions - the version of each program, if the caller manages versions and the order of restarts; all
+   * changes then apply at once
    * @throws InvalidOptionError
    */
   setPrograms(programs: Readonly<Record<string, ProgramOptions>>, versions?: Readonly<Record<string, string>>): void {
@@ -420,7 +427,7 @@ export class Agent implements AsyncDisposable {
     this.#look();
   }
 
-  /** Stops all programs, and ends when nothing is left of them. Closing twice is harmless. */
+  /** Stops all programs, and resolves when all their processes have ended. Closing twice is harmless. */
   close(): Promise<void> {
     return (this.#closing ??= this.#close());
   }
@@ -436,7 +443,7 @@ export class Agent implements AsyncDisposable {
     await this.leave();
   }
 
-  /** Ends the agent without its programs: the next one on the same folder takes them over. */
+  /** Stops the agent but leaves its programs running. The next agent on the same folder takes them over. */
   async leave(): Promise<void> {
     if (this.#isLeaving) return;
     this.#isLeaving = true;

@@ -19,15 +19,15 @@ import type { Gate, UpgradeRules } from '../rollout/upgrades.js';
 export interface ProgramOptions {
   /** The program and its arguments. A name without `/` is looked for on the PATH. */
   readonly command: readonly string[];
-  /** Where it runs. @defaultValue the folder of its version; without versions that of the agent */
+  /** The working directory. @defaultValue the folder of its version; without versions that of the agent */
   readonly cwd?: string;
-  /** Variables beside those of the agent. @defaultValue none */
+  /** Environment variables, in addition to the agent's. @defaultValue none */
   readonly env?: Readonly<Record<string, string>>;
   /** @defaultValue `'permanent'`: servers should always run */
   readonly restart?: RestartKind;
   /**
-   * When it can do its work: as soon as it has `started`; when it says so by a `message` (see `notifySupervisor`); or as long as an HTTP address
-   * answers with 200 to 299.
+   * When the program counts as ready. `'started'`: as soon as it has started. `'message'`: when it says so (see
+   * `notifySupervisor`). An HTTP URL: as long as that URL answers with a status from 200 to 299.
    *
    * @defaultValue `'started'`
    */
@@ -42,25 +42,37 @@ export interface AgentOptions extends ReportOptions {
   readonly directory: string;
   /** The programs, by name. @defaultValue those that a fleet gave the agent last */
   readonly programs?: Readonly<Record<string, ProgramOptions>>;
-  /** What else starts again when a program has ended. @defaultValue `'one'`: nothing */
+  /** Which other programs restart when a program exits. @defaultValue `'one'`: nothing */
   readonly strategy?: RestartStrategy;
   /** How long to wait before restarts. */
   readonly waits?: GrowingWaitsOptions;
-  /** How long a program must run until its waits begin again from the first, in milliseconds. @defaultValue 600,000, as in Kubernetes */
+  /**
+   * How long a program must run before its restart delay resets to the first value, in milliseconds.
+   *
+   * @defaultValue 600,000, as in Kubernetes
+   */
   readonly resetMs?: number;
-  /** When to give up a program that ends again and again. @defaultValue never: the waits grow */
+  /** When to stop restarting a program that keeps exiting. @defaultValue never: the waits grow */
   readonly giveUp?: IntensityOptions;
-  /** The folder that has a folder for each version. @defaultValue none: programs have no versions */
+  /** The folder that contains one subfolder per version. @defaultValue none: programs have no versions */
   readonly versions?: string;
   /** The version that runs until the first `deploy`. Needed with `versions`. */
   readonly version?: string;
-  /** How careful upgrades are, and changes of the options of programs. */
+  /** The pace of upgrades, and of changes to the options of programs. */
   readonly rollout?: RolloutOptions;
-  /** Asked whether a new version, or new options of programs, are good. @defaultValue none: it is good when its programs are ready */
+  /**
+   * Decides whether a new version, or new options of programs, are good.
+   *
+   * @defaultValue none: it is good when its programs are ready
+   */
   readonly gate?: Gate;
-  /** How often to ask it, in milliseconds. @defaultValue 5000 */
+  /** How often to call `gate`, in milliseconds. @defaultValue 5000 */
   readonly gateMs?: number;
-  /** How long the output of a run may get, in bytes; twice that is kept. @defaultValue 10,000,000 */
+  /**
+   * The size in bytes at which the output file of a run is rotated. Up to twice this much is kept.
+   *
+   * @defaultValue 10,000,000
+   */
   readonly outputBytes?: number;
   /** How many runs of each program keep their output. @defaultValue 10 */
   readonly keepRuns?: number;

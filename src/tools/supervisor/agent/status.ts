@@ -3,21 +3,21 @@ import type { RolloutStatus } from '../rollout/upgrades.js';
 import type { ProcessId } from '../run/processes.js';
 import type { EndedRun } from './supervised-program.js';
 
-/** How a program is. */
+/** The status of a program. */
 export interface ProgramStatus {
   readonly name: string;
   /**
-   * `waiting` until its next start, `starting`, `ready`, `stopping`, `stopped`, `exited` by itself and not to be started again, or `failed`: given
-   * up.
+   * `waiting` (for its next start), `starting`, `ready`, `stopping`, `stopped`, `exited` (by itself, and will not
+   * restart) or `failed` (the agent gave up on it).
    */
   readonly state: ProgramState;
   readonly version: string | null;
   readonly pid: number | null;
   /** Whether it says that it leads a group. */
   readonly leader: boolean;
-  /** What it says of itself, or else why its HTTP address does not count as ready. */
+  /** The status text that the program reported, or else why its HTTP address does not count as ready. */
   readonly says: string;
-  /** How often it has ended by itself in a row. */
+  /** How many times in a row it has exited by itself. */
   readonly ends: number;
   /** How its last run ended; `null` when none has. */
   readonly lastEnd: EndedRun | null;
@@ -30,15 +30,18 @@ export function hasFinished(state: ProgramState, lastEnd: EndedRun | null): bool
   return state === 'exited' && lastEnd?.code === 0;
 }
 
-/** How an agent and its programs are. */
+/** The status of an agent and its programs. */
 export interface AgentStatus {
   readonly pid: number;
   readonly programs: readonly ProgramStatus[];
   /** The last upgrade; `null` when there was none. */
   readonly rollout: RolloutStatus | null;
-  /** The last change of options that restarts programs; `to` and `from` count these changes. `null` or missing when there was none. */
+  /**
+   * The last change of options that restarts programs. Its `to` and `from` are sequence numbers of such changes. `null`
+   * or missing when there was none.
+   */
   readonly change?: RolloutStatus | null;
-  /** What keeps the agent from its work, such as a full disk; `null` for nothing. */
+  /** What prevents the agent from working, such as a full disk; `null` if nothing does. */
   readonly problem: string | null;
 }
 

@@ -43,9 +43,12 @@ const CLOSE_MS = 2000;
 /** How long it waits before it begins again, as after the store did not answer. */
 const BACK_OFF = { backoffMs: 250, maxBackoffMs: 2000 };
 
-/** An agent as a member of a fleet: follows the plan, tells how its programs are, and is the controller if the others have chosen it. */
+/**
+ * An agent's membership in a fleet. It follows the plan, reports the status of its programs, and acts as the controller
+ * if elected.
+ */
 export class FleetMember implements AsyncDisposable {
-  /** What the page of `quorate/inspect` knows it by. */
+  /** Identifies this kind of part to the page of `quorate/inspect`. */
   readonly kind = 'fleet';
   /** What operators can do on that page. */
   readonly commands: Readonly<Record<string, PartCommand>>;
@@ -81,7 +84,7 @@ export class FleetMember implements AsyncDisposable {
     this.#work = Promise.all([this.#follow(), this.#tell(), this.#lead(), this.#standIn()]);
   }
 
-  /** How the fleet is, as this host knows it. */
+  /** Returns the status of the fleet, as this host knows it. */
   status(): (FleetStatus & { readonly problem: string | null }) | null {
     return this.#view && { ...statusOf(this.#view), problem: this.#problem };
   }
@@ -207,7 +210,8 @@ export class FleetMember implements AsyncDisposable {
   }
 
   /**
-   * Ends it; the programs stay as they are. Closing twice is harmless. While the store is away others notice it only when `ttlMs` is over.
+   * Leaves the fleet; the programs stay as they are. Closing twice is harmless. If the store is unreachable, other
+   * agents notice only after `ttlMs`.
    */
   async close(): Promise<void> {
     this.#closed.abort(new ClosedError('the membership in the fleet'));

@@ -23,21 +23,21 @@ import {
 
 /** Options of a {@link Fleet}. Give all agents of a fleet the same. */
 export interface FleetOptions extends ReportOptions {
-  /** How careful upgrades are. */
+  /** The pace of upgrades. */
   readonly rollout?: RolloutOptions;
   /** Asked during upgrades whether the new version is good. @defaultValue none: it is good when its programs are ready */
   readonly gate?: Gate;
-  /** How often to ask it, in milliseconds. @defaultValue 5000 */
+  /** How often to call `gate`, in milliseconds. @defaultValue 5000 */
   readonly gateMs?: number;
-  /** How long others take an agent for alive that is silent, in milliseconds. @defaultValue 15,000, as of locks */
+  /** How long a silent agent still counts as alive, in milliseconds. @defaultValue 15,000, as for locks */
   readonly ttlMs?: number;
 }
 
 /**
- * Programs on several machines. What should run where is in a coordination store, and the agent of each machine follows it. The agents choose one of them
- * that carries out upgrades; when it dies, another one goes on.
+ * Runs programs on several machines. A coordination store holds the plan of what runs where, and the agent on each
+ * machine follows it. The agents elect a controller to carry out upgrades; if it dies, another agent continues.
  *
- * Whoever can write to the store can run programs on all these machines.
+ * Anyone who can write to the store can run programs on all these machines.
  */
 export class Fleet {
   readonly #store: CoordinationStore;
@@ -60,8 +60,9 @@ export class Fleet {
   }
 
   /**
-   * Says what should run where. Resolves once that is stored. Agents start and stop programs at once. Programs with another `command`, `cwd` or
-   * `env` restart one after the other, by the rules of an upgrade, and go back if that fails: see `change` in {@link Fleet.status}.
+   * Sets what should run where, and resolves once the plan is stored. Agents start and stop programs at once. Programs
+   * whose `command`, `cwd` or `env` changed restart one after the other, as in an upgrade, and roll back if that fails:
+   * see `change` in {@link Fleet.status}.
    *
    * @throws InvalidOptionError, and the errors of the store
    */
@@ -122,7 +123,11 @@ export class Fleet {
     }, options);
   }
 
-  /** Undoes the upgrade that is under way, or else the change of the plan. @throws QuorateError with code `no-rollout`, and those of the store */
+  /**
+   * Rolls back the upgrade in progress or, if there is none, the change of the plan.
+   *
+   * @throws QuorateError with code `no-rollout`, and those of the store
+   */
   async abort(options?: CallOptions): Promise<void> {
     await this.#change((view) => {
       const { change } = withPlan(view);
@@ -148,13 +153,14 @@ export class Fleet {
     return viewOf(this.#prefix, (await this.#store.list(this.#prefix, call)).entries);
   }
 
-  /** How the fleet is, by what its agents have told last. */
+  /** Returns the status of the fleet, from the latest reports of its agents. */
   async status(options?: CallOptions): Promise<FleetStatus> {
     return statusOf(await this.#view(checkCall(options)));
   }
 
   /**
-   * Lets an agent follow the fleet. Its programs are those of the plan from now on; while the store is away they stay as they are.
+   * Adds an agent to the fleet. From now on it runs the programs of the plan. While the store is unreachable, they stay
+   * as they are.
    *
    * @param host - what the plan calls this machine; each agent has its own name
    */

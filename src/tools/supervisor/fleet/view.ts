@@ -36,9 +36,9 @@ export interface HostProgram {
   readonly version: string | null;
   readonly leader: boolean;
   readonly ends: number;
-  /** There for a job that has ended with code 0. */
+  /** Set for a job that has exited with code 0. */
   readonly finished?: true;
-  /** The number of the change of the plan whose options it has. */
+  /** The sequence number of the plan change that the program's options come from. */
   readonly change?: string;
 }
 
@@ -47,7 +47,10 @@ export interface HostRecord {
   readonly programs: readonly HostProgram[];
   /** What its upgrade waits for, if this agent is the controller; otherwise `null`. */
   readonly controls: { readonly waitsFor: string | null; readonly stuck: boolean } | null;
-  /** The same for changes of the plan. Missing when the agent is too old for them: it follows each plan at once. */
+  /**
+   * Like `controls`, for changes of the plan. Missing if the agent's version is too old to roll out changes; it then
+   * applies each plan at once.
+   */
   readonly changes?: { readonly waitsFor: string | null; readonly stuck: boolean } | null;
 }
 
@@ -151,7 +154,7 @@ export function standInOf(view: FleetView): string | undefined {
   return isNeeded ? hosts.find((host) => !isOld(view, host)) : undefined;
 }
 
-/** How a fleet is. */
+/** The status of a fleet. */
 export interface FleetStatus {
   readonly hosts: readonly ({ readonly host: string } & HostRecord)[];
   /** The members that should run and are not ready, as `host/program`. */
@@ -160,7 +163,10 @@ export interface FleetStatus {
   readonly controller: string | null;
   /** The last upgrade; `null` when there was none. */
   readonly rollout: RolloutStatus | null;
-  /** The last plan that restarts programs; `to` and `from` count these changes. `null` or missing when there was none. */
+  /**
+   * The last change of the plan that restarts programs. Its `to` and `from` are sequence numbers of such changes.
+   * `null` or missing when there was none.
+   */
   readonly change?: RolloutStatus | null;
 }
 

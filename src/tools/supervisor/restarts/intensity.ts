@@ -1,10 +1,10 @@
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 
-/** When a program that ends again and again is given up. */
+/** When to stop restarting a program that keeps exiting. */
 export interface IntensityOptions {
-  /** How many restarts are allowed within that time; 0 to 1000. */
+  /** How many restarts are allowed within `withinMs`; 0 to 1000. */
   readonly restarts: number;
-  /** That time, in milliseconds. */
+  /** The time window for `restarts`, in milliseconds. */
   readonly withinMs: number;
 }
 

@@ -4,8 +4,9 @@ import { Intensity, type IntensityOptions } from './intensity.js';
 export type RestartKind = 'permanent' | 'transient' | 'temporary';
 
 /**
- * Which programs start again when one of them has to: that `one`, `all`, or it and the `rest` of those listed after it. With `all` and `rest` a
- * program needs those before it: it starts when they are ready, and stops before they do.
+ * Which programs restart when one must: only that program (`one`), all programs (`all`), or that program and those
+ * listed after it (`rest`). With `all` and `rest`, a program depends on those listed before it: it starts when they are
+ * ready, and stops before they do.
  */
 export type RestartStrategy = 'one' | 'all' | 'rest';
 
@@ -33,8 +34,8 @@ export interface SupervisionRules {
 }
 
 /**
- * `stopped`: it should not run. `waiting`: until it may start. `exited`: it ended by itself, and is not started again. `failed`: it ended too
- * often, and is given up.
+ * `stopped`: the program should not run. `waiting`: it waits for its next start. `exited`: it exited by itself and will
+ * not restart. `failed`: it exited too often, so restarts have stopped.
  */
 export type ProgramState = 'stopped' | 'waiting' | 'starting' | 'ready' | 'stopping' | 'exited' | 'failed';
 

@@ -2,19 +2,28 @@ import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { majoritySize } from '../../../base/quorum/majority.js';
 
-/** How careful an upgrade is. */
+/** The pace and safety limits of an upgrade. */
 export interface RolloutOptions {
   /** How long the first member must run well before the next one is upgraded, in milliseconds. @defaultValue 60,000 */
   readonly canaryMs?: number;
-  /** How long each other one must. @defaultValue 10,000, as in Nomad */
+  /**
+   * How long each later member must run well before the next one is upgraded, in milliseconds.
+   *
+   * @defaultValue 10,000, as in Nomad
+   */
   readonly settleMs?: number;
-  /** How long all must run well until the upgrade is over. Until then it can go back by itself. @defaultValue 600,000 */
+  /**
+   * How long all members must run well before the upgrade is complete, in milliseconds. Until then it can roll back
+   * automatically.
+   *
+   * @defaultValue 600,000
+   */
   readonly watchMs?: number;
-  /** How long a member may take until it is ready. @defaultValue 60,000 */
+  /** How long a member may take to become ready, in milliseconds. @defaultValue 60,000 */
   readonly readyMs?: number;
   /**
-   * How many members are upgraded at a time after the canary: a number, or a share of all such as `'25%'`, rounded down and at least 1. Members that
-   * are not ready count towards it, and a majority stays ready whatever it says.
+   * How many members are upgraded at a time after the canary: a number, or a share of all such as `'25%'`, rounded down
+   * and at least 1. Members that are not ready count towards it, and a majority stays ready whatever the value.
    *
    * @defaultValue 1
    */
@@ -24,15 +33,18 @@ export interface RolloutOptions {
 /** The keys of the option `rollout`. */
 export const ROLLOUT_KEYS = 'canaryMs settleMs watchMs readyMs maxUnavailable';
 
-/** What is stored of an upgrade, so that another process can go on with it. */
+/** The stored state of an upgrade, from which another process can continue it. */
 export interface RolloutRecord {
   /** The new version. */
   readonly to: string;
   /** The version that each member had before. */
   readonly from: Readonly<Record<string, string>>;
-  /** `forward`: it goes on, or watches what it has done. `back`: it undoes that. `done` and `reverted` are its two ends. */
+  /**
+   * `forward`: upgrading, or watching the upgraded members. `back`: rolling back. `done` and `reverted` are the final
+   * phases.
+   */
   readonly phase: 'forward' | 'back' | 'done' | 'reverted';
-  /** Why it went back. */
+  /** Why the upgrade was rolled back. */
   readonly reason: string | null;
 }
 
@@ -312,8 +324,8 @@ export function checkRollout(options: RolloutOptions = {}): Required<RolloutOpti
 }
 
 /**
- * What a gate says of a new version: `good`, `bad`, or `unknown` when nothing can be said, for example because there was no traffic. `error`: the
- * gate itself has failed.
+ * A gate's verdict on a new version: `good`, `bad`, or `unknown` if it cannot tell, for example because there was no
+ * traffic. `error` means that the gate itself failed.
  */
 export type Measure = 'good' | 'bad' | 'unknown' | 'error';
 

@@ -6,8 +6,8 @@ import { withLimit } from '../../../base/waiting/index.js';
 import { Rollout, type Measure, type RolloutMember, type RolloutOptions, type RolloutRecord } from './rollout.js';
 
 /**
- * What a gate says of a new version, or of new options of programs: then `version` is the one that they run, and empty when they have none. One
- * that throws has failed itself, and five times in a row count as `bad`.
+ * Judges a new version, or new options of programs. For new options, `version` is the version that the programs run, or
+ * empty if they have none. If the gate throws, that counts as `error`; five errors in a row count as `bad`.
  */
 export type Gate = (version: string, signal: AbortSignal) => Measure | Promise<Measure>;
 
@@ -19,11 +19,11 @@ export interface VersionRecord {
   readonly deployed?: string;
 }
 
-/** How an upgrade is. */
+/** The status of an upgrade. */
 export interface RolloutStatus extends RolloutRecord {
   /** What it waits for; `null` when it is over. */
   readonly waitsFor: string | null;
-  /** Whether people should look at it: a step is ten minutes late, or the way back cannot go on. */
+  /** Whether an operator should look at the upgrade: a step is ten minutes late, or the rollback cannot continue. */
   readonly stuck: boolean;
 }
 
