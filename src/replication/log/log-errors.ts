@@ -5,7 +5,7 @@ import type { Refusal } from './log-machine.js';
 import type { MemberProblem } from './problems.js';
 import type { CommittedCommand } from './state-machine.js';
 
-/** Another node leads, or none does. Code `not-leader`. Nothing of the request happened: ask `leader`. */
+/** This node is not the leader. Code `not-leader`. The request had no effect: send it to `leader`, if that is known. */
 export class NotLeaderError extends QuorateError {
   static override get name(): string {
     return 'NotLeaderError';
@@ -25,7 +25,7 @@ export class NotLeaderError extends QuorateError {
     this.leader = leader;
   }
 
-  /** What a client on the other side of a request gets to know: the leader. */
+  /** The details that a remote caller receives: the leader. */
   get details(): { readonly leader: NodeId | null } {
     return { leader: this.leader };
   }

@@ -7,8 +7,8 @@ export interface LogMachineOptions {
   /** This member. */
   readonly id: NodeId;
   /**
-   * How long a member hears nothing from a leader before it wants to lead: at least this, at most twice this, drawn anew each
-   * time so that two of them do not tie for ever.
+   * How long a member waits without hearing from a leader before it starts an election, in milliseconds. Each wait is
+   * random, between this and twice this, to break ties.
    * @defaultValue 1000: ten heartbeats, far above the round trip and the pauses of a garbage collector
    */
   readonly electionTimeoutMs?: number;
@@ -18,11 +18,11 @@ export interface LogMachineOptions {
    */
   readonly heartbeatIntervalMs?: number;
   /**
-   * Whether a leader answers reads without asking the others while it holds a lease: while a quorum has answered a heartbeat
-   * that was sent so recently that nobody helps another one into office yet (Ongaro's thesis, section 6.4.1). Saves a round
-   * trip, and costs a guarantee that nothing else here needs: the clocks of all members must run at the same rate, but for
-   * `maxClockDrift`, and must go on while a machine is suspended. Else a read may show an old state. The same on all members,
-   * as `electionTimeoutMs`.
+   * Whether a leader answers reads without asking the others while it holds a lease (Ongaro's thesis, section 6.4.1).
+   * It holds the lease while a quorum has answered a heartbeat so recent that no other leader can be elected yet. This
+   * saves a round trip, but relies on clocks: they must run at the same rate on all members, within `maxClockDrift`,
+   * and keep running while a machine is suspended. Otherwise a read may be stale. This option and `electionTimeoutMs`
+   * must be the same on all members.
    * @defaultValue `false`: a read waits for a round of heartbeats, and is right whatever the clocks do
    */
   readonly leaseReads?: boolean;
@@ -42,25 +42,26 @@ export interface LogMachineOptions {
    */
   readonly maxPendingReads?: number;
   /**
-   * How many bytes of committed and durable entries stay in memory for members that lack them; older ones are read from the
-   * journal. What all have does not stay.
+   * How many bytes of committed and durable entries stay in memory for members that lack them; older ones are read from
+   * the journal. Entries that all members have are dropped from memory.
    * @defaultValue 64 MiB
    */
   readonly logMemoryBytes?: number;
   /**
-   * How many entries behind a snapshot stay in the journal all the same, for members that are a little behind.
+   * How many entries before a snapshot stay in the journal for members that lag slightly.
    * @defaultValue 10000
    */
   readonly trailingEntries?: number;
   /**
-   * How many entries behind a snapshot stay at most for the sake of a member that answers and needs them: sending it the
-   * snapshot would take longer, and would never end where the log grows faster than a snapshot travels.
+   * The most entries before a snapshot that are kept for a responding member that still needs them. Sending the
+   * snapshot instead would take longer, and the member would never catch up if the log grows faster than snapshots are
+   * sent.
    * @defaultValue ten times `trailingEntries`, but at least 100000: a busy log grows by so many in seconds
    */
   readonly maxTrailingEntries?: number;
   /**
-   * How long entries may wait, in milliseconds, for a disk that finishes nothing before a leader steps down: a leader whose disk
-   * hangs must not keep the others from one whose disk works. One that is only slow, and goes on, may lead.
+   * How long entries may wait for a disk that completes no write before the leader steps down, in milliseconds. This
+   * lets a member with a working disk take over. A leader whose disk is slow but makes progress stays leader.
    * @defaultValue `electionTimeoutMs`: the others wait no longer for a leader that is gone
    */
   readonly stalledWriteMs?: number;
@@ -70,7 +71,7 @@ export interface LogMachineOptions {
    */
   readonly seed?: number;
   /**
-   * Another number for each run of the member, so that an answer to a question of an earlier run is not taken for one of this.
+   * A number that differs for each run of the member, so that answers to requests of an earlier run are recognized.
    * @defaultValue 0, which is for tests; a node draws one
    */
   readonly incarnation?: number;

@@ -12,27 +12,26 @@ export const ELECTION_TIMEOUT_MS = 1000;
 
 /** What every node of a replicated log is opened with. */
 export interface LogNodeOptions<Result = unknown> extends NodeOptions, ReportOptions {
-  /** What the log drives. */
+  /** The state machine that committed commands are applied to. */
   readonly stateMachine: StateMachine<Result>;
   /**
    * The founding members, by id, with the addresses at which the others reach them (`null` when the transport knows
-   * them already). The same on each of them. Counts only while the journal is blank: afterwards the members are those
-   * in the log, and the option may stay as it is.
+   * them already). The same on each of them. Used only while the journal is empty. After that the log defines the
+   * members, and you can leave the option as it is.
    * @defaultValue none: a blank node then waits for a leader that has it as a member
    */
   readonly members?: Readonly<Record<NodeId, string | null>>;
   /**
-   * Whether this is the first start of a cluster of which no member has ever run. Founding members with a blank journal
-   * ask the others before they take part: one that lost its journal has forgotten what the others count on, and must not
-   * come back as if it were new. For that more than a majority must be up once: all members of three. With `true` they do
-   * not wait for that, and a majority is enough to begin. Use it on the first start only, where not all members can be up;
-   * whoever sets it answers for it that nothing was lost.
+   * Whether this is the very first start of the cluster. Normally a founding member with an empty journal checks with
+   * the others first, so more than a majority must be up once (all three of three). This keeps a member that lost its
+   * journal from returning as if it were new. With `true`, a majority is enough to start. Use it only on the first
+   * start, when not all members can be up, and only if you are sure that no journal was lost.
    * @defaultValue `false`
    */
   readonly newCluster?: boolean;
   /**
-   * How long a proposal or read may stay undecided before it is given up with outcome `unknown`, and how
-   * long a new voter may say nothing before a change of members is.
+   * How long a proposal or read may stay undecided before it rejects with outcome `unknown`, in milliseconds. Also how
+   * long a new voter may be silent before a change of members times out.
    * @defaultValue ten election timeouts: time for several elections
    */
   readonly callTimeoutMs?: number;
@@ -42,8 +41,8 @@ export interface LogNodeOptions<Result = unknown> extends NodeOptions, ReportOpt
    */
   readonly snapshotEveryEntries?: number;
   /**
-   * After how many bytes of applied commands a snapshot is taken, if their number has not led to one before; 0 for never. No
-   * more than that stays in the journal behind a snapshot.
+   * After how many bytes of applied commands a snapshot is taken, unless `snapshotEveryEntries` is reached first; 0 for
+   * never. Also limits the bytes of entries that are kept before a snapshot.
    * @defaultValue 256 MiB: a restart reads so much in a second or two
    */
   readonly snapshotEveryBytes?: number;

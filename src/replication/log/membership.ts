@@ -13,7 +13,7 @@ import {
 } from '../../io/driver/members.js';
 import type { MembershipChange, MembershipRequest } from './replicated-log.js';
 
-/** Who is to vote and who is to learn only, each in ascending order of id. */
+/** The voters and the learners, each in ascending order of id. */
 export interface Membership {
   readonly voters: readonly Member[];
   readonly learners: readonly Member[];

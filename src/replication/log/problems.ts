@@ -5,8 +5,8 @@ import type { Member } from '../../io/driver/members.js';
 import { rejoinRemedy, seePage } from './log-errors.js';
 
 /**
- * Why a node of a replicated log does not do its work, or another member does not. What transports notice, see
- * {@link PeerProblemReason}; besides:
+ * The reason why this node or another member of a replicated log does not work. One of the transport's reasons, see
+ * {@link PeerProblemReason}, or one of these:
  *
  * - `never-up`: the member was never up since the cluster was founded;
  * - `no-address`, `invalid-address`: none is known for the member, or the transport cannot use it;
@@ -20,7 +20,7 @@ import { rejoinRemedy, seePage } from './log-errors.js';
  * - `clock-differs`: its time of day is more than a second from that of this node; only members of a state compare;
  * - `state-differs`: a command had a different effect there while the log of a state held calls;
  * - `version-differs`: its program cannot use the data of a state, or a migration has failed;
- * - `failed`: this node is over, for another reason.
+ * - `failed`: this node has stopped for another reason.
  */
 export type MemberProblemReason =
   | PeerProblemReason
@@ -39,9 +39,12 @@ export type MemberProblemReason =
   | 'version-differs'
   | 'failed';
 
-/** Something that keeps a member, or the whole cluster, from its work. Plain data, for people; programs compare `reason`. */
+/**
+ * A problem that keeps a member or the whole cluster from working. Plain data. The texts are for people; programs
+ * should check `reason`.
+ */
 export interface MemberProblem {
-  /** Whom it is about. This node itself, where it is about the cluster as this node sees it. */
+  /** The affected member. For a problem of the whole cluster, the id of this node. */
   readonly member: NodeId;
   readonly reason: MemberProblemReason;
   /** What is wrong. */

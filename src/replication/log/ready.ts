@@ -15,8 +15,8 @@ export interface ReadyOptions extends CallOptions {
 }
 
 /**
- * A node does not take part in a working cluster. Code `not-ready`. The message says why nothing happens and what to do, and
- * `problems` has the same for programs.
+ * The node is not part of a working cluster. Code `not-ready`. The message gives the cause and the remedy, and
+ * `problems` has both as data.
  */
 export class NotReadyError extends QuorateError {
   static override get name(): string {

@@ -7,7 +7,7 @@ import type { MemberProblem } from './problems.js';
 import type { ReadyOptions } from './ready.js';
 import type { LastSnapshot, SnapshotFailure } from './snapshot-taking.js';
 
-/** How the members of a cluster are to change. Who is a voter anew gets the log first, without a vote. */
+/** A change to the members of a cluster. A new voter first catches up on the log without voting. */
 export type MembershipChange =
   /** From any set to any other. Who is in both is a voter. */
   | { readonly type: 'set'; readonly voters: readonly Member[]; readonly learners: readonly Member[] }
@@ -15,14 +15,15 @@ export type MembershipChange =
   | { readonly type: 'add'; readonly member: Member; readonly as: 'voter' | 'learner' }
   | { readonly type: 'remove'; readonly member: NodeId };
 
-/** What nodes take as a {@link MembershipChange}: one that adds a member may name its `role`, or leave it out for a voter. */
+/** A {@link MembershipChange} as nodes accept it: `role` is optional when adding a member, and defaults to voter. */
 export type MembershipRequest =
   MembershipChange | { readonly type: 'add'; readonly member: Member; readonly role?: 'voter' | 'learner' };
 
 /** How a change of members is made. */
 export interface ChangeMembersOptions extends CallOptions {
   /**
-   * Makes the change even if the voters that answer would be no majority. The cluster then stops until enough of them are back.
+   * Makes the change even if the voters that answer would not form a majority. The cluster then stops until enough of
+   * them are back.
    *
    * @defaultValue false
    */
@@ -30,22 +31,23 @@ export interface ChangeMembersOptions extends CallOptions {
 }
 
 /**
- * A node of a replicated log: what was proposed on any of them is applied by all of them, in one order. What is built on
- * this runs on every consensus protocol that offers it.
+ * A node of a replicated log: all nodes apply the same commands in the same order. Code written against this interface
+ * works with every consensus protocol that implements it.
  *
  * @typeParam Result - what the state machine returns for a command
  */
 export interface ReplicatedLog<Result = unknown> extends AsyncDisposable {
   /**
-   * Resolves when this node takes part in a working cluster: it knows a leader, and a linearizable read succeeded here. Tries until
-   * then. May be left out by logs of your own.
+   * Resolves when this node takes part in a working cluster: it knows a leader, and a linearizable read succeeded here.
+   * Retries until then. Optional for custom logs.
    *
    * @throws NotReadyError with code `not-ready` when the time is up or the node fails: says why nothing happens and what to do
    * @throws ClosedError when the node is closed
    */
   ready?(options?: ReadyOptions): Promise<void>;
   /**
-   * Replicates a command, as it is at the call, and resolves with the result of applying it here.
+   * Replicates a command, and resolves with the result of applying it on this node. Later changes to the bytes have no
+   * effect.
    *
    * @throws QuorateError whose `outcome` tells whether the command may still be applied: `failed` for no, `unknown` for
    * perhaps. The codes are those of the protocol, such as at `RaftNode.propose`
@@ -55,22 +57,24 @@ export interface ReplicatedLog<Result = unknown> extends AsyncDisposable {
    * Resolves once the state machine here shows everything that was acknowledged anywhere before this call: reading the
    * state machine then is a linearizable read.
    *
-   * @throws QuorateError; it may be asked again
+   * @throws QuorateError; it is safe to retry
    */
   read(options?: CallOptions): Promise<void>;
   /**
-   * Changes who the members are, and resolves once the change is complete. A new voter counts after it has caught up,
-   * which may take long: the signal ends the wait. One that does not answer at all ends it after `callTimeoutMs`.
+   * Changes the members, and resolves once the change is complete. A new voter counts only after it has caught up,
+   * which may take long; use the signal to stop waiting. If a new voter does not answer at all, the call rejects after
+   * `callTimeoutMs`.
    *
-   * @throws QuorateError with code `no-live-majority` when the voters that answer would be no majority, unless `force` is set
+   * @throws QuorateError with code `no-live-majority` when the voters that answer would not form a majority, unless
+   * `force` is set
    * @throws QuorateError with an `outcome`, as of {@link ReplicatedLog.propose}
    */
   changeMembers(change: MembershipChange, options?: ChangeMembersOptions): Promise<void>;
-  /** Where this node stands, as of now. */
+  /** Returns the current status of this node. */
   status(): ReplicatedLogStatus;
   /**
-   * Takes a snapshot of the state machine, so that the log before it can go. Resolves with the index that it covers once
-   * it is durable.
+   * Takes a snapshot of the state machine so that earlier log entries can be dropped. Resolves with the last index that
+   * the snapshot covers, once it is durable.
    *
    * @throws QuorateError with code `closed` or `node-failed`
    */
@@ -79,14 +83,17 @@ export interface ReplicatedLog<Result = unknown> extends AsyncDisposable {
   close(): Promise<void>;
 }
 
-/** Where a {@link ReplicatedLog} stands. */
+/** The status of a {@link ReplicatedLog}. */
 export interface ReplicatedLogStatus {
   readonly id: NodeId;
-  /** Why this node is over, when its journal or its state machine failed: open it anew. `null` while it runs or is closed. */
+  /**
+   * The error of the journal or state machine that stopped this node; open the node again. `null` while it runs, and
+   * after a normal close.
+   */
   readonly failed: Error | null;
   /** What keeps this node or another member from its work; empty when all is well. May be left out by logs of your own. */
   readonly problems?: readonly MemberProblem[];
-  /** Who leads, as far as this node knows; `null` once it is over. */
+  /** The leader, as far as this node knows; `null` once this node has failed or closed. */
   readonly leader: NodeId | null;
   /** The members that vote. */
   readonly members: readonly NodeId[];
@@ -107,11 +114,11 @@ export interface ReplicatedLogStatus {
   readonly snapshotIndex: number;
 }
 
-/** What the node of any replicated log tells, with the arguments of its listeners. */
+/** The events of any replicated log node, with the arguments of their listeners. */
 export interface LogNodeEvents {
   /**
-   * Leaders: an entry is too large for a message to a member that lacks it, since that takes smaller ones than others did. The
-   * member lags until it gets a snapshot that covers the entry, which is taken at once. Without a listener it is
+   * On leaders: an entry is too large to send to a member, because that member has a lower limit on message size. The
+   * leader takes a snapshot at once, and the member lags until it gets the snapshot. Without a listener, this is
    * reported: see `onError`.
    */
   tooLarge: [entry: { readonly member: NodeId; readonly index: number }];
@@ -131,15 +138,15 @@ export interface LogNodeEvents {
   failed: [error: unknown];
 }
 
-/** Where the node of any replicated log stands. */
+/** The status of any replicated log node. */
 export interface LogNodeStatus extends NodeStatus, ReplicatedLogStatus {
   /** What keeps this node or another member from its work; empty when all is well, and when the node was closed. */
   readonly problems: readonly MemberProblem[];
   /** On leaders: whether a change of members waits or is under way. */
   readonly changing: boolean;
-  /** The last snapshot that this run took or got. */
+  /** The last snapshot that this node took or received in this run. */
   readonly lastSnapshot: LastSnapshot | null;
-  /** Why the last attempt at a snapshot failed, so that the log goes on growing; `null` when it did not. */
+  /** Why the last snapshot failed; `null` if it did not. The log keeps growing until a snapshot succeeds. */
   readonly snapshotFailure: SnapshotFailure | null;
   /** How much may wait here, before calls are refused as `overloaded`. */
   readonly limits: LogLimits;
@@ -153,7 +160,7 @@ export interface LogNodeMetrics {
   readonly leaderChanges: number;
   /** Proposals of callers here that were rejected, for whatever reason. */
   readonly failedProposals: number;
-  /** How long the others took, from the call to the answer, in seconds. */
+  /** How long successful proposals took, from the call to the answer, in seconds. */
   readonly proposalSeconds: HistogramStatus;
   /** How long heartbeats of this node and their answers took, in seconds, by member. */
   readonly roundTripSeconds: Readonly<Record<NodeId, HistogramStatus>>;

@@ -47,9 +47,9 @@ export interface StoredSnapshot {
 
 /** The last snapshot of a node. */
 export interface LastSnapshot {
-  /** What it covers. */
+  /** The last log index that the snapshot covers. */
   readonly index: number;
-  /** What the state machine gave, in bytes; `null` for one that came from another node, or from an earlier run. */
+  /** The size of the state machine's data, in bytes; `null` for a snapshot from another node or an earlier run. */
   readonly bytes: number | null;
   /** When it was durable, on the node's clock. */
   readonly at: number;

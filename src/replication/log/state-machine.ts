@@ -4,7 +4,7 @@ import { isPromise } from '../../io/driver/check-methods.js';
 
 /** A committed command, as a {@link StateMachine} gets it. */
 export interface CommittedCommand {
-  /** Its place in the log. Grows; not without gaps, since a log holds other entries too. */
+  /** The log index. It increases, with gaps, since the log also holds other entries. */
   readonly index: number;
   /** The bytes that were proposed. Not to be changed. */
   readonly data: Uint8Array;
@@ -89,40 +89,42 @@ export async function restoreFrom(stateMachine: StateMachine, chunks: AsyncItera
 }
 
 /**
- * What a replicated log drives; it belongs to the user. It must be deterministic: the same commands in the same order
- * give the same state and the same results everywhere, so it may not look at clocks, randomness or anything outside.
+ * Your state machine, to which a replicated log applies its commands. It must be deterministic: the same commands in
+ * the same order give the same state and results on every member. So it must not use clocks, randomness or anything
+ * external.
  *
  * @typeParam Result - what a proposal resolves with
  */
 export interface StateMachine<Result = unknown> {
   /**
-   * Applies commands in order and returns their results in the same order, plain or promised; the next call comes after
-   * that. A command that makes no sense must lead to a result that says so: throwing is for a broken state machine, and
-   * ends the node.
+   * Applies commands in order, and returns their results in the same order, or a promise of them. Calls never overlap.
+   * For an invalid command, return a result that says so. Throw only if the state machine is broken: that stops the
+   * node.
    */
   apply(commands: readonly CommittedCommand[]): readonly Result[] | Promise<readonly Result[]>;
   /**
-   * The whole state as of this call, in pieces of any size. More commands may be applied while the pieces are still
-   * being taken, and must not show in them. Throwing ends nothing: there is no snapshot then, and the log grows.
+   * Returns the whole state as of this call, in chunks of any size. Commands applied while the chunks are being read
+   * must not show in them. If it throws, the node keeps running without a new snapshot, and the log grows.
    */
   snapshot(): Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
-  /** Replaces the whole state by what {@link StateMachine.snapshot} gave; the pieces may be cut elsewhere. */
+  /** Replaces the whole state with the data from {@link StateMachine.snapshot}. The chunk boundaries may differ. */
   restore(chunks: AsyncIterable<Uint8Array>): void | Promise<void>;
   /**
-   * The command with which a new log begins, for what all members must agree on from the start, such as the version of their
-   * rules. The first leader proposes it before all others, unless a member is of a version without this call. Applying it
-   * twice must do no harm. May be left out.
+   * Returns the first command of a new log, for settings that all members must share from the start, such as a version.
+   * The first leader proposes it before all others, unless a member runs a version without this method. Applying it
+   * twice must be harmless. Optional.
    */
   firstCommand?(): Uint8Array;
   /**
-   * Throws when a command must not get into the log. Called on the server where it is proposed, with whatever a client sent,
-   * before anything else happens. May be left out.
+   * Throws to keep a command out of the log. Called first, on the server where the command is proposed, with the
+   * unchecked bytes from the client. Optional.
    */
   checkCommand?(command: Uint8Array): void;
   /**
-   * Have this method if indexes must grow across a restore from a backup, as fencing tokens must. The log of the new cluster then goes on
-   * above `index`, which is far above all that the old one can have reached: raise counters of your own to it here. Called once, on the
-   * first member, after the commands of the backup. The others get its snapshot. Not with Multi-Paxos.
+   * Implement this if indexes must keep increasing after a restore from a backup, as fencing tokens must. The new
+   * cluster's log then continues above `index`, which is far above any index of the old cluster; raise your own
+   * counters to it here. Called once, on the first member, after the commands of the backup. The other members get its
+   * snapshot. Not supported by Multi-Paxos.
    */
   restoredFromBackup?(index: number): void | Promise<void>;
   /** @deprecated is not called: commands are applied at once */

@@ -10,10 +10,10 @@ import type { MembershipMachine } from './machine.js';
 import { isLiving, utf8Length } from './member.js';
 import { MAX_EVENT_BYTES, MAX_RELAYS, type GroupEvent } from './messages.js';
 
-/** Something that a member told all. */
+/** A message that a member sent to the whole group. */
 export interface Broadcast {
   readonly name: string;
-  /** Comes from outside: check it before use. */
+  /** Untrusted: validate it before use. */
   readonly value: unknown;
   readonly from: NodeId;
 }
@@ -24,7 +24,10 @@ export interface QueryOptions {
   readonly signal?: AbortSignal | undefined;
   /** How long to wait for all answers, in milliseconds. @defaultValue twice as long as news travels: 6.4 s among 10 members, 12.8 s among 100 */
   readonly timeoutMs?: number;
-  /** Through how many other members each answer travels besides, at most 8: for networks that lose messages. @defaultValue 0 */
+  /**
+   * Through how many other members each answer is also relayed, at most 8. For networks that lose messages.
+   * @defaultValue 0
+   */
   readonly relays?: number;
 }
 
@@ -33,13 +36,13 @@ export const QUERY_KEYS = 'signal timeoutMs relays';
 
 /** What members answered to a query. */
 export interface QueryResult {
-  /** By name. They come from outside: check them before use. */
+  /** The answers by member name. They are untrusted: validate them before use. */
   readonly answers: ReadonlyMap<NodeId, unknown>;
-  /** Members that were there when it was asked, and did not answer. */
+  /** The members that were in the group at the time of the query and did not answer. */
   readonly missing: readonly NodeId[];
 }
 
-/** Answers a query. `undefined` is no answer. */
+/** Answers a query. Return `undefined` to send no answer. */
 export type QueryHandler = (value: unknown, from: NodeId) => unknown;
 
 /** A query that waits for answers. */

@@ -8,8 +8,8 @@ import { isLiving, type Member } from './member.js';
 /** Options of {@link memberEndpoints}. */
 export interface MemberEndpointsOptions {
   /**
-   * What a member is called in the lists; `null` leaves it out. Where a member serves others it says best in its metadata:
-   * `({ metadata }) => metadata.http ?? null`.
+   * Maps a member to its endpoint; `null` leaves the member out. Members usually publish their service address in their
+   * metadata: `({ metadata }) => metadata.http ?? null`.
    *
    * @defaultValue its name
    */
@@ -25,8 +25,8 @@ const VERDICTS = ['joined', 'recovered', 'failed', 'left', 'restarted'] as const
 export const CHANGES = [...VERDICTS, 'updated', 'announced'] as const;
 
 /**
- * The members that live, as a source for all that follows lists of servers: `followEndpoints` of `quorate/balancer/layers` keeps a balancer
- * or a hash ring equal to it. Yields the list at once, and again when it has changed; who asks late gets the newest one only.
+ * Yields the list of live members as endpoints: at once, and again after each change. A slow reader gets only the
+ * newest list. Pass it to `followEndpoints` of `quorate/balancer/layers` to keep a balancer or a hash ring up to date.
  * Ends when the membership is closed.
  *
  * O(members) for each list.
@@ -60,8 +60,9 @@ export function memberEndpoints(
 }
 
 /**
- * Health by membership: a server is unhealthy while the group takes it for failed, and after it left. For balancers whose servers have the
- * names of members, and stay in the list while they are down; {@link memberEndpoints} takes them out in place of that.
+ * A health source based on membership: a server is unhealthy while its member is considered failed, and after it has
+ * left. Use it for balancers whose servers are named after members and stay in the list while down. To remove such
+ * servers instead, use {@link memberEndpoints}.
  */
 export function memberHealth(membership: Membership): HealthSource {
   const isHealthy = (node: string): boolean => {

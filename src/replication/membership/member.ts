@@ -5,24 +5,24 @@ import { checkRecord } from '../../base/core/options.js';
 import { parseGpid } from '../../base/id/gpid.js';
 
 /**
- * What the group thinks of a member. `suspect`: it did not answer, and has a while to say that it lives. `failed`: it has not. `left`:
- * it said that it stops.
+ * The group's view of a member. `suspect`: it missed a ping and has some time to show that it is alive. `failed`: that
+ * time has run out. `left`: it announced that it is leaving.
  */
 export type MemberState = 'alive' | 'suspect' | 'failed' | 'left';
 
-/** What a member says of itself, for instance its version or its zone. */
+/** The data that a member publishes about itself, such as its version or zone. */
 export type MemberMetadata = Readonly<Record<string, string>>;
 
 /** One member of a group, as one process knows it. Immutable. */
 export interface Member {
   /** The id of its transport. It stays the same across restarts. */
   readonly name: NodeId;
-  /** The text of its gpid, which tells this run from earlier ones of the same name. */
+  /** The member's gpid as a string. It distinguishes this run from earlier runs with the same name. */
   readonly run: string;
   /** Where its transport is reached; `null` when others are not to dial it. */
   readonly address: string | null;
   readonly state: MemberState;
-  /** Counts what the member had to say of this run: a higher one is newer. Only the member itself raises it. */
+  /** The version of the member's record in this run: higher is newer. Only the member itself raises it. */
   readonly incarnation: number;
   readonly metadata: MemberMetadata;
 }

@@ -36,7 +36,7 @@ export interface MembershipOptions extends MembershipProtocolOptions, ReportOpti
   readonly channelName?: string;
   /** @defaultValue `systemClock` */
   readonly clock?: Clock;
-  /** Determines what is drawn at random. @defaultValue drawn by the platform */
+  /** The seed of the random number generator. @defaultValue drawn by the platform */
   readonly seed?: number;
 }
 
@@ -51,31 +51,32 @@ export interface JoinOptions {
   readonly timeoutMs?: number;
 }
 
-/** What {@link Membership} tells, with the arguments of its listeners. */
+/** The events of a {@link Membership}, with the arguments of their listeners. */
 export interface MembershipEvents {
   /** A member is new, or back after it had left. */
   joined: [member: Member];
-  /** A member does not answer. It counts as failed soon, unless it does. */
+  /** A member does not answer. Unless it answers soon, it is declared failed. */
   suspected: [member: Member];
-  /** A member that was suspected, or had failed, lives. */
+  /** A member that was suspected or had failed is alive again. */
   recovered: [member: Member];
-  /** A member is gone without a word. */
+  /** A member was declared failed: it stopped answering without leaving. */
   failed: [member: Member];
-  /** A member said that it stops. */
+  /** A member announced that it is leaving. */
   left: [member: Member];
-  /** Another run took the place of a member's former one, with whatever that held in memory. */
+  /** A member restarted: a new run replaced the old one, whose in-memory state is gone. */
   restarted: [member: Member];
   /** A member has another address or other metadata. */
   updated: [member: Member];
-  /** This member says something new of itself: other metadata, that it leaves, or that it is back. */
+  /** This member announced a change: new metadata, that it is leaving, or that it is back. */
   announced: [member: Member];
-  /** A member told all something. This member hears what it tells itself, too. */
+  /** A member sent a broadcast. This member also receives its own broadcasts. */
   broadcast: [broadcast: Broadcast];
-  /** A member answered a ping of this one: some each minute, whatever the size of the group. */
+  /** A member answered a ping from this member. The rate does not depend on the size of the group. */
   answered: [answer: PingAnswered];
   /**
-   * Another process that lives has the name of this one, and began later: others see that one. Stop one of the two, or give it another
-   * name. This one comes back by itself when the other is gone. Without a listener, `onError` gets the code `same-id`.
+   * Another live process that started later has this member's name, and the group sees that process instead. Stop or
+   * rename one of the two. This member returns automatically when the other is gone. Without a listener, `onError` gets
+   * the code `same-id`.
    */
   conflict: [member: Member];
   /**
@@ -89,26 +90,28 @@ export interface MembershipEvents {
 
 /** What {@link Membership} has counted since it was opened. */
 export interface MembershipStatus extends MembershipCounters {
-  /** This member, as it says of itself. */
+  /** This member's own record. */
   readonly self: Member;
-  /** Why it is all over, if something threw that must not; `null` otherwise. */
+  /** The unexpected error that stopped this member; `null` if there is none. */
   readonly failed: QuorateError | null;
   /** Received messages that were malformed. */
   readonly malformed: number;
-  /** By how many intervals this member stretches its own, because it seems to be slow: 0 when all goes well. */
+  /**
+   * By how many intervals this member lengthens its probe interval because it seems to be slow itself; 0 when healthy.
+   */
   readonly slowness: number;
-  /** How much news waits to be passed on. */
+  /** How many updates wait to be gossiped. */
   readonly queuedNews: number;
   /** Messages that the transport dropped here. */
   readonly dropped: number;
 }
 
 /**
- * Knows who is in a group of up to thousands of processes, without a server: who came, who left, who does not answer. Each member talks to
- * a few others only, so its traffic hardly grows with the group.
+ * Tracks the members of a group of up to thousands of processes, without a central server: which joined, left or
+ * stopped answering. Each member talks to only a few others, so its traffic hardly grows with the group.
  *
- * Others notice a crash after some seconds, and now and then suspect a member that lives. Not for deciding who may write: take a lock or
- * a log for that.
+ * Others notice a crash after some seconds, and now and then suspect a live member. Do not use it to decide which
+ * process may write: use a lock or a log for that.
  */
 export class Membership extends Emitter<MembershipEvents> {
   readonly #clock: Clock;
@@ -180,13 +183,13 @@ export class Membership extends Emitter<MembershipEvents> {
   }
 
   /**
-   * Joins the group of these members, and resolves when one of them has answered. They are tried again and again, also after that, so that
-   * a group that was cut in two becomes one by itself. Give all members the same seeds: this one is left out, and a group begins with the
-   * first two that reach each other.
+   * Joins a group through the given seeds, and resolves when one has answered. The seeds are also retried later, so a
+   * partitioned group heals automatically. Give all members the same seeds: a member skips itself, and the first two
+   * that reach each other start the group.
    *
    * @param seeds - the addresses of some members by name; or only names, when the transport knows where they are
    * @throws InvalidOptionError, {@link ClosedError}, the reason of the signal
-   * @throws QuorateError with code `no-seed` when none has answered in time; they are tried further
+   * @throws QuorateError with code `no-seed` when none has answered in time; the seeds are still retried
    * @throws QuorateError with code `same-id` when a living member that began later has the name of this one
    */
   async join(seeds: Readonly<Record<NodeId, string>> | readonly NodeId[], options: JoinOptions = {}): Promise<void> {
@@ -215,7 +218,10 @@ export class Membership extends Emitter<MembershipEvents> {
     return this.#machine.size;
   }
 
-  /** All members that are known, this one among them, by name: also those that failed or left within `forgetAfterMs`. O(n log n). */
+  /**
+   * Returns all known members sorted by name, including this one and those that failed or left within `forgetAfterMs`.
+   * O(n log n).
+   */
   members(): Member[] {
     const members = [this.#machine.self, ...this.#machine.members()];
     return members.sort((a, b) => (a.name < b.name ? -1 : 1));
@@ -227,19 +233,20 @@ export class Membership extends Emitter<MembershipEvents> {
   }
 
   /**
-   * Says something else of this member from now on, in place of all that it said, but for the entries of `setMetadataEntry`.
+   * Replaces this member's metadata. Entries set with `setMetadataEntry` are kept.
    *
-   * @throws InvalidOptionError when it is too much, {@link ClosedError} once closed
+   * @throws InvalidOptionError when the metadata is too large, {@link ClosedError} once closed
    */
   setMetadata(metadata: MemberMetadata): void {
     void this.#describe(this.#metadata.with(metadata));
   }
 
   /**
-   * Sets one entry of the metadata, or removes it with `null`; `setMetadata` leaves it in place. For parts of a program that do not know
-   * of each other. Resolves when this member shows it; others learn of it by gossip.
+   * Sets one entry of the metadata, or removes it with `null`; `setMetadata` leaves it in place. Use it when
+   * independent parts of a program each publish metadata. Resolves when this member shows it; others learn of it by
+   * gossip.
    *
-   * @throws at once: InvalidOptionError when all metadata together would be too much, {@link ClosedError} once closed
+   * @throws at once: InvalidOptionError when all metadata together would be too large, {@link ClosedError} once closed
    */
   setMetadataEntry(name: string, value: string | null): Promise<void> {
     return this.#describe(this.#metadata.withEntry(name, value));
@@ -263,8 +270,8 @@ export class Membership extends Emitter<MembershipEvents> {
   }
 
   /**
-   * Tells all members something, this one too, by the event `broadcast`. It comes once, after some rounds of gossip, and not at all to
-   * members that are cut off for longer: tell what is worth knowing, and keep what all must agree on elsewhere.
+   * Sends a value to all members, including this one, as the event `broadcast`. It arrives once, after a few rounds of
+   * gossip. Members that are cut off for longer miss it, so do not use it for data that all members must agree on.
    *
    * @param value - at most 512 bytes with the name, as MessagePack
    * @throws InvalidOptionError when it is too large, OverloadedError when too much waits, QuorateError with code `not-encodable`,
@@ -275,7 +282,7 @@ export class Membership extends Emitter<MembershipEvents> {
   }
 
   /**
-   * Asks all members something, this one too. Resolves when all have answered, or the time is up.
+   * Sends a query to all members, including this one. Resolves when all have answered or the time is up.
    *
    * @throws as {@link Membership.broadcast}; the reason of the signal
    */
@@ -283,17 +290,19 @@ export class Membership extends Emitter<MembershipEvents> {
     return this.#broadcasts.query(name, value, options);
   }
 
-  /** Answers queries of that name from now on. Who has no handler does not answer. */
+  /** Sets the handler for queries with this name. A member without a handler does not answer. */
   answer(name: string, handler: QueryHandler): void {
     this.#broadcasts.answer(name, handler);
   }
 
-  /** Says in answers to pings where this member is on a map of delays: at most 16 numbers. `null` says nothing of it. */
+  /**
+   * Sets the network coordinates that this member sends in its answers to pings: at most 16 numbers. `null` sends none.
+   */
   locate(coordinate: readonly number[] | null): void {
     this.#command({ type: 'locate', coordinate });
   }
 
-  /** What was counted so far. */
+  /** Returns this member's status and counters. */
   status(): MembershipStatus {
     const [failed, malformed, dropped] = [this.#failed, this.#malformed, this.#dropped];
     const { self, slowness, waiting } = this.#machine;
@@ -302,8 +311,8 @@ export class Membership extends Emitter<MembershipEvents> {
   }
 
   /**
-   * Says to the others that this member leaves, so that nobody suspects it. Resolves when enough of them were told, after a second or so.
-   * It can `join` again.
+   * Announces that this member is leaving, so that the others do not suspect it. Resolves after about a second, when
+   * enough members have been notified. The member can `join` again.
    */
   async leave(): Promise<void> {
     if (this.#over) return;
@@ -312,7 +321,10 @@ export class Membership extends Emitter<MembershipEvents> {
     await whileHeld(this.#clock, (this.#leaving ??= deferred()).promise);
   }
 
-  /** Ends it at once, without a word: others will find that this member has failed, unless it left. Closing twice is harmless. */
+  /**
+   * Closes at once, without notifying the group. Unless this member has left, the others will declare it failed.
+   * Closing twice is harmless.
+   */
   async close(): Promise<void> {
     this.#end(new ClosedError('this Membership'));
   }
@@ -458,7 +470,7 @@ export class Membership extends Emitter<MembershipEvents> {
   }
 }
 
-/** What `Emitter` has besides. */
+/** Further methods inherited from `Emitter`. */
 export interface Membership extends NodeEmitter {}
 
 /** Where others reach the transport, as far as that is known. */

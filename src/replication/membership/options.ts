@@ -8,48 +8,61 @@ import { checkMetadata, type MemberMetadata } from './member.js';
 export interface MembershipProtocolOptions {
   /** This run of this process: `localGpid()` of `quorate/id/node`. */
   readonly gpid: Gpid;
-  /** What this member says of itself, such as its version or zone; at most 512 bytes. @defaultValue nothing */
+  /** The data that this member publishes, such as its version or zone; at most 512 bytes. @defaultValue nothing */
   readonly metadata?: MemberMetadata;
   /**
-   * What lies between the members: this machine (`local`), a data centre (`lan`), or the internet (`wan`). Other options come before
-   * what it says.
+   * The network between the members: one machine (`local`), a data centre (`lan`), or the internet (`wan`). Options
+   * that you set override the preset.
    *
    * @defaultValue `'lan'`
    */
   readonly preset?: keyof typeof presets;
-  /** How often a member is pinged, one after the other. @defaultValue 1000: as memberlist */
+  /** The interval between pings. Each ping goes to the next member in turn. @defaultValue 1000: as memberlist */
   readonly probeIntervalMs?: number;
   /** How long an answer may take before others are asked to ping, too. @defaultValue 500: above the 99th percentile of a data centre */
   readonly probeTimeoutMs?: number;
-  /** How many others are asked to ping a member that does not answer. @defaultValue 3: one broken link between two members is no failure */
+  /**
+   * How many others are asked to ping a member that does not answer.
+   * @defaultValue 3: one broken link between two members is not a failure
+   */
   readonly indirectProbes?: number;
   /**
-   * How many intervals a suspected member has at least to say that it lives, times the decimal logarithm of the size of the group.
+   * Sets the minimum suspicion timeout, which is how long a suspected member has to show that it is alive: this many
+   * probe intervals, times log10 of the group size.
    *
-   * @defaultValue 4: with six times that at most, twenty times fewer false alarms than plain SWIM
+   * @defaultValue 4: with a maximum of six times the minimum, twenty times fewer false alarms than plain SWIM
    */
   readonly suspicionMultiplier?: number;
-  /** How many times the least time it has while nobody else suspects it. @defaultValue 6: as Lifeguard */
+  /**
+   * The maximum suspicion timeout, as a multiple of the minimum. It applies while no other member confirms the
+   * suspicion.
+   * @defaultValue 6: as Lifeguard
+   */
   readonly maxSuspicionFactor?: number;
   /**
-   * How many other members must suspect it, too, until it has only the least time. With 0 it always has the least time, as in plain SWIM.
+   * How many other members must confirm a suspicion to reduce its timeout to the minimum. With 0 the minimum always
+   * applies, as in plain SWIM.
    *
    * @defaultValue `suspicionMultiplier` less 2: as memberlist; the paper on Lifeguard has 3
    */
   readonly suspicionConfirmations?: number;
   /**
-   * By how much a member that is slow itself stretches its interval at most: it is then slow to accuse others.
+   * The largest factor by which a slow member lengthens its own probe interval, so that it suspects others less
+   * quickly.
    *
    * @defaultValue 8: as memberlist; the paper on Lifeguard has 9, and `stretchTimeout`
    */
   readonly maxStretch?: number;
-  /** Whether a member that is slow itself stretches its timeout, too. @defaultValue false: as memberlist; the paper does */
+  /** Whether a slow member also lengthens its probe timeout. @defaultValue false: as memberlist; the paper does */
   readonly stretchTimeout?: boolean;
-  /** How often news is sent, while there is some. @defaultValue 200 */
+  /** How often pending updates are gossiped. @defaultValue 200 */
   readonly gossipIntervalMs?: number;
-  /** To how many members it goes each time. @defaultValue 3 */
+  /** To how many members each round of gossip goes. @defaultValue 3 */
   readonly gossipFanout?: number;
-  /** How often a member sends the same news, times the decimal logarithm of the size of the group. @defaultValue 4: as memberlist */
+  /**
+   * How many times a member sends each update: this number times log10 of the group size.
+   * @defaultValue 4: as memberlist
+   */
   readonly retransmitMultiplier?: number;
   /**
    * How often two members compare all that they know. Above 32 members it is less often.
@@ -58,15 +71,15 @@ export interface MembershipProtocolOptions {
    */
   readonly syncIntervalMs?: number;
   /**
-   * How often a seed or a failed member is tried, so that a group that was cut in two becomes one by itself. The larger the part of
-   * the group that is there, the less often.
+   * How often a seed or a failed member is contacted, so that a partitioned group heals automatically. The more of the
+   * group is alive, the less often this happens.
    *
    * @defaultValue 30000: as serf
    */
   readonly healIntervalMs?: number;
   /** How long those that failed or left are remembered. @defaultValue 86400000: a day, as serf */
   readonly forgetAfterMs?: number;
-  /** How many members are known at most, with those that failed or left. @defaultValue 65536 */
+  /** The maximum number of known members, including those that failed or left. @defaultValue 65536 */
   readonly maxMembers?: number;
 }
 
@@ -83,9 +96,12 @@ export interface MembershipMachineOptions extends MembershipProtocolOptions {
   readonly address?: string | null;
   /** The largest message that the transport takes, in bytes. @defaultValue no limit */
   readonly maxMessageBytes?: number;
-  /** How large messages with news may become, in bytes. @defaultValue 1000: fits into a datagram with what transports add */
+  /**
+   * The maximum size of a message that carries gossip, in bytes.
+   * @defaultValue 1000: fits into a datagram with what transports add
+   */
   readonly maxPacketBytes?: number;
-  /** Determines all that is drawn at random. */
+  /** The seed of the random number generator. */
   readonly seed: number;
 }
 
@@ -94,7 +110,7 @@ export interface ResolvedOptions extends Required<Omit<MembershipMachineOptions,
   readonly run: string;
 }
 
-/** How the options of other networks differ from the defaults. */
+/** The option values of each `preset`, where they differ from the defaults. */
 export const presets = {
   local: {
     probeTimeoutMs: 200,

@@ -1,8 +1,8 @@
 import { isNodeId, type NodeId } from '../../base/core/node-id.js';
 
 /**
- * The number of an attempt to have something chosen ("The Part-Time Parliament", section 2.1). Totally ordered, first by
- * round, then by proposer: that a ballot names its proposer is what keeps two of them from ever using the same one.
+ * The number of an attempt to have something chosen ("The Part-Time Parliament", section 2.1). Totally ordered, first
+ * by round, then by proposer: two proposers therefore never use the same ballot.
  */
 export interface Ballot {
   /** From 1. */
@@ -19,8 +19,8 @@ export function compareBallots(a: Ballot | null, b: Ballot | null): number {
 }
 
 /**
- * The lowest ballot of a proposer that is higher than all of these; `null` when there is none, which only a forged message
- * can bring about: then nothing may be proposed any more.
+ * Returns the proposer's lowest ballot that is higher than all the given ones. Returns `null` if there is none, which
+ * only a forged message can cause; nothing may be proposed after that.
  */
 export function ballotAbove(proposer: NodeId, ...others: readonly (Ballot | null)[]): Ballot | null {
   let highest = 0;
@@ -33,7 +33,7 @@ export function parseBallotOrNone(value: unknown): Ballot | null | undefined {
   return value === null ? null : parseBallot(value);
 }
 
-/** The ballot that a value from outside is, made anew; `undefined` when it is none. */
+/** Parses an untrusted value into a new ballot. Returns `undefined` if it is not a valid ballot. */
 export function parseBallot(value: unknown): Ballot | undefined {
   const { round, proposer } = Object(value) as Record<string, unknown>;
   if (!Number.isSafeInteger(round) || (round as number) < 1 || !isNodeId(proposer)) return undefined;

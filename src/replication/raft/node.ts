@@ -8,12 +8,12 @@ import { resolveNodeOptions, type RaftNodeOptions } from './node-options.js';
 import { parseMessage } from './parse.js';
 import { initialState, type RaftState, type Role } from './state.js';
 
-/** What a {@link RaftNode} tells, with the arguments of its listeners. */
+/** The events of a {@link RaftNode}, with the arguments of their listeners. */
 export interface RaftNodeEvents extends LeaderLogEvents<Role> {}
 
-/** Where a {@link RaftNode} stands. */
+/** The status of a {@link RaftNode}. */
 export interface RaftNodeStatus extends LeaderLogStatus<Role> {
-  /** On leaders: how far each other member is. */
+  /** On leaders: the replication progress of each other member. */
   readonly peers: readonly RaftPeerStatus[];
   readonly queues: RaftQueues;
 }
@@ -21,7 +21,7 @@ export interface RaftNodeStatus extends LeaderLogStatus<Role> {
 /** What the leader of Raft knows of another member. */
 export interface RaftPeerStatus extends FollowerStatus {}
 
-/** How much waits in a {@link RaftNode}. */
+/** The queue sizes of a {@link RaftNode}. */
 export interface RaftQueues extends LeaderLogQueues {}
 
 /** By its type a {@link RaftNode} extends the emitter directly, as it did in the releases. The interface below adds the rest. */
@@ -38,9 +38,9 @@ const Base = LeaderLogNode as unknown as new (
  */
 export class RaftNode<Result = unknown> extends Base {
   /**
-   * Brings the state back from the journal, restores the state machine, and takes part. A server whose journal is blank
-   * becomes a founding member when `members` says so, and takes part once enough of the others know its journal. One that
-   * comes back without the journal that they know ends with the event `failed` and the code `journal-lost`.
+   * Recovers from the journal, restores the state machine, and starts the node. With an empty journal, a server listed
+   * in `members` becomes a founding member, and takes part once enough other members have recorded its journal's
+   * identity. A server that returns without that journal stops with the event `failed` and the code `journal-lost`.
    *
    * @throws InvalidOptionError naming the option, the value and what is allowed
    * @throws QuorateError with code `journal-inconsistent` when the journal lacks entries, `journal-mismatch` when another member,
@@ -56,8 +56,8 @@ export class RaftNode<Result = unknown> extends Base {
   }
 }
 
-/** What a {@link RaftNode} has besides events. */
+/** The methods of a {@link RaftNode}, apart from events. */
 export interface RaftNode<Result = unknown> extends LeaderLogNode<Result, Role, RaftNodeEvents> {
-  /** Where this node stands, as of now. */
+  /** Returns the current status of this node. */
   status(): RaftNodeStatus;
 }

@@ -10,8 +10,8 @@ const KINDS: Kinds<VoteMessage> = {
 };
 
 /**
- * The message that a value from outside is, made anew so that nothing else comes along; `undefined` when it is none.
- * Unknown fields are ignored.
+ * Parses an untrusted value into a new message object, without unknown fields. Returns `undefined` if it is not a valid
+ * message.
  */
 export function parseMessage(value: unknown): RaftMessage | undefined {
   return parseLogMessage<VoteMessage>(value, KINDS);

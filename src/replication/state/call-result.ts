@@ -7,11 +7,11 @@ import { seal } from './seal.js';
 export interface Refusal {
   readonly code: string;
   readonly message: string;
-  /** Plain data that the error had in a field of this name. */
+  /** The `details` field of the error that the function threw, as plain data. */
   readonly details?: unknown;
 }
 
-/** What came of a command, as members answer it and sessions remember it: nothing for a function that returned nothing. */
+/** The result of a command, as members send it and sessions store it. `undefined` if the function returned nothing. */
 export type CallResult = undefined | { readonly value: unknown } | { readonly error: Refusal };
 
 /** What came of a command of a session. */

@@ -25,11 +25,11 @@ import type { QueryRequest } from './service.js';
 
 /** How calls are made. */
 export interface CallSettings {
-  /** Gives them up. A command that was sent may be applied all the same. */
+  /** Aborts the calls. A command that was already sent may still be applied. */
   readonly signal?: AbortSignal | undefined;
   /**
-   * What queries show. `linearizable`: all that was acknowledged anywhere before the call, which takes a round of messages among the
-   * members. `local`: what the member that is asked has by now, which may be old.
+   * How fresh queries are. `linearizable`: a query sees every write acknowledged before the call, which costs a round
+   * of messages among the members. `local`: a query sees the data of the member that answers, which may be stale.
    *
    * @defaultValue `'linearizable'`
    */
@@ -65,7 +65,7 @@ interface Opening {
   calls: number;
 }
 
-/** What subscribers of the tracing channel `quorate:call` get: a call of a function of a state, with all its attempts. */
+/** The message on the tracing channel `quorate:call`: one call of a command or query, including its retries. */
 export interface TracedCall extends TracedWork {
   /** The name of the command or the query. */
   readonly name: string;

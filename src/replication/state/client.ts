@@ -17,27 +17,28 @@ import { openStateRequests } from './service.js';
 import { READ } from './watches/protocol.js';
 import { Watches, type WatchQuery } from './watches/watches.js';
 
-/** What members and clients have in common. */
+/** Options shared by members and clients. */
 export interface ClientSettings<State extends AnyState = AnyState> extends ReportOptions {
-  /** What the members replicate, as `defineState` returned it. */
+  /** The state that the members replicate, as returned by `defineState`. */
   readonly state: State;
-  /** The group of the members, where it is not the usual one. @defaultValue `'raft'` */
+  /** The name of the members' group. @defaultValue `'raft'` */
   readonly group?: string;
   /**
-   * How long a call may go on with all its attempts, in milliseconds; 1 to 2^31 - 1.
+   * The time limit of a call including its retries, in milliseconds; 1 to 2^31 - 1.
    *
-   * @defaultValue 30,000: longer than a new leader takes, and a wrong address shows
+   * @defaultValue 30,000: long enough to elect a new leader, short enough to reveal a wrong address
    */
   readonly callTimeoutMs?: number;
   /**
-   * How many watches it may have open, 1 to 60,000. A member also refuses new watches of clients while so many wait there.
+   * The maximum number of open watches, 1 to 60,000. A member with this many waiting watches also refuses new ones from
+   * clients.
    *
    * @defaultValue 50,000
    */
   readonly maxWatches?: number;
   /** @defaultValue `systemClock` */
   readonly clock?: Clock;
-  /** Spreads the pauses between attempts, uniform in [0, 1). @defaultValue `systemRandom` */
+  /** Random source for the jitter between retries, uniform in [0, 1). @defaultValue `systemRandom` */
   readonly random?: () => number;
 }
 
@@ -53,7 +54,7 @@ export type CheckedSettings = Required<Omit<ClientSettings, keyof ReportOptions>
 export interface ClientOptions<State extends AnyState = AnyState> extends ClientSettings<State> {
   /** Reaches the members; stays open when the client closes. */
   readonly transport: Transport;
-  /** Some of the members, which the transport has the addresses of. The client learns of the others. */
+  /** The ids of some members. The transport must know their addresses. The client discovers the other members. */
   readonly members: Iterable<NodeId>;
 }
 
@@ -66,18 +67,19 @@ export interface StateClient<State extends AnyState = AnyState> extends ClusterC
   /** Follows a query: `for await (const seats of client.watch('seatsOf', ['ann']))`. */
   readonly watch: WatchQuery<State>;
   /**
-   * Asks the member that leads for something else than a call, once: its `onRequest` answers. After an error the next request goes to
-   * another member, or to the one that leads by then.
+   * Sends a request to the leader's `onRequest` handler and resolves with its answer. Does not retry. After an error,
+   * the next request goes to another member or to the new leader.
    *
    * @throws whatever `request` of `Requests` throws
    */
   ask(body: unknown, options?: AskOptions): Promise<unknown>;
   /**
-   * The members, as far as this client knows them. `knownLeader` is the last leader that it knows of, or `null`: a command finds the
-   * leader, and so does any answer that is late, but a quick query does not. `leader` is the member that it asks next, which is a guess while it knows no leader.
+   * The members that this client knows. `knownLeader` is the last known leader, or `null`; a command or a late answer
+   * updates it, but a quick query does not. `leader` is the member that the client asks next, which is a guess while no
+   * leader is known.
    */
   status(): { readonly members: readonly NodeId[]; readonly leader: NodeId; readonly knownLeader: NodeId | null };
-  /** Ends it; calls under way reject. Closing twice is harmless. */
+  /** Closes the client; pending calls reject. Closing twice is harmless. */
   close(): Promise<void>;
 }
 
@@ -112,8 +114,9 @@ export function checkClientSettings(options: ClientSettings): CheckedSettings {
 }
 
 /**
- * Opens a client: finds the member that leads, follows it and the members as they change, repeats calls until there is an answer, and
- * has each command applied exactly once. Runs anywhere; with Node.js `connect` of `quorate/state/node` opens the transport, too.
+ * Opens a client. The client finds the leader, follows changes of leader and members, and retries calls until they are
+ * answered. Each command is applied exactly once. Works in any runtime; on Node.js, `connect` of `quorate/state/node`
+ * also opens the transport.
  *
  * @throws InvalidOptionError
  * @throws QuorateError with code `channel-in-use` when the transport has a client of this group already

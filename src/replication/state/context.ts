@@ -1,23 +1,23 @@
 import { nextRandom, seedRandom, type RandomState } from '../../base/core/random.js';
 
-/** What a query may ask for besides the collections. */
+/** The context that a query gets along with the collections. */
 export interface QueryContext {
-  /** Milliseconds since the Unix epoch: the time of this member, and at least that of the last command. */
+  /** Milliseconds since the Unix epoch, by this member's clock. Never earlier than the time of the last command. */
   readonly time: number;
 }
 
-/** What a command may ask for besides the collections. */
+/** The context that a command gets along with the collections. */
 export interface CommandContext {
   /**
    * Milliseconds since the Unix epoch, by the clocks of the members. It never goes back, and never stands still: while it is ahead
    * of those clocks, it runs 1 % slower.
    */
   readonly time: number;
-  /** The number of the command. It grows with each one, as a fencing token must, and not without gaps. */
+  /** The number of the command. It increases with each command, so it can serve as a fencing token. It has gaps. */
   readonly index: number;
-  /** A name that no other command has, such as `'lw3k9d2p-1f'`, for what this one creates. */
+  /** An id unique to this command, such as `'lw3k9d2p-1f'`. Use it to name what the command creates. */
   readonly id: string;
-  /** Draws a number from 0 to below 1. Others can foretell it: not for secrets. */
+  /** Returns a random number in [0, 1). It is predictable, so do not use it for secrets. */
   random(): number;
 }
 

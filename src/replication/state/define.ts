@@ -7,46 +7,48 @@ import type { Plain, PlainResults } from './plain.js';
 /** The collections of a state, by name. */
 export type Collections = Readonly<Record<string, CollectionKind>>;
 
-/** What commands get first: the collections, and the {@link CommandContext}. */
+/** The first argument of a command: the collections and the {@link CommandContext}. */
 export type CommandState<C extends Collections> = {
   readonly [Name in keyof C]: C[Name] extends CollectionKind<infer Writer, unknown> ? Writer : never;
 } & { readonly context: CommandContext };
 
-/** What queries get first: the collections to read, and the {@link QueryContext}. */
+/** The first argument of a query: the read-only collections and the {@link QueryContext}. */
 export type QueryState<C extends Collections> = {
   readonly [Name in keyof C]: C[Name] extends CollectionKind<unknown, infer Reader> ? Reader : never;
 } & { readonly context: QueryContext };
 
-/** Anything but a promise: a function that waits would change the state after its command. */
+/** Anything but a promise: an async function could change the state after its command has ended. */
 export type NotAsync = undefined | null | boolean | number | string | (object & { readonly then?: never });
 
 /** Functions that get the state and the arguments of the call. */
 export type Functions<State> = Readonly<Record<string, (state: State, ...args: never[]) => NotAsync | void>>;
 
 /**
- * Gives a migration a collection as another version has it: `collection('seats', map<string, OldSeat>())`. With the name and kind of a
- * collection of this version it is that one, with other types.
+ * Lets a migration access a collection with the types of another version:
+ * `collection('seats', map<string, OldSeat>())`. If this version has a collection of that name and kind, the same
+ * collection is returned with the given types.
  */
 export type CollectionOf = <Writer>(name: string, kind: CollectionKind<Writer>) => Writer;
 
 /** The version of a state, and how data gets from one version to another. */
 export interface VersionOptions<C extends Collections = Collections> {
   /**
-   * The shape of the data that the functions expect. Raise it when functions of the last release could not work with the new data.
+   * The version of the data format that the functions expect. Raise it when the functions of the previous release could
+   * not work with the new data.
    *
    * @defaultValue 1
    */
   readonly version?: number;
   /**
-   * Brings data of the older version `from` to this one. It runs once, like a command, when most members have this version. If it throws,
-   * nothing changes. A new cluster begins with this version, and runs no migration.
+   * Migrates data from the older version `from` to this version. Runs once, like a command, when a majority of members
+   * run this version. If it throws, nothing changes. A new cluster starts at this version and runs no migration.
    *
    * @defaultValue none: the data stays as it is
    */
   migrate?(this: void, state: CommandState<C>, from: number, collection: CollectionOf): NotAsync | void;
   /**
-   * Brings the data back to the older version `to`, when most members have gone back to that. A member of this version runs it, so roll
-   * back one member at a time.
+   * Converts the data back to the older version `to`, once a majority of members have been rolled back to it. A member
+   * that still runs this version does the conversion, so roll back one member at a time.
    *
    * @defaultValue none: members of older versions cannot use the data
    */
@@ -100,11 +102,11 @@ export type LocalQueries<State extends AnyState> = {
  * Defines a state that all members of a cluster have: its collections, the commands that change them, and the queries that read
  * them. Members and clients get a typed call for each function.
  *
- * The leader runs a command, and all members get what it changed and returned. So a later release may edit or remove any function:
- * what was acknowledged stays. What a command throws rejects the call, and nothing of it has happened. Arguments, values and results
- * are plain data: null, booleans, numbers, strings, `Uint8Array`s, arrays and plain objects.
+ * The leader runs each command and replicates its changes and result. So a later release may edit or remove any
+ * function without affecting acknowledged writes. If a command throws, the call rejects and nothing changes. Arguments,
+ * values and results are plain data: null, booleans, numbers, strings, `Uint8Array`s, arrays and plain objects.
  *
- * A command must not act on the world outside: if its leader fails before the commit, that run is void and it runs again.
+ * A command must have no side effects outside the state: if the leader fails before the commit, the command runs again.
  *
  * @typeParam C - the collections by name
  * @typeParam Commands - the functions that change them

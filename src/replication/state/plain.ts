@@ -1,12 +1,13 @@
 /**
- * `V`, if it is plain data: null, booleans, numbers, strings, `Uint8Array`s, arrays and plain objects. Otherwise nothing can be given
- * for the parts that are not, such as a `Date`, a `Map`, a `bigint` or a method.
+ * `V`, if it is plain data: null, booleans, numbers, strings, `Uint8Array`s, arrays and plain objects. Any other part,
+ * such as a `Date`, a `Map`, a `bigint` or a method, causes a type error.
  *
- * It looks ten levels deep. It accepts `any`, `unknown`, type parameters and classes without methods: only the run checks these.
+ * It looks ten levels deep. It accepts `any`, `unknown`, type parameters and classes without methods: these are checked
+ * only at run time.
  */
 export type Plain<V> = { probe: true } extends PlainTest<V> ? V : PlainParts<V>;
 
-/** Fits all functions, by name, whose results are {@link Plain}. */
+/** Requires each of the named functions to return a {@link Plain} result. */
 export type PlainResults<F> = { readonly [Name in keyof F]: PlainFunction<F[Name]> };
 
 /** Fits a function whose result is {@link Plain}. @internal */

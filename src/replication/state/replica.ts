@@ -31,29 +31,32 @@ export interface ReplicaOptions<State extends AnyState = AnyState>
     Omit<RaftNodeOptions, 'stateMachine' | 'forwardProposals' | 'callTimeoutMs' | 'clock' | 'group'>,
     ClientSettings<State> {
   /**
-   * Told where a function has thrown a `TypeError` or `ReferenceError` (code `function-failed`). While the log holds calls, also of commands
-   * that may do something else on other members (code `not-deterministic`): the first 100 runs of each are done twice and compared.
+   * Called when a function throws a `TypeError` or `ReferenceError` (code `function-failed`). While the log holds
+   * calls, also called for commands that may behave differently on other members (code `not-deterministic`). To find
+   * those, the first 100 calls of each command are run twice and compared.
    *
    * @defaultValue none: nothing is checked
    */
   readonly onWarning?: Warn;
   /**
-   * What the log holds. `updates`: what commands did, as soon as all members can read that. `calls`: the calls, which each member runs, so
-   * commands must be deterministic and never change. One member with `calls` postpones the changeover, and all together
-   * take the log back: for going back to version 0.1 of quorate.
+   * What the log holds. `updates`: the changes that commands made, as soon as all members support this format. `calls`:
+   * the calls themselves; each member runs them, so commands must be deterministic and never change. One member with
+   * `calls` postpones the switch to `updates`. Set `calls` on all members to switch back, before a downgrade to quorate
+   * 0.1.
    *
    * @defaultValue `'updates'`
    */
   readonly replicate?: 'updates' | 'calls';
   /**
-   * An older version of the state. When most voters have this option, `revert` brings the data back to it, and you then start that
-   * version. Needed where no member of the newer version is left once most have gone back: with one or two members.
+   * The older version of the state to roll back to. Once a majority of voters have this option, `revert` converts the
+   * data, and you can start the older program. Needed with one or two members, where rolling back a majority leaves no
+   * member that could run `revert`.
    *
    * @defaultValue none: this member wants the version of its program
    */
   readonly revertTo?: number;
   /**
-   * Answers requests that members and clients make by `ask`: for what a member does besides its state.
+   * Handles the requests that members and clients send with `ask`. Use it for work outside the replicated state.
    *
    * @defaultValue none: they are refused
    */
@@ -62,20 +65,26 @@ export interface ReplicaOptions<State extends AnyState = AnyState>
   readonly maxApplyDelayMs?: () => number;
 }
 
-/** What a replica needs of its node, whatever protocol that speaks. */
+/** The methods that a replica needs from its node, whichever protocol the node runs. */
 export interface ReplicaNode extends ReplicatedLog<SessionAnswer<CallResult>> {
   ready(options?: ReadyOptions): Promise<void>;
-  /** Tells when another node leads, or the members have changed. */
+  /** Adds a listener for a change of leader or of members. */
   on(event: 'leader' | 'members', listener: () => void): unknown;
-  /** Closes it in good order. @defaultValue as `close` */
+  /** Stops the node gracefully. @defaultValue as `close` */
   stop?(): Promise<void>;
-  /** Hands leadership over, and resolves with who leads then. @defaultValue none: operators get `not-supported` */
+  /**
+   * Transfers leadership, and resolves with the id of the new leader.
+   * @defaultValue none: operators get `not-supported`
+   */
   transferLeadership?(to: NodeId | null, options?: CallOptions): Promise<NodeId>;
 }
 
-/** Where the state of a member stands. */
+/** The status of a member's state. */
 export interface StateStatus {
-  /** What the log holds: see `ReplicaOptions.replicate`. It changes when this member's snapshot of the changeover is durable. */
+  /**
+   * What the log holds: see `ReplicaOptions.replicate`. The value changes once this member has durably stored a
+   * snapshot of the switch.
+   */
   readonly replicates: 'updates' | 'calls';
   /** The version of this member's program. */
   readonly programVersion: number;
@@ -95,59 +104,68 @@ export interface Replica<
   readonly state: Calls<State>;
   /** The node, with its events, its status and changes of members. */
   readonly node: Node;
-  /** What it was opened with. */
+  /** The transport that the replica was opened with. */
   readonly transport: Transport;
-  /** What it was opened with. */
+  /** The journal that the replica was opened with. */
   readonly journal: Journal;
   /** The same calls with a signal, or with local reads: `await replica.with({ reads: 'local' }).get('a')`. */
   with(settings: CallSettings): Calls<State>;
   /**
-   * The queries on what this member has by now, which may be old: they answer at once, without a promise:
-   * `replica.local.get('a')`. They throw `version-differs` while the data has another version than this program.
+   * Synchronous queries on this member's own data, which may be stale: `replica.local.get('a')`. They throw
+   * `version-differs` while the versions of the data and of this program differ.
    */
   readonly local: LocalQueries<State>;
   /** Follows a query: `for await (const seats of replica.watch('seatsOf', ['ann']))`. */
   readonly watch: WatchQuery<State>;
   /**
-   * Calls a function each time that commands were applied here: to look with {@link Replica.local} at what has changed. It must not
-   * throw.
+   * Calls the listener whenever this member has applied commands. Use {@link Replica.local} in it to read the new data.
+   * The listener must not throw.
    *
-   * @returns a function that ends it
+   * @returns a function that removes the listener
    */
   onApplied(listener: () => void): () => void;
   /**
-   * Makes a call, and resolves once this member has applied what it changed: `await replica.applied(() => replica.state.put('a', 1))`, and
-   * then `replica.local.get('a')` is 1. Without it a member that does not lead has the answer of the leader first, and the change a moment
-   * later. Costs a linearizable read where another member leads, and nothing on the leader.
+   * Makes a call, and resolves once this member has applied its changes. After
+   * `await replica.applied(() => replica.state.put('a', 1))`, `replica.local.get('a')` is 1. Without `applied`, a
+   * follower gets the leader's answer first and the change a moment later. Costs a linearizable read on a follower, and
+   * nothing on the leader.
    *
    * @throws what the call throws; QuorateError with outcome `unknown` when the call was made, and this member cannot catch up
    */
   applied<Value>(call: () => Value | Promise<Value>): Promise<Value>;
-  /** Asks the `onRequest` of the member that leads, once, as `ask` of a client does. */
+  /** Sends a request to the leader's `onRequest` handler, without retrying, like `ask` of a client. */
   ask(body: unknown, options?: AskOptions): Promise<unknown>;
-  /** Where the node stands, and the sessions of clients. Its `problems` also name members whose clocks, versions or states differ. */
+  /**
+   * The status of the node and of client sessions. `problems` also lists members whose clocks, versions or states
+   * differ.
+   */
   status(): ReturnType<Node['status']> & { readonly sessions: SessionMachineStatus; readonly state: StateStatus };
   /**
-   * Resolves when this member takes part in a working cluster, and a migration that its start has made due is done.
+   * Resolves when this member is part of a working cluster, and any migration triggered by its start has finished.
    *
-   * @throws QuorateError with code `not-ready`, which says why not; `version-differs` or `migration-failed` when this program cannot use the
-   * data, and that will not pass
+   * @throws QuorateError with code `not-ready`, which says why not; `version-differs` or `migration-failed` when this
+   * program cannot use the data and waiting will not help
    */
   ready(options?: ReadyOptions): Promise<void>;
   /**
-   * Serves clients on another transport too, such as browsers over WebSockets. Those must know the addresses of the members
-   * there: addresses that members tell are those of the first transport. You close this transport yourself, after the member.
+   * Also serves clients on another transport, such as browsers over WebSockets. Give those clients the members'
+   * addresses on that transport, because members announce only their addresses on the first transport. Close the extra
+   * transport yourself, after the member.
    */
   serve(transport: Transport): void;
-  /** Closes it in good order: its watches end, its own commands get up to 3 s, and a leader hands over. */
+  /**
+   * Stops the member gracefully: ends its watches, gives its own pending commands up to 3 s, and transfers leadership
+   * if it leads.
+   */
   stop(): Promise<void>;
   /** Closes it at once. Closing twice is harmless. */
   close(): Promise<void>;
 }
 
 /**
- * Opens a member that replicates a state by Raft, on a transport and a journal of yours: restores it, takes part, and serves clients.
- * With Node.js `openMember` of `quorate/state/node` opens transport and journal, too.
+ * Opens a member that replicates a state with Raft, on your own transport and journal. The member restores the state,
+ * takes part in the cluster and serves clients. On Node.js, `openMember` of `quorate/state/node` also opens the
+ * transport and the journal.
  *
  * @throws whatever `RaftNode.open` throws
  */

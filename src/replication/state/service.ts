@@ -44,7 +44,7 @@ export interface ServiceOptions {
   readonly onRequest: OnRequest | undefined;
 }
 
-/** Answers what a member is asked for besides the calls of its state. The body may come from outside: parse it. */
+/** Handles a request sent with `ask`. The body is untrusted: validate it. */
 export type OnRequest = (body: unknown, signal?: AbortSignal) => unknown;
 
 /** Requests that wait for something to happen may be many: each client may have thousands of them. */

@@ -6,7 +6,7 @@ import { idsOf, inOrder } from '../../../io/driver/members.js';
 import type { Configuration, Member } from './entry.js';
 
 /**
- * The configuration of these voters and learners, in the order that configurations have.
+ * Builds a configuration from these voters and learners, in canonical order.
  *
  * @param learners - members that do not vote; default none
  */

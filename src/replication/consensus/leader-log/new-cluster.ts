@@ -20,7 +20,7 @@ const BATCH_BYTES = 1024 * 1024;
 
 /** Options of {@link seedNewCluster}. */
 export interface NewClusterOptions {
-  /** The member whose journal the target is. */
+  /** The id of the member that will own the target journal. */
   readonly node: NodeId;
   /** The members of the new cluster with their addresses, `node` among them. The same for each of its journals. */
   readonly members: Readonly<Record<NodeId, string | null>>;
@@ -29,7 +29,7 @@ export interface NewClusterOptions {
 /** A log with which a new cluster begins. */
 export interface SeededGroup {
   readonly group: string;
-  /** The last entry that was taken over. */
+  /** The index of the last entry that was copied. */
   readonly lastIndex: number;
   /** The term with which the new cluster begins. */
   readonly term: number;
@@ -38,21 +38,21 @@ export interface SeededGroup {
 }
 
 /**
- * Founds a cluster on the log of a member of another one that is lost for good: fills an empty journal with what `source`
- * has, and appends who the members are from now on. Do it for each new member, from one and the same source; those of two
- * differ, and members with different logs must not found one cluster.
+ * Starts a new cluster from the log of one member of a cluster that is permanently lost. Copies `source` into an empty
+ * journal and appends the new list of members. Call it for each new member with the same source: the logs of two old
+ * members can differ, and all new members must start with the same log.
  *
- * What is taken over is the log as this one member had it: entries that it had not yet received are lost, though they
- * may have been acknowledged, and entries that were never committed are in it. What the old member was is not taken
- * over: not its vote, not its identity, not whom it knew. The old members in the log become no-ops, so that nobody
- * calls at their addresses. Nothing here can take part in the old cluster.
+ * The copy is the log as that one member had it. Entries that it had not received are lost, even if they were
+ * acknowledged, and uncommitted entries are included. Its vote, its identity and the identities it knew are not copied.
+ * Old membership entries become no-ops, so the old addresses are never dialed. The new members cannot take part in the
+ * old cluster.
  *
  * The member with the lowest id leads first, so the cluster waits for it. At its first start the indexes of a state or a store jump
  * far ahead, above all that the old cluster gave out; see `restoredFromBackup` of `StateMachine`.
  *
- * Not for bringing a member of a living cluster back: that needs its own journal.
+ * Do not use this to restore a member of a running cluster: that member needs its own journal.
  *
- * @param target - an empty journal of the new cluster; of no use when this rejects on the way
+ * @param target - an empty journal of the new cluster; unusable if the call rejects partway
  * @throws (as rejections) InvalidOptionError; QuorateError `not-raft` when a group was not written by Raft, Zab or primary-backup, `empty` when
  *   there is no group, `journal-inconsistent` when entries are missing
  */
@@ -72,7 +72,7 @@ export async function seedNewCluster(
 }
 
 /**
- * Whether {@link seedNewCluster} can found a cluster on a backup: reads all of it, and writes nothing.
+ * Checks that {@link seedNewCluster} can start a cluster from a backup. Reads the whole backup and writes nothing.
  *
  * @throws (as rejections) what `seedNewCluster` throws
  */

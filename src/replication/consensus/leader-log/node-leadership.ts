@@ -8,13 +8,15 @@ import type { LeaderLogCommand } from './commands.js';
 import type { LeaderLogState } from './state.js';
 
 /**
- * One turn of a node as the primary. Made by `lead`. Of the updates that it sends, the log gets the first ones, without a gap, and with
- * no other command between them.
+ * One turn of a node as the primary, returned by `lead`. The log gets a prefix of the updates sent in this turn, in
+ * order, with no gap and no other command between them.
  */
 export interface Leadership<Result = unknown> extends Disposable {
   /** The term in which the node leads. Later primaries have higher ones. */
   readonly epoch: number;
-  /** Aborts when the turn is over, with the reason. Drop then all that you computed ahead of the state machine. */
+  /**
+   * Aborts when the turn ends, with the reason. Then discard everything that you computed ahead of the state machine.
+   */
   readonly signal: AbortSignal;
   /**
    * Replicates an update, and resolves with what the state machine here returned for it. Need not be awaited before the next one. When an
@@ -24,7 +26,7 @@ export interface Leadership<Result = unknown> extends Disposable {
    * @throws What `propose` throws
    */
   send(update: Uint8Array): Promise<Result>;
-  /** Ends the turn. Updates that were sent go on, and the node still leads. Closing twice is harmless. */
+  /** Ends the turn. Updates already sent are still replicated, and the node stays leader. Closing twice is harmless. */
   close(): void;
 }
 

@@ -10,15 +10,15 @@ import type { LeaderLogOptions, ResolvedLeaderLogOptions } from './options.js';
 /** What the nodes of Raft, Zab and primary-backup are opened with, besides the options of their machine. */
 export interface LeaderLogNodeOptions<Result = unknown> extends LogNodeOptions<Result> {
   /**
-   * How many entries behind the snapshot are kept all the same, for followers that are a little behind.
+   * How many entries before the snapshot are kept for followers that lag slightly.
    * @defaultValue a tenth of `snapshotEveryEntries`
    */
   readonly trailingEntries?: number;
   /**
-   * Whether servers that do not lead pass proposals on to the one that does. The same on all members. A proposal that was
-   * passed on and is not answered has outcome `unknown` more often than one that is refused at once with the name of the
-   * leader; and its result must survive the codec of the transport.
-   * @defaultValue `false`: callers learn who leads, and save the detour for what follows
+   * Whether followers forward proposals to the leader. Must be the same on all members. Without forwarding, a follower
+   * refuses at once and names the leader; with it, more proposals end with outcome `unknown`. The transport's codec
+   * must be able to encode the results.
+   * @defaultValue `false`: callers learn the leader and then call it directly
    */
   readonly forwardProposals?: boolean;
 }

@@ -8,29 +8,32 @@ import { isJoint, memberIdsIn, membersIn, quorumIn, voterIdsIn } from './configu
 import { currentConfiguration, type PeerState, type LeaderLogState } from './state.js';
 import { lackedBy } from './too-large.js';
 
-/** Where a node stands. Plain numbers, as of the call; good for a page or a metric. */
+/** The status of a node at the time of the call. Plain data, suitable for a status page or metrics. */
 export interface LeaderLogStatus<Role extends string = string> extends LogNodeStatus {
-  /** What this server does. A node that is over, failed or closed, is a `follower` that knows no leader. */
+  /** The role of this node. A failed or closed node is a `follower` that knows no leader. */
   readonly role: Role;
   readonly term: number;
   /** The last index that is durable here. */
   readonly storedIndex: number;
-  /** Whether the cluster is on its way from one set of voters to another, so that majorities of both are needed. */
+  /** Whether the cluster is in a joint configuration, which needs majorities of both the old and the new voters. */
   readonly joint: boolean;
-  /** What this server is in the configuration in force: it votes, only gets the log, or is no member (any more). */
+  /**
+   * This node's place in the current configuration: a voter, a learner (gets the log but does not vote), or not a
+   * member.
+   */
   readonly membership: 'voter' | 'learner' | 'none';
-  /** To whom leadership is being handed over. */
+  /** The target of a leadership transfer in progress. */
   readonly transferringTo: NodeId | null;
-  /** On leaders: how far each other member is. */
+  /** On leaders: the replication progress of each other member. */
   readonly peers: readonly FollowerStatus[];
   readonly queues: LeaderLogQueues;
 }
 
-/** How much waits in a node. Each has a limit, named in the options. */
+/** The queue sizes of a node. Each queue has a limit in the options. */
 export interface LeaderLogQueues {
-  /** Proposals of callers here that are not answered. */
+  /** Pending proposals made on this node. */
   readonly proposals: number;
-  /** Reads of callers here that are not answered. */
+  /** Pending reads made on this node. */
   readonly reads: number;
   /** On leaders: bytes of entries that are not committed, durable and applied; see `maxUncommittedBytes`. */
   readonly uncommittedBytes: number;
@@ -47,7 +50,7 @@ export interface FollowerStatus {
   readonly id: NodeId;
   /** Whether it votes. */
   readonly voter: boolean;
-  /** The highest index that it has durably. */
+  /** The highest index that the follower has stored durably. */
   readonly matchIndex: number;
   /** How many entries of the leader's log it lacks, as far as is known. */
   readonly lag: number;
@@ -55,13 +58,16 @@ export interface FollowerStatus {
   readonly flow: 'probe' | 'replicate' | 'snapshot';
   /** Appends on the way to it; see `maxInflightAppends`. */
   readonly inflightAppends: number;
-  /** What their entries count for; see `maxInflightBytes`. */
+  /** The bytes of entries in those appends; see `maxInflightBytes`. */
   readonly inflightBytes: number;
-  /** How much it has of the snapshot that it gets, in bytes; `null` when it gets none. */
+  /** The bytes that the follower has received of a snapshot in transfer; `null` if none is being sent. */
   readonly snapshotBytes: number | null;
-  /** An entry that it lacks and that is too large for a message to it, so that it waits for a snapshot; `null` for none. */
+  /**
+   * The index of an entry that is too large to send to this member, which therefore waits for a snapshot; `null` for
+   * none.
+   */
   readonly tooLargeIndex: number | null;
-  /** Milliseconds since it was last heard from, or since this node leads if that is later. */
+  /** Milliseconds since the member was last heard from, or since this node became leader if that is later. */
   readonly silentMs: number;
 }
 

@@ -36,7 +36,7 @@ import { machineStatus, standing, type LeaderLogStatus } from './node-status.js'
 import { snapshotHeader } from './record-codec.js';
 import { configurationAt, currentConfiguration, type ConfigurationAt, type LeaderLogState } from './state.js';
 
-/** What a node tells, with the arguments of its listeners. */
+/** The events of a node, with the arguments of their listeners. */
 export interface LeaderLogEvents<Role extends string = string> extends LogNodeEvents {
   /** The role or the term of this server changed. */
   role: [change: { readonly role: Role; readonly term: number; readonly leader: NodeId | null }];
@@ -46,7 +46,7 @@ export interface LeaderLogEvents<Role extends string = string> extends LogNodeEv
   members: [members: Configuration];
   /** This server was removed, and can be closed. One that was down at its removal gets the event when it returns. */
   removed: [];
-  /** It makes sense to ask again, after a proposal or a read was refused as `overloaded`. */
+  /** The node has room again, after it refused a proposal or a read as `overloaded`. */
   drained: [];
 }
 
@@ -194,14 +194,14 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
   }
 
   /**
-   * Replicates a command, as it is at the call, and resolves with what the state machine here returned for it. On the leader; with
-   * `forwardProposals` on any member.
+   * Replicates a command, and resolves with the result from this node's state machine. Later changes to the bytes have
+   * no effect. Call it on the leader, or on any member with `forwardProposals`.
    *
-   * @throws What certainly is not applied, outcome `failed`: `not-leader` (its `leader` says who leads, or `null`), `overloaded`
-   * (see {@link drained}), `transferring` (leadership is being handed over), `replaced` (a new leader put another command in its place), `too-large`,
-   * `invalid-option`, `closed`; and what `checkCommand` of the state machine throws
-   * @throws What may be applied, outcome `unknown`: `timeout` (no decision within `callTimeoutMs`), `proposal-lost` (this node
-   * has lost track of it), `closed` and `node-failed` while the call waited
+   * @throws With outcome `failed` (not applied): `not-leader` (its `leader` says who leads, or `null`), `overloaded`
+   * (see {@link drained}), `transferring` (leadership is being handed over), `replaced` (a new leader put another
+   * command in its place), `too-large`, `invalid-option`, `closed`; and what `checkCommand` of the state machine throws
+   * @throws With outcome `unknown` (may be applied): `timeout` (no decision within `callTimeoutMs`), `proposal-lost`
+   * (this node has lost track of it), `closed` and `node-failed` while the call waited
    * @throws The reason of the signal: the command may be applied all the same
    */
   async propose(command: Uint8Array, options?: CallOptions): Promise<Result> {
@@ -223,9 +223,9 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
   }
 
   /**
-   * Waits until this node leads and has applied all that will ever come before, and begins a turn as the primary. A primary may run commands
-   * that are not deterministic, ahead of the log, and send what they did. Meanwhile `propose` is refused with `leadership-open`, and other
-   * calls of `lead` wait.
+   * Waits until this node is the leader and has applied all earlier entries, then starts a turn as the primary. A
+   * primary may run non-deterministic commands ahead of the log and replicate their effects. During the turn, `propose`
+   * is refused with `leadership-open`, and other calls of `lead` wait.
    *
    * @throws `closed`, `node-failed`, and the reason of the signal, which counts only until this resolves
    */
@@ -240,10 +240,9 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
   }
 
   /**
-   * Resolves when it makes sense to ask again: at once, or when enough of what waits is done, or another server leads. Call
-   * it after an `OverloadedError` from `propose` or `read`. Waiting callers are let
-   * go a few at a time, in the order in which they came. Others may have been quicker then: ask in a loop. After a refused read
-   * it takes a millisecond, whatever is done.
+   * Resolves when a retry makes sense after an `OverloadedError` from `propose` or `read`: the node has room, or the
+   * leader has changed. Waiting callers are released a few at a time, in order. Other callers may take the room first,
+   * so retry in a loop. After a refused read, it always waits one millisecond.
    */
   async drained(options: CallOptions = {}): Promise<void> {
     checkCallOptions('drained', options);
@@ -252,9 +251,9 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
   }
 
   /**
-   * Resolves once the state machine here shows all that was acknowledged anywhere before the call. Works on every member.
+   * Resolves once this node's state machine reflects every command acknowledged before the call. Works on every member.
    *
-   * @throws What may be asked again: `not-leader` (no leader is known, or it has changed), `overloaded` (`maxPendingReads` wait),
+   * @throws Safe to retry: `not-leader` (no leader is known, or it has changed), `overloaded` (`maxPendingReads` wait),
    * `timeout`, `closed`, `node-failed`
    * @throws The reason of the signal
    */
@@ -264,28 +263,28 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
   }
 
   /**
-   * Changes who the members are; on the leader. A new voter starts with a blank journal and without `members`, gets the
-   * log as a learner, and votes once it has caught up: when it received in less than an election timeout what the log had
-   * at the beginning of a round. Changes of one voter are one step, others go through a joint configuration. One change at
-   * a time.
+   * Changes the members; call it on the leader, one change at a time. Start a new voter with an empty journal and
+   * without `members`. It gets the log as a learner, and votes once it has caught up: that is, once a round of
+   * replication takes less than an election timeout. A change of one voter takes one step; larger changes go through a
+   * joint configuration.
    *
-   * @throws What was not begun, outcome `failed`: `not-leader`, `change-in-progress`, `transferring`, `invalid-change` (no such
-   * members can be), `invalid-option`, `closed`
-   * @throws `no-live-majority`, outcome `failed`: the voters that answer within an election timeout would be no majority after the
-   * change or on the way to it. `force` skips this check
-   * @throws What may yet come about, outcome `unknown`: `proposal-lost` when leadership was lost on the way, `timeout`
+   * @throws With outcome `failed` (not started): `not-leader`, `change-in-progress`, `transferring`, `invalid-change`
+   * (the resulting members are invalid), `invalid-option`, `closed`
+   * @throws `no-live-majority`, outcome `failed`: the voters that answer within an election timeout would not form a
+   * majority during or after the change. `force` skips this check
+   * @throws With outcome `unknown` (may still complete): `proposal-lost` when leadership was lost on the way, `timeout`
    * when a new voter did not answer for `callTimeoutMs`, `closed` and `node-failed` while the call waited
-   * @throws The reason of the signal, which gives the change up if it has not begun
+   * @throws The reason of the signal, which cancels the change if it has not begun
    */
   async changeMembers(change: MembershipRequest, options?: ChangeMembersOptions): Promise<void> {
     await this.#host.changeMembers(change, options);
   }
 
   /**
-   * Hands leadership over; on the leader. Takes no proposals meanwhile, for an election timeout at most.
+   * Transfers leadership; call it on the leader. Proposals are refused meanwhile, for at most an election timeout.
    *
-   * @param to - a voter; default the one with the longest log of those that answer
-   * @returns who leads then
+   * @param to - a voter; by default, the responding voter with the longest log
+   * @returns the id of the new leader
    * @throws With outcome `failed`: `not-leader` (this server does not lead, or another one than `to` was elected), `no-successor`
    * (`to` is not a voter or does not answer, or nobody answers), `transferring`, `closed`
    * @throws With outcome `unknown`: `transfer-timeout`, and `closed` and `node-failed` while the call waited
@@ -312,8 +311,8 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
   }
 
   /**
-   * Forgets who leads, so that this server votes at once: for those who know that the leader is gone, and do not want to
-   * wait an election timeout. Does nothing on the leader and with `leaseReads`.
+   * Forgets the current leader, so that this node grants votes at once. Call it when you know that the leader is gone,
+   * to avoid waiting for an election timeout. Does nothing on the leader or with `leaseReads`.
    */
   forgetLeader(): void {
     this.#host.driver.command({ type: 'forgetLeader' });
@@ -334,8 +333,8 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
   }
 
   /**
-   * Takes a snapshot of the state machine, so that the log before it can go, or joins the one that is being taken. Resolves with
-   * the index that it covers once it is durable.
+   * Takes a snapshot of the state machine so that earlier log entries can be dropped, or waits for the snapshot in
+   * progress. Resolves with the last index that the snapshot covers, once it is durable.
    *
    * @throws `closed`, `node-failed`
    */
@@ -344,9 +343,9 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
   }
 
   /**
-   * Closes it in good order: takes no more proposals, and on the leader lets those that are open end and hands leadership over,
-   * so that the others need not wait for an election timeout. Elsewhere it closes at once. What takes longer than two election
-   * timeouts is cut off, and rejects with outcome `unknown`. Called again it is the same stop; `close` cuts it short.
+   * Stops the node gracefully. A leader refuses new proposals, finishes pending ones and transfers leadership, so that
+   * the others need not wait for an election timeout. Any other node closes at once. Calls still pending after two
+   * election timeouts reject with outcome `unknown`. A second call waits for the same stop; `close` cuts it short.
    */
   async stop(): Promise<void> {
     return (this.#stopping ??= this.#stop());
@@ -489,6 +488,6 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
   }
 }
 
-/** What `Emitter` has besides. */
+/** Further methods inherited from `Emitter`. */
 // eslint-disable-next-line @typescript-eslint/no-unused-vars -- as the class that it belongs to
 export interface LeaderLogNode<Result, Role extends string, Events extends LeaderLogEvents<Role>> extends NodeEmitter {}

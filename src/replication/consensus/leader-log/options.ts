@@ -10,13 +10,13 @@ import {
 export interface LeaderLogOptions extends LogMachineOptions {
   /**
    * Whether a leader that heard from no majority for an election timeout steps down, so that its clients look for the
-   * new one (thesis, section 6.2). It looks once in that time, so that it may take twice as long.
+   * new one (thesis, section 6.2). The leader checks once per election timeout, so stepping down may take up to two.
    * @defaultValue `true`
    */
   readonly checkQuorum?: boolean;
   /**
    * How much this server is preferred as leader, from 0 to 1: with 0 it waits an election timeout longer than with 1
-   * before it campaigns. Votes do not depend on it, so that an election never waits for somebody who is away.
+   * before it campaigns. Votes do not depend on it, so an election never waits for a preferred server that is down.
    * @defaultValue 1
    */
   readonly electionPriority?: number;
@@ -37,7 +37,7 @@ export interface LeaderLogOptions extends LogMachineOptions {
   readonly maxInflightBytes?: number;
   /**
    * The most bytes of proposals that may wait for commitment, for the leader's disk or for its state machine; more are
-   * refused. A single larger one is taken while nothing else waits.
+   * refused. A single larger proposal is accepted while nothing else waits.
    * @defaultValue 16 MiB: half of what a file journal lets wait by default
    */
   readonly maxUncommittedBytes?: number;

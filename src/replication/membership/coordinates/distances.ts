@@ -17,9 +17,9 @@ interface Place {
 }
 
 /**
- * Estimates how long messages travel between the members of a group, from the pings that it sends anyway. Make one beside each
- * `Membership`. Good enough to prefer near servers, not to set timeouts by: half of the estimates are wrong by 5 % or more, some
- * by far, and a member that lies about its place is believed.
+ * Estimates how long messages travel between the members of a group, from the pings that it sends anyway. Create one
+ * for each `Membership`. Good enough to prefer nearby servers, but not to set timeouts: half of the estimates are wrong
+ * by 5 % or more, some by far, and a member that reports false coordinates is believed.
  *
  * A member is known once it has answered a ping: after as many seconds as the group has members, with the defaults.
  */
@@ -36,7 +36,7 @@ export class Distances {
     membership.locate(this.#position.coordinate);
   }
 
-  /** The estimated round-trip time to a member, in milliseconds; `undefined` when nothing is known of where it is. */
+  /** The estimated round-trip time to a member, in milliseconds; `undefined` if its coordinates are unknown. */
   to(member: NodeId): number | undefined {
     const there = this.#known.get(member);
     return there && distance(this.#position.coordinate, there.coordinate);

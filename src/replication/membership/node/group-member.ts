@@ -42,8 +42,8 @@ export class GroupMember extends Membership {
   }
 
   /**
-   * Resolves when a seed has answered: this member then knows the group. At once when there is no seed but this process. Seeds that do not
-   * answer are tried further, also after this has failed.
+   * Resolves when a seed has answered, so that this member knows the group. Resolves at once if this process is the
+   * only seed. Seeds that do not answer are still retried, even after this call rejects.
    *
    * @throws QuorateError with code `no-seed` when none has answered in time, `same-id` when a seed, or a living member that began later, has
    * the name of this one; ClosedError; the reason of the signal
@@ -70,13 +70,16 @@ export class GroupMember extends Membership {
     return rotateKey(this, keyring, secret, options);
   }
 
-  /** Says to the others that this member leaves, and closes it and its transport. Takes a second or so. */
+  /** Leaves the group, then closes this member and its transport. Takes about a second. */
   stop(): Promise<void> {
     this.#stopping ??= this.leave().then(() => this.close());
     return this.#stopping;
   }
 
-  /** Closes it and its transport without a word: others will find that this member has failed. Closing twice is harmless. */
+  /**
+   * Closes this member and its transport without notifying the group, which will declare it failed. Closing twice is
+   * harmless.
+   */
   override async close(): Promise<void> {
     this.#ignoreSignals();
     await super.close();

@@ -16,19 +16,19 @@ export interface OpenMembershipOptions
   extends
     Omit<MembershipOptions, 'transport' | 'gpid'>,
     Omit<GossipTransportOptions, 'id' | 'cluster' | 'addresses' | 'codec' | 'codecs'> {
-  /** What this member is called: a name that no other living member has. It may stay the same when the process is started again. */
+  /** The name of this member, unique among live members. A restarted process may keep its name. */
   readonly name: NodeId;
-  /** The name of the group; members of others are not heard. @defaultValue `'quorate'` */
+  /** The name of the group. Messages from other groups are ignored. @defaultValue `'quorate'` */
   readonly cluster?: string;
   /**
-   * The addresses of some members, as `host:port`: the same on all. Their names need not be known. One that answers is enough; they are
-   * tried for as long as this member is there.
+   * The addresses of some members, as `host:port`. Give all members the same list; names are not needed. One seed that
+   * answers is enough. Seeds are retried for as long as this member runs.
    *
    * @defaultValue none: others join this one
    */
   readonly seeds?: readonly string[];
   /**
-   * Whether this member leaves the group before SIGINT and SIGTERM end the process, so that nobody takes it for failed.
+   * Whether this member leaves the group before SIGINT and SIGTERM end the process, so that it is not declared failed.
    *
    * @defaultValue `false`: the program handles signals
    */
@@ -44,7 +44,8 @@ const KEYS = `name cluster seeds stopOnSignals ${MEMBERSHIP_KEYS} ${TRANSPORT_KE
  * listens; `ready()` waits for the group.
  *
  * @throws InvalidOptionError; QuorateError with code `unknown-option` for a misspelt `secret`
- * @throws QuorateError with code `address-in-use` when another program listens there, `address-unavailable` when this machine cannot
+ * @throws QuorateError with code `address-in-use` when another program listens there, `address-unavailable` when this
+ * machine cannot listen at that address
  */
 export async function openMembership(options: OpenMembershipOptions): Promise<GroupMember> {
   const {

@@ -13,7 +13,7 @@ const ADD = 'quorate/key/add';
 const USE = 'quorate/key/use';
 const REMOVE = 'quorate/key/remove';
 
-/** How a change of the key went. */
+/** The result of a key rotation. */
 export interface KeyRotation {
   /** The id of the new key. */
   readonly id: string;

@@ -18,11 +18,11 @@ const ACCEPT = 1;
 const ACCEPTED = 2;
 
 /**
- * The codec of the messages of Multi-Paxos: entries are copied once and cost a few bytes each. It reads messages in plain
- * MessagePack too. Give it to a transport of your own that encodes.
+ * The codec of the messages of Multi-Paxos: entries are copied once and cost a few bytes each. It reads messages in
+ * plain MessagePack too. Pass it to a custom transport that does its own encoding.
  *
- * @returns a codec whose `encode` throws `NotEncodableError` for what is no message, and whose `decode` throws
- * {@link MalformedError}; the value is still to be parsed by `parseMultiPaxosMessage`
+ * @returns a codec whose `encode` throws `NotEncodableError` for a value that is not a message, and whose `decode`
+ * throws {@link MalformedError}; the value is still to be parsed by `parseMultiPaxosMessage`
  */
 export function multiPaxosCodec(): Codec {
   let proposer = ''; // whose ballot was read last: as a rule that of the next message too

@@ -17,7 +17,7 @@ import { resolveOptions, type MultiPaxosOptions, type ResolvedMultiPaxosOptions 
 /** Options of a {@link MultiPaxosNode}. */
 export interface MultiPaxosNodeOptions<Result = unknown> extends Omit<MultiPaxosOptions, 'id'>, LogNodeOptions<Result> {
   /**
-   * How many entries behind the snapshot are kept all the same, for members that are a little behind.
+   * How many entries before the snapshot are kept for members that lag slightly.
    * @defaultValue a tenth of `snapshotEveryEntries`
    */
   readonly trailingEntries?: number;

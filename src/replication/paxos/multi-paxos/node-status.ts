@@ -12,24 +12,26 @@ import { currentMembership, type MultiPaxosState, type PeerState } from './state
 import { isWaiting } from './too-large.js';
 import { lastIndex } from './vote-log.js';
 
-/** Where a {@link MultiPaxosNode} stands. Plain data, as of the call; good for a page or a metric. */
+/**
+ * The status of a {@link MultiPaxosNode} at the time of the call. Plain data, suitable for a status page or metrics.
+ */
 export interface MultiPaxosNodeStatus extends LogNodeStatus {
-  /** What this node does. One that is over, failed or closed, is a `follower` that knows no leader. */
+  /** The role of this node. A failed or closed node is a `follower` that knows no leader. */
   readonly role: MultiPaxosRole;
   /** The ballot of the leader, or the one in which this node wants to lead. */
   readonly ballot: Ballot | null;
   /** The highest ballot that this node promised. */
   readonly promised: Ballot | null;
-  /** On leaders: how far each other member is. */
+  /** On leaders: the replication progress of each other member. */
   readonly peers: readonly MultiPaxosPeerStatus[];
   readonly queues: MultiPaxosQueues;
 }
 
-/** How much waits in a {@link MultiPaxosNode}. Each has a limit, named in the options. */
+/** The queue sizes of a {@link MultiPaxosNode}. Each queue has a limit in the options. */
 export interface MultiPaxosQueues {
-  /** Proposals of callers here that are not answered. */
+  /** Pending proposals made on this node. */
   readonly proposals: number;
-  /** Reads of callers here that are not answered. */
+  /** Pending reads made on this node. */
   readonly reads: number;
   /** On leaders: bytes of proposals that are not chosen, durable and applied; see `maxOpenBytes`. */
   readonly openBytes: number;
@@ -42,13 +44,16 @@ export interface MultiPaxosQueues {
 /** What a leader knows of another member. */
 export interface MultiPaxosPeerStatus {
   readonly id: NodeId;
-  /** What it has accepted, or knows to be chosen, up to here; durable. */
+  /** The index up to which the member has durably accepted entries, or knows them to be chosen. */
   readonly acceptedIndex: number;
   /** How many entries it lacks, as far as is known. */
   readonly lag: number;
-  /** An entry that it lacks and that is too large for a message to it, so that it waits for a snapshot; `null` for none. */
+  /**
+   * The index of an entry that is too large to send to this member, which therefore waits for a snapshot; `null` for
+   * none.
+   */
   readonly tooLargeIndex: number | null;
-  /** Milliseconds since it was last heard from, or since this node leads if that is later. */
+  /** Milliseconds since the member was last heard from, or since this node became leader if that is later. */
   readonly silentMs: number;
 }
 

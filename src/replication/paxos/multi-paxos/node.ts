@@ -34,7 +34,7 @@ import { decodeEntry, encodeRecords, snapshotHeader } from './record-codec.js';
 import { currentMembership, type MultiPaxosState } from './state.js';
 import { firstNumberFrom } from './vote-log.js';
 
-/** What a {@link MultiPaxosNode} tells, with the arguments of its listeners. */
+/** The events of a {@link MultiPaxosNode}, with the arguments of their listeners. */
 export interface MultiPaxosNodeEvents extends LogNodeEvents {
   /** The role of this node changed. */
   role: [change: { readonly role: MultiPaxosRole; readonly ballot: Ballot | null; readonly leader: NodeId | null }];
@@ -67,12 +67,12 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
   readonly #newVoters: NewVoters;
 
   /**
-   * Brings the state back from the journal, restores the state machine, and takes part. A node whose journal is blank becomes
-   * a founding member when `members` says so, and takes part once the others know its journal. One that comes back without
-   * the journal that they know ends with the event `failed` and the code `journal-lost`.
+   * Recovers from the journal, restores the state machine, and starts the node. With an empty journal, a node listed in
+   * `members` becomes a founding member, and takes part once the other members have recorded its journal's identity. A
+   * node that returns without that journal stops with the event `failed` and the code `journal-lost`.
    *
    * @throws InvalidOptionError naming the option, the value and what is allowed
-   * @throws DisjointQuorumsError when `quorums` gives some that do not meet
+   * @throws DisjointQuorumsError when `quorums` returns quorums that do not intersect
    * @throws MalformedError when the journal holds what Multi-Paxos did not write
    * @throws QuorateError with code `journal-mismatch` when another member wrote it
    */
@@ -144,13 +144,14 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
   }
 
   /**
-   * Replicates a command, as it is at the call, and resolves with what the state machine here returned for it. On the leader.
+   * Replicates a command, and resolves with the result from this node's state machine. Later changes to the bytes have
+   * no effect. Call it on the leader.
    *
-   * @throws What certainly is not applied, outcome `failed`: `not-leader` (its `leader` says who leads, or `null`), `overloaded`
+   * @throws With outcome `failed` (not applied): `not-leader` (its `leader` says who leads, or `null`), `overloaded`
    * (`maxOpenBytes` wait here), `replaced` (a new leader put another command in its place), `too-large`,
    * `invalid-option`, `closed`; and what `checkCommand` of the state machine throws
-   * @throws What may be applied, outcome `unknown`: `timeout` (no decision within `callTimeoutMs`), `proposal-lost` (this node
-   * cannot tell any more), `closed` and `node-failed` while the call waited
+   * @throws With outcome `unknown` (may be applied): `timeout` (no decision within `callTimeoutMs`), `proposal-lost`
+   * (this node cannot tell any more), `closed` and `node-failed` while the call waited
    * @throws The reason of the signal: the command may be applied all the same
    */
   async propose(command: Uint8Array, options?: CallOptions): Promise<Result> {
@@ -159,9 +160,9 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
   }
 
   /**
-   * Resolves once the state machine here shows all that was acknowledged anywhere before the call. Works on every member.
+   * Resolves once this node's state machine reflects every command acknowledged before the call. Works on every member.
    *
-   * @throws What may be asked again: `not-leader` (no leader is known, or it has changed), `overloaded` (`maxPendingReads` wait),
+   * @throws Safe to retry: `not-leader` (no leader is known, or it has changed), `overloaded` (`maxPendingReads` wait),
    * `timeout`, `closed`, `node-failed`
    * @throws The reason of the signal
    */
@@ -171,17 +172,17 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
   }
 
   /**
-   * Changes who the members are, from any set to any other; on the leader. A new voter starts with a blank journal and without
-   * `members`, gets the log as a learner, and votes once it has caught up. Proposals that are made meanwhile wait for a round
-   * trip or two. One change at a time.
+   * Changes the members from any set to any other; call it on the leader, one change at a time. Start a new voter with
+   * an empty journal and without `members`. It gets the log as a learner, and votes once it has caught up. Proposals
+   * made during the change wait for a round trip or two.
    *
-   * @throws What was not begun, outcome `failed`: `not-leader`, `change-in-progress`, `invalid-change` (no such members can be),
-   * `invalid-option`, `closed`
-   * @throws `no-live-majority`, outcome `failed`: the voters that answer within an election timeout would be no majority after the
-   * change or on the way to it. `force` skips this check
-   * @throws What may yet come about, outcome `unknown`: `proposal-lost` when leadership was lost on the way, `timeout`
+   * @throws With outcome `failed` (not started): `not-leader`, `change-in-progress`, `invalid-change` (the resulting
+   * members are invalid), `invalid-option`, `closed`
+   * @throws `no-live-majority`, outcome `failed`: the voters that answer within an election timeout would not form a
+   * majority during or after the change. `force` skips this check
+   * @throws With outcome `unknown` (may still complete): `proposal-lost` when leadership was lost on the way, `timeout`
    * when a new voter did not answer for `callTimeoutMs`, `closed` and `node-failed` while the call waited
-   * @throws The reason of the signal, which gives the change up if it has not begun
+   * @throws The reason of the signal, which cancels the change if it has not begun
    */
   async changeMembers(change: MembershipRequest, options?: ChangeMembersOptions): Promise<void> {
     await this.#host.changeMembers(change, options);
@@ -198,8 +199,8 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
   }
 
   /**
-   * Takes a snapshot of the state machine, so that the log before it can go, or joins the one that is being taken. Resolves with
-   * the index that it covers once it is durable.
+   * Takes a snapshot of the state machine so that earlier log entries can be dropped, or waits for the snapshot in
+   * progress. Resolves with the last index that the snapshot covers, once it is durable.
    *
    * @throws `closed`, `node-failed`
    */
@@ -293,6 +294,6 @@ function membersOf({ voters, learners }: Membership): Member[] {
   return [...voters, ...learners];
 }
 
-/** What `Emitter` has besides. */
+/** Further methods inherited from `Emitter`. */
 // eslint-disable-next-line @typescript-eslint/no-unused-vars -- as the class that it belongs to
 export interface MultiPaxosNode<Result = unknown> extends NodeEmitter {}

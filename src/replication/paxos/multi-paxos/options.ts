@@ -6,8 +6,9 @@ import { resolveLogMachineOptions, type LogMachineOptions } from '../../log/log-
 /** Options of a {@link MultiPaxosMachine}. */
 export interface MultiPaxosOptions extends LogMachineOptions {
   /**
-   * Who must promise to a leader, and who must accept a value, of these voters. The same on all members. A change of members
-   * is refused when it throws, as `flexible` of `quorate/quorum` does when two quorums do not meet.
+   * Returns the quorums of phase 1 (promise) and phase 2 (accept) for these voters. Must be the same on all members. If
+   * it throws, the change of members is refused; `flexible` of `quorate/quorum` throws when two quorums do not
+   * intersect.
    * @defaultValue majorities for both
    */
   readonly quorums?: (voters: readonly NodeId[]) => FlexibleSystem;
@@ -17,9 +18,9 @@ export interface MultiPaxosOptions extends LogMachineOptions {
    */
   readonly maxAcceptBytes?: number;
   /**
-   * The most bytes of proposals that may be open: not chosen, not durable here, or not applied here. More are refused; a
-   * single larger one is taken while nothing else is open. Bounds what a new leader has to find out, and what a member takes
-   * from a leader before its own disk has it.
+   * The most bytes of open proposals: those not yet chosen, durable here and applied here. More are refused, but a
+   * single larger proposal is accepted while no other is open. This also bounds what a new leader must recover, and
+   * what a member accepts ahead of its own disk.
    * @defaultValue 16 MiB: half of what a file journal lets wait by default
    */
   readonly maxOpenBytes?: number;

@@ -4,8 +4,8 @@ import type { RegisterOutput } from './commands.js';
 import type { ResolvedRegisterOptions } from './options.js';
 
 /**
- * A change function threw, or returned what cannot be kept; the register stays as it was. Code `change-rejected`. The message
- * has that of the function.
+ * A change function threw, or returned a value that cannot be stored; the register is unchanged. Code
+ * `change-rejected`. The message includes the function's error message.
  */
 export class ChangeRejectedError extends QuorateError {
   static override get name(): string {

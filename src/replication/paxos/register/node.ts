@@ -33,25 +33,27 @@ import { copyOf, getOwn, sizeOf } from './value.js';
 export interface RegisterNodeOptions<Changes extends ChangeFunctions = ChangeFunctions>
   extends NodeOptions, ReportOptions, Omit<RegisterOptions, 'id' | 'members' | 'changes' | 'changeTimeoutMs'> {
   /**
-   * All nodes that hold the registers, by id, with the addresses at which the others reach them (`null` when the transport
-   * knows them already). The same on each, for good.
+   * All nodes that hold the registers, by id, with the addresses at which the others reach them (`null` when the
+   * transport knows them already). Must be the same on every node, and never change.
    */
   readonly members: Readonly<Record<NodeId, string | null>>;
-  /** The functions by which registers are changed, by name. Each node needs only those that it is asked for. */
+  /** The change functions, by name. A node needs only those that are called on it. */
   readonly changes: Changes;
   /**
-   * After how long a change or read is given up: with outcome `unknown` if it was proposed, else as failed.
+   * The time limit of a change or read, in milliseconds. The outcome is then `unknown` if it was already proposed,
+   * otherwise `failed`.
    * @defaultValue 10000
    */
   readonly callTimeoutMs?: number;
   /**
-   * The same.
+   * The old name of `callTimeoutMs`.
    * @deprecated Use `callTimeoutMs`, as for other nodes.
    */
   readonly changeTimeoutMs?: number;
   /**
-   * After how many bytes of records the journal is replaced by a checkpoint of all registers; or after as many as the last
-   * checkpoint had, if that is more. So the journal takes at most about three times what the registers do, and this.
+   * After how many bytes of records the journal is replaced by a checkpoint of all registers. If the last checkpoint
+   * was larger, its size is used instead. The journal thus needs at most about three times the size of the registers,
+   * plus this value.
    * @defaultValue 16 MiB: a restart reads so much in a fraction of a second
    */
   readonly checkpointEveryBytes?: number;
@@ -102,9 +104,9 @@ const APPLIED_BYTES = 160;
 
 type OpenRegisterCall = OpenCall<unknown> & { readonly type: CallType };
 
-/** What a {@link RegisterNode} tells, with the arguments of its listeners. */
+/** The events of a {@link RegisterNode}, with the arguments of their listeners. */
 export interface RegisterNodeEvents {
-  /** It takes part: once in the life of its journal. Calls that were made before begin now. */
+  /** The node now takes part, and calls made earlier start. Emitted once in the life of a journal. */
   admitted: [];
   /** The journal failed: open the node again. Without a listener or `onError` the error is uncaught. */
   failed: [error: unknown];
@@ -113,8 +115,9 @@ export interface RegisterNodeEvents {
 /** Options of a change. */
 export interface ChangeOptions extends CallOptions {
   /**
-   * For a change that may be asked for again, on this node or another, after an unknown outcome: it is made once at most. The
-   * value that a repetition resolves with is the present one. @defaultValue each call is a change of its own
+   * Makes the change safe to retry after an unknown outcome, on any node: it is applied at most once. A repeated call
+   * resolves with the register's current value.
+   * @defaultValue each call is a change of its own
    */
   readonly once?: Once;
 }
@@ -129,14 +132,14 @@ export type ChangeArguments<Change extends (...parameters: never) => unknown> =
     ? [argument: Parameters<Change>[1], options?: ChangeOptions]
     : [argument?: Parameters<Change>[1], options?: ChangeOptions];
 
-/** What registers hold that are changed by these functions. */
+/** The type of value in registers that these functions change. */
 export type RegisterValue<Changes extends ChangeFunctions> = ReturnType<Changes[keyof Changes]> | null;
 
-/** A {@link RegisterNode} as of now. */
+/** The status of a {@link RegisterNode}. */
 export interface RegisterNodeStatus extends NodeStatus {
-  /** The members that must tell it what they have before it does. */
+  /** The members whose data this node still needs before it takes part. */
   readonly waitingFor: readonly NodeId[];
-  /** Registers that it holds, deleted ones included that are not forgotten yet. */
+  /** The number of registers on this node, including deleted ones that are not yet forgotten. */
   readonly registers: number;
   /** Calls that are open here. */
   readonly pending: number;
@@ -146,9 +149,8 @@ export interface RegisterNodeStatus extends NodeStatus {
  * One node of a set of linearizable registers: runs a {@link RegisterMachine} on a transport, a journal and a clock. Every
  * node takes calls for every register, and a majority of the nodes suffices. Made by {@link RegisterNode.open}.
  *
- * For values that are changed each for itself: counters, leases, settings. Not for changes of several registers at once, nor
- * for one register that many nodes change at the same time: they get into each other's way, and a log with a leader is
- * faster (`quorate/raft`).
+ * Use it for independent values: counters, leases, settings. It cannot change several registers atomically. If many
+ * nodes change one register at the same time, they conflict, and a log with a leader is faster (`quorate/raft`).
  */
 export class RegisterNode<Changes extends ChangeFunctions = ChangeFunctions>
   extends Emitter<RegisterNodeEvents>
@@ -163,8 +165,8 @@ export class RegisterNode<Changes extends ChangeFunctions = ChangeFunctions>
   #stopping = false;
 
   /**
-   * Brings the state back from the journal, and takes part. A node whose journal is blank first has all others tell what they
-   * have: it may have lost its own, and with it promises that count. So all nodes must be up once when they are new.
+   * Recovers from the journal and starts the node. A node with an empty journal first fetches the data of all other
+   * nodes, because it may have lost a journal with promises in it. So all nodes of a new cluster must be up once.
    *
    * @throws InvalidOptionError naming the option, the value and what is allowed
    * @throws DisjointQuorumsError when a quorum of phase 1 and one of phase 2 have no member in common
@@ -219,11 +221,11 @@ export class RegisterNode<Changes extends ChangeFunctions = ChangeFunctions>
   }
 
   /**
-   * Changes a register by one of the functions in `changes`; one that is not there is made. Resolves with the value that the
-   * function returned once it is chosen. One round trip and one write to disk where this node changed the register last, else
-   * two.
+   * Applies one of the functions in `changes` to a register, creating the register if needed. Resolves with the
+   * function's result once it is chosen. Costs one round trip and one disk write if this node made the last change to
+   * the register, otherwise two of each.
    *
-   * @throws ChangeRejectedError when the function threw, or returned what is no plain data
+   * @throws ChangeRejectedError when the function threw, or returned a value that is not plain data
    * @throws TimeoutError with outcome `failed`, or `unknown` when the change may have been made, or may yet
    * @throws QuorateError with outcome `failed`: `too-large`, `overloaded`, `too-many-registers`, `closed`; with outcome
    * `unknown`: `superseded`, `closed`, `node-failed`
@@ -258,8 +260,8 @@ export class RegisterNode<Changes extends ChangeFunctions = ChangeFunctions>
   }
 
   /**
-   * Deletes a register: it reads as `null` from now on, and all nodes forget it once each of them knows. What is remembered of
-   * changes that were to be made `once` is forgotten with it.
+   * Deletes a register: it reads as `null` from now on. The nodes forget it once all of them know of the deletion. Its
+   * record of changes made with `once` is forgotten too.
    *
    * @throws TimeoutError with outcome `failed`, or `unknown` when it may have been deleted, or may yet be
    * @throws QuorateError as {@link RegisterNode.change}
@@ -269,7 +271,7 @@ export class RegisterNode<Changes extends ChangeFunctions = ChangeFunctions>
     await this.#call({ type: 'delete', key }, options);
   }
 
-  /** What can be seen of the node now. */
+  /** Returns the current status of this node. */
   status(): RegisterNodeStatus {
     const { admitted, recovery, registerCount } = this.#state;
     return {
@@ -282,7 +284,7 @@ export class RegisterNode<Changes extends ChangeFunctions = ChangeFunctions>
     };
   }
 
-  /** Closes it in good order: takes no more calls, and lets those end that are open, which is within `callTimeoutMs`. */
+  /** Stops the node gracefully: refuses new calls and waits for pending ones, for at most `callTimeoutMs`. */
   async stop(): Promise<void> {
     this.#stopping = true;
     if (this.#driver.over === null) await this.#calls.drained();
@@ -340,6 +342,6 @@ function checkOnce(once: Once | undefined): Once | null {
   return { client, sequence };
 }
 
-/** What `Emitter` has besides. */
+/** Further methods inherited from `Emitter`. */
 // eslint-disable-next-line @typescript-eslint/no-unused-vars -- as the class that it belongs to
 export interface RegisterNode<Changes extends ChangeFunctions = ChangeFunctions> extends NodeEmitter {}

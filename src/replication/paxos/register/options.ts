@@ -5,10 +5,11 @@ import { majority } from '../../../base/quorum/majority.js';
 import { flexible, type FlexibleSystem } from '../../../base/quorum/pairs.js';
 
 /**
- * Makes the next value of a register from the present one, which is `null` where there is none; returning `null` deletes
- * the register. It gets copies, which it may change and return; only bytes (`Uint8Array`) are shared, and must be replaced
- * and not written to. Where it throws, the register stays as it is, and whoever asked is told so. It runs on the node that was
- * asked, perhaps several times, and only one of the results counts: so it may draw random numbers, but must have no effects.
+ * Computes the next value of a register from the current one, which is `null` if the register does not exist. Returning
+ * `null` deletes the register. The function gets copies, which it may change and return; only `Uint8Array`s are shared,
+ * so replace them instead of writing to them. If it throws, the register is unchanged and the caller gets an error. It
+ * runs on the node that was called, possibly several times, and only one result is used. So it may use random numbers,
+ * but must have no side effects.
  */
 export type ChangeFunction = (value: never, argument: never) => unknown;
 
@@ -23,48 +24,55 @@ export interface RegisterOptions {
   readonly members: readonly NodeId[];
   /** The functions by which registers are changed, by name. */
   readonly changes: ChangeFunctions;
-  /** Who must promise and who must accept. The same on all nodes. @defaultValue majorities */
+  /** The quorums of phase 1 (promise) and phase 2 (accept). Must be the same on all nodes. @defaultValue majorities */
   readonly quorums?: FlexibleSystem;
   /**
-   * After how long without an answer a question is repeated: between this and twice this.
+   * An unanswered request is resent after one to two times this many milliseconds.
    * @defaultValue 100: far above a round trip with two writes to disk
    */
   readonly repeatMs?: number;
   /**
-   * How long a refused proposer waits at most before it tries again; twice as long after each further refusal, up to 64
-   * times. It waits from half to all of that, so that two that are in each other's way come apart.
+   * The longest wait of a refused proposer before its first retry, in milliseconds. It doubles with each further
+   * refusal, up to 64 times this value. The actual wait is random, between half and all of it, so that competing
+   * proposers drift apart.
    * @defaultValue 10: a few round trips
    */
   readonly backoffMs?: number;
   /** @deprecated Use `backoffMs`. */
   readonly backOffMs?: number;
   /**
-   * After how long a change or read is given up: with outcome `unknown` if it was proposed, else as failed.
+   * The time limit of a change or read, in milliseconds. The outcome is then `unknown` if it was already proposed,
+   * otherwise `failed`.
    * @defaultValue 10000
    */
   readonly changeTimeoutMs?: number;
   /**
-   * How often deleted registers are looked for that some node has not heard of: between this and twice this. Those of which
-   * all nodes heard at once are forgotten at once.
+   * How often the node looks for deletions that some node has missed: every one to two times this many milliseconds. A
+   * deletion that reached all nodes right away is forgotten at once.
    * @defaultValue 10000
    */
   readonly collectEveryMs?: number;
   /** How many registers there may be, deleted ones that are not forgotten yet included. @defaultValue 100000 */
   readonly maxRegisters?: number;
-  /** The size of a value, about as MessagePack encodes it. @defaultValue 64 KiB: a register is sent whole at each change */
+  /**
+   * The maximum size of a value, roughly as MessagePack encodes it.
+   * @defaultValue 64 KiB: a register is sent whole at each change
+   */
   readonly maxValueBytes?: number;
   /**
-   * Of how many clients a register remembers the last change that was to be made once. They travel with each change.
+   * For how many clients a register remembers the last change made with `once`. These records are sent with each
+   * change.
    * @defaultValue 100: a few KB
    */
   readonly maxClients?: number;
   /** How many changes and reads may be under way on this node; more are refused. @defaultValue 10000 */
   readonly maxPendingChanges?: number;
-  /** The size of a message, a single larger value excepted. @defaultValue 256 KiB */
+  /** The maximum size of a message, unless a single value is larger. @defaultValue 256 KiB */
   readonly maxMessageBytes?: number;
   /**
-   * How much may wait for the disk of this node. More is not taken: whoever asked repeats it, and goes on with the other nodes
-   * meanwhile. @defaultValue 16 MiB: half of what a file journal lets wait
+   * How many bytes may wait for this node's disk. Further requests are not accepted; their sender repeats them and
+   * meanwhile continues with the other nodes.
+   * @defaultValue 16 MiB: half of what a file journal lets wait
    */
   readonly maxUnstoredBytes?: number;
   /** Seeds the back-off; each node may have the same. @defaultValue 0; a node draws one */

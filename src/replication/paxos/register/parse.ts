@@ -86,8 +86,8 @@ const RECORDS: Kinds<RegisterRecord> = {
 };
 
 /**
- * The message that a value from outside is, made anew so that nothing else comes along; `undefined` when it is none.
- * Unknown fields are ignored.
+ * Parses an untrusted value into a new message object, without unknown fields. Returns `undefined` if it is not a valid
+ * message.
  */
 export function parseRegisterMessage(given: unknown): RegisterMessage | undefined {
   return parseKind(given, MESSAGES);

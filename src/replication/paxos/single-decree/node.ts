@@ -36,10 +36,10 @@ export interface PaxosNodeOptions extends NodeOptions, ReportOptions, Omit<Paxos
    */
   readonly members: Readonly<Record<NodeId, string | null>>;
   /**
-   * Whether this is the first start of nodes of which none has ever run. One with a blank journal else takes part
-   * once all others have noted which journal is its own: one that lost its journal has forgotten what it promised, and must
-   * not vote as if it were new. For that all members must be up once. With `true` it does not wait. Use it on the first
-   * start only, where not all members can be up; whoever sets it answers for it that nothing was lost.
+   * Whether this is the very first start of all nodes. Normally a node with an empty journal waits until all others
+   * have recorded its journal's identity, so all members must be up once. This keeps a node that lost its journal, and
+   * with it its promises, from voting as if it were new. With `true` the node does not wait. Use it only on the first
+   * start, when not all members can be up, and only if you are sure that no journal was lost.
    * @defaultValue `false`
    */
   readonly newCluster?: boolean;
@@ -85,20 +85,20 @@ function resolveNodeOptions(options: PaxosNodeOptions): ResolvedNodeOptions {
   };
 }
 
-/** What a {@link PaxosNode} tells, with the arguments of its listeners. */
+/** The events of a {@link PaxosNode}, with the arguments of their listeners. */
 export interface PaxosNodeEvents {
-  /** This node learned which value is chosen: once in a run, and never when the journal knew it already. */
+  /** This node learned the chosen value. Emitted once per run, and not if the journal already had the value. */
   chosen: [value: Uint8Array];
   /**
-   * `by` knows this node with another journal: it neither votes nor proposes, but still learns what is chosen. Without
-   * a listener it is reported: see `onError`.
+   * The member `by` knows this node with a different journal. This node neither votes nor proposes, but still learns
+   * the chosen value. Without a listener, this is reported: see `onError`.
    */
   denied: [by: NodeId];
   /** The journal failed: open the node again. Without a listener or `onError` the error is uncaught. */
   failed: [error: unknown];
 }
 
-/** Where a {@link PaxosNode} stands. */
+/** The status of a {@link PaxosNode}. */
 export interface PaxosNodeStatus extends NodeStatus {
   readonly members: readonly NodeId[];
   /** What is chosen, as far as this node knows; `null` while it does not. */
@@ -132,8 +132,8 @@ export class PaxosNode extends Emitter<PaxosNodeEvents> implements AsyncDisposab
   #stopping: Promise<void> | null = null;
 
   /**
-   * Brings the state back from the journal, and takes part. A node whose journal is blank takes part once all other members
-   * have noted which journal is its own.
+   * Recovers from the journal and starts the node. A node with an empty journal takes part once all other members have
+   * recorded its journal's identity.
    *
    * @throws InvalidOptionError naming the option, the value and what is allowed
    * @throws DisjointQuorumsError when a quorum of phase 1 and one of phase 2 have no common member
@@ -176,7 +176,7 @@ export class PaxosNode extends Emitter<PaxosNodeEvents> implements AsyncDisposab
    * Proposes a value, and resolves with the one that is chosen: this one, or that of another proposer. Of several values
    * that are proposed on one node the first counts. Two round trips and two writes when nobody else proposes.
    *
-   * @throws InvalidOptionError when it is no Uint8Array
+   * @throws InvalidOptionError when the value is not a Uint8Array
    * @throws QuorateError. Its `outcome` tells whether the value may still be chosen. `failed`: `too-large`, `overloaded`,
    * `closed`, `journal-lost`; `unknown`: `timeout`, and `closed`, `node-failed`, `journal-lost` while it was under way
    */
@@ -212,7 +212,7 @@ export class PaxosNode extends Emitter<PaxosNodeEvents> implements AsyncDisposab
     }
   }
 
-  /** Where this node stands, as of now. */
+  /** Returns the current status of this node. */
   status(): PaxosNodeStatus {
     const { acceptor, admitted } = this.#state;
     const { id, members } = this.#options.paxos;
@@ -229,8 +229,8 @@ export class PaxosNode extends Emitter<PaxosNodeEvents> implements AsyncDisposab
   }
 
   /**
-   * Closes it in good order: takes no more calls, and lets the proposals that are open end. What takes longer than
-   * `callTimeoutMs` is cut off, and rejects with outcome `unknown`. Called again it is the same stop.
+   * Stops the node gracefully: refuses new calls and waits for pending proposals. Those still pending after
+   * `callTimeoutMs` reject with outcome `unknown`. A second call waits for the same stop.
    */
   async stop(): Promise<void> {
     return (this.#stopping ??= this.#stop());
@@ -308,5 +308,5 @@ function tooLargeError(bytes: number, limit: number): QuorateError {
   return new QuorateError('too-large', `the value has ${bytes} bytes; ${room}: ${remedy}`);
 }
 
-/** What `Emitter` has besides. */
+/** Further methods inherited from `Emitter`. */
 export interface PaxosNode extends NodeEmitter {}

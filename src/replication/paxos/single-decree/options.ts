@@ -11,7 +11,7 @@ export interface PaxosOptions {
   /** All nodes of the decree, this one among them. The same on each. */
   readonly members: readonly NodeId[];
   /**
-   * Who must promise and who must accept (Howard, Malkhi and Spiegelman 2016). The same on each node.
+   * The quorums of phase 1 and phase 2 (Howard, Malkhi and Spiegelman 2016). The same on each node.
    * @defaultValue a majority for both
    */
   readonly quorums?: FlexibleSystem;
@@ -24,7 +24,7 @@ export interface PaxosOptions {
   readonly attemptMs?: number;
   /**
    * How often a node that does not know what is chosen asks the others.
-   * @defaultValue 1000: what is missed is missed seldom, and few messages while nothing is proposed
+   * @defaultValue 1000: nodes rarely miss the decision, and idle traffic stays low
    */
   readonly inquiryMs?: number;
   /** Seeds the back-off. The same on each node will do. @defaultValue 0; a node draws one */

@@ -4,8 +4,8 @@ import type { Proposal } from './acceptor.js';
 import type { PaxosMessage } from './messages.js';
 
 /**
- * The message that a value from outside is, made anew so that nothing else comes along; `undefined` when it is none.
- * Unknown fields are ignored.
+ * Parses an untrusted value into a new message object, without unknown fields. Returns `undefined` if it is not a valid
+ * message.
  */
 export function parsePaxosMessage(value: unknown): PaxosMessage | undefined {
   return parseWith(value, parseBallot);

@@ -11,24 +11,25 @@ import type { ClusterRequest } from './service.js';
 import type { ClusterStatus } from './status.js';
 
 /**
- * What an operator does with a cluster, from any member or client. Each call finds the leader, and rejects with code `timeout` when none
- * answers within `callTimeoutMs`. Clients on a transport that was given to `serve` get `permission-denied`.
+ * Administrative calls, available on any member or client. Each call finds the leader, and rejects with code `timeout`
+ * if no leader answers within `callTimeoutMs`. Clients on a transport that was given to `serve` get
+ * `permission-denied`.
  */
 export interface ClusterCalls {
-  /** Who leads, how far each member is, and what is wrong. */
+  /** Returns the leader, the progress of each member, and any problems. */
   clusterStatus(this: void, options?: CallOptions): Promise<ClusterStatus>;
   /**
    * Adds, removes or moves members, and resolves once that is done: `changeMembers({ type: 'remove', member: 'c' })`. Start a new member
    * first, with `join`. It votes when it has caught up, which may take longer than `callTimeoutMs`.
    *
-   * @throws QuorateError with code `no-live-majority` when the voters that answer would be no majority, unless `force` is set; `timeout`
-   * when a new voter does not answer. After outcome `unknown` the same call is safe
+   * @throws QuorateError with code `no-live-majority` when the voters that answer would not form a majority, unless
+   * `force` is set; `timeout` when a new voter does not answer. After outcome `unknown` it is safe to repeat the call
    */
   changeMembers(this: void, change: MembershipRequest, options?: ChangeMembersOptions): Promise<void>;
   /**
-   * Hands leadership over, and resolves with who leads then.
+   * Transfers leadership, and resolves with the id of the new leader.
    *
-   * @param to - a voter; default the one with the longest log of those that answer
+   * @param to - a voter; by default, the responding voter with the longest log
    * @throws QuorateError with code `no-successor`; `not-supported` on Multi-Paxos
    */
   transferLeadership(this: void, to?: NodeId | null, options?: CallOptions): Promise<NodeId>;

@@ -2,22 +2,22 @@ import type { NodeId } from '../../../base/core/node-id.js';
 import type { MemberProblem } from '../../log/problems.js';
 import type { ReplicatedLogStatus } from '../../log/replicated-log.js';
 
-/** How a cluster is, as its leader sees it. */
+/** The status of a cluster, as its leader sees it. */
 export interface ClusterStatus {
   readonly leader: NodeId;
   readonly members: readonly MemberStatus[];
-  /** What keeps members from their work; empty when all is well. */
+  /** Problems that keep members from working; empty when there are none. */
   readonly problems: readonly MemberProblem[];
 }
 
-/** How a member is, as the leader sees it. */
+/** The status of a member, as the leader sees it. */
 export interface MemberStatus {
   readonly id: NodeId;
   readonly address: string | null;
   readonly voter: boolean;
   /** How many entries of the log it lacks. */
   readonly lag: number;
-  /** How long the leader has heard nothing of it, in milliseconds. */
+  /** Milliseconds since the leader last heard from this member. */
   readonly silentMs: number;
 }
 

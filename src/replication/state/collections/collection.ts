@@ -27,10 +27,10 @@ export interface Collection {
  * @typeParam Reader - what queries see
  */
 export interface CollectionKind<Writer = unknown, Reader = unknown> {
-  /** What it is called in snapshots. */
+  /** The name of this kind in snapshots. */
   readonly kind: string;
-  /** Makes an empty one. */
+  /** Creates an empty collection. */
   readonly create: (changes: ChangeLog, expiries?: Expiries) => Collection & Writer;
-  /** Never there: it carries a type. */
+  /** Never set at run time: it only carries the type `Reader`. */
   readonly reader?: Reader;
 }

@@ -11,14 +11,14 @@ export interface CounterReader {
 /** A number as a command sees it. */
 export interface ReplicatedCounter extends CounterReader {
   /**
-   * Adds a whole number, which may be below 0, and returns the sum.
+   * Adds an integer, which may be negative, and returns the new value.
    *
-   * @throws InvalidOptionError when the sum is beyond the whole numbers that are exact, 2^53 - 1
+   * @throws InvalidOptionError when the new value is outside the safe integers, ±(2^53 - 1)
    */
   add(amount?: number): number;
 }
 
-/** A number that commands add to: a counter, a stock, the next number of an invoice. */
+/** Declares an integer that commands add to, such as a count, a stock level or the next invoice number. */
 export function counter(): CollectionKind<ReplicatedCounter, CounterReader> {
   return { kind: 'counter', create: (changes) => new CounterCollection(changes) };
 }

@@ -5,9 +5,9 @@ import type { StateKey } from './keys.js';
 
 /** When an entry is deleted. Give one of the two. */
 export interface Expiry {
-  /** After so many milliseconds, at least 1. `Infinity` is never. */
+  /** Deletes the entry after this many milliseconds, at least 1. `Infinity` means never. */
   readonly ttlMs?: number | undefined;
-  /** When `context.time` reaches this. If it has already, the entry is deleted at once. */
+  /** Deletes the entry when `context.time` reaches this time, or at once if the time has passed. */
   readonly expiresAt?: number | undefined;
 }
 

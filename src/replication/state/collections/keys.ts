@@ -3,12 +3,12 @@ import { checkKey, type Key } from '../../../base/core/key.js';
 import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 
 /**
- * What the maps of a state find their entries by: a number, a text, or a tuple of these, such as `['ann', 7]`. Numbers come first, then
- * texts, then tuples. Tuples are compared part by part, and one stands before all that begin with it.
+ * The key of a map entry: a number, a string, or a tuple of these, such as `['ann', 7]`. Numbers sort first, then
+ * strings, then tuples. Tuples are compared part by part, and a tuple sorts before longer tuples that begin with it.
  */
 export type StateKey = Key | readonly Key[];
 
-/** The beginning of a key: of a text, or the first parts of a tuple. */
+/** The prefix of a key: the start of a string, or the first parts of a tuple. */
 export type KeyPrefix<K> = K extends readonly [infer First, ...infer Rest]
   ? readonly [] | readonly [First, ...Extract<KeyPrefix<Rest>, readonly unknown[]>]
   : K extends readonly Key[]
@@ -23,11 +23,11 @@ export type KeyPrefix<K> = K extends readonly [infer First, ...infer Rest]
  * @typeParam Bound - what `from` and `to` are; an ordered map also takes a {@link KeyPrefix}
  */
 export interface Range<K, Bound = K> {
-  /** The first key. @defaultValue the lowest */
+  /** The lower bound, inclusive. @defaultValue the lowest */
   readonly from?: Bound;
-  /** The key before which it ends. @defaultValue none: it goes on to the highest */
+  /** The upper bound, exclusive. @defaultValue none: it goes on to the highest */
   readonly to?: Bound;
-  /** Only the keys that begin with this text, or with these parts of a tuple. @defaultValue all keys */
+  /** Only the keys that begin with this string, or with these parts of a tuple. @defaultValue all keys */
   readonly prefix?: KeyPrefix<K>;
   /** Whether the highest key comes first. @defaultValue `false` */
   readonly reverse?: boolean;

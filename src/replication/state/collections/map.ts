@@ -9,7 +9,10 @@ import { checkStateKey, identityOf, type StateKey } from './keys.js';
 import { MapCollection } from './map-collection.js';
 import { entriesOf, SortedPages } from './sorted-pages.js';
 
-/** What queries see of a {@link ReplicatedMap}. Loops visit what is there when they begin, in the order in which keys were added. */
+/**
+ * What queries see of a {@link ReplicatedMap}. A loop visits the entries that existed when it began, in insertion
+ * order.
+ */
 export interface MapReader<K extends StateKey = Key, V = unknown> extends Iterable<[K, Readonly<V>]> {
   /** How many entries there are. */
   readonly size: number;
@@ -26,18 +29,19 @@ export interface MapReader<K extends StateKey = Key, V = unknown> extends Iterab
 }
 
 /**
- * A map as a command sees it: like a `Map`, with plain data as values. Loops may change it.
+ * A map as a command sees it: like a `Map`, with plain data as values. You may change the map while iterating over it.
  *
  * @typeParam Input - what `set` takes; leave it out
  */
 export interface ReplicatedMap<K extends StateKey = Key, V = unknown, Input = Plain<V>> extends MapReader<K, V> {
   /**
-   * Stores a copy of the value. Without `expiry` the entry stays, also if it was to expire; only a migration keeps its time.
+   * Stores a copy of the value. Without `expiry` the entry never expires, even if it had an expiry before; only in a
+   * migration is the old expiry kept.
    *
    * @throws QuorateError with code `invalid-key`, `not-encodable` or `invalid-option`
    */
   set(key: K, value: Input, expiry?: Expiry): void;
-  /** Whether there was an entry. */
+  /** Deletes an entry. Returns whether it existed. */
   delete(key: K): boolean;
 }
 
@@ -47,8 +51,8 @@ export function map<K extends StateKey = string, V = unknown>(): CollectionKind<
 }
 
 /**
- * When an entry of a map or an ordered map expires, on the scale of `context.time`; `undefined` when it does not, or is not there. For
- * commands and queries.
+ * Returns the expiry time of an entry of a map or an ordered map, comparable to `context.time`. Returns `undefined` if
+ * the entry does not exist or never expires. Works in commands and queries.
  */
 export function expiresAt<K extends StateKey>(collection: MapReader<K>, key: NoInfer<K>): number | undefined {
   if (collection instanceof MapCollection) return collection.expiresAt(key);

@@ -6,7 +6,7 @@ import { MapCollection } from './map-collection.js';
 import type { MapReader, ReplicatedMap } from './map.js';
 import { SortedPages } from './sorted-pages.js';
 
-/** What queries see of an {@link OrderedMap}. Loops visit what is there when they begin, in the order of the keys. */
+/** What queries see of an {@link OrderedMap}. A loop visits the entries that existed when it began, in key order. */
 export interface OrderedMapReader<K extends StateKey = Key, V = unknown> extends MapReader<K, V> {
   /** The keys of a range. */
   keys(range?: Range<K, K | KeyPrefix<K>>): Iterable<K>;
@@ -29,8 +29,8 @@ export interface OrderedMap<K extends StateKey = Key, V = unknown, Input = Plain
 }
 
 /**
- * A collection of values by key, in the order of the keys, with ranges: numbers, then texts by their UTF-16 units, then tuples part by part. At a million
- * keys, reading takes 1 to 2 µs and adding a key about 4.
+ * Declares a map that is sorted by key and can be read by range. Numbers sort first, then strings by UTF-16 code unit,
+ * then tuples part by part. At a million keys, a read takes 1 to 2 µs and adding a key about 4 µs.
  */
 export function orderedMap<K extends StateKey = string, V = unknown>(): CollectionKind<
   OrderedMap<K, V>,

@@ -4,11 +4,11 @@ import type { Collection, CollectionKind } from './collection.js';
 import { keptValue } from './kept-value.js';
 import { entriesOf, SortedPages } from './sorted-pages.js';
 
-/** What queries see of a {@link ReplicatedQueue}. Loops visit what is there when they begin, the first value first. */
+/** What queries see of a {@link ReplicatedQueue}. A loop visits the values that existed when it began, oldest first. */
 export interface QueueReader<V = unknown> extends Iterable<Readonly<V>> {
   /** How many values wait. */
   readonly size: number;
-  /** The value that is next; `undefined` when there is none. */
+  /** Returns the first value without removing it; `undefined` if the queue is empty. */
   peek(): Readonly<V> | undefined;
 }
 
@@ -18,13 +18,13 @@ export interface QueueReader<V = unknown> extends Iterable<Readonly<V>> {
  * @typeParam Input - what `push` takes; leave it out
  */
 export interface ReplicatedQueue<V = unknown, Input = Plain<V>> extends QueueReader<V> {
-  /** Puts a copy of a value last. @throws QuorateError with code `not-encodable` */
+  /** Appends a copy of the value. @throws QuorateError with code `not-encodable` */
   push(value: Input): void;
-  /** Takes the first value; `undefined` when there is none. */
+  /** Removes and returns the first value; `undefined` if the queue is empty. */
   shift(): Readonly<V> | undefined;
 }
 
-/** A collection of values that leave in the order in which they came. */
+/** Declares a first-in, first-out queue. */
 export function queue<V = unknown>(): CollectionKind<ReplicatedQueue<V>, QueueReader<V>> {
   return { kind: 'queue', create: (changes) => new QueueCollection<V>(changes) };
 }

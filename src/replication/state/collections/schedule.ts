@@ -8,11 +8,11 @@ import { InsertionOrderedMap } from './map.js';
 
 /** When a scheduled command runs. Give `delayMs` or `at`. */
 export interface ScheduleOptions {
-  /** After so many milliseconds. */
+  /** Runs the command after this many milliseconds. */
   readonly delayMs?: number;
-  /** When `context.time` reaches this. */
+  /** Runs the command when `context.time` reaches this time. */
   readonly at?: number;
-  /** What the call is found by. It replaces a call with the same id that still waits. @defaultValue a new id */
+  /** Identifies the scheduled call. A waiting call with the same id is replaced. @defaultValue a new id */
   readonly id?: string;
 }
 
@@ -20,15 +20,15 @@ export interface ScheduleOptions {
 export interface ScheduleReader {
   /** How many calls wait. */
   readonly size: number;
-  /** When a call runs, on the scale of `context.time`; `undefined` when none with this id waits. */
+  /** Returns when the call with this id is due, comparable to `context.time`; `undefined` if no such call waits. */
   timeOf(id: string): number | undefined;
 }
 
 /** A schedule as a command sees it. */
 export interface ReplicatedSchedule extends ScheduleReader {
   /**
-   * Has a command of this state run once at a later time, whichever member leads by then. If it throws then, nothing of it happens,
-   * and `onError` of the member that ran it gets the error.
+   * Schedules a command of this state to run once at a later time, even if the leader changes. If the command throws,
+   * it changes nothing, and `onError` of the member that ran it gets the error.
    *
    * @param args - plain data
    * @returns the id of the call
@@ -41,7 +41,7 @@ export interface ReplicatedSchedule extends ScheduleReader {
 
 export const SCHEDULE = 'schedule';
 
-/** A collection of calls of the state's own commands, each of which waits for its time. */
+/** Declares a schedule: calls of the state's own commands that run at a later time. */
 export function schedule(): CollectionKind<ReplicatedSchedule, ScheduleReader> {
   return { kind: SCHEDULE, create: (changes, expiries) => new ScheduleCollection(changes, expiries) };
 }

@@ -14,15 +14,16 @@ import type { BackupOffer, BackupStep } from './backup-server.js';
 
 /** Options of {@link BackupCall.backUp}. */
 export interface BackUpOptions extends CallOptions {
-  /** Told after each piece how many bytes of all have arrived. @defaultValue none */
+  /** Called after each chunk with the bytes received so far and the total. @defaultValue none */
   readonly onProgress?: (bytes: number, totalBytes: number) => void;
 }
 
-/** What a client on Node.js can do beyond others. */
+/** The additional call of a client on Node.js. */
 export interface BackupCall {
   /**
-   * Copies the journal of the leader to a directory of this machine, and verifies the copy. It has every command that was acknowledged
-   * before the call. An encrypted journal stays encrypted. `quorate journal restore` founds a cluster on it.
+   * Copies the journal of the leader to a directory of this machine, and verifies the copy. The copy has every command
+   * that was acknowledged before the call. An encrypted journal stays encrypted. `quorate journal restore` starts a new
+   * cluster from the copy.
    *
    * @param directory - must not exist or be empty, and its parent must exist. Nothing is left there after a failure
    * @throws QuorateError with code `timeout` when no leader answers; `not-found` when the leader changes meanwhile; as `backupFileJournal`

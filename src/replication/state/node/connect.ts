@@ -9,7 +9,7 @@ import { fetchBackup, type BackupCall } from './backup.js';
 /** The cluster that members and clients belong to when they do not say which. */
 export const CLUSTER = 'quorate';
 
-/** What members and clients say of their transport: `secret` and `tls` are the same on all of them. */
+/** The transport options of members and clients. `secret` and `tls` must be the same on all of them. */
 export interface ConnectionOptions extends Omit<
   TcpTransportOptions,
   'id' | 'cluster' | 'listen' | 'addresses' | 'incarnation'
@@ -27,7 +27,7 @@ export const CONNECT_KEYS = `${TRANSPORT_KEYS} ${CLIENT_KEYS} members` as const;
 
 /** Options of {@link connect}. */
 export interface ConnectOptions<State extends AnyState = AnyState> extends ClientSettings<State>, ConnectionOptions {
-  /** Where members are reached, by id, as `host:port`. Some are enough: the client learns of the others. */
+  /** The addresses of members by id, as `host:port`. Some members are enough: the client discovers the others. */
   readonly members: Readonly<Record<NodeId, string>>;
 }
 
@@ -38,7 +38,7 @@ export interface ConnectedClient<State extends AnyState = AnyState> extends Stat
  * Connects a client over TCP with the members that replicate a state. Resolves at once: the first call finds the leader.
  *
  * @throws InvalidOptionError
- * @throws QuorateError with code `unknown-option` for a near miss of `secret` or `tls`; other unknown options warn
+ * @throws QuorateError with code `unknown-option` for a misspelling of `secret` or `tls`; other unknown options warn
  */
 export async function connect<State extends AnyState>(options: ConnectOptions<State>): Promise<ConnectedClient<State>> {
   checkOptionKeys('connect', checkOptions('options', options), `${CONNECT_KEYS} state`);

@@ -48,22 +48,22 @@ export interface MemberOptions<State extends AnyState = AnyState>
     Omit<ReplicaOptions<State>, 'transport' | 'journal' | 'members' | 'incarnation' | 'onWarning'>,
     ConnectionOptions {
   /**
-   * Told of mistakes in functions: see `ReplicaOptions.onWarning`.
+   * Called for mistakes in commands and queries: see `ReplicaOptions.onWarning`.
    *
    * @defaultValue a warning by `log` or of the process, and nothing with `NODE_ENV=production`
    */
   readonly onWarning?: (warning: QuorateError) => void;
-  /** What this member is called. It keeps its name for as long as its directory. */
+  /** The id of this member. It must stay the same for as long as the member uses its directory. */
   readonly id: NodeId;
   /**
-   * The founding members by id, with the addresses at which all reach each other: the same on each of them, now and later. One
-   * that joins a running cluster has only itself here, and `join: true`.
+   * The addresses of the founding members, by id. Give every founding member the same list, also on later starts. A
+   * member that joins a running cluster lists only itself and sets `join: true`.
    */
   readonly members: Readonly<Record<NodeId, string>>;
-  /** Where the journal is, for this member alone. Created when it is missing; its parent must exist. */
+  /** The directory of the journal. Each member needs its own. Created if missing; its parent must exist. */
   readonly directory: string;
   /**
-   * Keys with which the journal is encrypted on the disk. Its members may have different keys, or none.
+   * Keys that encrypt the journal on disk. Each member may have different keys, or none.
    *
    * @defaultValue none: the journal is not encrypted
    */
@@ -81,21 +81,23 @@ export interface MemberOptions<State extends AnyState = AnyState>
    */
   readonly join?: boolean;
   /**
-   * Whether this member returns under its old name after it has lost its journal. On an empty directory it has the others of `members`
-   * remove it, and then add it as a voter; they must have a majority without it. It votes once it has caught up. On a directory that has
-   * the log it only finishes that, so the option may stay.
+   * Lets a member that lost its journal return under its old id. If the directory is empty, the member asks the others
+   * in `members` to remove it and add it again as a voter; they must form a majority without it. It votes once it has
+   * caught up. If the directory has the log, the member only completes an unfinished rejoin, so you can leave the
+   * option set.
    *
    * @defaultValue `false`
    */
   readonly rejoin?: boolean;
   /**
-   * Whether `members` has new addresses. They are used in the place of those in the log, and the cluster stores that of this member.
+   * Set this when the addresses in `members` have changed. They override the addresses in the log, and the cluster
+   * stores the new address of this member.
    *
-   * @defaultValue `false`: the addresses in the log count
+   * @defaultValue `false`: the addresses in the log are used
    */
   readonly moved?: boolean;
   /**
-   * Whether SIGINT and SIGTERM close the member in good order before they end the process.
+   * Whether SIGINT and SIGTERM stop the member gracefully before they end the process.
    *
    * @defaultValue `false`: the program handles signals
    */
@@ -110,18 +112,20 @@ export interface Member<State extends AnyState = AnyState> extends Replica<State
   readonly journal: FileJournal;
 }
 
-/** A {@link Member} with another node than that of Raft. Made by {@link openMemberOn}. */
+/** A {@link Member} that runs a protocol other than Raft. Made by {@link openMemberOn}. */
 export type MemberOn<State extends AnyState, Node extends ReplicaNode> = Replica<State, Node> &
   Pick<Member, 'transport' | 'journal'>;
 
 /**
- * Opens a member of a cluster that replicates a state: listens on TCP, opens the journal and restores the state from it, takes part,
- * and serves clients. Closing it closes all of that. In Kubernetes, give `statefulSet` in the place of `id` and `members`.
+ * Opens a member of a cluster that replicates a state. The member listens on TCP, restores the state from its journal,
+ * takes part in the cluster and serves clients. Closing it also closes its transport and journal. In Kubernetes, give
+ * `statefulSet` instead of `id` and `members`.
  *
  * @throws InvalidOptionError
- * @throws QuorateError with code `unknown-option` for a near miss of `secret`, `tls` or `encryption`; other unknown
+ * @throws QuorateError with code `unknown-option` for a misspelling of `secret`, `tls` or `encryption`; other unknown
  * options warn
- * @throws QuorateError with `rejoin`: code `timeout` when no leader answers, `member-running` while a member of this name works
+ * @throws QuorateError with `rejoin`: code `timeout` when no leader answers, `member-running` while a member with this
+ * id is running
  * @throws whatever `openTcpTransport`, `openFileJournal` and `RaftNode.open` throw
  */
 export function openMember<State extends AnyState>(
@@ -133,7 +137,7 @@ export function openMember<State extends AnyState>(
 /**
  * As {@link openMember}, on any replicated log: `openMemberOn(options, (parts) => MultiPaxosNode.open(parts))`.
  *
- * @param openNode - opens the node with the parts that it gets, which have the options for a node, too
+ * @param openNode - opens the node from the given parts, which include the node's options
  * @throws as {@link openMember}, and whatever `openNode` throws
  */
 export function openMemberOn<State extends AnyState, Node extends ReplicaNode>(

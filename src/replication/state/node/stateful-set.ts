@@ -13,19 +13,20 @@ export interface StatefulSetOptions {
   readonly service?: string;
   /** @defaultValue the variable `POD_NAMESPACE`, or else the namespace of the pod's service account */
   readonly namespace?: string;
-  /** What follows the name of a pod in DNS, in the place of `service` and `namespace`. @defaultValue `SERVICE.NAMESPACE.svc` */
+  /** The DNS suffix after the pod name. Overrides `service` and `namespace`. @defaultValue `SERVICE.NAMESPACE.svc` */
   readonly domain?: string;
   /** The port between members. A pod listens at the variable `POD_IP`, or else at `0.0.0.0`. @defaultValue 4100 */
   readonly port?: number;
   /**
-   * How many pods, from ordinal 0 on, begin the cluster and are never scaled away: 1 to 9. One fewer of the other pods vote, and the rest
-   * are learners. Never derive it from `replicas`.
+   * How many pods, from ordinal 0 on, found the cluster: 1 to 9. Never scale below this number, and never derive it
+   * from `replicas`. Up to `founders - 1` further pods vote; the rest are learners.
    *
    * @defaultValue 3
    */
   readonly founders?: number;
   /**
-   * After how long a silence the leader removes a pod that is not a founder, in milliseconds. If it returns, it is added again.
+   * How long a pod that is not a founder may be silent before the leader removes it, in milliseconds. If the pod
+   * returns, it is added again.
    *
    * @defaultValue 5000: until then a pod that was scaled away counts as a failed voter
    */
@@ -34,9 +35,15 @@ export interface StatefulSetOptions {
   readonly pod?: string;
 }
 
-/** The options of a member in a StatefulSet: `statefulSet` takes the place of those that say who it is and how it joins. */
+/**
+ * The options of a member in a StatefulSet: `statefulSet` replaces the options for the member's identity and for
+ * joining.
+ */
 export type InStatefulSet<Options> = Omit<Options, 'id' | 'members' | 'join' | 'rejoin' | 'moved' | 'newCluster'> & {
-  /** Makes this member a pod of a StatefulSet. It founds, joins and returns by itself, and its leader removes pods that are gone. */
+  /**
+   * Runs this member as a pod of a StatefulSet. The member founds, joins or rejoins the cluster automatically, and the
+   * leader removes pods that are gone.
+   */
   readonly statefulSet: StatefulSetOptions;
 };
 

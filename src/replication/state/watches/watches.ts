@@ -21,7 +21,7 @@ import {
 
 /** Options of a {@link WatchQuery}. */
 export interface WatchOptions {
-  /** Ends the watch: it throws the reason. */
+  /** Aborts the watch; the loop throws the signal's reason. */
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -32,12 +32,12 @@ export interface QueryWatch<Answer> extends AsyncIterableIterator<Answer, undefi
 }
 
 /**
- * Follows a query: `for await (const seats of client.watch('seatsOf', ['ann']))`. It gives the answer at once, and again whenever that
- * differs. Each answer is linearizable, so none is older than the one before, whichever members fail. A slow reader skips answers, and
- * nothing piles up. It ends when its client or member is closed.
+ * Follows a query: `for await (const seats of client.watch('seatsOf', ['ann']))`. Yields the current answer, then a new
+ * one whenever the answer changes. Each answer is linearizable, so none is older than the one before, whichever members
+ * fail. A slow reader skips answers, and nothing piles up. The watch ends when its client or member is closed.
  *
- * The loop throws what the query throws, `timeout` when there is no first answer within `callTimeoutMs`, and `too-many-watches`. After the
- * first answer it outlasts any outage, of which `onError` hears.
+ * The loop throws what the query throws, `timeout` when there is no first answer within `callTimeoutMs`, and
+ * `too-many-watches`. After the first answer the watch survives any outage, and reports outages to `onError`.
  *
  * @throws InvalidOptionError; QuorateError with code `too-many-watches`, `too-large`, `not-encodable` or `closed`
  */
