@@ -29,7 +29,7 @@ describe('JSON in a text', () => {
   });
 });
 
-describe('traps of settings', () => {
+describe('settings with changed sources, special names and unusual schemas', () => {
   it('a changed source stays below higher ones, loses what it deleted, and references follow it', async () => {
     const low = new ChangingSource({ host: 'a', port: 1, old: true });
     const sources = [low, defaults({ port: 2, url: 'http://${host}' })];

@@ -98,7 +98,7 @@ describe('entries of older terms (section 5.4.2)', () => {
     expect(server.state.commitIndex).toBe(4);
   });
 
-  it('figure 8: the entry of term 2 that reached a majority in term 4 may still be overwritten', () => {
+  it('an entry of term 2 that reached a majority in term 4 may still be overwritten (figure 8)', () => {
     const members = ['s1', 's2', 's3', 's4', 's5'];
     // (b) s1 has replicated index 2 of term 2 to s2; s5 took over in term 3 and has another entry there.
     const s1 = new Server('s1', { members, log: [1, 2], term: 3 });
@@ -129,7 +129,7 @@ describe('entries of older terms (section 5.4.2)', () => {
     expect(s2.state.commitIndex).toBe(3);
   });
 
-  it('figure 8: it is safe once an entry of term 4 reached a majority', () => {
+  it('an entry of term 2 is safe once an entry of term 4 reached a majority (figure 8)', () => {
     const members = ['s1', 's2', 's3', 's4', 's5'];
     const s1 = new Server('s1', { members, log: [1, 2], term: 3 });
     const s2 = new Server('s2', { members, log: [1, 2], term: 3 });

@@ -9,8 +9,8 @@ import { line, listen, startCluster } from './node-cluster.js';
 import { configurationEntry, configurationOf, entries, entry, Group, inShort, membersOf, Server } from './script.js';
 
 /*
- * Fourteen lessons: what users of other implementations have met with. At least one short test for each; the files that
- * are named have the rest.
+ * Problems that users of other Raft implementations have met, with at least one short test for each. The test files
+ * named in parentheses have more.
  */
 
 const remove = (member: string) => ({ type: 'remove', member }) as const;
@@ -25,7 +25,7 @@ const snapshotMessage = {
   done: true,
 } as const;
 
-describe('lesson 1, members change when the entry is in the log, not when it is applied (membership, configuration)', () => {
+describe('members change when the entry is in the log, not when it is applied (membership, configuration)', () => {
   it('a configuration that is committed and not applied is in force', () => {
     const server = new Server('a', { log: [1] });
     server.append('b', { entries: [configurationEntry(2, 1, configurationOf(['a', 'b', 'c', 'd', 'e']))], leaderCommit: 2 }); // prettier-ignore
@@ -46,7 +46,7 @@ describe('lesson 1, members change when the entry is in the log, not when it is 
   });
 });
 
-describe('lesson 2, the bug of single-server changes (membership)', () => {
+describe('a change of members waits for a commit in the current term (membership)', () => {
   it('a leader changes nothing before it has committed an entry of its own term', () => {
     const server = new Server('a', { log: [1, 1] });
     server.elect();
@@ -59,7 +59,7 @@ describe('lesson 2, the bug of single-server changes (membership)', () => {
   });
 });
 
-describe('lesson 3, only entries of the current term are committed by counting (commit, paper-figures)', () => {
+describe('only entries of the current term are committed by counting (commit, paper-figures)', () => {
   it('a leader begins its term with an entry, and commits the older ones with it', () => {
     const server = new Server('a', { log: [1, 1] });
     expect(server.elect().writes).toMatchObject([{ type: 'noop', index: 3, term: 2 }]);
@@ -71,7 +71,7 @@ describe('lesson 3, only entries of the current term are committed by counting (
   });
 });
 
-describe('lesson 4, servers that come back disturb nobody (election, removal)', () => {
+describe('servers that come back do not disturb the leader (election, removal)', () => {
   it('one that was cut off raises no term, and the leader stays', () => {
     const group = new Group(...['a', 'b', 'c'].map((id) => new Server(id)));
     const [a, b, c] = [...group.servers.values()];
@@ -103,7 +103,7 @@ describe('lesson 4, servers that come back disturb nobody (election, removal)', 
   });
 });
 
-describe('lesson 5, term and vote (durability)', () => {
+describe('term and vote (durability)', () => {
   const request: RaftMessage = { type: 'requestVote', term: 4, lastLogIndex: 9, lastLogTerm: 3, transfer: false };
 
   it('are one durable record before any reply', () => {
@@ -126,7 +126,7 @@ describe('lesson 5, term and vote (durability)', () => {
   });
 });
 
-describe('lesson 6, committed means durable on a quorum (commit, durability)', () => {
+describe('committed means durable on a quorum (commit, durability)', () => {
   it('also in a cluster of one', () => {
     const server = new Server('a', { members: ['a'] });
     server.passToWake();
@@ -143,7 +143,7 @@ describe('lesson 6, committed means durable on a quorum (commit, durability)', (
   });
 });
 
-describe('lesson 7, disks fail (durability, node-failures, storage)', () => {
+describe('disks fail (durability, node-failures, storage)', () => {
   it('one that hangs stops the heartbeats', () => {
     const server = new Server('a', { stalledWriteMs: 50 });
     server.elect();
@@ -165,7 +165,7 @@ describe('lesson 7, disks fail (durability, node-failures, storage)', () => {
   });
 });
 
-describe('lesson 8, a torn tail is no corruption and the reverse (recovery; storage/file-journal-damage)', () => {
+describe('recovery tells a torn tail from corruption (recovery; storage/file-journal-damage)', () => {
   it('a journal with a gap is refused', () => {
     const state = initialState({ id: 'a' });
     replay(state, entry(1, 1));
@@ -182,7 +182,7 @@ describe('lesson 8, a torn tail is no corruption and the reverse (recovery; stor
   });
 });
 
-describe('lesson 9, the snapshot against the log (snapshots, retention)', () => {
+describe('snapshots and the log that they replace (snapshots, retention)', () => {
   it('what follows the snapshot stays where the entry at its index is the same', () => {
     const server = new Server('a', { log: [1, 1, 3, 3, 3], term: 4 });
     expect(server.receive('b', snapshotMessage).said('receiveSnapshot')).toEqual([]);
@@ -245,7 +245,7 @@ describe('lesson 9, the snapshot against the log (snapshots, retention)', () => 
   });
 });
 
-describe('lesson 10, learners (learners, removal)', () => {
+describe('learners (learners, removal)', () => {
   it('one that is asked to vote votes', () => {
     const server = new Server('d', { learners: ['d'], log: [1] });
     const request = { type: 'requestVote', term: 2, lastLogIndex: 1, lastLogTerm: 1, transfer: false } as const;
@@ -281,7 +281,7 @@ describe('lesson 10, learners (learners, removal)', () => {
   });
 });
 
-describe('lesson 11, reads (reads, follower-reads, lease)', () => {
+describe('reads (reads, follower-reads, lease)', () => {
   it('wait for the first entry of the term, and are reported when they will not be answered', () => {
     const server = new Server('a', { log: [1], committed: 1 });
     server.elect();
@@ -310,7 +310,7 @@ describe('lesson 11, reads (reads, follower-reads, lease)', () => {
   });
 });
 
-describe('lesson 12, elections (election)', () => {
+describe('elections (election)', () => {
   it('draw a new timeout for each campaign, or two survivors tie for ever', () => {
     const server = new Server('a');
     const drawn = new Set<number>();
@@ -322,7 +322,7 @@ describe('lesson 12, elections (election)', () => {
   });
 });
 
-describe('lesson 13, throughput (replication, flow)', () => {
+describe('throughput (replication, flow)', () => {
   it('what is on the way to a follower is bounded, by count and by bytes', () => {
     for (const limit of [{ maxInflightAppends: 2 }, { maxInflightBytes: 130 }]) {
       const server = new Server('a', limit).lead();
@@ -346,7 +346,7 @@ describe('lesson 13, throughput (replication, flow)', () => {
   });
 });
 
-describe('lesson 14, exactly once is for the state machine (host/sessions)', () => {
+describe('the state machine filters repeated commands (host/sessions)', () => {
   it('a command that comes twice is applied once, and answered as before', async () => {
     const ledger = new Ledger();
     const machine = withSessions(ledger);

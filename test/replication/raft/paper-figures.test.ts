@@ -29,7 +29,7 @@ function leadAgain(cluster: Group, id: NodeId): void {
   expect(server.state.role).toBe('leader');
 }
 
-describe('figure 7', () => {
+describe('logs that differ when a new leader is elected (figure 7)', () => {
   const logs: Readonly<Record<NodeId, readonly number[]>> = {
     leader: [1, 1, 1, 4, 4, 5, 5, 6, 6, 6],
     a: [1, 1, 1, 4, 4, 5, 5, 6, 6],
@@ -61,7 +61,7 @@ describe('figure 7', () => {
   });
 });
 
-describe('figure 8', () => {
+describe('an entry of an older term is not committed by counting replicas (figure 8)', () => {
   const FIVE = ['s1', 's2', 's3', 's4', 's5'];
 
   /** Pictures (a), (b) and (c): the entry of term 2 is on s1, s2 and s3, a majority. In each, entries get only so far. */
@@ -91,12 +91,12 @@ describe('figure 8', () => {
     return cluster;
   }
 
-  it('(c): the entry of term 2 is not committed by the majority that has it', () => {
+  it('the entry of term 2 is not committed by the majority that has it (picture c)', () => {
     const cluster = untilC();
     for (const { state } of cluster.servers.values()) expect(state.commitIndex).toBeLessThan(2);
   });
 
-  it('(d): s5 may still lead and overwrite it everywhere', () => {
+  it('s5 may still lead and overwrite that entry everywhere (picture d)', () => {
     const cluster = untilC();
     cluster.heal();
     cluster.cut('s1');
@@ -106,7 +106,7 @@ describe('figure 8', () => {
     for (const server of cluster.servers.values()) expect(server.terms).toEqual([1, 3, 5]);
   });
 
-  it('(e): s5 cannot once the entry of term 4 has come as far', () => {
+  it('s5 cannot lead once the entry of term 4 has reached a majority (picture e)', () => {
     const cluster = untilC();
     cluster.lose = ({ to }) => ['s4', 's5'].includes(to);
     cluster.heartbeat('s1');
@@ -123,7 +123,7 @@ describe('figure 8', () => {
   });
 });
 
-describe('figure 10', () => {
+describe('a direct change of members could give two majorities (figure 10)', () => {
   const [old, next] = [configurationOf(['s1', 's2', 's3']), configurationOf(['s1', 's2', 's3', 's4', 's5'])];
 
   it('a majority of three and one of five need not meet', () => {
@@ -149,7 +149,7 @@ describe('figure 10', () => {
   });
 });
 
-describe('figure 11', () => {
+describe('a change of members by joint consensus (figure 11)', () => {
   it('the new configuration comes into the log after the joint one is committed, by both', () => {
     const server = new Server('s1', { members: ['s1', 's2', 's3'], learners: ['s4', 's5'] }).lead();
     server.change({ type: 'set', voters: membersOf(['s3', 's4', 's5']), learners: [] });
@@ -174,7 +174,7 @@ describe('figure 11', () => {
   });
 });
 
-describe('figure 4.3 of the thesis', () => {
+describe('a change of one server keeps majorities overlapping (figure 4.3 of the thesis)', () => {
   it('any majority of a cluster meets any of the cluster with one server more', () => {
     fc.assert(
       fc.property(fc.integer({ min: 1, max: 12 }), (size) => {

@@ -32,7 +32,7 @@ function indexes(taken: Taken, to: string): number[][] {
 }
 
 describe('the receiver of appends (figure 2)', () => {
-  it('rule 1: refuses those of an older term, and tells the newer one', () => {
+  it('refuses an append of an older term, and answers with the newer term', () => {
     const server = new Server('a', { log: [1], term: 5 });
     const taken = server.append('b', { term: 4, entries: entries(1, 4), round: 7 });
     expect(taken.sent('appendEntriesReply', 'b')).toMatchObject([{ success: false, term: 5, round: 0 }]);
@@ -40,7 +40,7 @@ describe('the receiver of appends (figure 2)', () => {
     expect(server.state.leader).toBe(null);
   });
 
-  it('rule 2: refuses those behind an entry that it lacks', () => {
+  it('refuses an append whose previous entry it lacks', () => {
     const server = new Server('a', { log: [1, 1] });
     const taken = server.append('b', { prevLogIndex: 4, prevLogTerm: 1, entries: entries(4, 1) });
     expect(taken.sent('appendEntriesReply', 'b')).toMatchObject([
@@ -49,7 +49,7 @@ describe('the receiver of appends (figure 2)', () => {
     expect(taken.writes).toEqual([]);
   });
 
-  it('rule 2: refuses those behind an entry of another term', () => {
+  it('refuses an append whose previous entry has another term', () => {
     const server = new Server('a', { log: [1, 2, 2, 2] });
     const taken = server.append('b', { term: 3, prevLogIndex: 4, prevLogTerm: 3, entries: entries(4, 3) });
     expect(taken.sent('appendEntriesReply', 'b')).toMatchObject([
@@ -58,7 +58,7 @@ describe('the receiver of appends (figure 2)', () => {
     expect(server.terms).toEqual([1, 2, 2, 2]);
   });
 
-  it('rule 2: takes entries behind one that a snapshot has swallowed', () => {
+  it('accepts an append whose previous entry is in its snapshot', () => {
     const server = new Server('a', { log: [1, 1, 1, 1], committed: 4 });
     server.command({ type: 'snapshot', index: 4 });
     server.command({ type: 'compacted', index: 4, firstIndex: 5 });
@@ -68,14 +68,14 @@ describe('the receiver of appends (figure 2)', () => {
     expect(taken.writes).toEqual([entry(5, 1)]);
   });
 
-  it('rule 3: an entry that conflicts goes, with all that follow it', () => {
+  it('deletes a conflicting entry and all that follow it', () => {
     const server = new Server('a', { log: [1, 2, 2, 2] });
     server.append('b', { term: 3, prevLogIndex: 1, prevLogTerm: 1, entries: entries(1, 2, 3) });
     expect(server.terms).toEqual([1, 2, 3]);
     expect(server.state.log.lastIndex).toBe(3);
   });
 
-  it('rule 3: entries that do not conflict stay, also those that the message does not have', () => {
+  it('entries that do not conflict stay, also those that the message does not have', () => {
     const server = new Server('a', { log: [1, 1, 1, 1] });
     const taken = server.append('b', { prevLogIndex: 0, prevLogTerm: 0, entries: entries(0, 1, 1) });
     expect(server.terms).toEqual([1, 1, 1, 1]);
@@ -83,7 +83,7 @@ describe('the receiver of appends (figure 2)', () => {
     expect(taken.sent('appendEntriesReply')).toMatchObject([{ success: true, matchIndex: 2 }]);
   });
 
-  it('rule 4: appends only what it lacks', () => {
+  it('appends only what it lacks', () => {
     const server = new Server('a', { log: [1, 1] });
     const taken = server.append('b', { prevLogIndex: 0, prevLogTerm: 0, entries: entries(0, 1, 1, 1, 1) });
     expect(taken.writes).toEqual(entries(2, 1, 1));
@@ -92,13 +92,13 @@ describe('the receiver of appends (figure 2)', () => {
   it.each([
     ['up to what the leader committed', 2, 2],
     ['not beyond the last new entry, which is all that was compared', 9, 3],
-  ])('rule 5: commits %s', (_, leaderCommit, commitIndex) => {
+  ])('commits %s', (_, leaderCommit, commitIndex) => {
     const server = new Server('a', { log: [1, 1, 1, 1, 1] });
     server.append('b', { prevLogIndex: 2, prevLogTerm: 1, entries: entries(2, 1), leaderCommit });
     expect(server.state.commitIndex).toBe(commitIndex);
   });
 
-  it('rule 5: never takes a commitment back', () => {
+  it('never lowers its commit index', () => {
     const server = new Server('a', { log: [1, 1, 1], committed: 3 });
     server.append('b', { prevLogIndex: 0, prevLogTerm: 0, entries: entries(0, 1), leaderCommit: 1 });
     expect(server.state.commitIndex).toBe(3);
@@ -144,7 +144,7 @@ describe('the receiver of appends (figure 2)', () => {
   });
 });
 
-describe('replication (figure 7)', () => {
+describe('repair of follower logs that differ (figure 7 of the Raft paper)', () => {
   const leaderLog = [1, 1, 1, 4, 4, 5, 5, 6, 6, 6];
   const followers: readonly [string, number[]][] = [
     ['a: one entry is missing', [1, 1, 1, 4, 4, 5, 5, 6, 6]],

@@ -96,7 +96,7 @@ describe('a cluster of MariaDB', () => {
     expect(topology.primary?.name).toBe('a');
   });
 
-  it('leaves out a replica with a higher number from another server (trap 9)', async () => {
+  it('leaves out a replica with a higher number from another server', async () => {
     const { see, followers } = mariadb();
     await see('b', 'writable', '0-1-850,0-2-860');
     await see('c', 'read-only', '0-1-900');

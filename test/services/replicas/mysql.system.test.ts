@@ -11,7 +11,7 @@ describe.each((['mariadb', 'mysql'] as const).filter(isInstalled))('a router on 
 
   testReads(cluster);
 
-  it('notes a write that another connection made, whose own last GTID a fresh one would not have (trap 9)', async () => {
+  it('notes a write that another connection made, whose own last GTID a fresh one would not have', async () => {
     const router = await cluster.open();
     await cluster.holdBack('b', 'c');
     const [session, id] = [router.session(), newId()];
@@ -48,7 +48,7 @@ describe.each((['mariadb', 'mysql'] as const).filter(isInstalled))('a router on 
   // The tests from here on change the roles for good, and each begins where the last one ended.
   testPromotion(cluster, () => cluster.databases(), 'SIGKILL');
 
-  it('reports a lost write, also one that semi-sync acknowledged, though the new numbers have passed it (traps 9 and 10)', async () => {
+  it('reports a lost write, also one that semi-sync acknowledged, though the new numbers have passed it', async () => {
     const { b, c } = cluster.set;
     const router = await cluster.open({ servers: cluster.databases('bc'), ...REPLICAS_ONLY });
     const [kept, lost] = [router.session(), router.session()];
@@ -66,7 +66,7 @@ describe.each((['mariadb', 'mysql'] as const).filter(isInstalled))('a router on 
     expect(statusOf(router, 'b').problem).toContain('which the primary lacks');
   });
 
-  it('stops using a replica on which an administrator wrote in spite of read_only (trap 11)', async () => {
+  it('stops using a replica on which an administrator wrote in spite of read_only', async () => {
     const { c } = cluster.set;
     const fresh = await startMember(engine, 4, c);
     onTestFinished(() => fresh.server.stop());

@@ -20,7 +20,7 @@ describe.each(['postgres' as const].filter(isInstalled))('a router on replicas o
 
   testReads(cluster);
 
-  it('reads own writes with synchronous_commit off (trap 2)', async () => {
+  it('reads own writes with synchronous_commit off', async () => {
     const router = await cluster.open(REPLICAS_ONLY);
     for (let round = 0; round < 3; round++) {
       const [session, id] = [router.session(), newId()];
@@ -31,7 +31,7 @@ describe.each(['postgres' as const].filter(isInstalled))('a router on replicas o
     }
   });
 
-  it('asks for no position behind the header of an empty page (trap 2)', async () => {
+  it('asks for no position behind the header of an empty page', async () => {
     const router = await cluster.open({ pollMs: 600_000 });
     const session = router.session();
     // The server may write a record of its own just after the switch.
@@ -51,7 +51,7 @@ describe.each(['postgres' as const].filter(isInstalled))('a router on replicas o
     });
   });
 
-  it('does not take a synchronous standby for fresh (trap 3)', async () => {
+  it('does not take a synchronous standby for fresh', async () => {
     const router = await cluster.open();
     await setStandbys(cluster.set.a, 'ANY 2 (*)');
     onTestFinished(() => setStandbys(cluster.set.a, ''));
@@ -62,7 +62,7 @@ describe.each(['postgres' as const].filter(isInstalled))('a router on replicas o
     expect(await router.read(find(id), { session })).toEqual({ server: 'a', isThere: true });
   });
 
-  it('takes an advisory lock on the primary, though it is a SELECT that a standby would grant (trap 8)', async () => {
+  it('takes an advisory lock on the primary, though it is a SELECT that a standby would grant', async () => {
     const router = await cluster.open(REPLICAS_ONLY);
     const lock = 'SELECT pg_try_advisory_xact_lock(1) AS got';
     await router.write(async (query) => {
@@ -169,7 +169,7 @@ describe.each(['postgres' as const].filter(isInstalled))('a router on replicas o
 
   const tokens = { kept: '', lost: '' };
 
-  it('reports a write that a cancel acknowledged and a promotion lost, though the new LSN has passed it (traps 4 and 5)', async () => {
+  it('reports a write that a cancel acknowledged and a promotion lost, though the new LSN has passed it', async () => {
     const { b, c } = cluster.set;
     const router = await cluster.open({ servers: cluster.databases('bc'), ...REPLICAS_ONLY });
     const [kept, lost] = [router.session(), router.session()];
@@ -192,7 +192,7 @@ describe.each(['postgres' as const].filter(isInstalled))('a router on replicas o
     expect(await router.write(find(keptId), { session: kept })).toEqual({ server: 'c', isThere: true });
   });
 
-  it('writes to the highest timeline while the former primary still takes writes (traps 5 and 6)', async () => {
+  it('writes to the highest timeline while the former primary still takes writes', async () => {
     const { b, c } = cluster.set;
     await b.run(`INSERT INTO notes VALUES (${newId()})`);
     expect(await c.run('SELECT WHERE pg_last_wal_replay_lsn() IS NOT NULL')).toHaveLength(1);

@@ -46,7 +46,7 @@ export function testReads(cluster: RealCluster): void {
     }
   });
 
-  it('takes the token after the commit: one from inside the transaction is reached without the row (trap 1)', async () => {
+  it('takes the token after the commit: one from inside the transaction is reached without the row', async () => {
     const router = await cluster.open({ servers: cluster.databases('ab'), ...REPLICAS_ONLY });
     const [early, session, id] = [router.session(), router.session(), newId()];
     await router.write(
@@ -63,7 +63,7 @@ export function testReads(cluster: RealCluster): void {
     expect(await router.read(find(id), { session })).toEqual({ server: 'b', isThere: true });
   });
 
-  it('counts an idle replica as fresh, and one that is cut off as behind, whatever their gauges say (trap 7)', async () => {
+  it('counts an idle replica as fresh, and one that is cut off as behind, whatever their gauges say', async () => {
     const { a, b } = cluster.set;
     const router = await cluster.open({ servers: cluster.databases('ab'), ...REPLICAS_ONLY });
     expect(await router.read(find(await writeNote(router)), { maxAgeMs: 0 })).toEqual({ server: 'b', isThere: true });
@@ -78,7 +78,7 @@ export function testReads(cluster: RealCluster): void {
     expect(await router.read(find(id), { maxAgeMs: 600_000 })).toEqual({ server: 'b', isThere: false });
   });
 
-  it('takes no replica for fresh while the primary is silent, and goes on afterwards (trap 7)', async () => {
+  it('takes no replica for fresh while the primary is silent, and goes on afterwards', async () => {
     const cable = await layCable(cluster.set.a.server.port);
     onTestFinished(() => cable.close());
     const servers = { a: cluster.connect(cable.port), ...cluster.databases('b') };

@@ -70,8 +70,8 @@ describe('wrap', () => {
   });
 
   it.each([
-    ['trap 15: a fallback inside a breaker', [breaker, fallback], 'wrap(fallback, breaker)', 'hide failures'],
-    ['trap 15: a fallback inside a retry', [retry, fallback], 'wrap(fallback, retry)', 'hide failures'],
+    ['a fallback inside a breaker', [breaker, fallback], 'wrap(fallback, breaker)', 'hide failures'],
+    ['a fallback inside a retry', [retry, fallback], 'wrap(fallback, retry)', 'hide failures'],
     ['a retry outside of a total time limit', [retry, total], 'wrap(total time limit, retry)', 'for each attempt'],
     [
       'a breaker outside of a retry',

@@ -48,7 +48,7 @@ async function follow(path: string): Promise<(port: number) => Promise<void>> {
     });
 }
 
-describe('23: a file is followed', () => {
+describe('a change of a watched file is noticed', () => {
   it('when it is written again, removed and made', async () => {
     write(at('a.json'), 1);
     const until = await follow(at('a.json'));

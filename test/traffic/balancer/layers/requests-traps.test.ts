@@ -32,7 +32,7 @@ async function outcome(waiting: Promise<Lease>): Promise<unknown> {
   return known;
 }
 
-describe('traps of ConnectionLimits', () => {
+describe('ConnectionLimits with waiting requests and unhealthy nodes', () => {
   it('serves those that wait when a node is well again by a layer inside, with the next that comes', async () => {
     const gate = new HealthGate(new RoundRobin());
     const limits = new ConnectionLimits(gate, { maxPerNode: 1, clock: new VirtualClock() });
@@ -109,7 +109,7 @@ describe('traps of ConnectionLimits', () => {
   });
 });
 
-describe('traps of RequestScheduler', () => {
+describe('RequestScheduler with waiting requests', () => {
   it('serves those for whom there is a place before it refuses anybody', async () => {
     const clock = new VirtualClock();
     const scheduler = new RequestScheduler({ maxConcurrent: 1, targetDelayMs: 10, intervalMs: 20, clock });
@@ -138,7 +138,7 @@ describe('traps of RequestScheduler', () => {
   });
 });
 
-describe('traps of retrying', () => {
+describe('retrying when another attempt is not possible', () => {
   it('ends with the error of its attempt when there is no node for another one', async () => {
     const unknown = new TimeoutError('the request', 1000);
     const balancer = new RoundRobin(['a']);
@@ -177,7 +177,7 @@ describe('traps of retrying', () => {
   });
 });
 
-describe('traps of hedged', () => {
+describe('signals, delays and budget of hedged', () => {
   it('leaves the signal of the attempt that has answered alone: its body may still be read', async () => {
     const clock = new VirtualClock();
     const budget = new RetryBudget({ now: () => clock.now() });

@@ -156,7 +156,7 @@ describe('CircuitBreaker', () => {
   });
 });
 
-describe('traps of breakers', () => {
+describe('which results a breaker counts', () => {
   it('a probe that hangs does not keep it half-open', async () => {
     const { clock, breaker } = make({ probeTimeoutMs: 500 });
     await failTwice(breaker);
@@ -223,17 +223,14 @@ describe('traps of breakers', () => {
     expect(breaker.status()).toMatchObject({ state: 'closed', failures: 0 });
   });
 
-  it.each([0, -400_000, -100_000])(
-    '14: failures five minutes old do not open it, by a clock from %d',
-    async (startMs) => {
-      const clock = new VirtualClock(startMs);
-      const { breaker } = make({ minCalls: 3, clock });
-      for (let i = 0; i < 2; i++) await expect(breaker.run(fail)).rejects.toThrow('no');
-      clock.advance(300_000);
-      await expect(breaker.run(fail)).rejects.toThrow('no');
-      expect(breaker.status()).toMatchObject({ state: 'closed', calls: 1 });
-    },
-  );
+  it.each([0, -400_000, -100_000])('failures five minutes old do not open it, by a clock from %d', async (startMs) => {
+    const clock = new VirtualClock(startMs);
+    const { breaker } = make({ minCalls: 3, clock });
+    for (let i = 0; i < 2; i++) await expect(breaker.run(fail)).rejects.toThrow('no');
+    clock.advance(300_000);
+    await expect(breaker.run(fail)).rejects.toThrow('no');
+    expect(breaker.status()).toMatchObject({ state: 'closed', calls: 1 });
+  });
 });
 
 it('a breaker that was closed by hand opens for the shortest time again', async () => {

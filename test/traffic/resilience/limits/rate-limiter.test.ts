@@ -144,7 +144,7 @@ describe('RateLimiter', () => {
   });
 });
 
-describe('traps of limits', () => {
+describe('edge cases of rate limits', () => {
   it('GCRA in floats allows as many as it should, for each limit from 1 to 1000 a second', () => {
     for (let limit = 1; limit <= 1000; limit++) {
       const limiter = make({ limit });
