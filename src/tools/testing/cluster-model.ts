@@ -11,29 +11,30 @@ import type { NodeId } from '../../base/core/node-id.js';
  * @typeParam State - of a machine; plain data
  */
 export interface Protocol<Message, Command, Output, Write, State> {
-  /** The state of a node that starts for the first time, new at each call. */
+  /** Returns the state of a node that starts for the first time. Must return a new object at each call. */
   initialState(id: NodeId): State;
-  /** A machine that goes on from a state, which is its own from then on. */
+  /** Creates a machine that continues from `state`. The machine owns that object from then on. */
   create(id: NodeId, state: State): Machine<Message, Command, Output, Write, State>;
   /**
-   * Folds a durable record into the state that a restart begins with, in place.
-   * @defaultValue writes leave nothing behind: a crash takes a node back to its initial state
+   * Applies a durable record, in place, to the state that the node restarts with.
+   * @defaultValue writes are ignored: a crash resets a node to its initial state
    */
   replay?(state: State, write: Write): void;
 }
 
 /** What a property sees of a cluster, simulated or explored. */
 export interface ClusterState<State> {
-  /** By id; a node that is down is missing. */
+  /** The nodes, by id. A node that is down is missing. */
   readonly nodes: Readonly<Record<NodeId, { readonly state: State }>>;
 }
 
-/** Whether something holds in a state, for each name. Pure functions. */
+/** Named predicates on a state. They must be pure functions. */
 export type Predicates<State> = Readonly<Record<string, (state: State) => boolean>>;
 
 /**
- * A protocol on some nodes, what clients ask and what must hold: all that `simulate` needs, to sample long runs with many
- * faults, and `exploreMachines`, to visit every state of short ones. Make one with {@link defineModel}.
+ * Describes a protocol, its nodes, the client commands and the properties to check. The same model works for
+ * `simulate`, which samples long runs with many faults, and for `exploreMachines`, which visits every state of short
+ * runs. Make one with {@link defineModel}.
  */
 export interface ClusterModel<Message, Command, Output, Write, State> extends Protocol<
   Message,
@@ -44,7 +45,7 @@ export interface ClusterModel<Message, Command, Output, Write, State> extends Pr
 > {
   readonly nodes: readonly NodeId[];
   /**
-   * The commands that a node may be given in a state; `given` is how many the run has had.
+   * Returns the commands that a node may get in this state. `given` is the number of commands so far in the run.
    * @defaultValue none
    */
   commands?(id: NodeId, state: State, given: number): readonly Command[];

@@ -11,8 +11,9 @@ const ANY_TIME = { min: -Number.MAX_SAFE_INTEGER, integer: false };
 const DURATION = { min: 0, integer: false };
 
 /**
- * A clock whose time moves only when told to. Timers fire in the order of their time, those of equal time in the order
- * in which they were armed. For tests of code that takes a {@link Clock}; not for anything that waits on real I/O.
+ * A clock for tests, whose time moves only when you advance it. Timers fire in order of their deadlines, and those with
+ * equal deadlines in the order in which they were set. Use it for code that takes a {@link Clock}, but not for code
+ * that waits on real I/O.
  */
 export class VirtualClock implements Clock {
   #now: number;
@@ -21,8 +22,8 @@ export class VirtualClock implements Clock {
   readonly #wallOffset: number;
 
   /**
-   * @param startMs - what `now()` says first
-   * @param wallMs - what `wall()` says first
+   * @param startMs - the initial value of `now()`
+   * @param wallMs - the initial value of `wall()`
    * @throws InvalidOptionError
    */
   constructor(startMs = 0, wallMs = 0) {
@@ -38,7 +39,10 @@ export class VirtualClock implements Clock {
     return this.#now + this.#wallOffset;
   }
 
-  /** Calls `callback` when the time has been moved by `ms`; never with `Infinity`. @throws InvalidOptionError */
+  /**
+   * Calls `callback` once the clock has advanced by `ms`, or never if `ms` is `Infinity`.
+   * @throws InvalidOptionError
+   */
   after(ms: number, callback: () => void): Cancel {
     const timer: Timer = { callback };
     this.#timers.add(this.#now + Math.max(checkDelay('ms', ms), 0), timer);
@@ -55,7 +59,8 @@ export class VirtualClock implements Clock {
   }
 
   /**
-   * Moves time forward by `ms` and fires every timer that comes due on the way, each with what it gives to `soon`.
+   * Moves time forward by `ms`, and fires every timer that comes due. Callbacks that a timer passes to `soon` run right
+   * after it.
    *
    * @throws InvalidOptionError
    */

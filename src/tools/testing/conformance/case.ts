@@ -4,14 +4,14 @@ import { waitAtMost } from '../../../base/waiting/index.js';
 import { findDifference, show } from '../compare.js';
 
 /**
- * One case of a conformance kit: a name, and a function that resolves when the implementation does what the case says
- * and rejects with a {@link ConformanceError} otherwise. Cases stand alone: run them in any order, one after the other
- * or at once, with any test runner.
+ * One test of a conformance kit. `run` resolves if the implementation passes, and rejects with a
+ * {@link ConformanceError} if it does not. Cases are independent: run them in any order or in parallel, with any test
+ * runner.
  */
 export interface ConformanceCase {
   /** What is expected, as a sentence about the implementation. Unique within a kit, and stable. */
   readonly name: string;
-  /** Runs the case on an instance of its own, and cleans up. */
+  /** Runs the case on a new instance, and cleans up. */
   run(): Promise<void>;
 }
 

@@ -4,24 +4,27 @@ import { bounded, holds, same, type ConformanceCase } from './case.js';
 
 /** How {@link clockCases} makes clocks. */
 export interface ClockSetup {
-  /** The clock of one case: a new one, or one that all share. */
+  /** Returns the clock for one case. It may be new, or shared by all cases. */
   clock(): Clock;
   /**
-   * Makes so much time pass on the clock and resolves then.
-   * @defaultValue waits for the clock itself; a clock that is moved by hand needs to be moved here
+   * Lets `ms` milliseconds pass on the clock, then resolves.
+   * @defaultValue waits on the clock; for a manual clock, give a function that advances it
    */
   pass?(clock: Clock, ms: number): Promise<unknown>;
-  /** How long a case may take by the clock of the platform. @defaultValue 10000: the longest waits for 60 ms */
+  /** The time limit of a case, in milliseconds of real time. @defaultValue 10000: the longest case waits for 60 ms */
   readonly timeoutMs?: number;
 }
 
-/** What a clock promises: switches the sections of {@link clockCases}. */
+/** What a clock guarantees. Selects the cases that {@link clockCases} returns. */
 export interface ClockSupports {
   /** Timers that come due at the same time fire in the order in which they were armed. */
   readonly orderedTies: boolean;
-  /** How much earlier than asked a timer may fire by `now()`, in milliseconds: the coarseness of the platform's timers. */
+  /**
+   * How early a timer may fire, in milliseconds as measured by `now()`. Allows for the resolution of the platform's
+   * timers.
+   */
   readonly earlyMs: number;
-  /** It has `soon`. @defaultValue `false` */
+  /** Whether the clock has the method `soon`. @defaultValue `false` */
   readonly soon?: boolean;
 }
 
@@ -31,8 +34,9 @@ type ClockTest = (
 ) => ConformanceCase;
 
 /**
- * What every `Clock` must do, as cases for any test runner. On a clock of real time they take some tenths of a
- * second in all. They cannot tell whether a pending timer keeps the process alive, or whether `wall()` is right.
+ * Returns the conformance cases that every `Clock` must pass, for any test runner. On a real clock they take a few
+ * tenths of a second in total. They do not check whether a pending timer keeps the process alive, or whether `wall()`
+ * is right.
  *
  * @throws InvalidOptionError
  */

@@ -12,11 +12,11 @@ import type {
 } from '../../../services/jobs/engine.js';
 import { holds, same, type ConformanceCase } from './case.js';
 
-/** What the engines of one case share. Other queues may be there. */
+/** The storage that all engines of one case share. It may hold other queues. */
 export interface JobEnginePlace {
   /** Connects an engine. Each case opens two. */
   open(): JobEngine | Promise<JobEngine>;
-  /** Removes the place; its engines are closed. @defaultValue nothing is left */
+  /** Deletes the storage, after its engines are closed. @defaultValue no cleanup */
   remove?(): void | Promise<void>;
 }
 

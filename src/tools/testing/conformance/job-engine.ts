@@ -11,16 +11,20 @@ import { raceCases } from './job-races.js';
 
 /** How {@link jobEngineCases} makes engines. */
 export interface JobEngineSetup {
-  /** Makes a place for each case. It may be the same each time, since each case has queues of its own. */
+  /** Returns the storage for a case. It may be the same each time, since each case uses its own queues. */
   place(): JobEnginePlace | Promise<JobEnginePlace>;
-  /** What the cases wait by. Run a `VirtualClock` yourself until the case ends. @defaultValue the platform's */
+  /**
+   * The clock that the cases wait on. If it is a `VirtualClock`, you must advance it until the case ends.
+   * @defaultValue the system clock
+   */
   readonly clock?: Clock;
-  /** How long a case may take. It waits half as long for any one thing. @defaultValue 60000 */
+  /** The time limit of a case, in milliseconds. Each single wait is limited to half of it. @defaultValue 60000 */
   readonly timeoutMs?: number;
 }
 
 /**
- * What every `JobEngine` must do, as cases for any test runner. They need a server that works, and leave their queues behind.
+ * Returns the conformance cases that every `JobEngine` must pass, for any test runner. They need a healthy server, and
+ * do not delete their queues.
  *
  * @throws InvalidOptionError
  */

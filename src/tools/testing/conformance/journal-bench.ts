@@ -3,9 +3,9 @@ import { holds, type ConformanceCase } from './case.js';
 
 /** How {@link journalCases} makes journals. */
 export interface JournalSetup {
-  /** Makes an empty place for each case, where a journal can be opened, closed and opened again. */
+  /** Creates empty storage for each case, in which a journal can be opened, closed and reopened. */
   place(): JournalPlace | Promise<JournalPlace>;
-  /** How long a case may take. @defaultValue 10000: a slow disk takes a fraction of it */
+  /** The time limit of a case, in milliseconds. @defaultValue 10000: enough for a slow disk */
   readonly timeoutMs?: number;
 }
 
@@ -14,21 +14,21 @@ export interface JournalPlace {
   /** Opens the journal that is stored there. */
   open(): Journal | Promise<Journal>;
   /**
-   * Takes the power away, now: what was open is of no use any more, and {@link JournalPlace.open} finds what has
-   * survived. Needed when `crashes` of {@link JournalSupports} is set.
+   * Simulates a power cut: open journals become unusable, and {@link JournalPlace.open} finds the data that survived.
+   * Required if `crashes` of {@link JournalSupports} is set.
    */
   crash?(): void | Promise<void>;
-  /** Removes the place; its journals are closed. @defaultValue nothing is left */
+  /** Deletes the storage, after its journals are closed. @defaultValue no cleanup */
   remove?(): void | Promise<void>;
 }
 
-/** What a journal promises: switches the sections of {@link journalCases}. */
+/** What a journal guarantees. Selects the cases that {@link journalCases} returns. */
 export interface JournalSupports {
-  /** What was stored is there when the journal is opened again; otherwise the cases look at the open journal only. */
+  /** Stored data is still there when the journal is reopened. If `false`, the cases check only the open journal. */
   readonly persistent: boolean;
-  /** While the journal is open, a second opening of its place rejects. */
+  /** While the journal is open, a second `open` on the same storage rejects. */
   readonly exclusive: boolean;
-  /** The setup can take the power away in the midst of writes, which must not tear what is stored. */
+  /** The setup can simulate a power cut during writes. The cut must not corrupt stored data. */
   readonly crashes: boolean;
 }
 

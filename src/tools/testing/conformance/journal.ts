@@ -7,11 +7,11 @@ import { lifetimeCases } from './journal-lifetime.js';
 import { readCases } from './journal-read.js';
 
 /**
- * What every `Journal` must do, as cases for any test runner. They need nothing of the platform themselves and
- * wait for nothing but the journal.
+ * Returns the conformance cases that every `Journal` must pass, for any test runner. They use no platform APIs and wait
+ * only for the journal.
  *
- * What they cannot know is whether "durable" is true: that a journal syncs what it must is for a test that takes the
- * power away (see `crashes` of {@link JournalSupports}), at every operation, which these cases do at a few.
+ * They do not prove that the journal syncs all that it reports as durable. For that, write a test that cuts the power
+ * at every operation; these cases do so only at a few (see `crashes` of {@link JournalSupports}).
  *
  * @throws InvalidOptionError
  */

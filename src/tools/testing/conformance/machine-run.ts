@@ -2,18 +2,21 @@ import { NOTHING, type Effects, type Input, type Machine } from '../../../base/c
 import { nextRandom, seedRandom } from '../../../base/core/random.js';
 import { ConformanceError, holds } from './case.js';
 
-/** How {@link machineCases} makes machines, and what it tells them. */
+/** How {@link machineCases} creates machines and their inputs. */
 export interface MachineSetup<Message, Command, Output, Write, State> {
-  /** A machine that has just been made, in its first state. Equal seeds, equal machines. */
+  /** Creates a machine in its initial state. The same seed must give the same machine. */
   start(seed: number): Machine<Message, Command, Output, Write, State>;
-  /** A machine that goes on from the state of another one of that seed; it may keep and change the state. */
+  /**
+   * Creates a machine that continues from the state of another machine with the same seed. It may keep and change
+   * `state`.
+   */
   resume(state: State, seed: number): Machine<Message, Command, Output, Write, State>;
   /**
-   * What a network and a host tell the machine, drawn at random: messages right and late, commands, answers to what it
-   * asked for. Wakes at the machine's own times come from the kit.
+   * Creates the generator of random inputs for one run: timely and late messages, commands, and answers to the
+   * machine's requests. The kit itself adds the `wake` inputs that the machine asks for.
    */
   inputs(random: () => number): MachineInputs<Message, Command, Output, Write, State>;
-  /** The protocol's `parseMessage`. @defaultValue none: the cases of parsing are left out */
+  /** The protocol's `parseMessage`. @defaultValue none: the parsing cases are skipped */
   parseMessage?(value: unknown): Message | undefined;
   /** How many random runs there are. @defaultValue 20 */
   readonly runs?: number;
@@ -21,11 +24,11 @@ export interface MachineSetup<Message, Command, Output, Write, State> {
   readonly steps?: number;
 }
 
-/** Draws the inputs of one random run. */
+/** Generates the inputs of one random run. */
 export interface MachineInputs<Message, Command, Output, Write, State> {
-  /** The next input. @param state - the machine's, to look at */
+  /** Returns the next input. @param state - the machine's current state; do not change it */
   next(state: State): Input<Message, Command>;
-  /** The machine did this: what it wrote, and what it asks its host for. */
+  /** Receives the machine's effects, such as its writes and its requests to the host. */
   did(effects: Effects<Message, Output, Write>): void;
 }
 

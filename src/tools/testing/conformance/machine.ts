@@ -5,9 +5,11 @@ import { parsingCases } from './machine-messages.js';
 import { record, takeAll, type MachineSetup, type RecordedRun, type RecordedStep } from './machine-run.js';
 import { checkPlain, freezeDeep } from './plain.js';
 
-/** What a machine promises: switches the sections of {@link machineCases}. */
+/** What a machine guarantees. Selects the cases that {@link machineCases} returns. */
 export interface MachineSupports {
-  /** A `wake` that comes before `wakeAt` changes nothing. Machines that do some work at any wake do not promise it. */
+  /**
+   * A `wake` that comes before `wakeAt` changes nothing. Use `false` for a machine that does some work on every wake.
+   */
   readonly earlyWakesIdle: boolean;
 }
 
@@ -15,11 +17,11 @@ export interface MachineSupports {
 const MOST_WAKES = 100;
 
 /**
- * What every `Machine` must do, as cases for any test runner: they run it on random inputs and compare runs. They
- * know nothing of the protocol, so they cannot tell whether it is right; see `Simulation` and the explorer for that. The
- * runs are as good as the inputs: look at how often they lead to the states that matter.
+ * Returns the conformance cases that every `Machine` must pass, for any test runner. They run the machine on random
+ * inputs and compare the runs. They do not check that the protocol is correct: use `Simulation` and the explorer for
+ * that. Coverage depends on your inputs, so check how often they reach the states that matter.
  *
- * O(runs · steps · size of the state).
+ * Takes O(runs · steps · size of the state).
  *
  * @throws InvalidOptionError
  */

@@ -10,13 +10,13 @@ import { holds } from './case.js';
 import { mutexOf, QUIET } from './production-recipes.js';
 import { texts, type Follower, type StoreBench, type StorePlace } from './store-bench.js';
 
-/** Servers to which something happens. The clients of `open` reach a part that goes on working, if there is one. */
+/** Servers that a case can make fail. Clients from `open` connect to a part that keeps working, if there is one. */
 export interface DisruptedPlace extends StorePlace {
   /** Connects a client through the part that is going to fail. @defaultValue `open` */
   openExposed?(): CoordinationStore | Promise<CoordinationStore>;
-  /** Lets it happen. */
+  /** Causes the failure. */
   disrupt(): void | Promise<void>;
-  /** Brings back what the exposed client needs. @defaultValue it needs nothing */
+  /** Restores what the client from `openExposed` needs to work again. @defaultValue nothing is restored */
   heal?(): void | Promise<void>;
 }
 

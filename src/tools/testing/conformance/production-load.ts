@@ -5,7 +5,7 @@ import { holds } from './case.js';
 import { mutexOf, QUIET, runTasks, tasksOf } from './production-recipes.js';
 import type { StoreBench, StorePlace } from './store-bench.js';
 
-/** A place whose requests are counted. */
+/** Storage that counts the requests of its clients. */
 export interface CountedPlace extends StorePlace {
   /** How many requests the clients of this place have sent to the engine so far. */
   requests(): number | Promise<number>;

@@ -5,13 +5,19 @@ import { handsOverAtOneCost, renewsBesideWaiters, runsTasksAtOneCost, type Count
 import { runsRecipes } from './production-recipes.js';
 import { StoreBench, type StorePlace, type StoreSetup } from './store-bench.js';
 
-/** How {@link productionCases} gets servers: a function for each condition that the engine knows. Each case calls its function once. */
+/**
+ * How {@link productionCases} gets its servers: give a function for each condition that applies to your engine. Each
+ * case calls its function once.
+ */
 export interface ProductionSetup {
-  /** A cluster of three. `disrupt` silently cuts off the follower of the exposed client from the other servers. */
+  /**
+   * A cluster of three. `disrupt` silently cuts one follower off from the other servers: the follower that
+   * `openExposed` connects to.
+   */
   readonly cutFollower?: () => DisruptedPlace | Promise<DisruptedPlace>;
   /** A cluster of three. `disrupt` kills its leader. */
   readonly killedLeader?: () => DisruptedPlace | Promise<DisruptedPlace>;
-  /** `disrupt` stops the local agent of the exposed client in good order, as an upgrade does. */
+  /** `disrupt` gracefully stops the local agent that `openExposed` connects to, as an upgrade does. */
   readonly leavingAgent?: () => DisruptedPlace | Promise<DisruptedPlace>;
   /** `disrupt` replaces the server by an empty one at the same address. */
   readonly lostData?: () => DisruptedPlace | Promise<DisruptedPlace>;
@@ -19,9 +25,9 @@ export interface ProductionSetup {
   readonly absentStandby?: () => DisruptedPlace | Promise<DisruptedPlace>;
   /** A primary with a standby. `disrupt` kills the primary, and promotes the standby. */
   readonly promotedStandby?: () => DisruptedPlace | Promise<DisruptedPlace>;
-  /** Its clients have only the rights that the documents of the engine list. */
+  /** A server whose clients have only the permissions that the engine's documentation lists. */
   readonly leastRights?: () => StorePlace | Promise<StorePlace>;
-  /** An operator has prepared the place, and changed the settings of the server. */
+  /** A server on which an operator has prepared the storage and changed the settings. */
   readonly operatorSettings?: () => StorePlace | Promise<StorePlace>;
   /** A healthy server, for many waiters and many tasks. */
   readonly load?: () => CountedPlace | Promise<CountedPlace>;
@@ -31,9 +37,12 @@ export interface ProductionSetup {
   readonly tasks?: number;
   /** The TTL of the locks of the cases, in milliseconds. @defaultValue 4000 */
   readonly ttlMs?: number;
-  /** How long after its TTL the engine may take to end the session of a silent owner. @defaultValue 5000 */
+  /**
+   * How long after its TTL the engine may take to end a session that is no longer renewed, in milliseconds.
+   * @defaultValue 5000
+   */
   readonly maxExpiryDelayMs?: number;
-  /** How long a case may take, with the start of its servers. @defaultValue 1,800,000 */
+  /** The time limit of a case, including the start of its servers, in milliseconds. @defaultValue 1,800,000 */
   readonly timeoutMs?: number;
 }
 
@@ -50,8 +59,9 @@ const KEYS =
   'cutFollower killedLeader leavingAgent lostData absentStandby promotedStandby leastRights operatorSettings load waiters tasks ttlMs maxExpiryDelayMs timeoutMs';
 
 /**
- * What a `CoordinationStore` must do on servers as people run them, as cases for any test runner. There are cases only for the conditions
- * that `setup` has. They run on the platform's clock, and take seconds to minutes.
+ * Returns cases that test a `CoordinationStore` under production conditions (failures, restricted permissions, load),
+ * for any test runner. Only the conditions that `setup` provides get cases. They run on the system clock, and take
+ * seconds to minutes.
  *
  * @throws InvalidOptionError
  */

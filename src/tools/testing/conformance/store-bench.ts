@@ -5,25 +5,31 @@ import { holds, type ConformanceCase } from './case.js';
 
 /** How {@link storeCases} makes stores. */
 export interface StoreSetup {
-  /** Makes a place for each case, where nothing is stored. */
+  /** Creates empty storage for each case. */
   place(): StorePlace | Promise<StorePlace>;
-  /** The TTL of the sessions of the cases, in milliseconds: a short one that the engine grants. @defaultValue 1000 */
+  /**
+   * The TTL of sessions in the cases, in milliseconds. Choose a short one that the engine accepts.
+   * @defaultValue 1000
+   */
   readonly ttlMs?: number;
-  /** How long after its TTL the engine may take to end the session of a silent owner. @defaultValue 5000 */
+  /**
+   * How long after its TTL the engine may take to end a session that is no longer renewed, in milliseconds.
+   * @defaultValue 5000
+   */
   readonly maxExpiryDelayMs?: number;
-  /** How long a case may take. @defaultValue 30000 */
+  /** The time limit of a case, in milliseconds. @defaultValue 30000 */
   readonly timeoutMs?: number;
 }
 
-/** What the stores of one case share. */
+/** The storage that all stores of one case share. */
 export interface StorePlace {
   /**
    * Connects a client.
    *
-   * @param clock - what the store must use: the cases stop it to play an owner that has died
+   * @param clock - the clock that the store must use; the cases stop it to simulate a client that has died
    */
   open(clock?: Clock): CoordinationStore | Promise<CoordinationStore>;
-  /** Removes the place; its stores are closed. @defaultValue nothing is left */
+  /** Deletes the storage, after its stores are closed. @defaultValue no cleanup */
   remove?(): void | Promise<void>;
 }
 

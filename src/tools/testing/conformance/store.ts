@@ -6,8 +6,8 @@ import { sessionCases } from './store-sessions.js';
 import { watchCases } from './store-watches.js';
 
 /**
- * What every `CoordinationStore` must do, as cases for any test runner. They run on the platform's clock, against an engine that
- * works: `productionCases` tries what happens when servers fail.
+ * Returns the conformance cases that every `CoordinationStore` must pass, for any test runner. They run on the system
+ * clock, against a healthy engine. To test server failures, use `productionCases`.
  *
  * @throws InvalidOptionError
  */

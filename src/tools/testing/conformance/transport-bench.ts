@@ -7,12 +7,12 @@ import { Watch, type Patience } from './watch.js';
 
 /** How {@link transportCases} makes transports. */
 export interface TransportSetup {
-  /** Makes a network of its own for each case, with nobody on it. */
+  /** Creates a new, empty network for each case. */
   network(): TransportNetwork | Promise<TransportNetwork>;
-  /** Times the waiting for what must happen. @defaultValue `systemClock` */
+  /** The clock that the cases wait on. @defaultValue `systemClock` */
   readonly clock?: Clock;
   /**
-   * How long something that must happen may take.
+   * How long a case waits for an expected event, in milliseconds.
    * @defaultValue 5000: only failing cases wait so long
    */
   readonly timeoutMs?: number;
@@ -21,33 +21,41 @@ export interface TransportSetup {
 /** The network of one case. */
 export interface TransportNetwork {
   /**
-   * Opens the transport of a node, which can reach all others of this network: at once, or when it was told their
-   * addresses (see `addresses` of {@link TransportSupports}).
+   * Opens the transport of a node. It must reach all other nodes of this network, either at once or after it is given
+   * their addresses (see `addresses` of {@link TransportSupports}).
    */
   open(id: NodeId): Transport | Promise<Transport>;
-  /** Frees what is left when all transports are closed. @defaultValue nothing is left */
+  /** Cleans up after all transports are closed. @defaultValue no cleanup */
   close?(): Promise<void>;
 }
 
-/** What a transport promises beyond datagrams: switches the sections of {@link transportCases}. */
+/** What a transport guarantees beyond best-effort delivery. Selects the cases that {@link transportCases} returns. */
 export interface TransportSupports {
-  /** Messages between two connected nodes arrive in the order in which they were sent; its channels say so too. */
+  /**
+   * Messages between two connected nodes arrive in the order in which they were sent, and the channels report that they
+   * are ordered.
+   */
   readonly ordered: boolean;
-  /** A message that `send` took may get lost although both nodes stay connected. The kit then repeats what it sends. */
+  /**
+   * A message that `send` accepted may be lost although both nodes stay connected. The cases then resend their
+   * messages.
+   */
   readonly loss: boolean;
   /** A message may arrive more than once. */
   readonly duplicates: boolean;
-  /** Listeners are told of peers that come and go. */
+  /** Listeners are notified when a peer connects or disconnects. */
   readonly notices: boolean;
-  /** A node is reached only by those who were told its `status().address` by `setAddress`. The kit tells them. */
+  /**
+   * To reach a node, a peer must be given that node's `status().address` with `setAddress`. The cases make that call.
+   */
   readonly addresses: boolean;
-  /** What arrives shares no memory with what was sent, as when it crossed a process boundary. */
+  /** A received message is a copy: it shares no memory with the message that was sent. */
   readonly copies: boolean;
-  /** `send` throws `not-encodable` for whatever is none of the values that messages may hold. */
+  /** `send` throws `not-encodable` for a value that is not allowed in messages. */
   readonly checksValues: boolean;
   /**
-   * How many messages of 64 KiB, sent in one go to one peer, fill its queue at the latest, so that `send` returns false;
-   * `null` leaves the case out: a queue without a bound can take all memory. Choose small limits in the setup.
+   * A number of 64 KiB messages that is sure to fill the queue for one peer if sent at once, so that `send` returns
+   * false. Choose small limits in the setup. `null` skips this case, since an unbounded queue could use all memory.
    */
   readonly queuedMessages: number | null;
   /** A node that was closed can be opened again under its id. */

@@ -10,11 +10,11 @@ import { limitCases } from './transport-limits.js';
 const MOST_WAITS = 10;
 
 /**
- * What every `Transport` must do, as cases for any test runner. They run on the platform's clock or another one,
- * need nothing of the platform themselves, and wait for events, never for a time to pass.
+ * Returns the conformance cases that every `Transport` must pass, for any test runner. They run on the system clock or
+ * one that you give, use no platform APIs, and wait for events instead of sleeping.
  *
- * They look at one transport kind at both ends, on a network that works. Whether an implementation survives hostile
- * bytes, lost connections and full buffers of the system is for tests of its own.
+ * The cases use the same kind of transport at both ends, on a working network. Write your own tests for malformed
+ * bytes, lost connections and full system buffers.
  *
  * @throws InvalidOptionError
  */

@@ -6,23 +6,26 @@ import { regularTrace, type HeartbeatTrace } from './trace.js';
 export interface ExponentialTraceOptions {
   /** Equal seeds give equal traces, to the last bit, on every platform. */
   readonly seed: number;
-  /** How many are sent. */
+  /** How many heartbeats are sent. */
   readonly heartbeats: number;
-  /** How often, in milliseconds. @defaultValue 1000 */
+  /** The time between two heartbeats, in milliseconds. @defaultValue 1000 */
   readonly intervalMs?: number;
-  /** The part of them that is lost. @defaultValue 0.01, as in the paper's simulations */
+  /** The fraction of heartbeats that are lost. @defaultValue 0.01, as in the paper's simulations */
   readonly loss?: number;
-  /** The mean delay of the others, in milliseconds. @defaultValue 20, as in the paper's simulations for intervals of 1000 */
+  /**
+   * The mean delay of the heartbeats that arrive, in milliseconds.
+   * @defaultValue 20, as in the paper's simulations for intervals of 1000
+   */
   readonly meanDelayMs?: number;
 }
 
 /**
- * Heartbeats over the link that Chen, Toueg & Aguilera simulate (2002, "On the Quality of Service of Failure Detectors",
- * section 7): each is lost or not, and delayed by a time with an exponential distribution, whatever happened to the others.
- * What `qualityOfNfdS` computes for such a link can be compared with what {@link measureDetector} sees.
+ * Generates a trace of heartbeats in which each one is lost or delayed independently, with exponentially distributed
+ * delays. This is the link that Chen, Toueg & Aguilera simulate (2002, "On the Quality of Service of Failure
+ * Detectors", section 7). Use it to compare what `qualityOfNfdS` predicts with what {@link measureDetector} measures.
  *
- * Delays are drawn by von Neumann's method, which needs comparisons of random integers only, since `Math.log` may differ
- * between platforms in the last bit. O(heartbeats), some 50 ns each.
+ * Delays are drawn by von Neumann's method, which only compares random integers, because `Math.log` may differ between
+ * platforms in the last bit. O(heartbeats), about 50 ns each.
  *
  * @throws InvalidOptionError
  */

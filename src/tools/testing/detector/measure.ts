@@ -6,7 +6,7 @@ import { arrivalOrder, type HeartbeatTrace } from './trace.js';
 /** Options of {@link measureDetector}. */
 export interface MeasureDetectorOptions {
   /**
-   * How many heartbeats the detector learns from before it is observed.
+   * How many heartbeats the detector learns from before the measurement starts.
    *
    * @defaultValue 1000: the longest window that any detector here has by default
    */
@@ -14,29 +14,31 @@ export interface MeasureDetectorOptions {
 }
 
 /**
- * How well a detector did on a trace, in the terms of Chen, Toueg & Aguilera (2002, section 2.2). A mistake is that it
- * begins to suspect a process that is there (an S-transition), and it lasts until it trusts again.
+ * How well a detector did on a trace, in the metrics of Chen, Toueg & Aguilera (2002, section 2.2). A mistake starts
+ * when the detector suspects a live process (an S-transition), and ends when it trusts the process again.
  */
 export interface MeasuredDetector {
-  /** How many heartbeats were sent meanwhile; after each of them a crash was considered. */
+  /**
+   * How many heartbeats were sent during the measurement. A detection time is computed for a crash after each of them.
+   */
   readonly heartbeats: number;
-  /** How long it was observed, in milliseconds. */
+  /** How long the measurement lasted, in milliseconds. */
   readonly observedMs: number;
-  /** How many mistakes began meanwhile. */
+  /** How many mistakes began during the measurement. */
   readonly mistakes: number;
   /** E(T_MR): the time from one mistake to the next, in milliseconds; `Infinity` when there was none. */
   readonly mistakeRecurrenceMs: Estimate;
   /** E(T_M): how long a mistake lasts, in milliseconds; 0 when there was none. */
   readonly mistakeDurationMs: Estimate;
-  /** lambda_M, the mistake rate: how many begin in a second. */
+  /** lambda_M, the mistake rate: how many mistakes begin per second. */
   readonly mistakesPerSecond: Estimate;
   /** P_A: the probability that the answer is right at a random time. */
   readonly queryAccuracy: Estimate;
   /**
-   * E(T_D), the detection time in milliseconds: from a crash right after a heartbeat was sent, which is the worst moment in
-   * its interval, until the process is suspected for good, averaged over all heartbeats. What was sent before the crash still
-   * arrives. 0 for a crash while it is suspected already and stays so. After a crash at a random moment it is shorter by half
-   * an interval, on average. `Infinity` when some crash would not be noticed.
+   * E(T_D), the mean detection time in milliseconds: from a crash until the process is suspected permanently. The crash
+   * is placed right after each heartbeat is sent, which is the worst case; a crash at a random moment is detected half
+   * an interval sooner, on average. Heartbeats sent before the crash still arrive. A crash counts as 0 if the process
+   * is already suspected and stays so. `Infinity` if some crash would never be detected.
    */
   readonly detectionTimeMs: Estimate;
   /** The longest of these detection times. */
@@ -44,18 +46,19 @@ export interface MeasuredDetector {
 }
 
 /**
- * Plays a trace to a detector and says how often, how long and how soon it suspects. To compare detectors, play the same
- * trace to each, with options that make their detection times equal; which one is best depends on the trace.
+ * Feeds a trace to a failure detector, and measures how often and how long it suspects wrongly, and how fast it detects
+ * a crash. To compare detectors, give each the same trace, with options that make their detection times equal. Which
+ * one is best depends on the trace.
  *
- * Nothing is polled: what the detector says follows from its `deadline()` after each heartbeat. One that arrives exactly at
- * the deadline is in time. Mistakes are counted from the warm-up until the last heartbeat is sent, which also ends the
- * last of them. Standard errors are by means of 100 batches, so that mistakes may depend on each other, and mean little
- * when there were few.
+ * The detector is not polled: the results follow from its `deadline()` after each heartbeat. A heartbeat that arrives
+ * exactly at the deadline is in time. Mistakes are counted from the end of the warm-up until the last heartbeat is
+ * sent; a mistake still open then ends there. Standard errors come from the means of 100 batches, which allows for
+ * correlated mistakes. They are unreliable if there were few mistakes.
  *
- * Time O(heartbeats), with some 100 ns each; where heartbeats overtake each other, also that of `state()` and `restore()`,
- * since a crash in between means that only those before it arrive.
+ * Takes O(heartbeats), about 100 ns each. Where heartbeats arrive out of order, it also calls `state()` and
+ * `restore()`, since only the heartbeats sent before a crash arrive.
  *
- * @param detector - a new one, which is used up
+ * @param detector - a new detector; do not reuse it afterwards
  * @throws InvalidOptionError
  */
 export function measureDetector(
@@ -204,10 +207,10 @@ function suspectedFrom(detector: FailureDetector, before: number, at: number, se
   return Math.max(deadline, at);
 }
 
-/** A figure from a trace, and how far it may be from the true one. */
+/** A value measured on a trace, with its standard error. */
 export interface Estimate {
   readonly value: number;
-  /** Its standard error; NaN where nothing can be said. */
+  /** The standard error; NaN if it cannot be estimated. */
   readonly standardError: number;
 }
 

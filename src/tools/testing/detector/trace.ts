@@ -1,10 +1,13 @@
-/** Heartbeats of one process and what a network made of them, as data: recorded, or drawn from a seed. 16 bytes each. */
+/**
+ * When the heartbeats of one process were sent and when they arrived, either recorded or generated from a seed. 16
+ * bytes per heartbeat.
+ */
 export interface HeartbeatTrace {
-  /** How often they are sent, in milliseconds. */
+  /** The time between two heartbeats, in milliseconds. */
   readonly intervalMs: number;
   /** When each was sent, in milliseconds, ascending. The index is its sequence number. */
   readonly sentAt: Float64Array;
-  /** When each arrived, by the same clock; `Infinity` for one that was lost. They may overtake each other. */
+  /** When each arrived, by the same clock; `Infinity` for one that was lost. Heartbeats may arrive out of order. */
   readonly arrivedAt: Float64Array;
 }
 

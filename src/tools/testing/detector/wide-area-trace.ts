@@ -6,9 +6,9 @@ import { regularTrace, type HeartbeatTrace } from './trace.js';
 export interface WideAreaTraceOptions {
   /** Equal seeds give equal traces, to the last bit, on every platform. */
   readonly seed: number;
-  /** How many are sent. A week is 5.84 million. */
+  /** How many heartbeats are sent. A week has 5.84 million. */
   readonly heartbeats: number;
-  /** Whether losses and slow messages come together, rather than by chance: see {@link wideAreaTrace}. */
+  /** Whether losses and slow messages come in bursts, rather than independently: see {@link wideAreaTrace}. */
   readonly bursts: boolean;
 }
 
@@ -25,16 +25,17 @@ const VERY_SLOW_SHARE = 1 / 17;
 const SPELL = 40;
 
 /**
- * Heartbeats over a wide area, with the figures of the week between Japan and Switzerland that Hayashibara, Defago, Yared &
- * Katayama measured ("The phi Accrual Failure Detector", 2004): every 103.5 ms; 0.4 % lost; delays half of round trips of
- * 283 ms with a standard deviation of 27, from 270 to 718. Synthetic: what a network does besides is not in these figures.
+ * Generates a trace of heartbeats over a wide-area network. It is synthetic, and matches only these statistics, which
+ * Hayashibara, Defago, Yared & Katayama measured for a week between Japan and Switzerland ("The phi Accrual Failure
+ * Detector", 2004): a heartbeat every 103.5 ms, 0.4 % lost, and round trips of 283 ms (standard deviation 27, from 270
+ * to 718). A delay is half a round trip.
  *
- * - Without `bursts` it is stationary: each message is lost, slow or neither by chance, whatever happened to the others.
- * - With `bursts` as many are lost and as many slow, but together: of bursts of losses one in n is of n messages or more, up
- *   to 1093 as in that week, and slow messages come in spells of 40 on average, while delays of each kind are the same.
+ * - Without `bursts`, each message is lost, slow or normal independently of the others.
+ * - With `bursts`, the totals and the delays are the same, but losses and slow messages come in runs. One in n runs of
+ *   losses has n messages or more, up to 1093 as in that week. Runs of slow messages have 40 on average.
  *
- * Of messages 6.4 % are slow (by 48 ms on average) and 0.4 % very slow (by 112); delays are sums of uniform numbers (Irwin-
- * Hall), so that no logarithm is needed, which may differ between platforms. Slow messages may be overtaken. O(heartbeats).
+ * 6.4 % of messages are slow (by 48 ms on average) and 0.4 % very slow (by 112 ms); later messages may overtake them.
+ * Delays are sums of uniform numbers (Irwin-Hall), because logarithms may differ between platforms. O(heartbeats).
  *
  * @throws InvalidOptionError
  */

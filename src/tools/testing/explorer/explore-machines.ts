@@ -11,12 +11,12 @@ import { checkGroups } from './renamings.js';
 import type { ExploreOptions, ExploreResult } from './result.js';
 
 /**
- * Visits every state that machines can come to, in every order of events that a {@link MachineModel} allows, and checks
- * its properties. The machines are the real ones: each step makes one from a copy of its state, gives it an input, drives
- * it until it rests, and remembers what came of it, so that no step of a node is taken twice.
+ * Model checker for real machines: tries every order of events that a {@link MachineModel} allows, and checks its
+ * properties. Each step creates a machine from a copy of its state, gives it one input, and runs it until it has no
+ * more effects. The result is cached, so no step of a node is computed twice.
  *
- * A few nodes, a few messages in flight and one or two faults are what fits; that is also where most bugs of protocols
- * show. For long runs, real clocks and larger clusters use a {@link Simulation}.
+ * It can handle a few nodes, a few messages in flight and one or two faults, which is enough to show most protocol
+ * bugs. For long runs, real clocks and larger clusters use a {@link Simulation}.
  *
  * @throws InvalidOptionError naming the option, the value and what is allowed; QuorateError with code `not-plain-data` when
  * a state or message is not plain data, `does-not-rest` when a machine goes on having effects, `not-symmetric` when nodes

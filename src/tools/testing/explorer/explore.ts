@@ -11,10 +11,12 @@ import type { ExploreOptions, ExploreResult, PropertyResult } from './result.js'
 import type { Space } from './space.js';
 
 /**
- * Visits every state of a model and checks its properties: not some runs, as a simulation does, but all of them, within
- * the bounds of the model. It ends at the first violation, at a limit of `options`, or when there is nothing new.
+ * Model checker: visits every reachable state of a model, within its bounds, and checks its properties. A simulation
+ * samples some runs; this covers all of them. It stops at the first violation, at a limit in `options`, or when all
+ * states are visited.
  *
- * Deterministic: equal models give equal results. Synchronous: it keeps the thread busy until it is done. O(generated).
+ * The same model gives the same result. The call is synchronous, and blocks the thread until it is done. Time is linear
+ * in the number of transitions (`generated`).
  *
  * @throws InvalidOptionError for a model without initial state and for options out of range; QuorateError with code
  * `not-plain-data` when a state is not plain data; and whatever the model throws

@@ -2,8 +2,8 @@ import { describePlain } from './plain.js';
 import type { Step } from './space.js';
 
 /**
- * A path as numbered lines for people: what happened, and below it what it changed. Of states that are objects only the
- * fields that changed are shown.
+ * Formats a path as numbered lines: each action, and below it the changes that it made. For states that are objects,
+ * only the changed fields are shown.
  */
 export function formatPath<State>(path: readonly Step<State>[], loopsTo: number | null = null): string {
   const width = String(path.length).length;

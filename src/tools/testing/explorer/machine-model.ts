@@ -4,17 +4,19 @@ import type { MachineSymmetry } from './machine-symmetry.js';
 import type { Properties } from './model.js';
 
 /**
- * Real machines in a small world, for {@link exploreMachines}: unchanged code, every order of events within these bounds.
- * What may happen in a state: a message arrives, is lost or is repeated; an armed timer comes due; a write becomes durable;
- * a command is given; a node is told that a peer came or went; a node crashes and comes back. Each is one step, and after
- * each the machine has come to rest.
+ * A bounded model of a cluster of real, unmodified machines, for {@link exploreMachines}. Each of these events is one
+ * step: a message arrives, is lost or is duplicated; an armed timer fires; a write becomes durable; a node gets a
+ * command; a node is notified that a peer connected or disconnected; a node crashes and restarts. After each step the
+ * machine runs until it has no more effects.
  *
- * Time stands still: every step happens at time 0, and a timer that comes due has its deadline moved there. The explorer
- * knows which timers are armed and not when they would fire, so it sees every order of time-outs, also those that no
- * clock would lead to. What depends on lengths of time (leases, "has been heard from lately") is not explored: simulate
- * that. The machine keeps its deadlines in `timers` of its state (name to deadline, `Infinity` while not armed) and its
- * generator in `random`, as all machines of this library do. One without `timers` has a single timer called `wake` that
- * comes due at its `wakeAt`; what it remembers of times is then for {@link MachineModel.normalize} to forget.
+ * There is no time: every step happens at time 0, and a timer fires by having its deadline set to 0. So the explorer
+ * tries every order of timeouts, even orders that no real clock would produce. Logic that depends on durations, such as
+ * leases, is not explored: test it in a simulation.
+ *
+ * The machine should keep its deadlines in `timers` of its state (name to deadline, `Infinity` while not armed) and its
+ * random generator in `random`, as all machines of this library do. A machine without `timers` is given one timer,
+ * `wake`, which fires at its `wakeAt`. Use {@link MachineModel.normalize} to clear any times that such a machine
+ * stores.
  *
  * @typeParam Message - what nodes send each other
  * @typeParam Command - what the local host asks for
@@ -31,32 +33,34 @@ export interface MachineModel<Message, Command, Output, Write, State, History = 
   /**
    * When writes become durable.
    * - `atOnce`: within the step that issued them;
-   * - `later`: as a step of its own, in order, so that much can happen before; a crash loses them, or keeps the first few.
+   * - `later`: in order, each in a separate step, so other events can come first. A crash loses all pending writes, or
+   *   all but the first few.
    * @defaultValue `'atOnce'`: far fewer states
    */
   readonly storage?: 'atOnce' | 'later';
   /**
-   * How many crashes a run may have in total. A node that crashes is back at once, on what was durable: being away for
-   * longer looks to the others like messages that are slow.
+   * The maximum number of crashes in a run. A crashed node restarts at once from its durable state. Longer downtime
+   * needs no modelling: to the other nodes it looks like slow messages.
    * @defaultValue 0
    */
   readonly crashes?: number;
   /**
-   * How many `peer` inputs a run may have in total. At any moment any node may be told that any other one came or went,
-   * whether that is so or not: it is a hint, and a transport promises no more of it. One that changes nothing is no step
-   * and does not count. Each adds as many steps to a state as there are pairs of nodes, so one or two are what fits.
+   * The maximum number of `peer` inputs in a run. Any node may be notified at any moment that any peer connected or
+   * disconnected, even if that is false, since transports give these notices only as hints. A notice that changes
+   * nothing is not a step and does not count. Each notice adds one step per pair of nodes to every state, so allow only
+   * one or two.
    * @defaultValue 0
    */
   readonly peerNotices?: number;
   /**
-   * Whether a node may be told, in a state, that `peer` came (`up`) or went.
+   * Whether a node in this state may be notified that `peer` connected (`up`) or disconnected.
    * @defaultValue always
    */
   mayNotice?(id: NodeId, peer: NodeId, up: boolean, state: State): boolean;
-  /** Whether a timer of a node that is armed may come due. @defaultValue always */
+  /** Whether an armed timer of a node may fire. @defaultValue always */
   mayFire?(id: NodeId, timer: string, state: State): boolean;
   /**
-   * The commands that a node may be given in a state; `given` is how many the run has had.
+   * Returns the commands that a node may get in this state. `given` is the number of commands so far in the run.
    * @defaultValue none
    */
   commands?(id: NodeId, state: State, given: number): readonly Command[];
@@ -65,59 +69,65 @@ export interface MachineModel<Message, Command, Output, Write, State, History = 
   /** The commands with which the host answers an output at once, within the same step. @defaultValue none */
   answer?(id: NodeId, output: Output): readonly Command[];
   /**
-   * The values in [0, 1) that a random draw may have; each is tried, for the first two draws of a step. Later draws of a
-   * step follow from those.
-   * @defaultValue one, 0.5: right for machines that draw lengths of time only
+   * The values in [0, 1) that the random generator may return. The explorer tries each value for the first two draws of
+   * a step, and derives later draws from those.
+   * @defaultValue only 0.5, which is enough for machines that draw only durations
    */
   readonly draws?: readonly number[];
   /**
-   * Sets what cannot matter to a constant, in place, so that states that behave alike are one: when something was heard,
-   * counters that are only compared with themselves. Deadlines and the generator are taken care of.
+   * Sets irrelevant fields of a state to constants, in place, so that equivalent states count as one. Examples are the
+   * time of the last message, and counters that are only compared with themselves. Deadlines and the random generator
+   * are normalized for you.
    */
   normalize?(state: State): void;
   /**
-   * Subtracts `by` from the write numbers in a state, in place: everything up to there is durable and was answered.
-   * Without it, states that differ in how many writes there ever were stay different.
+   * Subtracts `by` from the write numbers in a state, in place. All writes up to `by` are durable and acknowledged.
+   * Without this function, states that differ only in their total number of writes count as different.
    * @defaultValue for a `BaseMachine` its `writeCount`, else nothing
    */
   renumber?(state: State, by: number): void;
   /**
-   * Whether a message that does nothing now never will, whatever happens, crashes included: its receiver stays as it is, and
-   * so does whoever is answered. So it is where nodes only ever move on, as with ballots or terms that grow. Such messages
-   * then leave an unordered network, which else keeps them and has many times the states. What does something stays, so a
-   * machine that takes a late answer for a new one is still found out. Not checked: compare a small size with and without.
+   * Set it if a message that has no effect now can never have one later, even after crashes: it changes neither its
+   * receiver nor the node that gets the reply. This holds if nodes only move forward, as with growing ballots or terms.
+   * The explorer then drops such messages from an unordered network, which saves many states. Messages that have an
+   * effect stay, so a machine that mistakes a late answer for a new one is still caught. The explorer does not verify
+   * this setting: compare the results of a small model with and without it.
    * @defaultValue `false`
    */
   readonly monotonic?: boolean;
   /** What the model remembers of a run, for properties that one state does not show. */
   readonly history?: HistoryModel<Message, Output, History>;
-  /** The boundary: states for which this is false are neither counted nor explored. @defaultValue all are inside */
+  /**
+   * Bounds the search: states for which this returns false are neither counted nor explored.
+   * @defaultValue all are inside
+   */
   within?(state: MachinesState<Message, State, History>): boolean;
-  /** Nodes that are interchangeable, to explore one state of each group that differs in their names only. */
+  /** Declares nodes interchangeable, so that states that differ only in node ids are explored once. */
   readonly symmetry?: MachineSymmetry<Message, Output, Write, State, History>;
-  /** Puts a message into words. @defaultValue JSON */
+  /** Formats a message for a counterexample. @defaultValue JSON */
   describe?(message: Message): string;
 }
 
 /** The network of a {@link MachineModel}. */
 export interface NetworkModel {
   /**
-   * Whether messages from one node to another arrive in the order in which they were sent. A message that a node ignores
-   * then makes way for the next; in an unordered network it stays, which is no step.
+   * Whether messages from one node to another arrive in the order in which they were sent. If so, a message that the
+   * receiver ignores is removed, so that the next can arrive. In an unordered network it stays in flight, and no step
+   * is counted.
    * @defaultValue `false`
    */
   readonly ordered?: boolean;
-  /** Whether messages may be lost; a number, up to 15, is how many of a run. @defaultValue `false` */
+  /** Whether messages may be lost. A number, up to 15, limits the losses in a run. @defaultValue `false` */
   readonly lossy?: boolean | number;
   /**
-   * Whether messages may arrive again. Unordered: any number of times, for ever, so that the network is a set; ordered: a
-   * message may arrive again before the next. A number, up to 15, is how often in a run a message stays under way after it
-   * arrived.
+   * Whether messages may arrive more than once. In an unordered network, a message may arrive again at any time and any
+   * number of times. In an ordered one, it may arrive again before the next message. A number, up to 15, limits the
+   * duplications in a run.
    * @defaultValue `false`
    */
   readonly duplicating?: boolean | number;
   /**
-   * How many messages may be under way; a state with more is beyond the boundary.
+   * The maximum number of messages in flight. States with more are not explored.
    * @defaultValue `Infinity`
    */
   readonly maxInFlight?: number;
@@ -131,16 +141,16 @@ export interface Envelope<Message> {
 }
 
 /**
- * What a {@link MachineModel} remembers of a run: a value that each event may replace. It is part of the state, so keep
- * it small: two runs that differ in it are never one.
+ * A value that a {@link MachineModel} keeps about the run so far; each event may replace it. It is part of the state,
+ * so keep it small: states with different histories are explored separately.
  */
 export interface HistoryModel<Message, Output, History> {
   readonly initial: History;
-  /** A node took a message in, and it changed something; before what it did then. */
+  /** Called when a node receives a message that has an effect, before the calls for that effect. */
   readonly received?: (history: History, envelope: Envelope<Message>) => History;
   /** A node sent a message. */
   readonly sent?: (history: History, envelope: Envelope<Message>) => History;
-  /** A node told its host something. */
+  /** Called when a node emits an output to its host. */
   readonly output?: (history: History, id: NodeId, output: Output) => History;
 }
 
@@ -148,19 +158,22 @@ export interface HistoryModel<Message, Output, History> {
 export interface ExploredNode<State> {
   /** The machine's state, normalized. */
   readonly state: State;
-  /** What a restart would begin with; `null` when nothing can crash. */
+  /** The state that the node would restart with; `null` if the model has no crashes. */
   readonly durable: State | null;
   /** Writes under way, as they were issued. */
   readonly pending: readonly (readonly unknown[])[];
-  /** Effects that wait for a write: outputs in their order, then messages, sorted unless something shows their order. */
+  /**
+   * Effects that wait for a write: first the outputs in order, then the messages, which are sorted unless their order
+   * is observable.
+   */
   readonly held: readonly unknown[];
-  /** Writes so far, in this incarnation or since they were renumbered. */
+  /** The number of writes since the node last started, or since they were renumbered. */
   readonly written: number;
   /** How many of those are durable. */
   readonly stored: number;
 }
 
-/** A state of machines and what is between them, as properties see it. */
+/** The state of all nodes and of the network, as passed to properties. */
 export interface MachinesState<Message, State, History> {
   readonly nodes: Readonly<Record<NodeId, ExploredNode<State>>>;
   /** Messages under way. */
@@ -174,6 +187,6 @@ export interface MachinesState<Message, State, History> {
   readonly notices: number;
   /** Messages lost so far, where their number is limited; else 0. */
   readonly losses: number;
-  /** Messages that stayed under way after they arrived, where their number is limited; else 0. */
+  /** Messages duplicated so far, if their number is limited; else 0. */
   readonly duplications: number;
 }

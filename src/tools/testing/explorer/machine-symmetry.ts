@@ -3,37 +3,39 @@ import type { NodeId } from '../../../base/core/node-id.js';
 import type { Envelope } from './machine-model.js';
 
 /**
- * Gives nodes other names, everywhere in plain data where a string is a node's id: values, members of arrays and Sets,
- * fields of objects, keys and values of Maps. Returns the value itself when nothing in it changes its name. Ids inside of
- * longer strings, in bytes, or told by a number stay as they are, and so does the order of arrays.
+ * Renames nodes in plain data. It replaces every string that is a node id: in values, arrays, Sets, fields of objects,
+ * and keys and values of Maps. Returns the same value if nothing changes. It does not change ids inside longer strings
+ * or bytes, numbers that stand for nodes, or the order of arrays.
  */
 export type Rename = <T>(value: T) => T;
 
 /**
- * Nodes of a {@link MachineModel} that are interchangeable: renaming them turns runs into runs and changes no property. Of
- * all states that differ in their names only, one is explored ("symmetry reduction": Ip and Dill, "Better Verification
- * Through Symmetry", 1996). With n nodes this saves up to n! times the states.
+ * Declares nodes of a {@link MachineModel} interchangeable, so that states that differ only in node ids are explored
+ * once ("symmetry reduction": Ip and Dill, "Better Verification Through Symmetry", 1996). With n nodes this divides the
+ * number of states by up to n!.
  *
- * What you promise: machines, `commands`, `mayFire`, `mayNotice`, `history`, `within` and properties treat all nodes of a
- * group alike. A rule that prefers one (the least id wins a tie, the first node campaigns) breaks it, and states are
- * missed. The initial states and the steps from some of the states are checked: the first 1000 that are gone on from, and
- * one of 64 after. Properties are not.
+ * The machines, `commands`, `mayFire`, `mayNotice`, `history`, `within` and the properties must treat all nodes of a
+ * group alike. If a rule prefers one node (the lowest id wins a tie, the first node campaigns), states are missed. The
+ * explorer checks symmetry for the initial states, for the steps from the first 1000 states, and then for one state in
+ * 64. It does not check the properties for symmetry.
  *
- * The functions say how things are called when nodes have other names. Each must return a new value and leave alone what
- * it is given. The default for all is `rename`, which finds ids wherever they stand as they are; a function is needed
- * where they do not: lists in the order of ids are to be sorted again, and numbers or texts that are made of ids are to be
- * exchanged.
+ * Each function returns a copy of a value with the nodes renamed, and must not change its arguments. The default for
+ * all is `rename`, which replaces strings that are ids. Write a function where that is not enough: to re-sort a list
+ * that is ordered by id, or to convert numbers or strings derived from ids.
  */
 export interface MachineSymmetry<Message, Output, Write, State, History> {
-  /** Nodes that are interchangeable, group by group; those in no group keep their names. 5040 orders at most in total. */
+  /**
+   * Groups of interchangeable nodes. Nodes that are not in a group are never renamed. At most 5040 permutations in
+   * total.
+   */
   readonly groups: readonly (readonly NodeId[])[];
-  /** A state of the node that was called `id`. @defaultValue `rename(state)` */
+  /** Renames the nodes in the state of a node whose old id is `id`. @defaultValue `rename(state)` */
   state?(state: State, rename: Rename, id: NodeId): State;
-  /** A message; `envelope` is what it was in, with the old names. @defaultValue `rename(message)` */
+  /** Renames the nodes in a message. `envelope` has the old ids. @defaultValue `rename(message)` */
   message?(message: Message, rename: Rename, envelope: Envelope<Message>): Message;
-  /** An output that waits, of the node that was called `id`. @defaultValue `rename(output)` */
+  /** Renames the nodes in a pending output of a node whose old id is `id`. @defaultValue `rename(output)` */
   output?(output: Output, rename: Rename, id: NodeId): Output;
-  /** A write under way, of the node that was called `id`. @defaultValue `rename(write)` */
+  /** Renames the nodes in a pending write of a node whose old id is `id`. @defaultValue `rename(write)` */
   write?(write: Write, rename: Rename, id: NodeId): Write;
   /** @defaultValue `rename(history)` */
   history?(history: History, rename: Rename): History;

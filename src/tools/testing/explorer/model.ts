@@ -3,40 +3,43 @@ import type { Predicates } from '../cluster-model.js';
 import type { Symmetry } from './symmetry.js';
 
 /**
- * A system described by hand: its initial states and what may happen in each. For algorithms on paper, and for the parts
- * of a design that are not written yet; machines that exist are explored as they are with {@link exploreMachines}.
+ * A hand-written model of a system: its initial states and the steps possible in each state. Use it for algorithms and
+ * designs that have no code yet. To explore existing machines, use {@link exploreMachines}.
  *
- * States are plain data (null, booleans, numbers, strings, bytes, arrays, plain objects, Sets and Maps) and are compared
- * by structure. A state that is a plain object has the same fields in every state; each field is stored once for all
- * states that share its value, so keep apart what changes apart. States are shared and never to be changed: build new ones with
- * spread, and pass on what did not change, which costs nothing.
+ * States are plain data (null, booleans, numbers, strings, bytes, arrays, plain objects, Sets and Maps) and are
+ * compared by structure. If states are plain objects, all must have the same fields. Each distinct value of a field is
+ * stored once, so put data that changes independently in separate fields. Never mutate a state: build a new one with
+ * spread, and reuse the unchanged parts, which costs nothing.
  *
  * @typeParam State - plain data
  * @typeParam Action - what a step is called: a string, or plain data that {@link Model.describe} puts into words
  */
 export interface Model<State, Action = string> extends Properties<State> {
-  /** The states that it may begin in. */
+  /** The initial states. */
   readonly initial: readonly State[];
   /**
-   * Calls `to` for each thing that may happen in a state, with what it leads to. Must depend on the state only, the order
-   * of the calls included. A step that leads back to the same state is allowed, and counted.
+   * Calls `to` for each step that is possible in `state`, with the resulting state. The calls and their order must
+   * depend only on `state`. A step that leads back to the same state is allowed, and counted.
    */
   next(state: State, to: (action: Action, next: State) => void): void;
   /**
-   * The boundary: states for which this is false are neither counted nor explored further, nor are properties checked
-   * there. The way to make an unbounded model finite; what lies behind it is not checked.
+   * Bounds the search, to make an infinite model finite. States for which this returns false are not counted, checked
+   * or explored further.
    * @defaultValue all states are inside
    */
   within?(state: State): boolean;
-  /** Parts that are interchangeable, to explore one state of each group that differs in their names only. */
+  /**
+   * Declares parts interchangeable, so that states that differ only in the numbering of these parts are explored once.
+   */
   readonly symmetry?: Symmetry<State>;
   /** Puts an action into words for a counterexample. @defaultValue strings as they are, anything else as JSON */
   describe?(action: Action): string;
 }
 
 /**
- * What is checked of a model or of machines; nothing by default, and the states are counted. The three by name need no types
- * where the model is written into the call; `properties` takes what {@link always} and its like made elsewhere.
+ * The properties to check. Without any, the explorer only counts states. `always`, `sometimes` and `eventually` map
+ * names to predicates, whose types are inferred if the model is written inline. `properties` takes properties made with
+ * {@link always} and the related functions.
  */
 export interface Properties<State> {
   /** Safety, see {@link always}. @defaultValue none */
@@ -45,11 +48,14 @@ export interface Properties<State> {
   readonly sometimes?: Predicates<State>;
   /** Liveness, see {@link eventually}. @defaultValue none */
   readonly eventually?: Predicates<State>;
-  /** Comes before those by name in the results. @defaultValue none */
+  /**
+   * More properties. In the results they come before those of `always`, `sometimes` and `eventually`.
+   * @defaultValue none
+   */
   readonly properties?: readonly Property<State>[];
 }
 
-/** How a {@link Property} is meant. */
+/** The kind of a {@link Property}: safety, reachability or liveness. */
 export type PropertyKind = 'always' | 'sometimes' | 'eventually';
 
 /** Something that is checked of a model or of machines. Make one with {@link always}, {@link sometimes} or {@link eventually}. */
@@ -68,18 +74,18 @@ export function always<State = any>(name: string, holds: (state: State) => boole
 }
 
 /**
- * Reachability: `holds` is true in at least one state that can be reached. Put one beside every `always`: a model in
- * which nothing happens violates nothing.
+ * Reachability: `holds` is true in at least one reachable state. Add one next to every `always`, since a model in which
+ * nothing happens passes every safety check.
  */
 export function sometimes<State = any>(name: string, holds: (state: State) => boolean): Property<State> {
   return { kind: 'sometimes', name, holds };
 }
 
 /**
- * Liveness: every run comes to a state in which `holds` is true. A run that ends before (no step leads to another state)
- * or goes round in a circle for ever is a counterexample: nothing is assumed about fairness, so a message that may be
- * delivered but never is, while others go round, counts. Checked after the search with a second one, over the states
- * before `holds`; only when the first was complete.
+ * Liveness: every run reaches a state in which `holds` is true. A run that ends earlier (no step leads to another
+ * state) or loops for ever is a counterexample. Fairness is not assumed: a loop in which a deliverable message is never
+ * delivered counts too. It is checked only if the main search was complete, by a second search over the states before
+ * `holds` is true.
  */
 export function eventually<State = any>(name: string, holds: (state: State) => boolean): Property<State> {
   return { kind: 'eventually', name, holds };

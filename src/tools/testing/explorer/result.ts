@@ -5,21 +5,22 @@ import type { Step } from './space.js';
 export interface ExploreOptions {
   /**
    * The order of the search.
-   * - `breadth-first`: keeps every state, exactly; counterexamples of `always` and examples of `sometimes` are shortest;
-   * - `depth-first`: keeps 64 bits of each state, and whole states only along one path; for what does not fit otherwise.
-   *   Paths are long, `depth` is that of the longest path taken, and two states may be taken for one, with the
-   *   probability that {@link ExploreResult.missProbability} says.
+   * - `breadth-first`: stores every state in full, and finds the shortest counterexamples of `always` and examples of
+   *   `sometimes`;
+   * - `depth-first`: stores a 64-bit fingerprint of each state, and full states only along the current path. Use it if
+   *   breadth-first runs out of memory. Paths are long, and `depth` is that of the longest path taken. Two states may
+   *   get the same fingerprint: see {@link ExploreResult.missProbability}.
    * @defaultValue `'breadth-first'`
    */
   readonly order?: 'breadth-first' | 'depth-first';
   /**
-   * Stop rather than take in more states than this.
+   * The maximum number of distinct states. The search stops there.
    * @defaultValue 10,000,000: below a gigabyte for states of a few dozen bytes
    */
   readonly maxStates?: number;
   /**
-   * Do not go on from states at this depth; the initial ones have depth 1. Depth-first, a state that is first met near
-   * the limit is not visited again on a shorter way, so that less is seen than breadth-first.
+   * States at this depth are not explored further; the initial states have depth 1. A depth-first search does not
+   * revisit a state that it later reaches by a shorter path, so it may see fewer states than a breadth-first one.
    * @defaultValue `Infinity`
    */
   readonly maxDepth?: number;
@@ -29,14 +30,14 @@ export interface ExploreOptions {
    */
   readonly maxMs?: number;
   /**
-   * Monotonic milliseconds, to measure speed and to stop in time: `performance.now`, for one.
+   * A monotonic clock in milliseconds, such as `performance.now`, for `elapsedMs` and `maxMs`.
    * @defaultValue a clock that stands still: results then depend on nothing but the model
    */
   readonly now?: () => number;
   /**
-   * Freeze states and their parts, so that a model that changes what it is given throws instead of counting wrong. Sets,
+   * Freezes states and their parts, so that a model that mutates a state throws instead of giving wrong results. Sets,
    * Maps and bytes cannot be frozen.
-   * @defaultValue `false`: engines take twice as long with frozen arrays; turn it on in a test of a small size
+   * @defaultValue `false`: frozen arrays double the run time; turn it on in a test with a small model
    */
   readonly freeze?: boolean;
   /**
@@ -57,9 +58,9 @@ export interface ExploreProgress {
   readonly generated: number;
   /** The depth that was reached. */
   readonly depth: number;
-  /** States that are known and not yet gone on from; those of the path, depth-first. */
+  /** States found but not yet explored. In a depth-first search, the states on the current path. */
   readonly waiting: number;
-  /** Since the start, by `now`. */
+  /** Milliseconds since the start, measured with `now`. */
   readonly elapsedMs: number;
 }
 
@@ -71,9 +72,9 @@ export interface PropertyResult<State> {
   readonly kind: PropertyKind;
   readonly name: string;
   /**
-   * - `holds`: for all states, if the search was complete; `always` in an incomplete one: in those that were seen;
-   * - `violated`: `path` shows how, except for a `sometimes`, whose violation is that there is none;
-   * - `undecided`: the search was not complete, and what it saw does not decide it.
+   * - `holds`: the property holds. For an `always` in an incomplete search, this covers only the visited states;
+   * - `violated`: `path` is the counterexample. A violated `sometimes` has no path, since no state satisfies it;
+   * - `undecided`: the search was incomplete, and the visited states do not decide the property.
    */
   readonly outcome: 'holds' | 'violated' | 'undecided';
   /**
@@ -82,15 +83,15 @@ export interface PropertyResult<State> {
    */
   readonly path: readonly Step<State>[] | null;
   /**
-   * When the end of `path` leads back: the place in it that it leads to. With symmetry it may lead to that state with other
-   * names, and the run goes on for ever all the same.
+   * If the run loops: the position in `path` to which its last state leads back. With symmetry, the last state may lead
+   * to a renamed copy of that state; the run is still infinite.
    */
   readonly loopsTo: number | null;
 }
 
 /** What {@link explore} and {@link exploreMachines} return. */
 export interface ExploreResult<State> {
-  /** Different states, those beyond the boundary not counted. */
+  /** The number of distinct states within the bounds of the model. */
   readonly distinct: number;
   /** The initial states and every transition, whether it led to a new state or not, as TLC counts. */
   readonly generated: number;
@@ -104,15 +105,15 @@ export interface ExploreResult<State> {
   readonly properties: readonly PropertyResult<State>[];
   /** The first property that is violated; `null` for none. */
   readonly violation: PropertyResult<State> | null;
-  /** By `now`. */
+  /** How long the search took, in milliseconds, measured with `now`. */
   readonly elapsedMs: number;
-  /** What the tables of states take in memory. Interned parts of states and what machines remember come on top. */
+  /** The size of the state tables, in bytes. Does not include interned parts of states or cached steps of machines. */
   readonly tableBytes: number;
-  /** What the search had taken in memory at its end, all included, by `memory`; `null` without. */
+  /** The total memory that the search used at its end, in bytes, measured with `memory`; `null` without that option. */
   readonly memoryBytes: number | null;
   /**
-   * The probability that a state was missed because its fingerprint equals that of another: at most this, for good hash
-   * functions. 0 breadth-first, where states are compared whole.
+   * An upper bound on the probability that a state was missed because two states had the same fingerprint, assuming
+   * good hash functions. 0 for a breadth-first search, which compares whole states.
    */
   readonly missProbability: number;
 }

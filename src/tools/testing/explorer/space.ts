@@ -26,7 +26,7 @@ export interface Space<State> {
 
 /** One step of a path: what happened, and the state that it led to. */
 export interface Step<State> {
-  /** What happened, for people; `start` for the initial state. */
+  /** A readable description of the step; `start` for the initial state. */
   readonly action: string;
   /** The state after it. */
   readonly state: State;

@@ -2,23 +2,23 @@ import { InvalidOptionError } from '../../../base/core/errors.js';
 import { compareValues } from './compare.js';
 
 /**
- * Parts of a state that are interchangeable: renaming them turns runs into runs and changes no property. Of all states
- * that differ in their names only, one is explored ("symmetry reduction": Ip and Dill, "Better Verification Through
- * Symmetry", 1996). With n parts this saves up to n! times the states.
+ * Declares parts of a state interchangeable, so that states that differ only in the numbering of these parts are
+ * explored once ("symmetry reduction": Ip and Dill, "Better Verification Through Symmetry", 1996). With n parts this
+ * divides the number of states by up to n!.
  *
- * What you promise: initial states, steps, boundary and properties treat all parts alike. A rule that prefers the first
- * one breaks it, and states are missed without a word; check a small size with and without symmetry.
+ * The initial states, steps, bounds and properties must treat all parts alike. If a rule prefers one part, states are
+ * missed silently. Compare the results of a small model with and without symmetry.
  */
 export interface Symmetry<State> {
   /** How many parts there are; they are numbered from 0. */
   readonly size: number;
-  /** The state in which what part `i` was is part `permutation[i]`, everywhere it is mentioned. */
+  /** Returns a copy of the state in which each part `i` is renumbered to `permutation[i]`, wherever it occurs. */
   permute(state: State, permutation: readonly number[]): State;
   /**
-   * Something about a part that goes with it when it is renamed, as plain data: its local state, say. Parts are sorted by
-   * it, and only those with equal keys are tried in all orders, so a telling key makes it fast; a key that depends on the
-   * part's number makes it wrong.
-   * @defaultValue none: all n! permutations are tried, which is refused from 11 different parts on
+   * Returns a sort key for a part, as plain data, such as its local state. Only parts with equal keys are tried in all
+   * orders, so a key that tells parts apart speeds up the search. The key must not depend on the part's number, or the
+   * results are wrong.
+   * @defaultValue none: all n! permutations are tried, which is refused for 11 or more different parts
    */
   key?(state: State, part: number): unknown;
 }

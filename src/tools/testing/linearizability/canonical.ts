@@ -3,12 +3,12 @@ import { MalformedError } from '../../../base/core/errors.js';
 import { isPlain } from '../../../base/core/is-plain.js';
 
 /**
- * A text that is equal exactly for equal plain data: null, undefined, booleans, numbers, bigints, strings, bytes, and
- * arrays and plain objects of these. The order of an object's fields does not count, nor do fields that are `undefined`.
- * For keys of states and for labels; not for storage, because nothing reads it back. Takes time in proportion to the
- * value.
+ * Returns a canonical string for plain data: two values give the same string exactly if they are equal. Plain data is
+ * null, undefined, booleans, numbers, bigints, strings, bytes, and arrays and plain objects of these. The order of
+ * fields is ignored, and so are fields that are `undefined`. Use it for keys of states and for labels, not for storage:
+ * there is no parser. Takes linear time.
  *
- * @throws `MalformedError` for what is no plain data, such as a map or a function
+ * @throws `MalformedError` for a value that is not plain data, such as a map or a function
  */
 export function canonicalText(value: unknown): string {
   switch (typeof value) {

@@ -8,15 +8,15 @@ import { Search, type Furthest, type Placeable } from './search.js';
 /** Options of {@link checkLinearizability}. */
 export interface LinearizabilityOptions {
   /**
-   * How many steps to take before the answer is `unknown`. A step is an attempt to place one operation; where hundreds of
-   * operations are open at a time it counts for several.
+   * How many steps to take before the answer is `unknown`. A step is an attempt to place one operation in the order. An
+   * attempt counts as several steps if hundreds of operations are open at once.
    *
-   * @defaultValue 500,000 and ten for each operation: about a second, and many times what an honest history needs,
-   * which is a few steps for each operation
+   * @defaultValue 500,000 plus ten per operation: about a second. A typical correct history needs a few steps per
+   * operation
    */
   readonly maxSteps?: number;
   /**
-   * How much memory to take, in bytes, roughly. A partition that finds no more is given up and counts as undecided.
+   * The approximate memory limit, in bytes. A partition that runs out of memory is left undecided.
    *
    * @defaultValue 256 MiB, which the default number of steps reaches only where very many operations are open at a time
    */
@@ -24,17 +24,16 @@ export interface LinearizabilityOptions {
 }
 
 /**
- * What {@link checkLinearizability} has found. Operations are named by their place in the history.
+ * The result of {@link checkLinearizability}. Operations are identified by their index in the history.
  *
- * - `ok`: there is an order. `orders` has one for each partition; operations that had no effect, or need have had none,
- *   are not in it.
- * - `violation`: there is none, because of the partition of that name, which has these `operations`. `culprit` is the
- *   operation with which it becomes impossible: no order holds it and all that returned before it, whatever is left out of
- *   what returned later. `prefix` is an order of all that returned before it and of some that were still under way, and
- *   `state` the state that it leaves, as the key that the model gives it. Both are facts of the history, except which of
- *   several orders is shown. (Of a model with hindsight the culprit may not be the first, where finding that would take
- *   more than 100,000 steps.)
- * - `unknown`: the budget ran out before every partition was decided, and those that were are in order.
+ * - `ok`: the history is linearizable. `orders` has a valid order for each partition. It leaves out operations that had
+ *   no effect, or may have had none.
+ * - `violation`: the named partition, which has these `operations`, is not linearizable. `culprit` is the first
+ *   operation that cannot be explained: no valid order contains it and all operations that returned before it,
+ *   whichever later ones are left out. `prefix` is one valid order of the operations that returned before it, and of
+ *   some that were still open. `state` is the model's key of the state after `prefix`. For a model with `hindsight`,
+ *   the culprit may not be the first such operation if finding the first would take more than 100,000 steps.
+ * - `unknown`: a limit was reached before every partition was decided. The decided ones are linearizable.
  */
 export type LinearizabilityResult =
   | { readonly verdict: 'ok'; readonly steps: number; readonly orders: ReadonlyMap<string, readonly number[]> }
@@ -60,19 +59,20 @@ const MIB = 1024 * 1024;
 const OUTCOMES: readonly unknown[] = ['ok', 'failed', 'unknown'];
 
 /**
- * Whether a history of concurrent operations is linearizable: whether each operation can be given a moment between its
- * call and its return such that one after the other, in the order of these moments, they do what the model allows
- * (Herlihy & Wing 1990). Equal arguments give equal answers, on every machine.
+ * Checks whether a history of concurrent operations is linearizable (Herlihy & Wing 1990). It is, if each operation can
+ * be assigned a moment between its call and its return such that the model allows the operations in that order. The
+ * same arguments give the same result on every machine.
  *
- * Partitions take turns, so that one that is hard does not keep another from being refuted: a partition that is refuted
- * in n steps is so before the whole took about 2 n steps for each partition that is still undecided by then.
+ * Partitions are searched in turns, so a hard one does not hide a violation in another. A violation that takes n steps
+ * to find is found within about 2 n steps for each partition that is still undecided.
  *
- * Deciding this is NP-complete. It takes about a microsecond for each operation where few overlap, and it is exponential
- * where many overlap and their order cannot be told: then the answer is `unknown`. Not for transactions over several
- * objects whose isolation is weaker than strict serialisability, and not a proof: it judges one history.
+ * The problem is NP-complete. The check takes about a microsecond per operation if few overlap. It takes exponential
+ * time if many overlap and their order is ambiguous; the answer is then `unknown`. It checks one history, and does not
+ * prove the system correct. Not for transactions over several objects with isolation weaker than strict
+ * serialisability.
  *
- * @throws InvalidOptionError when an option is out of range, an operation's times are no numbers in order, or it is not written as
- * the model wants it
+ * @throws InvalidOptionError if an option is out of range, the times of an operation are not numbers or not in order,
+ * or an operation does not have the form that the model expects
  */
 export function checkLinearizability<State, Input, Output>(
   history: History<Input, Output>,

@@ -1,24 +1,24 @@
 /** What all operations of a history have. */
 export interface OperationBase<Input> {
-  /** Who called: a caller that makes one call at a time. Only drawn; the check does not look at it. */
+  /** The caller, which makes one call at a time. Used only in the timeline; the check ignores it. */
   readonly process: number | string;
   /** What was asked for. */
   readonly input: Input;
-  /** When the call began, in any unit, of the clock that all operations of the history share. */
+  /** When the call began, in any unit. All operations of a history must use the same clock. */
   readonly calledAt: number;
 }
 
 /**
- * One operation of a history: a call, and what is known of its end.
+ * One operation of a history: a call and its outcome.
  *
  * - `ok`: it returned this output, and took effect at some moment between call and return.
  * - `failed`: it certainly had no effect. The check leaves it out.
- * - `unknown`: it took effect at some moment after the call, which may lie behind the return, or never. A call that timed
- *   out, or whose connection broke, is one of these; so is one that is still under way when the history ends.
- *   `returnedAt` says when the caller gave up, which is drawn and means nothing else.
+ * - `unknown`: it may take effect at any moment after the call, even after the return, or never. Use it for a call that
+ *   timed out, lost its connection, or is still open when the history ends. `returnedAt` is when the caller gave up,
+ *   and is used only in the timeline.
  *
- * A compare-and-set that found another value is `ok` with the output `false`: it is an observation, and no failure.
- * Two operations of which one returns at the very time at which the other is called count as concurrent.
+ * Record a compare-and-set that found another value as `ok` with the output `false`, not as `failed`. If one operation
+ * returns at exactly the time at which another is called, the two count as concurrent.
  */
 export type HistoryOperation<Input, Output> =
   | (OperationBase<Input> & { readonly outcome: 'ok'; readonly output: Output; readonly returnedAt: number })

@@ -3,7 +3,7 @@ import { readText } from '../../../base/core/text.js';
 import type { HistoryOperation } from './history.js';
 import type { KeyValueInput, KeyValueOutput } from './models.js';
 
-/** An operation of a history of a map. */
+/** An operation in the history of a key-value store. */
 export type KeyValueOperation = HistoryOperation<KeyValueInput, KeyValueOutput>;
 
 type Fields = Readonly<Record<string, unknown>>;
@@ -11,13 +11,16 @@ type Fields = Readonly<Record<string, unknown>>;
 const NS_PER_MS = 1e6;
 
 /**
- * Reads a history of a map from JSON lines, as the replicated key-value example writes them with `--history`:
+ * Parses the history of a key-value store from JSON lines, as the replicated key-value example writes them with
+ * `--history`:
  * `{"type":"call","id","timeNs","process","op":"put"|"get","key","value"}` and
- * `{"type":"return","id","timeNs","outcome":"ok"|"failed"|"unknown","found","value"}`. Lines are in the order in which
- * things happened, so equal times are pulled apart. A call without return has an unknown outcome; a get with `replica`
- * belongs to a process of that name. Times become milliseconds. Empty lines and unknown fields are ignored.
+ * `{"type":"return","id","timeNs","outcome":"ok"|"failed"|"unknown","found","value"}`.
  *
- * @throws `MalformedError` naming the line; `InvalidOptionError` for a text that is not cut into lines
+ * Lines must be in the order of the events; equal times are adjusted to keep that order. A call without a return has an
+ * unknown outcome. A get with `replica` is assigned to a process of that name. Times are converted to milliseconds.
+ * Empty lines and unknown fields are ignored.
+ *
+ * @throws `MalformedError` naming the line; `InvalidOptionError` if `lines` is one string instead of a list of lines
  */
 export function parseKeyValueHistory(lines: Iterable<string>): KeyValueOperation[] {
   if (typeof lines === 'string')

@@ -1,4 +1,4 @@
-/** What is wrong with an operation that is not written as a model wants it. */
+/** Describes why an operation does not have the form that a model expects. */
 export interface Mistake {
   /** Which part of the operation, such as `output` or `input.key`. */
   readonly part: string;

@@ -8,22 +8,22 @@ export interface HindsightOperation<Input, Output> {
   readonly output: Output | undefined;
   /** When it was called. */
   readonly calledAt: number;
-  /** When it returned; `Infinity` when it need not have happened at all. */
+  /** When it returned; `Infinity` if it may never have taken effect. */
   readonly returnedAt: number;
 }
 
 /**
- * What all operations together tell of an object, so that a search for their order does not go where there is none. See
- * {@link SequentialModel.hindsight}. Operations are named by their place among those that were given.
+ * Hints that prune the search for an order, derived from all operations of a history. See
+ * {@link SequentialModel.hindsight}. Operations are identified by their index in the list that was passed to it.
  */
 export interface Hindsight<State, Input, Output> {
-  /** As the model's own, but it may also answer `null` where it knows that no complete order goes on from there. */
+  /** Like the model's `step`, but may also return `null` if no complete order can continue from this state. */
   step(state: State, operation: HindsightOperation<Input, Output>): State | null;
-  /** As the model's own, but it may also be equal for states that these operations cannot tell apart. */
+  /** Like the model's `key`, but may also be equal for states that these operations cannot tell apart. */
   key(state: State): string | number;
   /**
-   * When each operation must have taken effect, within its call and return: in every complete order, not only in some.
-   * One that need not have happened by itself, and must because of others, gets an end.
+   * For each operation, the interval within its call and return in which it takes effect in every complete order. An
+   * operation with an unknown outcome gets a finite end if other operations show that it happened.
    *
    * @defaultValue call and return, which is always right
    */
@@ -35,57 +35,57 @@ export interface Hindsight<State, Input, Output> {
    */
   readonly pairs?: readonly (readonly [before: number, after: number])[];
   /**
-   * Operations that may be placed as soon as the model allows it, because nothing that comes first could be the worse for
-   * it. Those that never change the state ({@link SequentialModel.isRead}) always are.
+   * Operations that may be placed as soon as the model allows, because placing them early never rules out a valid
+   * order. Reads ({@link SequentialModel.isRead}) are always treated this way.
    *
-   * @defaultValue none besides
+   * @defaultValue only reads
    */
   readonly eager?: ReadonlySet<number>;
 }
 
 /**
- * What an object does when its operations come one after the other: the sequential specification against which
- * {@link checkLinearizability} holds a concurrent history. Implement it to check an object of your own. Not for machines
- * or protocols: it describes what clients see, and not how it comes about.
+ * The sequential specification of an object: how it behaves when operations run one at a time.
+ * {@link checkLinearizability} checks a concurrent history against it. Implement it to check your own kind of object.
+ * It describes what clients see, not the machines or the protocol behind it.
  *
- * All functions are pure and must not change what they are given.
+ * All functions must be pure, and must not change their arguments.
  */
 export interface SequentialModel<State, Input, Output> {
   /** The state before the first operation (of each partition). Not `null`. */
   init(): State;
   /**
-   * The state after an operation with that input that returned that output, or `null` when it could not have returned
-   * that from there. `output` is `undefined` when the outcome is unknown: then any output fits, and the answer is the
-   * state that the operation leaves if it happens here.
+   * Returns the state after an operation, or `null` if the operation cannot return `output` in this state. If the
+   * outcome is unknown, `output` is `undefined`: accept any output, and return the state that results if the operation
+   * takes effect here.
    */
   step(state: State, input: Input, output: Output | undefined): State | null;
-  /** A text or a number that is equal exactly for states that no later operation can tell apart. */
+  /** Returns a string or a number that is equal for two states exactly if no later operation can tell them apart. */
   key(state: State): string | number;
   /**
-   * Which part of the object an operation belongs to, where the parts do not know of each other, as the keys of a map.
-   * A history is linearizable exactly when the history of each part is (locality: Herlihy & Wing 1990, theorem 1), and
-   * parts are checked far faster than the whole (Horn & Kroening, "Faster linearizability checking via
-   * P-compositionality", 2015). Without it all operations belong together.
+   * Returns the independent part of the object that an operation belongs to, such as its key in a map. A history is
+   * linearizable exactly when the history of each part is (locality: Herlihy & Wing 1990, theorem 1), and parts are
+   * checked far faster than the whole (Horn & Kroening, "Faster linearizability checking via P-compositionality",
+   * 2015). Without it, all operations are in one partition.
    */
   partition?(input: Input): string;
   /**
-   * Whether an operation that returned that output never changes the state, whatever it is: a read, and also a
-   * compare-and-set that found another value. These are placed as soon as they fit, which makes the search much shorter.
-   * `output` is `undefined` when the outcome is unknown: one that is a read even then says nothing, and is left out at
-   * once. Without it the same is found out step by step.
+   * Whether an operation with this output never changes the state, such as a read, or a compare-and-set that found
+   * another value. These are placed as soon as they fit, which makes the search much shorter. If the outcome is
+   * unknown, `output` is `undefined`; returning true then drops the operation. Without this function the result is the
+   * same, but the search is slower.
    */
   isRead?(input: Input, output: Output | undefined): boolean;
   /**
-   * What is wrong with an operation that is not written as this model wants it; `null` when nothing is. A history that has one is
-   * refused, since to judge it would accuse an object that did all right. `output` is `undefined` when the outcome is unknown.
+   * Validates the form of an operation: returns what is wrong with it, or `null`. The check refuses a history with a
+   * malformed operation, rather than report a false violation. `output` is `undefined` when the outcome is unknown.
    *
-   * @defaultValue nothing is ever wrong
+   * @defaultValue every operation is accepted
    */
   mistake?(input: Input, output: Output | undefined): Mistake | null;
   /**
-   * The same model with the knowledge of all operations that are to be placed. Where the order of effects shows only much
-   * later, as in a queue, a search without it tries all orders of everything that overlaps. `null` when it is certain
-   * already that there is no order. It is asked again for beginnings of the history, to say where it becomes impossible.
+   * Looks at all operations in advance, and returns hints that prune the search, or `null` if there is certainly no
+   * valid order. It helps if the order of effects shows only much later, as in a queue: without hints, the search tries
+   * all orders of overlapping operations. It is also called for prefixes of the history, to locate a violation.
    */
   hindsight?(operations: readonly HindsightOperation<Input, Output>[]): Hindsight<State, Input, Output> | null;
 }

@@ -3,13 +3,15 @@ import { keyOfValue, keyValueHindsight } from './key-value-hindsight.js';
 import { anything, hasField, mistakesBy, naming, returning } from './mistakes.js';
 import type { SequentialModel } from './model.js';
 
-/** What is done to a register: a read returns the value, a write nothing. */
+/** An operation on a register. A read returns the value; a write returns nothing. */
 export type RegisterInput = { readonly op: 'read' } | { readonly op: 'write'; readonly value: unknown };
 
-/** What is done to a compare-and-set register: `cas` stores `to` where it finds `from`, and returns whether it did. */
+/** An operation on a compare-and-set register. `cas` stores `to` if the value is `from`, and returns whether it did. */
 export type CasRegisterInput = RegisterInput | { readonly op: 'cas'; readonly from: unknown; readonly to: unknown };
 
-/** What is done to a map. `append` adds to the end of the text under the key. A `delete` returns nothing. */
+/**
+ * An operation on a key-value store. `append` adds to the end of the string under the key. A `delete` returns nothing.
+ */
 export type KeyValueInput =
   | { readonly op: 'get'; readonly key: string }
   | { readonly op: 'put'; readonly key: string; readonly value: unknown }
@@ -19,16 +21,16 @@ export type KeyValueInput =
 /** What a `get` has found; `value` counts only when `found`. Other operations return nothing. */
 export type KeyValueOutput = { readonly found: boolean; readonly value?: unknown } | undefined;
 
-/** What is done to a lock. `owner` is who asks, and who must release. */
+/** An operation on a lock. `owner` is the caller; only the owner that acquired the lock can release it. */
 export type LockInput = { readonly op: 'acquire' | 'release'; readonly owner: string };
 
 /**
- * What a lock answers: `acquire` returns the fencing token, or `null` when somebody holds the lock (who waits until it is
- * free just returns later); `release` returns whether the owner held it.
+ * The result of an operation on a lock. `acquire` returns the fencing token, or `null` if the lock is held; a blocking
+ * `acquire` simply returns later. `release` returns whether the owner held the lock.
  */
 export type LockOutput = number | null | boolean;
 
-/** The value of a register, in a box because `null` is a value. */
+/** The value of a register. It is wrapped in an object because the value may be `null`. */
 export interface Held {
   readonly value: unknown;
 }
@@ -69,9 +71,9 @@ function isBoolean(value: unknown): boolean {
 const isRead = ({ op }: { readonly op: string }): boolean => op === 'read' || op === 'get';
 
 /**
- * One value that is read and written as a whole. Values are plain data and are compared by content. Linearizable when
- * each read returns the value of the last write before it. Where one of many registers is meant, use
- * {@link keyValueModel}, which partitions.
+ * The model of a register: one value that is read and written as a whole. Each read must return the value of the last
+ * write before it. Values are plain data and are compared by content. For many registers, use {@link keyValueModel},
+ * which checks each key separately.
  *
  * @param initial - what a read finds before the first write
  */
@@ -91,8 +93,8 @@ function stepRegister(state: Held, input: RegisterInput, output: unknown): Held 
 }
 
 /**
- * A register with compare-and-set besides. A `cas` that returned `false` has seen another value than `from`, and is
- * checked as the observation that it is: record it as `ok`.
+ * The model of a register with compare-and-set. Record a `cas` that returned `false` as `ok`: the check then verifies
+ * that the value differed from `from`.
  *
  * @param initial - what a read finds before the first write
  */
@@ -117,9 +119,9 @@ export interface KeyValueState {
 const ABSENT: KeyValueState = { found: false, value: null };
 
 /**
- * A map, each key of which is a partition of its own. Values are plain data; `append` makes a longer text of the text
- * under a key (what is absent or no text counts as empty), so that a read shows in which order writes took effect.
- * Not for operations on several keys: they need a model without partitions.
+ * The model of a key-value store. Each key is checked separately. Values are plain data. `append` adds to the string
+ * under a key, so a read shows the order in which writes took effect; a missing or non-string value counts as empty.
+ * Operations on several keys need a model without partitions.
  */
 export function keyValueModel(): SequentialModel<KeyValueState, KeyValueInput, KeyValueOutput> {
   return {
@@ -156,11 +158,12 @@ export interface LockState {
 }
 
 /**
- * A lock that one owner holds at a time, and whose fencing tokens are whole numbers that grow from one holder to the next
- * (gaps are allowed). A `release` by somebody else returns `false`, and so does an `acquire` by the holder return `null`.
- * Where a lease runs out by itself, record a `release` by its owner with unknown outcome, called when the lease begins: it
- * may take effect at any moment from then on. Tokens are one sequence, so there is no partition; check several locks one
- * by one.
+ * The model of an exclusive lock with fencing tokens. Tokens are whole numbers that grow from one holder to the next;
+ * gaps are allowed. A `release` by another owner returns `false`, and an `acquire` by the current holder returns
+ * `null`.
+ *
+ * If a lease can expire, record a `release` by its owner with an unknown outcome, called when the lease begins. It may
+ * then take effect at any later moment. The model has no partitions: check several locks one by one.
  */
 export function lockModel(): SequentialModel<LockState, LockInput, LockOutput> {
   return {

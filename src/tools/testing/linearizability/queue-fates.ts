@@ -2,7 +2,7 @@ import { NONE } from './candidates.js';
 import { canonicalText } from './canonical.js';
 import type { HindsightOperation } from './model.js';
 
-/** What is done to a queue. */
+/** An operation on a queue. */
 export type QueueInput = { readonly op: 'enqueue'; readonly value: unknown } | { readonly op: 'dequeue' };
 
 /** What a `dequeue` took: `null` when the queue was empty. An `enqueue` returns nothing. */

@@ -8,9 +8,8 @@ import { queueHindsight } from './queue-hindsight.js';
 export type QueueState = readonly unknown[];
 
 /**
- * A queue from which comes first what was put in first. A `dequeue` whose outcome is unknown may have taken the head.
- * Checked fast where no value is put in twice, because then each dequeue tells when its value must have come to the head;
- * long queues of equal values are the hardest of these models.
+ * The model of a FIFO queue. A `dequeue` with an unknown outcome may have removed the head. The check is fast if no
+ * value is enqueued twice. Long queues with equal values are the slowest case of the built-in models.
  */
 export function queueModel(): SequentialModel<QueueState, QueueInput, QueueOutput> {
   return {

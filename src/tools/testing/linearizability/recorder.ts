@@ -6,7 +6,8 @@ import type { History, HistoryOperation } from './history.js';
 /** Options of a {@link HistoryRecorder}. */
 export interface HistoryRecorderOptions {
   /**
-   * Where times come from. Equal times are pulled apart, because their order is known here.
+   * The clock for the times of calls and returns. Equal times are adjusted to keep the order in which they were
+   * recorded.
    *
    * @defaultValue none: calls and returns are numbered, which is all that a check needs
    */
@@ -33,9 +34,9 @@ interface Recorded<Input, Output> {
 const TICK_MS = 1e-6;
 
 /**
- * Writes down what callers did, for {@link checkLinearizability}. All callers must share one recorder, and it must run
- * where they do: times of several machines cannot be compared. Note a call before anything of it happens and a return
- * after everything of it has, or the check will find violations that are none.
+ * Records calls and their results, for {@link checkLinearizability}. All callers must share one recorder in one
+ * process, since the clocks of different machines cannot be compared. Record a call before it starts and a return after
+ * the call has ended, or the check may report false violations.
  */
 export class HistoryRecorder<Input, Output> {
   readonly #clock: Pick<Clock, 'now'> | null;
@@ -52,9 +53,9 @@ export class HistoryRecorder<Input, Output> {
   }
 
   /**
-   * Notes a call and returns its number. Until one of the other methods is called its outcome is unknown.
+   * Records the start of a call, and returns its id. The outcome is unknown until you record another one.
    *
-   * @throws `OverloadedError` when there is no room for it
+   * @throws `OverloadedError` if `maxOperations` is reached
    */
   call(process: number | string, input: Input): number {
     if (this.#operations.length >= this.#maxOperations) throw new OverloadedError('the history', this.#maxOperations);
@@ -75,15 +76,15 @@ export class HistoryRecorder<Input, Output> {
     this.#end(id, 'failed');
   }
 
-  /** Notes that nobody will ever know what became of a call. */
+  /** Records that the outcome of a call will stay unknown, as after a timeout. */
   unknown(id: number): void {
     this.#end(id, 'unknown');
   }
 
   /**
-   * Makes a call and notes its beginning and its end. An error counts as `failed` only where it is one of this library
-   * that says so (`outcome`); all others may have had an effect. Not for calls whose error is an answer, such as a
-   * compare-and-set that rejects when it found another value: turn that into an output.
+   * Calls `make`, and records its start and its end. An error counts as `failed` only if it comes from this library and
+   * its `outcome` says so; any other error counts as `unknown`. If an error is really an answer, as when a
+   * compare-and-set rejects on another value, catch it in `make` and return an output.
    */
   async record(process: number | string, input: Input, make: () => Promise<Output>): Promise<Output> {
     const id = this.call(process, input);
@@ -98,7 +99,9 @@ export class HistoryRecorder<Input, Output> {
     }
   }
 
-  /** The operations so far, in the order of their calls. What is still open there goes on being recorded. */
+  /**
+   * Returns the operations so far, in the order of their calls. Calls that are still open can be completed afterwards.
+   */
   history(): History<Input, Output> {
     return this.#operations.slice() as HistoryOperation<Input, Output>[];
   }

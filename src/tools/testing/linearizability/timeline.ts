@@ -7,14 +7,15 @@ import { drawTimeline, type Drawing } from './svg.js';
 
 /** Options of {@link renderTimeline}. */
 export interface TimelineOptions<Input, Output> {
-  /** The heading. @defaultValue what the result says */
+  /** The heading. @defaultValue a summary of the result */
   readonly title?: string;
-  /** What stands in a bar. @defaultValue the fields of input and output: `put "a" 1`, `read → 2` */
+  /** Returns the label of an operation's bar. @defaultValue the fields of input and output: `put "a" 1`, `read → 2` */
   readonly describe?: Describe<Input, Output>;
   /**
-   * How many operations are drawn at most: of a violation two thirds before it and one third after it, otherwise the first.
+   * The maximum number of operations to draw. For a violation, two thirds come before the culprit and one third after
+   * it. Otherwise the first operations are drawn.
    *
-   * @defaultValue 40, which one can still follow
+   * @defaultValue 40, which is still readable
    */
   readonly maxOperations?: number;
 }
@@ -27,10 +28,10 @@ const STATE_LENGTH = 300;
 const LISTED = 15;
 
 /**
- * A page to look at: what was checked, and a picture of it with a lane for each process, a bar from call to return for
- * each operation, and a number for its place in the order that was found. Of a violation only the partition that it is in
- * is drawn, with the offending operation in red. The page needs nothing else: no scripts, no other files. The picture is
- * an `<svg>` element that also stands for itself.
+ * Renders a checked history as a self-contained HTML page, without scripts. The timeline has a lane for each process,
+ * and a bar from call to return for each operation, numbered by its position in the order found. For a violation, only
+ * the affected partition is drawn, with the offending operation in red. The timeline is an `<svg>` element that also
+ * works on its own.
  *
  * @returns HTML
  * @throws `InvalidOptionError`

@@ -3,17 +3,17 @@ import type { RaftMessage } from '../../../replication/raft/messages.js';
 import type { ReplayRules } from './rules.js';
 
 /**
- * The rules by which the recording of a Raft server that followed is replayed against a fresh one with a clock and a
- * disk of its own, with `pace: 'both'`. Its answers to votes, appends and snapshots must be the recorded ones. What may
- * differ:
+ * Returns the rules for replaying the recording of a Raft follower against a new server that has its own clock and
+ * disk. Use them with `pace: 'both'`. The server's answers to votes, appends and snapshots must match the recording.
+ * These may differ:
  *
- * - what it says of itself when its election timer fires; answers to that are not played;
- * - which journal it has, so it must be opened with `newCluster: true`: nobody answers its own introductions;
- * - how far its disk is when it answers a heartbeat;
- * - how it gathers acknowledgements, and the order of answers of which some wait for the disk.
+ * - the messages that it sends when its election timer fires; the answers to those are not replayed;
+ * - the identity of its journal. Open it with `newCluster: true`, since no peer answers its introductions;
+ * - how much of its log is durable when it answers a heartbeat;
+ * - how it batches acknowledgements, and the order of answers when some of them wait for the disk.
  *
- * Not for a server that led: what a leader sends depends on its clock and on proposals, which no message shows. The
- * replay of one says that its appends do not come.
+ * Not for a leader: its messages depend on its clock and on proposals, which are not recorded. Such a replay reports
+ * that the expected appends are missing.
  *
  * @param group - the group of the server, which is the name of its channel; other channels are compared as they are
  */
@@ -22,8 +22,8 @@ export function raftReplayRules(group = 'raft'): ReplayRules {
 }
 
 /**
- * As {@link raftReplayRules}, for a Zab server that followed. Elections depend on timers, so they are neither played nor compared. Its
- * promises of epochs and its answers to appends and snapshots must be the recorded ones.
+ * Like {@link raftReplayRules}, for a Zab follower. Elections depend on timers, so they are neither replayed nor
+ * compared. The follower's epoch promises and its answers to appends and snapshots must match the recording.
  *
  * @param group - the group of the server
  */

@@ -16,24 +16,24 @@ import { formatEvent, formatHeader, parseRecording, type RecordedEvent, type Rec
 
 /** Options of a {@link RecordingTransport}. */
 export interface RecordingOptions {
-  /** Times the events, from now on. @defaultValue `systemClock` */
+  /** The clock for the times of events, which count from the creation of the recorder. @defaultValue `systemClock` */
   readonly clock?: Clock;
   /**
-   * How many events are kept. Beyond it nothing more is recorded: a replay needs the beginning.
+   * The maximum number of events. Recording stops at the limit, because a replay needs the first events.
    * @defaultValue 100000
    */
   readonly maxEvents?: number;
   /**
-   * How many characters of recorded lines are kept.
-   * @defaultValue 64 Mi: what a test can hold in memory without harm
+   * The maximum total length of the recorded lines, in characters.
+   * @defaultValue 64 Mi, which a test can safely hold in memory
    */
   readonly maxCharacters?: number;
 }
 
 /**
- * Wraps a transport and records what passes: give it to a node in the place of the transport. Messages are turned into
- * text at once, so a recording does not change when somebody else does. Not for production: it costs a JSON text for
- * each message, and keeps it.
+ * Wraps a transport and records its traffic. Give it to a node instead of the transport. Each message is serialized at
+ * once, so later changes to the object do not affect the recording. Not for production: it keeps the JSON text of every
+ * message in memory.
  */
 export class RecordingTransport implements Transport {
   readonly id: NodeId;
@@ -58,12 +58,12 @@ export class RecordingTransport implements Transport {
     this.#maxCharacters = checkNumber('maxCharacters', options.maxCharacters ?? 64 * 1024 * 1024, { min: 1 });
   }
 
-  /** What has passed so far. */
+  /** Returns the events recorded so far. */
   recording(): Recording {
     return parseRecording(this.toText());
   }
 
-  /** What has passed so far, as JSON lines. */
+  /** Returns the events recorded so far, as JSON lines. */
   toText(): string {
     const lines = [formatHeader(this.id), ...this.#lines, ...(this.#cut ? ['{"type":"cut"}'] : [])];
     return `${lines.join('\n')}\n`;

@@ -3,7 +3,7 @@ import { isNodeId, type NodeId } from '../../../base/core/node-id.js';
 import { readText } from '../../../base/core/text.js';
 import { fromJson, toJson } from './json.js';
 
-/** What passed one node's transport, in order. */
+/** The traffic of one node's transport, in order. */
 export interface Recording {
   /** The node that was recorded. */
   readonly node: NodeId;
@@ -12,7 +12,7 @@ export interface Recording {
   readonly cut: boolean;
 }
 
-/** One thing that passed. `at` counts milliseconds since the recording began; `peer` is the node at the other end. */
+/** One recorded event. `at` counts milliseconds since the recording began; `peer` is the node at the other end. */
 export type RecordedEvent =
   /** The node sent a message; `taken` is what `send` returned. */
   | {
@@ -23,7 +23,7 @@ export type RecordedEvent =
       readonly message: unknown;
       readonly taken: boolean;
     }
-  /** The node was handed a message. */
+  /** The node received a message. */
   | {
       readonly type: 'receive';
       readonly at: number;
@@ -31,7 +31,7 @@ export type RecordedEvent =
       readonly peer: NodeId;
       readonly message: unknown;
     }
-  /** The node was told that a peer came or went. */
+  /** The node was notified that a peer connected or disconnected. */
   | {
       readonly type: 'peer';
       readonly at: number;
@@ -56,17 +56,17 @@ export function formatEvent(event: RecordedEvent): string {
   return JSON.stringify('message' in event ? { ...event, message: toJson(event.message) } : event);
 }
 
-/** A recording as JSON lines: a header, then an event a line. {@link parseRecording} reads them. */
+/** Formats a recording as JSON lines: a header, then one event per line. {@link parseRecording} reads them. */
 export function formatRecording({ node, events, cut }: Recording): string {
   const lines = [formatHeader(node), ...events.map(formatEvent), ...(cut ? [JSON.stringify(CUT)] : [])];
   return `${lines.join('\n')}\n`;
 }
 
 /**
- * Reads a recording, or a script that was written by hand: `at` may be left out (0, or that of the event before), and so
- * may `taken` (true). Empty lines and lines that begin with `#` are skipped.
+ * Parses a recording, or a script written by hand. `at` is optional, and defaults to that of the previous event, or 0.
+ * `taken` defaults to true. Empty lines and lines that begin with `#` are skipped.
  *
- * @param text - or the bytes of a file, in UTF-8 or UTF-16
+ * @param text - the text, or the bytes of a file in UTF-8 or UTF-16
  * @throws MalformedError naming the line and what is wrong with it
  */
 export function parseRecording(text: string | Uint8Array): Recording {

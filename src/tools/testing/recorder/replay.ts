@@ -9,46 +9,48 @@ import { Expectations } from './expectations.js';
 import type { RecordedEvent, Recording } from './recording.js';
 import type { ReplayRules } from './rules.js';
 
-/** When {@link replayRecording} plays what. */
+/** How {@link replayRecording} times the messages that it sends. */
 export type ReplayPace = 'time' | 'answers' | 'both';
 
 const PACES: ReadonlySet<unknown> = new Set<ReplayPace>(['time', 'answers', 'both']);
 
 /** Options of {@link replayRecording}. */
 export interface ReplayOptions extends ReplayRules {
-  /** Opens the transport of a peer that is played; closed at the end, or when the recorded peer went. */
+  /**
+   * Opens the transport of a replayed peer. The replay closes it at the end, or when the recorded peer disconnected.
+   */
   readonly open: (id: NodeId) => Transport | Promise<Transport>;
   /**
-   * Times the replay. On a `VirtualClock` that the node shares, the same thing happens each time.
+   * The clock of the replay. With a `VirtualClock` that the node shares, the replay is deterministic.
    *
    * @defaultValue `systemClock`
    */
   readonly clock?: Clock;
   /**
-   * When the peers say what they said:
+   * When the peers send their recorded messages:
    *
    * - `time`: at the recorded times. For a node in the same process on the same virtual clock.
-   * - `answers`: as soon as the node has sent what it sent before that in the recording. All peers are there from the
-   *   start. For a node with a clock of its own.
-   * - `both`: as `answers`, but with the recorded time between two messages, or more. For a node with a clock of its own
-   *   whose answers depend on how long nothing came, such as a vote while a leader may live.
+   * - `answers`: as soon as the node has sent the messages that come earlier in the recording. All peers are connected
+   *   from the start. For a node with its own clock.
+   * - `both`: like `answers`, but waits at least the recorded time between two messages. For a node with its own clock
+   *   whose answers depend on elapsed time, such as a vote that it refuses while the leader may be alive.
    *
    * @defaultValue `'time'`
    */
   readonly pace?: ReplayPace;
   /**
-   * How long what is expected may take: the connection of each peer, each message with `pace: 'answers'` and `'both'`,
-   * the last messages.
+   * How long to wait, in milliseconds, for each peer to connect, for each expected message (with `pace: 'answers'` or
+   * `'both'`), and for the last messages.
    * @defaultValue 5000
    */
   readonly timeoutMs?: number;
-  /** Gives up, and closes what was opened. */
+  /** Aborts the replay, and closes the transports that it opened. */
   readonly signal?: AbortSignal | undefined;
 }
 
-/** What came of a replay. */
+/** The result of a replay. */
 export interface ReplayResult {
-  /** What the node did first that the recorded one had not done, as a sentence; `null` when it did the same. */
+  /** The first difference between the node and the recording, as a sentence; `null` if there is none. */
   readonly mismatch: string | null;
   /** How many messages of the node were as expected. */
   readonly compared: number;
@@ -57,12 +59,13 @@ export interface ReplayResult {
 }
 
 /**
- * Plays all the peers of a recorded node against one node that is untouched and knows nothing of it: sends it what the
- * recorded one received, and compares what it sends with what that one sent, in order for each peer and channel. Ends at
- * the first difference.
+ * Replays a recording against an unmodified node, acting as all its peers. Sends the node the messages that the
+ * recorded node received, and compares the node's messages with the recorded ones, in order for each peer and channel.
+ * Stops at the first difference.
  *
- * Start the node in the state in which the recorded one started (journal, seed, options), at the moment of this call.
- * A node whose decisions depend on real time may rightly do something else: say by {@link ReplayRules} what may differ.
+ * Start the node when you call this, in the state in which the recorded node started (journal, seed, options). A node
+ * that depends on real time may differ and still be correct: use {@link ReplayRules} to say which differences are
+ * allowed.
  *
  * @throws InvalidOptionError, the reason of the signal, and whatever `open` throws
  */

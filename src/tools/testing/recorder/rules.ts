@@ -2,38 +2,39 @@ import type { Codec } from '../../../base/core/codec.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 
 /**
- * What of a message is compared; `undefined` leaves it out on both sides, as if it had never been sent.
+ * Returns the part of a message that is compared. `undefined` ignores the message, in both the recording and the
+ * replay.
  *
- * @param peer - whom the node sends it to
+ * @param peer - the receiver of the message
  */
 export type Normalise = (message: unknown, channel: string, peer: NodeId) => unknown;
 
 /**
- * In what a node may differ from the recorded one and still do the same. Messages that differ from run to run need rules;
- * a node on a virtual clock needs none. `raftReplayRules` are those of a Raft server.
+ * The differences from the recording that a replay allows. You need rules if messages differ from run to run; a node on
+ * a virtual clock needs none. For a Raft server, use `raftReplayRules`.
  */
 export interface ReplayRules {
-  /** What is compared of what the node sends. @defaultValue whole messages */
+  /** Selects the part of each message from the node that is compared. @defaultValue whole messages */
   readonly normalise?: Normalise;
   /**
-   * Which order matters: messages to one peer on one channel are compared in order within each stream, and those of
-   * different streams may overtake each other. For answers of which some wait for a disk and some do not.
+   * Assigns a message to a stream. Messages to one peer on one channel must keep their order within a stream, but not
+   * across streams. Use it if some answers wait for a disk and others do not.
    * @defaultValue one stream
    */
   readonly stream?: (message: unknown, channel: string, peer: NodeId) => string;
   /**
-   * Whether a message says everything that an earlier one of its stream says, so that the earlier one may come or not.
-   * For answers that a node gathers, such as acknowledgements up to a number. Gets what `normalise` returned, of two
-   * messages that differ.
+   * Whether `later` makes `earlier`, a message of the same stream, redundant, so that `earlier` is optional. Use it for
+   * batched answers, such as cumulative acknowledgements. The arguments are what `normalise` returned for two different
+   * messages.
    * @defaultValue never
    */
   readonly covers?: (later: unknown, earlier: unknown) => boolean;
   /**
-   * Whether the peers send the node this message again. Leave out answers to what the node says at times of its own,
-   * since it may not have said it.
+   * Whether to replay this message to the node. Return false for answers to messages that the node sends on its own
+   * timers, since it may not have sent them.
    * @defaultValue all
    */
   readonly plays?: (message: unknown, channel: string, peer: NodeId) => boolean;
-  /** The codec that a protocol brings along for its channel. @defaultValue that of the transport */
+  /** Returns the codec of a channel, if its protocol has its own. @defaultValue that of the transport */
   readonly codec?: (channel: string) => Codec | undefined;
 }

@@ -10,7 +10,7 @@ export interface SimulatedCheckpoint<Write, Checkpoint> {
   readonly checkpoint: Checkpoint;
   /** Which of the older records stay. */
   readonly keep: (record: Write) => boolean;
-  /** Records that take the place of those that do not stay. */
+  /** Records that replace the dropped ones. */
   readonly carry: readonly Write[];
 }
 
@@ -22,9 +22,9 @@ interface Damage {
 }
 
 /**
- * The disk of a simulated node: what is durable, and the operations under way, which complete in order. A crash loses
- * those, or keeps some of the first of them without ever having said so; of the first that it loses, some records may be
- * whole, and the next one torn, which is cut off.
+ * The disk of a simulated node. It holds the durable data and the pending operations, which complete in order. In a
+ * crash, the first few pending operations may survive without being acknowledged, and the rest are lost. Of the first
+ * lost append, the leading records may survive; a torn record after them is dropped.
  */
 export class SimulatedDisk<Write, Checkpoint> {
   /** The durable records, in order. */
@@ -35,12 +35,12 @@ export class SimulatedDisk<Write, Checkpoint> {
   #queue: Operation<Write, Checkpoint>[] = [];
   #damage: Damage | null = null;
 
-  /** @param changed - called when operations wait */
+  /** @param changed - called when an operation is queued */
   constructor(changed: () => void) {
     this.#changed = changed;
   }
 
-  /** Whether nothing waits. */
+  /** Whether no operation is pending. */
   get idle(): boolean {
     return this.#queue.length === 0;
   }
@@ -50,7 +50,7 @@ export class SimulatedDisk<Write, Checkpoint> {
     return this.#queue.flatMap((operation) => operation.writes ?? []);
   }
 
-  /** Whether these records can be read: bits have flipped in none of them. */
+  /** Whether these records can be read, that is, none of them has flipped bits. */
   readable(records: readonly Write[]): boolean {
     return this.#damage === null || this.#damage.place < 0 || !records.includes(this.records[this.#damage.place]!);
   }
@@ -72,7 +72,7 @@ export class SimulatedDisk<Write, Checkpoint> {
     this.#changed();
   }
 
-  /** The oldest operation is durable. */
+  /** Makes the oldest pending operation durable, and calls its `done`. */
   completeNext(): void {
     const operation = this.#queue.shift();
     if (operation === undefined) return;
@@ -80,7 +80,9 @@ export class SimulatedDisk<Write, Checkpoint> {
     operation.done();
   }
 
-  /** Power is lost. Returns what was under way and has reached the disk all the same. */
+  /**
+   * Simulates a power cut. Returns how many pending operations survived whole, and how many records of the next one.
+   */
   crash(random: () => number): { readonly operations: number; readonly records: number } {
     let operations = 0;
     let records = 0;
@@ -100,7 +102,10 @@ export class SimulatedDisk<Write, Checkpoint> {
     return { operations, records };
   }
 
-  /** Bits flip at a place from 0, the oldest, to 1, the last; nothing happens where only the last could be hit. */
+  /**
+   * Corrupts a record or the checkpoint. `where` goes from 0 (the oldest) to 1 (the last). Only exactly 1 can hit the
+   * last one.
+   */
   flipBits(where: number): void {
     const first = this.checkpoint === null ? 0 : -1;
     const last = this.records.length - 1;
@@ -109,7 +114,7 @@ export class SimulatedDisk<Write, Checkpoint> {
     this.#damage ??= { place, last: place === last && place >= 0 };
   }
 
-  /** Everything is gone. */
+  /** Erases all data and all pending operations. */
   wipe(): void {
     this.records = [];
     this.checkpoint = null;
@@ -117,12 +122,15 @@ export class SimulatedDisk<Write, Checkpoint> {
     this.#queue = [];
   }
 
-  /** Bits are as they were. */
+  /** Undoes `flipBits`. */
   repair(): void {
     this.#damage = null;
   }
 
-  /** Reads everything, as a node does when it starts: cuts a torn end off, and says whether the rest is good. */
+  /**
+   * Checks the disk, as a node does when it starts. Drops a corrupt last record, and returns whether the rest is
+   * intact.
+   */
   open(): boolean {
     if (this.#damage === null) return true;
     const { place, last } = this.#damage;

@@ -5,34 +5,34 @@ import { settingsOver, type Range } from './settings.js';
 
 export type { Range };
 
-/** One direction between two nodes. */
+/** A one-way link between two nodes. */
 export type Link = readonly [from: NodeId, to: NodeId];
 
 /** Something that goes wrong in a simulation, as plain data: written by hand, or drawn by {@link nemesis}. */
 export type Fault =
   /**
-   * The node stops at once and starts again after `downMs`; `Infinity` for never. What its disk had not synced is lost,
-   * or all but the first of it. `null` is whichever node took the step after which the fault happens.
+   * The node stops at once and starts again after `downMs`; `Infinity` for never. Unsynced writes are lost, though the
+   * first few may survive. `node: null` means the node that took the step after which the fault happens.
    */
   | { readonly type: 'crash'; readonly node: NodeId | null; readonly downMs: number }
-  /** The node does nothing for a while, as under SIGSTOP; what arrives meanwhile waits. */
+  /** The node does nothing for a while, as under SIGSTOP; inputs that arrive meanwhile are queued. */
   | { readonly type: 'pause'; readonly node: NodeId; readonly ms: number }
-  /** No message passes these links for a while; what is on its way is lost too. */
+  /** These links drop all messages for a while, including those in flight. */
   | { readonly type: 'cut'; readonly links: readonly Link[]; readonly ms: number }
-  /** Messages on these links are held up, and arrive together when it is over. */
+  /** Messages on these links are held back for `ms`, and then arrive together. */
   | { readonly type: 'clog'; readonly links: readonly Link[]; readonly ms: number }
-  /** The disk answers nothing for a while. */
+  /** The disk completes no operation for a while. */
   | { readonly type: 'stall'; readonly node: NodeId; readonly ms: number }
-  /** The next write fails, which ends the incarnation; `downMs` as for a crash. */
+  /** The next write fails, which stops the node; `downMs` as for a crash. */
   | { readonly type: 'diskFailure'; readonly node: NodeId; readonly downMs: number }
   /**
-   * Bits flip in a record on the disk, or in its checkpoint; the node goes on until it reads it. `where` is its place
-   * among all that the disk holds, from 0 for the oldest up to 1. When the node next starts, its journal is refused. The
-   * exception is 1, the last record, which nothing tells from one that was torn in a crash: it is cut off, though it was
-   * durable. Protocols without redundancy against that lose what it held, so `nemesis` never draws it.
+   * Corrupts a record or the checkpoint on the disk. The node keeps running until it reads that data, and its journal is
+   * refused at the next start. `where` is the position on the disk, from 0 (the oldest) to 1 (the last record).
+   * With exactly 1, the record looks like a torn write and is dropped, although it was durable. Protocols without
+   * redundancy against this lose the record, so `nemesis` never uses 1.
    */
   | { readonly type: 'bitFlip'; readonly node: NodeId; readonly where: number }
-  /** The node stops, and starts again after `downMs` on a disk that holds nothing. */
+  /** The node stops, and starts again after `downMs` with an empty disk. */
   | { readonly type: 'wipe'; readonly node: NodeId; readonly downMs: number }
   /** The node's clock jumps forward. */
   | { readonly type: 'clockJump'; readonly node: NodeId; readonly ms: number };
@@ -42,17 +42,23 @@ export type TimedFault =
   { readonly at: number; readonly fault: Fault } | { readonly afterStep: number; readonly fault: Fault };
 
 /**
- * How often {@link nemesis} lets what happen, as the mean time between two in milliseconds (`Infinity` for never), and
- * for how long.
+ * How often {@link nemesis} injects each kind of fault, and how long it lasts. Each `...EveryMs` is the mean time
+ * between two such faults in milliseconds; `Infinity` turns the fault off.
  */
 export interface NemesisWeights {
-  /** Cuts: one node off, a split of any size, one direction only, or a bridge (two sides that share one node). */
+  /**
+   * Network partitions: an isolated node, a split of any size, a one-way cut, or a bridge (two sides that share one
+   * node).
+   */
   readonly cutEveryMs: number;
   readonly cutMs: Range;
   readonly clogEveryMs: number;
   readonly clogMs: Range;
   readonly crashEveryMs: number;
-  /** The mean number of steps between crashes right after a step, which find what random moments miss. */
+  /**
+   * The mean number of steps between crashes that come right after a step. They find bugs that crashes at random times
+   * miss.
+   */
   readonly crashEverySteps: number;
   readonly downMs: Range;
   readonly pauseEveryMs: number;
@@ -60,18 +66,21 @@ export interface NemesisWeights {
   readonly stallEveryMs: number;
   readonly stallMs: Range;
   readonly diskFailureEveryMs: number;
-  /** Disks that fail for ever, or whose bits flip; never of so many nodes that no majority is left. */
+  /** Disks that fail permanently, or whose bits flip. A majority of the nodes always keeps its disks. */
   readonly lostDiskEveryMs: number;
   /**
-   * Disks that are wiped, after which the node starts again as if it were new. They count with the lost ones. For
-   * protocols that notice it; others lose what the node had promised.
+   * Disks that are erased, after which the node restarts as if it were new. They count toward the limit on lost disks.
+   * Use it only for protocols that detect an erased disk; in others the node forgets its promises.
    */
   readonly wipeEveryMs: number;
   readonly clockJumpEveryMs: number;
   readonly clockJumpMs: Range;
 }
 
-/** Everything goes wrong, at rates at which a cluster of five still works most of the time. */
+/**
+ * The default fault rates: all faults but wiped disks, at rates at which a cluster of five still works most of the
+ * time.
+ */
 export const defaultWeights: NemesisWeights = {
   cutEveryMs: 1500,
   cutMs: [100, 2000],
@@ -91,11 +100,11 @@ export const defaultWeights: NemesisWeights = {
   clockJumpMs: [10, 500],
 };
 
-/** What {@link nemesis} takes. */
+/** Options of {@link nemesis}. */
 export interface NemesisOptions {
   readonly seed: number;
   readonly nodes: readonly NodeId[];
-  /** How long faults happen. */
+  /** The length of the period in which faults happen, in virtual milliseconds. */
   readonly durationMs: number;
   /** @defaultValue `defaultWeights` */
   readonly weights?: Partial<NemesisWeights>;
@@ -110,8 +119,8 @@ function limitsOfWeight(name: string): NumberRange {
 const MAX_STEP_CRASHES = 1000;
 
 /**
- * Draws the faults of a simulation from a seed, as a list: a failure can then be looked at, and shrunk to the faults
- * that it needs. Equal options give equal lists.
+ * Generates a list of random faults for a simulation from a seed. The same options give the same list. After a failure
+ * you can inspect the list, and shrink it to the faults that cause the failure.
  *
  * @throws InvalidOptionError
  */

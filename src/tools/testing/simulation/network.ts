@@ -3,7 +3,7 @@ import type { NumberRange } from '../../../base/core/options.js';
 import type { Link } from './faults.js';
 import { settingsOver, type Range } from './settings.js';
 
-/** How network, disks and clocks are all the time, apart from faults. */
+/** The normal behaviour of the network, disks and clocks in a simulation. Faults come on top of it. */
 export interface Conditions {
   /** How long a message travels. */
   readonly latencyMs: Range;
@@ -16,11 +16,11 @@ export interface Conditions {
   readonly duplication: number;
   /** How long a disk operation takes. */
   readonly diskMs: Range;
-  /** How much faster or slower clocks may run, as a share. */
+  /** How much faster or slower clocks may run, as a fraction: 0.01 is 1 %. */
   readonly clockDrift: number;
 }
 
-/** Nothing is reliable, and most of it works. */
+/** The default conditions: a network, disks and clocks that are slightly unreliable. */
 export const defaultConditions: Conditions = {
   latencyMs: [1, 10],
   delayed: 0.03,
@@ -31,7 +31,9 @@ export const defaultConditions: Conditions = {
   clockDrift: 0.05,
 };
 
-/** A good network and good disks: what every protocol must work on, and what is left when all heals. */
+/**
+ * A reliable network and good disks, as after `heal`. Every protocol must work under these conditions.
+ */
 export const calmConditions: Conditions = {
   latencyMs: [1, 10],
   delayed: 0,

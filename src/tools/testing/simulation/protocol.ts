@@ -9,12 +9,12 @@ import type { SimulatedDisk } from './disk.js';
  * @typeParam Checkpoint - what stands for older records on its disk
  */
 export interface SimulatedProtocol<Message, Command, Output, Write, State, Application, Checkpoint> {
-  /** A machine for a node that starts on what its disk holds, and whatever else belongs to this incarnation. */
+  /** Creates the machine and the application of a node from the contents of its disk. Called at each start. */
   start(
     id: NodeId,
     disk: SimulatedDisk<Write, Checkpoint>,
   ): { machine: Machine<Message, Command, Output, Write, State>; application: Application };
-  /** Carries an output out, or begins to; answers go back through `host.command`. */
+  /** Handles an output of the machine, or starts to. Send answers back with `host.command`. */
   deliver(host: SimulatedHost<Command, Write, State, Application, Checkpoint>, output: Output): void;
   /** Looks at writes before they reach the disk. */
   written?(host: SimulatedHost<Command, Write, State, Application, Checkpoint>, writes: readonly Write[]): void;
@@ -28,7 +28,7 @@ export interface SimulatedHost<Command, Write, State, Application, Checkpoint> {
   readonly up: boolean;
   /** Whether it will never start again: its disk is lost. */
   readonly lost: boolean;
-  /** What it runs; of the last incarnation while it is down. */
+  /** The node's application. While the node is down, the one that it ran last. */
   readonly application: Application;
   readonly disk: SimulatedDisk<Write, Checkpoint>;
   /** The machine's live state. */
@@ -37,7 +37,7 @@ export interface SimulatedHost<Command, Write, State, Application, Checkpoint> {
   command(command: Command, delayMs?: number): void;
 }
 
-/** A property that must hold did not. */
+/** Thrown by a check when an invariant does not hold. */
 export class InvariantViolation extends Error {
   override readonly name = 'InvariantViolation';
 }

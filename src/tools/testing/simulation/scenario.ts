@@ -8,14 +8,14 @@ import { InvariantViolation, type SimulatedHost, type SimulatedProtocol } from '
 import { checkSynchronous } from './settings.js';
 
 /**
- * What clients ask of simulated nodes, and what must hold. Each may be left out.
+ * The client commands and the checks of a simulation. All are optional.
  *
  * @typeParam Checkpoint - what stands for older records on a disk; `null` for machines without checkpoints
  */
 export interface ScenarioChecks<Command, Output, Write, State, Checkpoint> {
-  /** What a client asks of a node that is up, or null for nothing. @param random - seeded; in [0, 1) */
+  /** Returns the next client command for a running node, or null for none. @param random - seeded; in [0, 1) */
   command?(host: SimulatedHost<Command, Write, State, null, Checkpoint>, random: () => number): Command | null;
-  /** Carries an output out, or takes note of it; answers go back through `host.command`. */
+  /** Handles or records an output of the machine. Send answers back with `host.command`. */
   deliver?(host: SimulatedHost<Command, Write, State, null, Checkpoint>, output: Output): void;
   /**
    * Safety: runs after each step of a node; throws an `InvariantViolation` when something is wrong.
@@ -27,15 +27,15 @@ export interface ScenarioChecks<Command, Output, Write, State, Checkpoint> {
     hosts?: readonly SimulatedHost<Command, Write, State, null, Checkpoint>[],
   ): void;
   /**
-   * Liveness: runs once at the end, when all faults were healed and time has passed; throws when what had to come about
-   * has not. The nodes are all up; those that lost their disks are not among them.
+   * Liveness: runs once at the end, after all faults are healed and the nodes had time to settle. Throw if the expected
+   * result was not reached. All `hosts` are up; nodes that lost their disks are left out.
    */
   healed?(hosts: readonly SimulatedHost<Command, Write, State, null, Checkpoint>[]): void;
 }
 
 /**
- * What `simulate` runs and what must hold: one object for each run, so that what it remembers in a closure (what was
- * acknowledged, who led) begins anew with each seed. Everything but `start` may be left out.
+ * The machines and checks that `simulate` runs. Each run gets a new scenario, so variables in its closure (such as the
+ * acknowledged writes) start fresh for each seed. Only `start` is required.
  */
 export interface Scenario<Message, Command, Output, Write, State, Checkpoint> extends ScenarioChecks<
   Command,
@@ -44,7 +44,7 @@ export interface Scenario<Message, Command, Output, Write, State, Checkpoint> ex
   State,
   Checkpoint
 > {
-  /** A machine for a node that starts, for the first time or again, on what its disk holds. */
+  /** Creates the machine of a node from the contents of its disk. Called at the first start and at each restart. */
   start(id: NodeId, disk: SimulatedDisk<Write, Checkpoint>): Machine<Message, Command, Output, Write, State>;
 }
 

@@ -1,10 +1,9 @@
 import { checkSynchronous } from './settings.js';
 
 /**
- * Finds a small part of a list that still fails, so that a person sees what a failure needs: takes away halves, quarters
- * and so on down to single elements, as long as what is left fails ("Simplifying and Isolating Failure-Inducing Input",
- * Zeller and Hildebrandt, 2002). The result is not the smallest possible one; taking any single element away from it
- * makes it pass, unless the budget ran out before.
+ * Shrinks a failing list to a small sublist that still fails. It removes halves, then quarters, and so on down to
+ * single elements ("Simplifying and Isolating Failure-Inducing Input", Zeller and Hildebrandt, 2002). Unless the budget
+ * runs out, removing any one element from the result makes it pass. A smaller failing list may still exist.
  *
  * @param fails - whether a list fails; must be deterministic
  * @param budget - how often `fails` may be called

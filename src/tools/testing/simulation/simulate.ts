@@ -16,23 +16,31 @@ export interface SimulateOptions {
   readonly nodes: readonly NodeId[];
   /** The first seed. @defaultValue 1 */
   readonly seed?: number;
-  /** How many seeds, each a run of its own. @defaultValue 100: seconds for most machines */
+  /** How many seeds to try, one run each. @defaultValue 100, which takes seconds for most machines */
   readonly seeds?: number;
-  /** How long faults happen and clients ask, in virtual milliseconds. @defaultValue 10000 */
+  /** How long faults happen and clients send commands, in virtual milliseconds. @defaultValue 10000 */
   readonly durationMs?: number;
-  /** How long the nodes have after all is healed, before `healed` is asked. @defaultValue 5000: several elections */
+  /**
+   * How long the nodes run after all faults are healed and before `healed` is called, in virtual milliseconds.
+   * @defaultValue 5000: enough for several elections
+   */
   readonly settleMs?: number;
-  /** The mean time between two commands of clients, in all. @defaultValue 50 */
+  /** The mean time between two client commands in the whole cluster, in virtual milliseconds. @defaultValue 50 */
   readonly commandEveryMs?: number;
-  /** How network, disks and clocks are. @defaultValue `defaultConditions`: a little of everything goes wrong */
+  /** The normal behaviour of the network, disks and clocks. @defaultValue `defaultConditions`: slightly unreliable */
   readonly conditions?: Partial<Conditions>;
-  /** How often `nemesis` lets what happen. @defaultValue `defaultWeights` */
+  /** How often `nemesis` injects each kind of fault. @defaultValue `defaultWeights` */
   readonly weights?: Partial<NemesisWeights>;
-  /** What goes wrong, in every run: such as the `faults` of a {@link SimulationError}. @defaultValue drawn by `nemesis` */
+  /**
+   * A fixed list of faults for every run, such as the `faults` of a {@link SimulationError}.
+   * @defaultValue drawn by `nemesis`
+   */
   readonly faults?: readonly TimedFault[];
 }
 
-/** What {@link simulate} did. Look at it: a cluster that does nothing violates nothing. */
+/**
+ * Statistics of {@link simulate}. Check them in your test, since a cluster that does nothing passes every safety check.
+ */
 export interface SimulateResult {
   readonly runs: number;
   /** Inputs that machines took, in all runs. */
@@ -54,9 +62,9 @@ export class SimulationError extends QuorateError {
 
   /** The seed whose run failed. */
   readonly seed: number;
-  /** After how many steps the run failed that has only {@link SimulationError.faults}. */
+  /** The step at which the run fails when it is given only {@link SimulationError.faults}. */
   readonly step: number;
-  /** When that was, in virtual milliseconds. */
+  /** The time of that step, in virtual milliseconds. */
   readonly at: number;
   // Not plain fields: programs that die of an error print those, beside the message that says the same.
   readonly #faults: readonly TimedFault[];
@@ -72,7 +80,10 @@ export class SimulationError extends QuorateError {
     this.#recent = smallest.recent;
   }
 
-  /** The faults that the failure needs: shrunk, so that it may be another failure of the same kind than the first. */
+  /**
+   * The shrunk list of faults that causes the failure. It may cause a different failure of the same kind as the one
+   * first found.
+   */
   get faults(): readonly TimedFault[] {
     return this.#faults;
   }
@@ -89,16 +100,17 @@ const SHRINK_RUNS = 200;
 const SHOWN_EVENTS = 30;
 
 /**
- * Tests a machine in many seeded simulations: in each, `nemesis` crashes, pauses and cuts off nodes while clients ask;
- * then all is healed, and the nodes have time to settle. Throws at the first failure, with the faults shrunk to those
- * that it needs.
+ * Tests a machine in many seeded simulations. In each, `nemesis` crashes, pauses and cuts off nodes while clients send
+ * commands. Then all faults are healed, and the nodes have time to settle. Throws at the first failure, with the faults
+ * shrunk to those that cause it.
  *
- * For full control (a state machine beside the machine, clients with a plan of their own, faults at chosen moments) use
- * `Simulation`, on which this is built. Takes about a microsecond an event, besides what the machine costs.
+ * For full control (an application on top of the machine, scripted clients, faults at chosen moments) use `Simulation`,
+ * on which this is built. Takes about a microsecond per event, plus the machine's own time.
  *
- * @param options - with the {@link ClusterModel} that is tested, from which all types follow; or else `make` says how nodes start
- * @param make - makes what belongs to one run: a host that remembers, further checks; called once a run, and again while a
- * failure is shrunk
+ * @param options - the options, and the {@link ClusterModel} to test, from which all types are inferred. Without a
+ * model, `make` must provide `start`
+ * @param make - creates the scenario of one run, with its own variables and further checks. Called once per run, and
+ * again while a failure is shrunk
  * @throws InvalidOptionError
  * @throws SimulationError when a run fails
  */
@@ -106,7 +118,7 @@ export function simulate<Message, const Command, Output, Write, State>(
   options: SimulateOptions & Partial<ClusterModel<Message, Command, Output, Write, State>>,
   make?: (seed: number) => InferredScenario<Message, Command, Output, Write, State>,
 ): SimulateResult;
-/** With all types written out. */
+/** The same, with explicit type arguments. */
 export function simulate<Message, Command, Output, Write, State, Checkpoint>(
   options: SimulateOptions,
   make: (seed: number) => Scenario<Message, Command, Output, Write, State, Checkpoint>,

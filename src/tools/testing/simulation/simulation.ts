@@ -14,9 +14,9 @@ export interface SimulationOptions {
   /** Determines everything that happens, together with `faults`. */
   readonly seed: number;
   readonly nodes: readonly NodeId[];
-  /** How network, disks and clocks are. @defaultValue `defaultConditions`: a little of everything goes wrong */
+  /** The normal behaviour of the network, disks and clocks. @defaultValue `defaultConditions`: slightly unreliable */
   readonly conditions?: Partial<Conditions>;
-  /** What goes wrong besides: a list of your own, or one that `nemesis` draws. @defaultValue nothing */
+  /** The faults to inject: your own list, or one from `nemesis`. @defaultValue none */
   readonly faults?: readonly TimedFault[];
   /**
    * Whether machines get `peer` inputs when a node starts or stops. Turn it off for thousands of nodes that ignore them: the start of
@@ -25,13 +25,13 @@ export interface SimulationOptions {
    * @defaultValue `true`: about half of the other nodes get one
    */
   readonly peerNotices?: boolean;
-  /** Told of each event as it happens, for traces as text. @defaultValue nobody */
+  /** Called for each event as it happens, for example to print a trace. @defaultValue none */
   readonly onEvent?: (event: TraceEvent) => void;
-  /** Told of each message as it leaves, for pictures of what is on its way. @defaultValue nobody */
+  /** Called for each message as it is sent, for example to draw the messages in flight. @defaultValue none */
   readonly onSend?: (sent: SentMessage) => void;
 }
 
-/** A message that leaves a node of a {@link Simulation}. One that is repeated leaves twice. */
+/** A message that a node of a {@link Simulation} sends. A duplicated message is reported twice. */
 export interface SentMessage {
   /** Virtual milliseconds. */
   readonly at: number;
@@ -72,12 +72,12 @@ class Arrival<T> implements Event, Delivery {
 }
 
 /**
- * Runs a cluster of machines in one thread, on virtual time, over a network that loses, repeats, delays and is cut, with
- * nodes that crash and lose what their disks had not synced, slow and failing disks, and clocks that drift and jump.
- * Seed and faults determine all of it; the same seed gives the same run on every platform.
+ * A deterministic simulation of a cluster of machines, in one thread and on virtual time. The network loses, duplicates
+ * and delays messages, and can be partitioned. Nodes crash and lose unsynced writes, disks are slow or fail, and clocks
+ * drift and jump. The same seed and faults give the same run on every platform.
  *
- * Not for code that awaits: machines and policies only. About a microsecond for each event, apart from what the machines
- * themselves cost.
+ * It runs only synchronous machines and policies, not code that awaits. Takes about a microsecond per event, plus the
+ * machines' own time.
  */
 export class Simulation<Message, Command, Output, Write, State, Application, Checkpoint> {
   /** The nodes, by id. */
@@ -144,7 +144,7 @@ export class Simulation<Message, Command, Output, Write, State, Application, Che
     return nextRandom(this.#random);
   }
 
-  /** Does something `ms` from now; never with `Infinity`. @throws InvalidOptionError */
+  /** Calls `action` after `ms` virtual milliseconds, or never if `ms` is `Infinity`. @throws InvalidOptionError */
   after(ms: number, action: () => void): void {
     this.#events.add(this.#now + Math.max(checkDelay('ms', ms), 0), { happen: action });
   }
@@ -164,8 +164,8 @@ export class Simulation<Message, Command, Output, Write, State, Application, Che
   }
 
   /**
-   * Ends all faults: mends the network, resumes and restarts nodes (but for those whose disk is lost), makes network and
-   * disks good, and lets no later fault happen. After it, liveness can be required.
+   * Ends all faults and prevents new ones. Restores all links, resumes and restarts nodes (except those whose disk is
+   * lost), and makes the network and the disks reliable. Call it before you check liveness.
    */
   heal(): void {
     this.#healed = true;
@@ -174,7 +174,7 @@ export class Simulation<Message, Command, Output, Write, State, Application, Che
     for (const node of this.#nodes.values()) node.heal();
   }
 
-  /** Lets a fault happen now, unless all is healed. */
+  /** Injects a fault now. Does nothing after `heal`. */
   fault(fault: Fault, stepped: NodeId | null = null): void {
     if (this.#healed) return;
     if (fault.type === 'cut') return this.#forAWhile(fault.ms, this.#network.cut(fault.links));
@@ -184,20 +184,21 @@ export class Simulation<Message, Command, Output, Write, State, Application, Che
   }
 
   /**
-   * Ends what is wrong with one node now, before its time is over: resumes it, makes its disk good, and restarts it if it
-   * is down, unless its disk is lost.
+   * Ends the faults of one node early: resumes it, repairs its disk, and restarts it if it is down, unless its disk is
+   * lost.
    */
   recover(node: NodeId): void {
     this.#nodes.get(node)?.heal();
   }
 
-  /** Ends all cuts of these links now, before their time is over. What clogs held up arrives. */
+  /** Ends all cuts of these links early. Messages that a `clog` fault held back are delivered. */
   mend(links: readonly Link[]): void {
     this.#network.mend(links);
   }
 
   /**
-   * How network and disks are from here on; what is not named stays. Clocks keep the drift that they began with.
+   * Changes the conditions of the network and the disks from now on. Omitted fields keep their values. Clock drift
+   * cannot be changed.
    *
    * @throws InvalidOptionError
    */

@@ -12,7 +12,9 @@ import type { World } from './world.js';
 export interface Fault {
   /** When, by `clock.now()`. */
   readonly atMs: number;
-  /** The method of {@link TestCluster} that does the same. `heal` leaves the disturbances. */
+  /**
+   * The method of {@link TestCluster} that has the same effect, except that this `heal` does not end the disturbances.
+   */
   readonly type: 'crash' | 'stop' | 'restart' | 'partition' | 'isolate' | 'heal';
   /** The members that it struck. For `partition`, one of the two sides. */
   readonly members: readonly NodeId[];
@@ -30,7 +32,8 @@ export interface FaultOptions {
   /** Gets each fault as it happens. */
   readonly onFault?: (fault: Fault) => void;
   /**
-   * The state of the network and the disks meanwhile. Without delays calls take no time, so no fault strikes during one.
+   * How unreliable the network and the disks are during the workload. Without delays, calls take no time, so no fault
+   * happens during a call.
    *
    * @defaultValue `{ loss: 0.01, duplication: 0.01, maxDelayMs: 20, maxWriteMs: 10 }`
    */

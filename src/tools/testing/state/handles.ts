@@ -32,7 +32,7 @@ export interface TestMember<State extends AnyState = AnyState> extends TestCalle
   readonly id: NodeId;
   /** Whether it runs now. */
   readonly isRunning: boolean;
-  /** The queries on what this member has now. They answer without a promise. */
+  /** Synchronous queries on this member's current copy of the state. */
   readonly local: LocalQueries<State>;
   /** The replica that runs now, for its status and its node. Its calls do not move the clock: pass them to `run`. */
   readonly replica: Replica<State, ReplicaNode>;

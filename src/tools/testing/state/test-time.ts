@@ -2,7 +2,10 @@ import type { Clock } from '../../../base/core/clock.js';
 import type { RunOptions } from './time-driver.js';
 import type { World } from './world.js';
 
-/** The virtual time of a test. It moves only during `advance`, and while a call is open and nothing else can progress. */
+/**
+ * The virtual time of a test. It moves only during `advance`, or when a call is waiting and nothing else can make
+ * progress.
+ */
 export interface TestTime {
   /** The virtual clock. Give it to code under test that takes a `Clock`. `clock.wall()` is what `context.time` follows. */
   readonly clock: Clock;

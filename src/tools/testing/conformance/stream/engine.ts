@@ -8,29 +8,33 @@ import { groupCases } from './groups.js';
 import { raceCases, recordCases, retentionCases, sizeCases, streamCases } from './log.js';
 import { keyCases, versionCases } from './versions.js';
 
-/** What the engines of one case share. Other streams may be there. */
+/** The storage that all engines of one case share. It may hold other streams. */
 export interface StreamEnginePlace {
   /** Connects an engine. Each case opens two. */
   open(): StreamEngine | Promise<StreamEngine>;
-  /** Removes the place; its engines are closed. @defaultValue nothing is left */
+  /** Deletes the storage, after its engines are closed. @defaultValue no cleanup */
   remove?(): void | Promise<void>;
 }
 
 /** How {@link streamEngineCases} makes engines. */
 export interface StreamEngineSetup {
-  /** Makes a place for each case. It may be the same each time, since each case has streams of its own. */
+  /** Returns the storage for a case. It may be the same each time, since each case uses its own streams. */
   place(): StreamEnginePlace | Promise<StreamEnginePlace>;
-  /** How many partitions the streams have, for a server that decides that itself. @defaultValue 2 */
+  /** How many partitions each stream has. Set it if the server chooses the number. @defaultValue 2 */
   readonly partitions?: number;
-  /** What the cases wait by. Run a `VirtualClock` yourself until the case ends. @defaultValue the platform's */
+  /**
+   * The clock that the cases wait on. If it is a `VirtualClock`, you must advance it until the case ends.
+   * @defaultValue the system clock
+   */
   readonly clock?: Clock;
-  /** How long a case may take. It waits half as long for any one thing. @defaultValue 60000 */
+  /** The time limit of a case, in milliseconds. Each single wait is limited to half of it. @defaultValue 60000 */
   readonly timeoutMs?: number;
 }
 
 /**
- * What every `StreamEngine` must do, as cases for any test runner. A case passes at once if `caps` says that the engine lacks what it
- * tries. They need a server that works, and leave their streams behind.
+ * Returns the conformance cases that every `StreamEngine` must pass, for any test runner. A case passes at once if
+ * `caps` says that the engine lacks the feature under test. The cases need a healthy server, and do not delete their
+ * streams.
  *
  * @throws InvalidOptionError
  */
