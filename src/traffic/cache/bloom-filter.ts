@@ -7,27 +7,32 @@ const MOST_BITS = 2 ** 32;
 
 /** Options of {@link BloomFilter}. */
 export interface BloomFilterOptions {
-  /** How many keys it is for. More make `has` wrong more often: with twice as many for 1 %, it is wrong for 15.7 %. */
+  /** How many keys you expect to add. More keys raise the false positive rate: twice as many turn 1 % into 15.7 %. */
   readonly expectedKeys: number;
-  /** For which part of the keys that were not added `has` is true. @defaultValue 0.01: 10 bits a key; 0.001 takes 15 */
+  /**
+   * The probability that `has` returns true for a key that was never added.
+   *
+   * @defaultValue 0.01: 10 bits a key; 0.001 takes 15
+   */
   readonly falsePositiveRate?: number;
 }
 
-/** What a {@link BloomFilter} has, as of now. */
+/** The current size and accuracy of a {@link BloomFilter}. */
 export interface BloomFilterStatus {
   /** How many bits it has. */
   readonly bits: number;
   /** How many of them stand for a key. */
   readonly bitsPerKey: number;
-  /** For which part of the keys that were not added `has` is true now. */
+  /** The current probability that `has` returns true for a key that was never added. */
   readonly falsePositiveRate: number;
 }
 
 /**
- * A set of keys that takes a few bits for each, whatever its length (Bloom 1970). `has` is always right about keys that were added, and now and
- * then wrong about others. As `mayExist` of a `Cache` it keeps requests for keys that do not exist from the source.
+ * A set that needs only a few bits per key, whatever the key's length (Bloom 1970). `has` is always true for added
+ * keys, and occasionally true for others. Use it in `mayExist` of a `Cache` to avoid loading keys that do not exist.
  *
- * Keys cannot be removed: make a new one now and then. Every process that adds keys to the source must add them here.
+ * Keys cannot be removed, so rebuild the filter from time to time. Every key added to the data source, by any process,
+ * must also be added to the filter.
  */
 export class BloomFilter {
   readonly #bits: number;

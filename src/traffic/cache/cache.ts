@@ -19,13 +19,13 @@ import {
 const TIME_LEFT = { min: -Infinity, max: Infinity, integer: false };
 
 /**
- * Keeps values in memory, within limits of number, size and age. `fetch` loads what is missing, once for all callers who ask for it at the same
- * time.
+ * An in-memory cache with limits on the number, size and age of its values. `fetch` loads a missing value once for all
+ * concurrent callers.
  *
- * Not for what must survive a restart. For a cache that several processes share, use `FleetCache` of `quorate/cache/fleet`.
+ * The contents are lost on restart. To share a cache between processes, use `FleetCache` of `quorate/cache/fleet`.
  *
- * O(1) a call. All loads together have one timer, entries have none: one that has expired stays in memory until its key is asked for again or its
- * room is needed. Within one turn of the event loop time stands still.
+ * O(1) per call. All loads share one timer, and entries have none: an expired entry stays in memory until its key is
+ * requested or its space is needed. The cache's time does not advance within one turn of the event loop.
  */
 export class Cache<Key, Value> {
   readonly #settings: Settings<Key, Value>;
@@ -71,9 +71,9 @@ export class Cache<Key, Value> {
   }
 
   /**
-   * The value of a key, which is loaded if it is not there; `undefined` when it does not exist.
+   * Returns the value of a key, and loads it if it is missing; `undefined` if the key does not exist.
    *
-   * All who ask for a key while it is loaded wait for the same load. If that fails, they all get its error, and the next call loads again.
+   * Concurrent callers share one load. If it fails, they all get its error, and the next call loads again.
    *
    * @throws what `load` throws, and the reason of the signal
    * @throws QuorateError with code `timeout` after `loadTimeoutMs`, `overloaded` when `maxLoads` are under way
@@ -107,14 +107,21 @@ export class Cache<Key, Value> {
     }
   }
 
-  /** Keeps a value; `undefined` says that there is none. What is being loaded for this key is not kept. @throws InvalidOptionError */
+  /**
+   * Stores a value; `undefined` records that the key has no value. A running load of this key will not be stored.
+   *
+   * @throws InvalidOptionError
+   */
   set(key: Key, value: Value | undefined, options?: SetOptions): void {
     const ttlMs = checkOptionKeys('set', options, 'ttlMs')?.ttlMs;
     this.#loads?.void(key);
     this.#store(key, value, 0, ttlMs === undefined ? undefined : checkNumber('ttlMs', ttlMs, TIME_LEFT));
   }
 
-  /** Forgets a key, also what is being loaded for it: the next `fetch` loads it again. Returns whether it was there. */
+  /**
+   * Removes a key, so that the next `fetch` loads it again. A running load of this key will not be stored. Returns
+   * whether the key was cached.
+   */
   delete(key: Key): boolean {
     this.#loads?.void(key);
     const entry = this.#entries.get(key);
@@ -131,7 +138,7 @@ export class Cache<Key, Value> {
     this.#policy = new this.#settings.policy(this.#settings.random);
   }
 
-  /** What it has, and its counters, as of now. */
+  /** Returns the current size and the counters. */
   status(): CacheStatus {
     return {
       entries: this.#entries.size,

@@ -1,6 +1,6 @@
 /**
- * An entry of a cache, and a link of the list in which its eviction policy keeps it. One class for all, so that engines compile each
- * access once. What a hit needs comes first: processors fetch it together.
+ * A cache entry, which is also a node in the eviction policy's linked list. For speed, all policies share this class,
+ * and the fields that a hit reads come first.
  */
 export class Entry {
   /** `undefined` says that there is no value for this key. */
@@ -22,9 +22,7 @@ export class Entry {
   hash = 0;
 }
 
-/**
- * Decides which entry a full cache gives up. It is told of every entry that comes, is used and goes, and keeps them in an order of its own.
- */
+/** Chooses which entry a full cache evicts. The cache calls it whenever an entry is added, used or removed. */
 export interface EvictionPolicy {
   /** There is a new entry. */
   add(entry: Entry): void;
@@ -32,7 +30,10 @@ export interface EvictionPolicy {
   touch(entry: Entry): void;
   /** An entry was deleted, or has expired. */
   remove(entry: Entry): void;
-  /** Chooses the entry to give up, forgets it and returns it. Called before a new one comes, for which the cache uses the object again, and only while there is one. */
+  /**
+   * Chooses an entry to evict, forgets it and returns it. Called before a new entry is added, and never on an empty
+   * cache. The cache reuses the returned object for the new entry.
+   */
   evict(): Entry;
 }
 

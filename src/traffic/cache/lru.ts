@@ -1,7 +1,8 @@
 import { EntryList, type Entry, type EvictionPolicy } from './entry.js';
 
 /**
- * Gives up the entry that was least recently used. For keys that are read again soon or never. Otherwise {@link Sieve} has more hits.
+ * Evicts the least recently used entry. Use it when keys are read again soon or never. Otherwise {@link Sieve} has more
+ * hits.
  */
 export class Lru implements EvictionPolicy {
   readonly #entries = new EntryList();

@@ -26,21 +26,26 @@ export type Loader<Key, Value> = (
 /** Options of {@link Cache}. */
 export interface CacheOptions<Key, Value> extends LogOptions {
   /**
-   * How many entries it has at most, up to 8,388,608.
+   * The maximum number of entries, up to 8,388,608.
    *
    * @defaultValue 10,000, a few megabytes of small values; with `maxBytes` 8,388,608
    */
   readonly maxEntries?: number;
-  /** How many bytes all values have together at most, by `sizeOf`. A larger value is not kept. @defaultValue no limit */
+  /**
+   * The maximum total size of all values in bytes, as measured by `sizeOf`. A value above this size is not cached.
+   *
+   * @defaultValue no limit
+   */
   readonly maxBytes?: number;
   /**
-   * The size of a value in bytes: what counts towards `maxBytes`, which needs it. 0 counts as 1, and so does that a key has no value.
+   * Returns the size of a value in bytes. Required with `maxBytes`. A size of 0 counts as 1, as does a cached "not
+   * found".
    *
    * @defaultValue each counts as 1
    */
   readonly sizeOf?: (value: Value, key: Key) => number;
   /**
-   * Chooses what to give up when it is full: `Sieve`, `Lru`, `WTinyLfu`, or a class of your own.
+   * The eviction policy: `Sieve`, `Lru`, `WTinyLfu`, or a class of your own.
    *
    * @defaultValue `Sieve`: more hits than LRU on most loads, for less work
    */
@@ -61,7 +66,8 @@ export interface CacheOptions<Key, Value> extends LogOptions {
   /** Loads what `fetch` does not find. @defaultValue none: `fetch` throws */
   readonly load?: Loader<Key, Value>;
   /**
-   * Asked before each load: `false` answers that there is no value. For a `BloomFilter` of all keys that exist.
+   * Called before each load. If it returns `false`, the key counts as not found and is not loaded. Use it with a
+   * `BloomFilter` of all existing keys.
    *
    * @defaultValue every key may exist
    */
@@ -75,10 +81,10 @@ export interface CacheOptions<Key, Value> extends LogOptions {
   /** For how long after a value expired `fetch` returns it if the load fails, in milliseconds. @defaultValue 0: it throws */
   readonly staleIfErrorMs?: number;
   /**
-   * How early `fetch` loads a value that is in use again, before it expires: in the last moments each call may begin that, the more likely
-   * the longer a load takes. 1 is what the authors of XFetch advise, 2 is twice as early.
+   * Lets `fetch` refresh a value shortly before it expires. Each call may start the refresh at random, more likely the
+   * longer a load takes. The authors of XFetch advise 1; 2 refreshes twice as early.
    *
-   * @defaultValue 0: once it has expired
+   * @defaultValue 0: no early refresh
    */
   readonly earlyRefresh?: number;
   /** How long a load may take, in milliseconds. @defaultValue 30,000: a loader that hangs does not hold its key for ever */
@@ -86,8 +92,8 @@ export interface CacheOptions<Key, Value> extends LogOptions {
   /** How many loads may be under way; more are refused with code `overloaded`. @defaultValue 4096 */
   readonly maxLoads?: number;
   /**
-   * Called when a load fails and callers get an expired value in place of the error, and when `ttlMs` or `sizeOf` fails for a loaded
-   * value, which callers then get without its being kept.
+   * Called when a load fails and callers get an expired value instead. Also called when `ttlMs` or `sizeOf` fails for a
+   * loaded value; callers then get the value, but it is not cached.
    *
    * @defaultValue `log` gets it
    */
@@ -113,21 +119,21 @@ export interface FetchOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** What a cache has, and what it counted since it was made. */
+/** The size and counters of a cache. */
 export interface CacheStatus {
-  /** How many entries there are, with those that have expired. */
+  /** The number of entries, including expired ones. */
   readonly entries: number;
   /** Their size by `sizeOf`. */
   readonly bytes: number;
   /** Calls of `get` and `fetch` that found something, expired values included. */
   readonly hits: number;
-  /** Those of them that returned an expired value while a new one was loaded. */
+  /** Hits that returned an expired value while a new one was loading. */
   readonly staleHits: number;
-  /** Calls of `get` and `fetch` that did not. */
+  /** Calls of `get` and `fetch` that found no usable value. */
   readonly misses: number;
-  /** Those of them that returned an expired value in place of an error, within `staleIfErrorMs`. A `Cache` always says it. */
+  /** Misses that returned an expired value instead of an error, within `staleIfErrorMs`. Always set by a `Cache`. */
   readonly staleOnError?: number;
-  /** Entries that were given up because the cache was full. */
+  /** Entries evicted because the cache was full. */
   readonly evictions: number;
   /** Loads that are under way. */
   readonly loading: number;

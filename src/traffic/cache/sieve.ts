@@ -3,10 +3,11 @@ import { EntryList, type Entry, type EvictionPolicy } from './entry.js';
 const [UNUSED, USED] = [0, 1];
 
 /**
- * SIEVE (Zhang et al. 2024), the default: keeps what was used since a hand last passed it. The hand goes from the oldest entry to
- * the newest and on from there. A hit only sets a mark, so it costs less than one of {@link Lru}, and what is read once goes early.
+ * SIEVE (Zhang et al. 2024), the default eviction policy. A pointer sweeps from the oldest entry to the newest, and
+ * evicts the first entry that was not used since the last sweep. A hit only sets a flag, so it is cheaper than in
+ * {@link Lru}. Entries that are read only once are evicted early.
  *
- * Not for keys that are read in a loop longer than the cache: it then has no hits, as LRU. {@link WTinyLfu} has.
+ * Like LRU, it has no hits when keys are read in a loop longer than the cache. Use {@link WTinyLfu} for that.
  */
 export class Sieve implements EvictionPolicy {
   readonly #entries = new EntryList();

@@ -9,11 +9,13 @@ const TIE_COUNT = 6;
 const TIE_CHANCE = 1 / 128;
 
 /**
- * W-TinyLFU (Einziger et al. 2017), as in Caffeine: a newcomer replaces an old entry only if its key was used more often lately, also while
- * it was not in the cache. The most hits of the three where some keys are popular for long, and the only one with hits where keys are
- * read in a loop longer than the cache. A hit costs more, and an entry takes 16 to 32 bytes more.
+ * W-TinyLFU (Einziger et al. 2017), as in Caffeine: a new entry replaces an old one only if its key was recently used
+ * more often, counting uses while it was not cached. Of the three policies, it has the most hits when some keys stay
+ * popular, and only it has hits when keys are read in a loop longer than the cache. Hits cost more, and each entry
+ * takes 16 to 32 more bytes.
  *
- * It knows strings, numbers and other plain keys again. An object is a new key each time that it comes.
+ * It tracks the frequency of strings, numbers and other primitive keys. An object key counts as new each time it is
+ * added.
  */
 export class WTinyLfu implements EvictionPolicy {
   readonly #random: () => number;

@@ -14,13 +14,13 @@ import { checkSticky, parseOrigin, SERVERS_KEYS, type HttpServer, type ServersOp
 import { ServerPool } from './server-pool.js';
 import type { ServerStatus, Turn } from './server.js';
 
-/** What sends requests: `fetch` of the platform, or one like it. */
+/** A function that sends requests: the global `fetch`, or one with the same signature. */
 export type Fetch = (input: string | URL | Request, init?: RequestInit) => Promise<Response>;
 
 /** That of the platform, as it is at each call: programs replace it, for instance in tests. */
 const platformFetch: Fetch = (input, init) => fetch(input, init);
 
-/** By what requests stay with a server: those with the same value go to the same one. */
+/** The header or cookie that identifies a session. Requests with the same value go to the same server. */
 export type StickyBy =
   | {
       /** The name of a header field. */
@@ -33,21 +33,19 @@ export type StickyBy =
 
 /** Options of {@link balancedFetch}. */
 export interface BalancedFetchOptions extends ServersOptions {
-  /** Keeps requests with the same header or cookie on the same server, as long as that is up. @defaultValue none stay */
+  /** Sends requests with the same header or cookie to the same server while it is up. @defaultValue none */
   readonly sticky?: StickyBy;
   /**
-   * What whole URLs begin with, such as `http://api`, for clients that make URLs and not paths. It stands for all servers.
+   * A placeholder origin for all servers, such as `http://api`. Set it if your client passes full URLs, not paths.
    *
    * @defaultValue none: requests have paths
    */
   readonly origin?: string;
-  /** What sends each attempt. @defaultValue `fetch` of the platform */
+  /** The function that sends each attempt. @defaultValue the global `fetch` */
   readonly fetch?: Fetch;
 }
 
-/**
- * `fetch` for several servers that do the same: see {@link balancedFetch}, which makes it.
- */
+/** A `fetch` that spreads requests over interchangeable servers. Create one with {@link balancedFetch}. */
 export class BalancedFetch implements AsyncDisposable {
   readonly #pool: ServerPool;
   readonly #fetch: Fetch;
@@ -83,10 +81,11 @@ export class BalancedFetch implements AsyncDisposable {
   }
 
   /**
-   * The same as `fetch`, with a path in place of a URL. May be given to others without its object.
+   * Works like `fetch`, but takes a path instead of a URL. You can pass it on as a standalone function.
    *
-   * Rejects with {@link NoAnswerError} when no server has answered, with {@link NoServerError} when none can be asked, with the reason
-   * of the signal when that aborts, and with what `fetch` says of a wrong call. An answer of any status resolves, as with `fetch`.
+   * Resolves with the response, whatever its status. Rejects with {@link NoAnswerError} if no server answered, with
+   * {@link NoServerError} if no server is available, with the signal's reason on abort, and with the error of `fetch`
+   * for invalid arguments.
    */
   readonly fetch = async (input: string | URL | Request, init?: RequestInit): Promise<Response> => {
     const request = readRequest(input, init, this.#origin, this.#needsHeaders);
@@ -167,18 +166,18 @@ export class BalancedFetch implements AsyncDisposable {
   }
 
   /**
-   * Replaces the list of servers. Servers in both lists keep their state; requests to the others go on to their end. If the option
-   * `servers` was a source, its next list replaces this one.
+   * Replaces the list of servers. Servers in both lists keep their state, and open requests to removed servers finish.
+   * If the option `servers` is a source, its next list replaces this one.
    *
-   * @throws InvalidOptionError when an entry is wrong: then nothing changes
+   * @throws InvalidOptionError if an entry is invalid; the list then stays unchanged
    */
   setServers(servers: Iterable<HttpServer>): void {
     this.#pool.setServers(servers);
   }
 
   /**
-   * Gives a server no further requests, nor those of its sessions. Resolves when it has none in flight: then it can be stopped. A
-   * weight of 0 in the list does the same but for sessions, which stay.
+   * Stops sending requests to a server, including those of sticky sessions. Resolves when the server has no requests in
+   * flight and can be stopped. To keep its sessions, give it weight 0 instead.
    *
    * @throws InvalidOptionError when there is no such server
    */
@@ -186,14 +185,14 @@ export class BalancedFetch implements AsyncDisposable {
     await this.#pool.drain(server);
   }
 
-  /** Gives a server that was drained requests again. @throws InvalidOptionError when there is no such server */
+  /** Sends requests to a drained server again. @throws InvalidOptionError when there is no such server */
   resume(server: string): void {
     this.#pool.resume(server);
   }
 
   /**
-   * Refuses further requests (`closed`), and ends health checks and the source of servers. Resolves when answers that are
-   * being read have ended, or after `timeoutMs`. Twice is harmless.
+   * Rejects new requests with the code `closed`, and stops the health checks and the source of servers. Resolves when
+   * all open responses have ended, or after `timeoutMs`. Safe to call twice.
    */
   async close(): Promise<void> {
     const closed = this.#pool.close();
@@ -209,13 +208,13 @@ export class BalancedFetch implements AsyncDisposable {
 }
 
 /**
- * `fetch` for several servers that do the same: chooses one for each request, leaves out those that fail, repeats on another one what is
- * safe to repeat, and keeps to time limits. The shortest program is in the guide of HTTP.
+ * Creates a `fetch` that spreads requests over interchangeable servers. It picks a server for each request, skips
+ * failing servers, retries on another server when that is safe, and enforces timeouts. The HTTP guide has an example.
  *
- * Repeated are requests that reached no server, and those with the methods GET, HEAD, OPTIONS, TRACE, PUT and DELETE, also after the
- * answers 502, 503 and 504; never a body that is a stream. A server counts as busy until the body of its answer was read.
+ * Any request that reached no server is retried. GET, HEAD, OPTIONS, TRACE, PUT and DELETE are also retried after
+ * reaching a server, including after status 502, 503 or 504. A request whose body is a stream is never retried.
  *
- * Not for a single request to one server, which `fetch` does as well.
+ * A server counts as busy until you have read the response body. For a single request to one server, use plain `fetch`.
  *
  * @throws InvalidOptionError
  */

@@ -19,7 +19,7 @@ export class NoAnswerError extends QuorateError {
     return 'NoAnswerError';
   }
 
-  /** All attempts, the first one first. */
+  /** All attempts, in order. */
   readonly attempts: readonly FailedAttempt[];
 
   constructor(request: string, attempts: readonly FailedAttempt[], outcome: Outcome) {
@@ -32,7 +32,10 @@ export class NoAnswerError extends QuorateError {
   }
 }
 
-/** No server can be given a request. Code `no-server`, outcome `failed`: nothing was sent. The message says why of each. */
+/**
+ * No server is available for a request. Code `no-server`, outcome `failed`: nothing was sent. The message gives the
+ * reason for each server.
+ */
 export class NoServerError extends QuorateError {
   static override get name(): string {
     return 'NoServerError';

@@ -11,15 +11,15 @@ import type { OutlierDetectorOptions } from '../health/outlier-detector.js';
 import type { RetryBudget } from '../resilience/retry-budget.js';
 
 /**
- * A server: its URL, such as `http://10.0.0.1:8080`, or where it listens, `10.0.0.1:8080`, which means `http://`; alone or with a
- * weight. Endpoints, as `dnsEndpoints` gives them, are servers, too.
+ * A server, with an optional weight: a URL such as `http://10.0.0.1:8080`, or an address such as `10.0.0.1:8080`, which
+ * implies `http://`. Endpoints from `dnsEndpoints` are accepted too.
  */
 export type HttpServer =
   | string
   | {
       /** `http://` or `https://`, a host and perhaps a port; no path. */
       readonly url: string;
-      /** Its share relative to others: any number from 0, which gives it none. @defaultValue 1 */
+      /** The server's share of requests relative to others, 0 or more. With 0 it gets none. @defaultValue 1 */
       readonly weight?: number;
     }
   | Endpoint;
@@ -73,57 +73,57 @@ export function rotate<T>(list: readonly T[], random: () => number): T[] {
   return [...list.slice(start), ...list.slice(0, start)];
 }
 
-/** How servers are asked whether they are well; besides, all options of `HealthChecks`. */
+/** How to check the health of servers. Also takes all options of `HealthChecks`. */
 export interface HttpChecks extends Partial<HealthChecksOptions> {
-  /** What is asked for. A status from 200 to 299 says that the server is well. */
+  /** The path to request. A status from 200 to 299 means that the server is healthy. */
   readonly path: string;
 }
 
 /** What the balanced `fetch` and the reverse proxy share: which servers there are, and how they are chosen. */
 export interface ServersOptions extends LogOptions {
   /**
-   * The servers: a list, or any async iterable that gives the whole list each time, such as `dnsEndpoints`. Before a source has given
-   * its first list requests wait for it. A list that cannot be right, for instance an empty one, changes nothing. Of the
-   * lists of a registry only the invalid entries are left out.
+   * The servers: a list, or an async iterable that yields the whole list on each change, such as `dnsEndpoints`.
+   * Requests wait for the first list. An invalid or empty list is ignored. If the list comes from a registry, only its
+   * invalid entries are skipped.
    */
   readonly servers: Iterable<HttpServer> | AsyncIterable<Iterable<HttpServer>>;
   /**
-   * Asks each server again and again whether it is well, and sends requests only to those that are: a path such as `'/health'`, or an
+   * Checks each server regularly, and sends requests only to healthy ones. Pass a path such as `'/health'`, or an
    * object with a `path` and options of `HealthChecks`.
    *
-   * @defaultValue none: requests tell
+   * @defaultValue none: only failed requests reveal a bad server
    */
   readonly checks?: string | HttpChecks;
   /**
-   * When a server gets no requests for a while because it fails more than the others; `false` for never.
+   * When to take a server out for a while because it fails more than the others; `false` disables this.
    *
-   * @defaultValue `{ maxEjected: 0.5 }`: after 5 failures in a row, for 30 s at first; at most half of the servers, since more than that
-   * fail together only when something else is wrong
+   * @defaultValue `{ maxEjected: 0.5 }`: after 5 failures in a row, for 30 s at first. At most half of the servers are
+   * ejected, since a wider failure usually has another cause
    */
   readonly ejection?: OutlierDetectorOptions | false;
   /**
-   * Chooses among the servers: a balancer without nodes.
+   * The balancer that picks a server for each request. Pass an empty one.
    *
    * @defaultValue the fewest requests in flight relative to weight; servers that tie take turns by weight
    */
   readonly balancer?: Balancer<HttpRequest> | Balancer;
-  /** The most attempts of a request, the first one counted. @defaultValue 3: two servers may be down at the same time */
+  /**
+   * The maximum number of attempts per request, including the first.
+   *
+   * @defaultValue 3: two servers may be down at the same time
+   */
   readonly maxAttempts?: number;
   /** How many retries all requests together may make. @defaultValue a fifth of the requests, and ten a second */
   readonly budget?: RetryBudget;
   /** @deprecated use `budget` */
   readonly retryBudget?: RetryBudget;
-  /**
-   * How long a request waits for an answer to begin, in milliseconds, with all its attempts.
-   *
-   * @defaultValue 30000: people have left by then
-   */
+  /** How long a request waits for the response to start, in milliseconds, across all attempts. @defaultValue 30000 */
   readonly timeoutMs?: number;
   /**
-   * After how many milliseconds without an answer another server is asked. A request that cannot be repeated, such as a POST, goes on to
-   * wait until `timeoutMs`.
+   * How long to wait for a response before trying another server, in milliseconds. A request that cannot be retried,
+   * such as a POST, waits until `timeoutMs`.
    *
-   * @defaultValue `timeoutMs`, so that none is: what takes long would be done twice
+   * @defaultValue `timeoutMs`, so that slow requests are not run twice
    */
   readonly attemptTimeoutMs?: number;
   /**
@@ -133,9 +133,9 @@ export interface ServersOptions extends LogOptions {
    * @defaultValue `log` gets it
    */
   readonly onError?: (error: unknown) => void;
-  /** Closes it when it aborts. @defaultValue none */
+  /** Aborting this signal has the same effect as `close()`. @defaultValue none */
   readonly signal?: AbortSignal | undefined;
-  /** Uniform in [0, 1). @defaultValue that of the platform */
+  /** Returns uniform random numbers in [0, 1). @defaultValue the platform's generator */
   readonly random?: () => number;
   /** @defaultValue `systemClock` */
   readonly clock?: Clock;

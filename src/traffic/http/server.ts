@@ -10,17 +10,17 @@ export interface ServerStatus {
   readonly url: string;
   readonly weight: number;
   /**
-   * `up`: it is given requests; `down`: its checks fail; `ejected`: too many requests have failed there, and it rests for a while;
-   * `draining`: `drain` was called.
+   * `up`: gets requests; `down`: fails its health checks; `ejected`: taken out for a while after too many failed
+   * requests; `draining`: `drain` was called.
    */
   readonly state: 'up' | 'down' | 'ejected' | 'draining';
   /** Requests that have begun and not ended. */
   readonly inFlight: number;
-  /** Requests that were sent to it, retries counted. */
+  /** Requests sent to this server, including retries. */
   readonly requests: number;
-  /** Those of them that failed, an answer with a status from 500 up counted. */
+  /** Requests that failed, including responses with status 500 or above. */
   readonly failures: number;
-  /** Why the last request or check failed there; `null` when none did, or the last check was passed. */
+  /** Why the last request or check failed; `null` if none has failed, or the last check passed. */
   readonly lastError: unknown;
 }
 

@@ -1,6 +1,6 @@
 import { InvalidOptionError } from '../../base/core/errors.js';
 
-/** One token, or one for each person or program by its name, so that the record of a command says who gave it. */
+/** One shared token, or named tokens for people and programs. With names, the record of a command shows who sent it. */
 export type Token = string | Readonly<Record<string, string>>;
 
 /** Who gave a command, where there is one token for all. */

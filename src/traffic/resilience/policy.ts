@@ -5,13 +5,13 @@ import { checkSignal } from '../../base/waiting/index.js';
 /** The work that a policy guards. Pass its signal on, for instance to `fetch`: it aborts when the caller gives up or the time is up. */
 export type Task<T> = (signal: AbortSignal | undefined) => T | Promise<T>;
 
-/** What a caller says of one call. Each policy uses what it needs, and passes on the rest. */
+/** Options of one call. Each policy uses those that it needs and passes on the rest. */
 export interface CallOptions {
-  /** Gives up when it aborts. */
+  /** Cancels the call when it aborts. */
   readonly signal?: AbortSignal | undefined;
   /** From 0, the most important, to 7. @defaultValue 0 */
   readonly priority?: number | undefined;
-  /** Whose call it is, for limits for each user, address or tenant. @defaultValue `''`: all calls together */
+  /** Identifies the caller, for limits per user, address or tenant. @defaultValue `''`: all calls share one limit */
   readonly key?: string | undefined;
 }
 
@@ -20,7 +20,7 @@ export interface CallOptions {
  * `wrap` puts them together.
  */
 export interface Policy {
-  /** What it does, by which `wrap` checks the order. Leave it out for policies of your own, which may stand anywhere. */
+  /** The kind of policy, which `wrap` uses to check the order. Omit it in your own policies; they may go anywhere. */
   readonly kind?: PolicyKind;
   /**
    * Runs a task.
@@ -28,7 +28,7 @@ export interface Policy {
    * @throws what the task throws; a `QuorateError` with outcome `failed` when the policy refuses the call; the reason of the signal
    */
   run<T>(task: Task<T>, options?: CallOptions): Promise<T>;
-  /** What it has done and does now. */
+  /** Returns the policy's counters and current state. */
   status?(): object;
 }
 
@@ -47,9 +47,9 @@ export type PolicyKind =
 export interface WaitOptions {
   /** From 0, which is served first, to 7. @defaultValue 0 */
   readonly priority?: number | undefined;
-  /** When to give up. @defaultValue that of the queue */
+  /** How long to wait, in milliseconds. @defaultValue the queue's timeout */
   readonly timeoutMs?: number | undefined;
-  /** Gives up when it aborts. */
+  /** Stops waiting when it aborts. */
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -72,8 +72,8 @@ export function queuedSignalOf(options: CallOptions & WaitOptions): AbortSignal 
 export type RefusalCode = 'rate-limited' | 'circuit-open' | 'throttled' | 'switched-off' | 'limit-unavailable';
 
 /**
- * A policy refused a call before it began, so the outcome is `failed`. `code` names the policy. Limits on what is open or waits
- * refuse with `OverloadedError`.
+ * A policy refused a call before it began, so the outcome is `failed`. `code` identifies the policy. Limits on
+ * concurrency and queue length throw `OverloadedError` instead.
  */
 export class RefusedError extends QuorateError {
   static override get name(): string {

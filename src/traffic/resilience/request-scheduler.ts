@@ -32,12 +32,13 @@ export interface RequestSchedulerStatus {
 }
 
 /**
- * Limits how many requests are open at a time, before a balancer or on a server. Others wait, the most important first.
+ * Limits the number of concurrent requests, in front of a balancer or on a server. Excess requests wait in order of
+ * priority.
  *
- * Requests are refused when the queue is full, and when some have waited longer than
- * `targetDelayMs` during all of `intervalMs`: first one, then more and more often until the queue is short, always the
- * newest of the least important (as CoDel does with packets; Nichols & Jacobson 2012, "Controlling Queue Delay"). Less
- * important requests may wait until they time out while there are enough others.
+ * Requests are refused when the queue is full, or when waiting times stay above `targetDelayMs` for a whole
+ * `intervalMs`. The scheduler then drops the newest request of the lowest priority, and does so more and more often
+ * until the queue is short (like CoDel; Nichols & Jacobson 2012, "Controlling Queue Delay"). Under steady load,
+ * low-priority requests may wait until they time out.
  */
 export class RequestScheduler implements Policy, AsyncDisposable {
   readonly kind = 'concurrency-limit';
@@ -77,9 +78,10 @@ export class RequestScheduler implements Policy, AsyncDisposable {
   }
 
   /**
-   * Waits for its turn. Call the function that it returns when the request is over.
+   * Waits for a free slot. Resolves with a function that you must call when the request is over.
    *
-   * @throws OverloadedError, TimeoutError with outcome `failed`, ClosedError, the reason of the signal, InvalidOptionError
+   * @throws OverloadedError, TimeoutError with outcome `failed`, ClosedError, the reason of the signal,
+   * InvalidOptionError
    */
   async acquire(options: WaitOptions = {}): Promise<() => void> {
     queuedSignalOf(options);
@@ -88,7 +90,9 @@ export class RequestScheduler implements Policy, AsyncDisposable {
     return await this.#queue.wait(null, options);
   }
 
-  /** Runs a function when it is its turn. Rejects as {@link RequestScheduler.acquire} does, or as the function. */
+  /**
+   * Runs a function once a slot is free. Rejects like {@link RequestScheduler.acquire}, or with the function's error.
+   */
   async run<T>(request: Task<T>, options: WaitOptions = {}): Promise<T> {
     const done = await this.acquire(options);
     try {

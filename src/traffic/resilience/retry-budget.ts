@@ -4,7 +4,11 @@ import { TimeWindow } from './breaker/outcome-window.js';
 
 /** Options of {@link RetryBudget}. */
 export interface RetryBudgetOptions {
-  /** How many retries each request allows. @defaultValue 0.2, as in Finagle: when all fails, load grows by a fifth */
+  /**
+   * How many retries each request earns.
+   *
+   * @defaultValue 0.2, as in Finagle: if every request fails, load grows by a fifth
+   */
   readonly ratio?: number;
   /** How many retries a second are always allowed. @defaultValue 10, as in Finagle */
   readonly minPerSecond?: number;
@@ -15,8 +19,8 @@ export interface RetryBudgetOptions {
 }
 
 /**
- * Limits retries and hedges to a part of all requests, as Finagle's `RetryBudget`: when many requests fail, retries would
- * multiply the load just then. Use one budget for all requests to the same servers.
+ * Limits retries and hedged requests to a fraction of all requests, like Finagle's `RetryBudget`. This keeps retries
+ * from multiplying the load during an outage. Use one budget for all requests to the same servers.
  *
  * O(1).
  */
@@ -47,7 +51,7 @@ export class RetryBudget {
     return Math.floor(this.#reserve + this.#ratio * (calls - retries) - retries + 1e-9);
   }
 
-  /** Counts a request, which allows retries. Not for the retries themselves. */
+  /** Counts a request, which earns retries. Do not call it for retries. */
   deposit(): void {
     this.#window.add(false, this.#now());
   }

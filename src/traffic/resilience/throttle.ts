@@ -9,12 +9,18 @@ import { verdictOf, type Verdict } from './verdict.js';
 /** Options of {@link AdaptiveThrottle}. */
 export interface AdaptiveThrottleOptions {
   /**
-   * Sends up to so many times what is accepted. @defaultValue 2, as Google does: it soon learns that the server is well again
+   * Sends up to this multiple of the calls that the server accepts.
+   *
+   * @defaultValue 2, as at Google: recovery is noticed quickly
    */
   readonly multiplier?: number;
   /** How long a call counts. @defaultValue 120000 */
   readonly windowMs?: number;
-  /** Says which errors mean that the server did not accept the call. @defaultValue as `CircuitBreaker`, and its rate limit */
+  /**
+   * Classifies an error: `failed` means that the server did not accept the call.
+   *
+   * @defaultValue as in `CircuitBreaker`, except that the server's rate limit counts as `failed`
+   */
   readonly judge?: (error: unknown, signal: AbortSignal | undefined) => Verdict;
   /** Uniform in [0, 1). @defaultValue `Math.random` */
   readonly random?: () => number;
@@ -27,14 +33,14 @@ export interface AdaptiveThrottleStatus {
   /** Calls in the window, also those that were refused here. */
   readonly calls: number;
   readonly accepted: number;
-  /** Which part of the calls is refused now, from 0 to below 1. */
+  /** The fraction of calls being refused, from 0 to below 1. */
   readonly refusing: number;
 }
 
 /**
- * Refuses calls here that the server would refuse anyway, more of them the fewer it accepts ("Site Reliability Engineering", chapter
- * "Handling Overload"). Gentler than a breaker, since some calls always pass. For callers with many calls a minute; with few use
- * `CircuitBreaker`.
+ * Client-side throttling: the fewer calls the server accepts, the more are refused locally ("Site Reliability
+ * Engineering", chapter "Handling Overload"). It is gentler than a breaker, since some calls always pass. It needs many
+ * calls a minute; with few, use `CircuitBreaker`.
  *
  * O(1), without timers.
  */
@@ -60,7 +66,10 @@ export class AdaptiveThrottle implements Policy {
     this.#clock = checkClock(options.clock);
   }
 
-  /** Whether a call may be made; it is counted in any case. Say by {@link AdaptiveThrottle.accept} when the server accepted it. */
+  /**
+   * Returns whether a call may be made, and counts it either way. Call {@link AdaptiveThrottle.accept} if the server
+   * accepts it.
+   */
   allow(now = this.#clock.now()): boolean {
     const refusing = this.#refusing(now);
     this.#calls.add(false, now);

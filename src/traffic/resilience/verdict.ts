@@ -4,10 +4,10 @@ import { isQuorateError } from '../../base/core/errors.js';
 import { causesOf } from '../../base/core/reason.js';
 import { isFinalStatus, statusOf } from './http-answers.js';
 
-/** What an error says of what was called: that it failed, or nothing. */
+/** Whether an error counts as a failure of the service or is ignored. */
 export type Verdict = 'failed' | 'ignored';
 
-/** Whether each server would say the same, because the call is wrong: the kind `wrong-call` of `meaningOf`. */
+/** Whether the call is invalid, so that every server would reject it: the kind `wrong-call` of `meaningOf`. */
 export function isSameEverywhere(error: unknown): boolean {
   return meaningOf(error).kind === 'wrong-call';
 }
@@ -17,7 +17,7 @@ export function isOwnFault(error: unknown): boolean {
   return meaningOf(error).fault === 'caller';
 }
 
-/** Whether the caller gave up since the time was up, as `AbortSignal.timeout` does. */
+/** Whether the signal aborted because of a timeout, as with `AbortSignal.timeout`. */
 export function isOutOfTime(signal: AbortSignal | undefined): boolean {
   const reason = signal?.reason as { readonly name?: unknown } | null | undefined;
   return isQuorateError(reason, 'timeout') || reason?.name === 'TimeoutError';

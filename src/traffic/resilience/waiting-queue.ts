@@ -20,8 +20,8 @@ interface Waiter<Request, T> {
 }
 
 /**
- * Who waits, in order of priority and then of arrival, up to a limit. When it is full the newest of the least important gives
- * way to one that is more important. No call waits beyond its deadline. One timer for all, so O(log n).
+ * A bounded queue, ordered by priority and then by arrival. When it is full, a more important call displaces the newest
+ * call of the lowest priority. No call waits beyond its deadline. O(log n), with one timer for all calls.
  */
 export class WaitingQueue<Request, T> {
   readonly #what: string;

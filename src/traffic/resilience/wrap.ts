@@ -9,7 +9,9 @@ import {
   type Task,
 } from './policy.js';
 
-/** Policies are in an order in which one of them defeats another. Code `policy-order`: the message names the right order. */
+/**
+ * The policies are in an order in which one defeats another. Code `policy-order`. The message gives the right order.
+ */
 export class PolicyOrderError extends QuorateError {
   static override get name(): string {
     return 'PolicyOrderError';
@@ -58,13 +60,13 @@ export class WrappedPolicy implements Policy {
     checkOrder(this.parts.flatMap(({ kind }) => (kind === undefined ? [] : [kind])));
   }
 
-  /** Runs a task within all policies. Rejects as they do, or as the task. */
+  /** Runs a task through all policies. Rejects with the error of a policy or of the task. */
   async run<T>(task: Task<T>, options: CallOptions = {}): Promise<T> {
     const mayQueue = this.parts.some(({ kind }) => kind === 'concurrency-limit');
     return await this.#runFrom(0, task, options, mayQueue ? queuedSignalOf(options) : signalOf(options));
   }
 
-  /** What each part says of itself, the outermost first. */
+  /** Returns the status of each policy, the outermost first. */
   status(): readonly { readonly kind: PolicyKind | undefined; readonly status: object | undefined }[] {
     return this.parts.map((part) => ({ kind: part.kind, status: part.status?.() }));
   }
@@ -78,8 +80,8 @@ export class WrappedPolicy implements Policy {
 }
 
 /**
- * Puts policies together, the outermost first: `wrap(retry, breaker, timeLimit).run(task)`. Policies that `wrap` returned may be
- * parts, too.
+ * Combines policies, the outermost first: `wrap(retry, breaker, timeLimit).run(task)`. The result can be passed to
+ * `wrap` again.
  *
  * @throws PolicyOrderError when one would defeat another; InvalidOptionError
  */

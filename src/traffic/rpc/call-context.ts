@@ -8,9 +8,11 @@ import { cancelled, isCallError } from './errors.js';
 import { parseMetadata, type AnswerMetadata, type Metadata } from './metadata.js';
 import type { Call, Ended, Observable } from './middleware.js';
 
-/** What a handler knows of a call besides its input. Give it to calls that belong to this one: `{ within: context }`. */
+/** Information about the call that a handler is serving. Pass it to nested calls: `{ within: context }`. */
 export interface CallContext extends Call {
-  /** The node that calls; over HTTP `'http'`; over gRPC the name in the client's certificate, or `'grpc'`. */
+  /**
+   * The id of the calling node. Over HTTP it is `'http'`; over gRPC, the name in the client's certificate or `'grpc'`.
+   */
   readonly from: string;
   /** Aborts when the caller gives up or disconnects, when the time is up, and when the server stops. */
   readonly signal: AbortSignal;
@@ -32,13 +34,13 @@ export interface ServedStreams extends AsyncIterable<unknown> {
 
 /** A call as it arrives at a server. */
 export interface ArrivedCall {
-  /** Who calls. */
+  /** The id of the caller. */
   readonly from: string;
   /** As an object, or as text with a line `name:value` for each. */
   readonly metadata: Metadata | string;
-  /** How much time the caller gives it, in milliseconds; `Infinity` for any. */
+  /** The caller's timeout in milliseconds; `Infinity` for none. */
   readonly timeoutMs: number;
-  /** Has the signal of the caller, which may be made when it is first asked for. */
+  /** Holds the caller's signal, which may be created lazily. */
   readonly caller: { readonly signal: AbortSignal };
   /** Its streams, when the caller wants any. */
   readonly streams?: ServedStreams;

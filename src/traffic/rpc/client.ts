@@ -19,35 +19,36 @@ import { TransportAddresses, TransportSender } from './transport-sender.js';
 export interface RpcClientOptions extends LogOptions {
   /** Reaches the servers; stays open when the client closes. */
   readonly transport: Transport;
-  /** Who answers the calls: see {@link RpcServers}. */
+  /** The servers to call: see {@link RpcServers}. */
   readonly servers: RpcServers;
-  /** Around each call with all its attempts, the first outermost. @defaultValue none */
+  /** Wraps each call, including all its attempts. The first middleware is the outermost. @defaultValue none */
   readonly middleware?: Iterable<Middleware<OutgoingCall>>;
   /**
-   * How long a call may take with all its attempts, in milliseconds, unless it or its method says otherwise.
+   * The timeout of a call across all attempts, in milliseconds, unless the call or its method sets one.
    *
-   * @defaultValue 5000: longer than a restart of one server takes others to notice, and shorter than people wait
+   * @defaultValue 5000: long enough to notice that a server has restarted
    */
   readonly timeoutMs?: number;
-  /** How often a call may reach a server. Attempts that no handler saw do not count. @defaultValue 3 */
+  /** The maximum number of attempts per call. Attempts that reached no handler do not count. @defaultValue 3 */
   readonly maxAttempts?: number;
   /**
-   * After how many milliseconds without an answer an idempotent call is also sent to a second server: what 95 % of the calls do not reach.
+   * How long to wait for an answer before an idempotent call is also sent to a second server, in milliseconds. Use the
+   * 95th percentile of your latency.
    *
    * @defaultValue never
    */
   readonly hedgeMs?: number;
-  /** Limits repeated calls to a part of all. @defaultValue `new RetryBudget()`: a fifth, and 10 a second */
+  /** Limits retries to a fraction of all calls. @defaultValue `new RetryBudget()`: a fifth, and 10 a second */
   readonly budget?: RetryBudget;
   /**
-   * Chooses the server of each call: a strategy or layers around one, empty.
+   * Picks the server for each call. Pass an empty balancer, with or without layers.
    *
    * @defaultValue `PowerOfTwoChoices`, with `drawByWeight` while the weights of the servers differ
    */
   readonly balancer?: AnyBalancer;
   /**
-   * How values are written, the best first, such as `protobufCodec(root)`. A call has the first that server and method know, too, and else
-   * MessagePack, which all know.
+   * Codecs in order of preference, such as `protobufCodec(root)`. A call uses the first one that both the server and
+   * the method support, or else MessagePack.
    *
    * @defaultValue none
    */
@@ -95,7 +96,10 @@ export class RpcClient implements AsyncDisposable {
     };
   }
 
-  /** The functions of a service: `await client.service(stock).reserve({ item: 'a' })`. Make them once, not for each call. */
+  /**
+   * Returns the functions of a service: `await client.service(stock).reserve({ item: 'a' })`. Create them once and
+   * reuse them.
+   */
   service<M extends Methods>(definition: ServiceDefinition<M>): ServiceClient<M> {
     return serviceClient(definition, this.#settingsWith((Object(definition) as ServiceDefinition).codec));
   }
@@ -119,7 +123,8 @@ export class RpcClient implements AsyncDisposable {
 }
 
 /**
- * A client of services: finds their servers, chooses one for each call, and repeats on another one what is safe to repeat.
+ * Creates an RPC client. It finds the servers, picks one for each call, and retries on another server when that is
+ * safe.
  *
  * @throws InvalidOptionError
  */

@@ -11,13 +11,13 @@ import { messagePack } from './whole-texts.js';
 
 /** A way to write the values of calls as bytes, such as {@link protobufCodec}. */
 export interface CallCodec {
-  /** The content type that names it, such as `application/json`. Client and server must mean the same by it. */
+  /** The content type, such as `application/json`. Client and server must use it for the same format. */
   readonly type: string;
-  /** The codecs of a method; `undefined` when it has none, so that another way is used. */
+  /** Returns the codecs for a method, or `undefined` if the method needs another codec. */
   of(service: string, method: string): MethodCodecs | undefined;
 }
 
-/** What writes and reads the values of one method. Of a method with streams it gets each item. */
+/** Encodes and decodes the values of one method. For a streaming method it handles each item. */
 export interface MethodCodecs {
   readonly input: Codec;
   readonly output: Codec;
@@ -34,7 +34,10 @@ export const JSON_TYPE = 'application/json';
 
 const jsonCodecs: MethodCodecs = { input: json, output: json };
 
-/** Writes the values of calls as JSON, which has no bytes. For the option `codecs` of clients: all servers know it. */
+/**
+ * Encodes the values of calls as JSON, which cannot carry bytes. Pass it in a client's `codecs`; all servers support
+ * it.
+ */
 export function jsonCodec(): CallCodec {
   return { type: JSON_TYPE, of: () => jsonCodecs };
 }

@@ -17,19 +17,19 @@ import type { CallCodec } from './codecs.js';
 // eslint-disable-next-line @typescript-eslint/no-explicit-any -- the type of each schema is inferred, and nothing narrower takes them all
 export type AnySchema = StandardSchema<any, any>;
 
-/** Which side sends any number of values in place of one. */
+/** Which side sends a stream of values instead of a single one. */
 export type StreamKind = 'none' | 'client' | 'server' | 'both';
 
 /** What {@link method} takes. */
 export interface MethodOptions<Input extends AnySchema, Output extends AnySchema, Stream extends StreamKind> {
-  /** Checks what servers get. @defaultValue none: the method takes no input */
+  /** The schema of the input, which the server validates. @defaultValue none: the method takes no input */
   readonly input?: Input;
-  /** Checks what clients get. @defaultValue none: the method returns nothing */
+  /** The schema of the output, which the client validates. @defaultValue none: the method returns nothing */
   readonly output?: Output;
   /**
-   * Whether it does no harm to call it twice. Clients then repeat a call also when it may have had an effect.
+   * Whether the method is safe to call twice. If so, clients also retry calls that may have had an effect.
    *
-   * @defaultValue false: they repeat only what certainly had none
+   * @defaultValue false: clients retry only calls that certainly had no effect
    */
   readonly idempotent?: boolean;
   /** How long a call may take with all its attempts, in milliseconds. @defaultValue that of the client; none for streams */
@@ -58,17 +58,19 @@ export type Methods = Readonly<Record<string, Method>>;
 export interface ServiceDefinition<M extends Methods = Methods> {
   readonly name: string;
   readonly methods: M;
-  /** How its values are written, before the option `codecs` of servers and clients. A service from a `.proto` file has one. */
+  /**
+   * The service's own codec, which takes precedence over the option `codecs`. A service from a `.proto` file has one.
+   */
   readonly codec?: CallCodec;
 }
 
-/** What the caller of a method gives. */
+/** The input type that the caller of a method passes. */
 export type InputOf<M extends Method> = SchemaInput<M['input']>;
-/** What its handler gets, once the schema has checked it. */
+/** The input type that a method's handler receives, after validation. */
 export type CheckedInputOf<M extends Method> = SchemaOutput<M['input']>;
-/** What its handler returns. */
+/** The output type that a method's handler returns. */
 export type OutputOf<M extends Method> = SchemaInput<M['output']>;
-/** What its caller gets, once the schema has checked it. */
+/** The output type that the caller of a method receives, after validation. */
 export type CheckedOutputOf<M extends Method> = SchemaOutput<M['output']>;
 
 /** Whether the client sends a stream. */
@@ -134,9 +136,10 @@ const SERVICE_NAME = /^[a-zA-Z][a-zA-Z0-9._-]{0,63}$/;
 const METHOD_NAME = /^[a-zA-Z][a-zA-Z0-9_]{0,63}$/;
 
 /**
- * Defines a service: the one object that servers implement and clients call, without generated code.
+ * Defines a service that servers implement and clients call, without generated code.
  *
- * Methods may be added. To change what a method takes or returns in a way that present clients cannot bear, add one with another name.
+ * You can add methods later. To change a method's input or output in a way that would break existing clients, add a
+ * method with a new name.
  *
  * @param name - 1 to 64 letters, digits, dots, dashes and underscores
  * @throws InvalidOptionError

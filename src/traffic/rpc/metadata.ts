@@ -2,16 +2,17 @@ import { InvalidOptionError } from '../../base/core/errors.js';
 import { parseTraceparent, validTracestate } from './trace-context.js';
 
 /**
- * What travels beside the input of a call: short texts by lower-case names. Over HTTP they are header fields. Those whose names begin
- * with `global-` go on to the calls that a handler makes, as `traceparent` and `tracestate` do; all others end at the server.
+ * Short strings with lower-case names, sent with the input of a call. Over HTTP they are headers. `traceparent`,
+ * `tracestate` and names that start with `global-` are passed on to the calls that a handler makes. All others stop at
+ * the server.
  */
 export type Metadata = Record<string, string>;
 
 /** The metadata of an answer over gRPC or Connect. */
 export interface AnswerMetadata {
   /**
-   * Sent before the output or the first item; over gRPC with streams both ways already when the handler begins to read, if there are any.
-   * Later changes are not sent.
+   * Sent before the output or the first item. In a bidirectional gRPC stream, any headers already set are sent when the
+   * handler starts to read. Later changes are not sent.
    */
   readonly headers: Metadata;
   /** Sent at the end, also after an error. */

@@ -7,7 +7,7 @@ import type { Metadata } from './metadata.js';
 export interface Call {
   readonly service: string;
   readonly method: string;
-  /** What travels beside the input. Middleware may change it. */
+  /** The metadata sent with the input. Middleware may change it. */
   readonly metadata: Metadata;
 }
 
@@ -15,8 +15,8 @@ export interface Call {
 export type Handler<Context extends Call> = (input: unknown, context: Context) => unknown;
 
 /**
- * Something around each call: takes the handler inside, and returns one that does more. In a list the first is outermost: it sees the
- * input first, and the answer last. Servers check the input after all middleware.
+ * Wraps each call: takes the next handler and returns a new one. The first middleware in a list is the outermost: it
+ * sees the input first and the answer last. Servers validate the input after all middleware.
  */
 export type Middleware<Context extends Call> = (next: Handler<Context>) => Handler<Context>;
 

@@ -7,7 +7,7 @@ import type { Head } from './wire.js';
 
 /** Options of one call. */
 export interface CallOptions {
-  /** Gives the call up, here and on the server. It may have had an effect all the same. */
+  /** Cancels the call, on the server too. The call may still have had an effect. */
   readonly signal?: AbortSignal | undefined;
   /**
    * How long the call may take with all its attempts, in milliseconds. The server learns how much is left.
@@ -15,16 +15,17 @@ export interface CallOptions {
    * @defaultValue that of the method, or of the client
    */
   readonly timeoutMs?: number | undefined;
-  /** What travels beside the input: see {@link Metadata}. @defaultValue none */
+  /** Metadata to send with the input: see {@link Metadata}. @defaultValue none */
   readonly metadata?: Readonly<Metadata> | undefined;
   /**
-   * The context of the handler that makes this call. The call then has at most the time that is left there, ends with it, and takes its
-   * trace and its `global-` metadata along. To let it outlive the handler give only those: `within: { metadata: context.metadata }`.
+   * The context of the handler that makes this call. The call inherits the handler's deadline, cancellation, trace and
+   * `global-` metadata. To let the call outlive the handler, pass only the metadata:
+   * `within: { metadata: context.metadata }`.
    *
    * @defaultValue none
    */
   readonly within?: Within | undefined;
-  /** What a balancer that hashes chooses the server by. @defaultValue none */
+  /** The key that a hashing balancer uses to pick the server. @defaultValue none */
   readonly key?: string | undefined;
   /**
    * Gets the metadata of the answer over gRPC: first its headers, if it has any, then its trailers, also with an error. If the call is
@@ -35,7 +36,7 @@ export interface CallOptions {
   readonly onMetadata?: ((metadata: Metadata, part: 'headers' | 'trailers') => void) | undefined;
 }
 
-/** What a call takes over from the one that it belongs to. */
+/** What a nested call inherits from its parent call. */
 export interface Within {
   readonly metadata?: Readonly<Metadata> | undefined;
   readonly timeLeftMs?: number;
@@ -69,7 +70,7 @@ export class OutgoingCall implements Call {
   readonly timeoutMs: number;
   readonly signal: AbortSignal | undefined;
   readonly key: string | undefined;
-  /** Whether it may be repeated when it may have had an effect. */
+  /** Whether the call may be retried even if it may have had an effect. */
   readonly idempotent: boolean;
   /** Which side sends a stream. */
   readonly stream: StreamKind;

@@ -28,7 +28,7 @@ export type MethodHandler<M extends Method> = M['stream'] extends 'none'
   ? (input: CheckedInputOf<M>, context: CallContext) => OutputOf<M> | Promise<OutputOf<M>>
   : StreamHandler<M>;
 
-/** The same for a method with streams: the input, the output or both are async iterables. */
+/** The handler of a streaming method: the input, the output or both are async iterables. */
 export type StreamHandler<M extends Method> = (
   input: M['stream'] extends 'server' ? CheckedInputOf<M> : AsyncIterable<CheckedInputOf<M>>,
   context: CallContext,

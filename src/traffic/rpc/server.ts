@@ -22,7 +22,7 @@ import { parseCall, type ParsedCall } from './wire.js';
 export interface RpcServerOptions extends LogOptions {
   /** The services, each as `implement` returned it. */
   readonly services: Iterable<Implementation>;
-  /** Around each call, the first outermost. @defaultValue none */
+  /** Wraps each call. The first middleware is the outermost. @defaultValue none */
   readonly middleware?: Iterable<Middleware<CallContext>>;
   /** How values may be written besides JSON and MessagePack, such as `protobufCodec(root)`. @defaultValue none */
   readonly codecs?: Iterable<CallCodec>;
@@ -113,7 +113,8 @@ export class RpcServer implements AsyncDisposable {
   }
 
   /**
-   * Answers calls that arrive on a transport, which stays yours to close, after the server. There may be several.
+   * Serves the calls that arrive on a transport. You can listen on several. Close the transport yourself, after the
+   * server.
    *
    * @throws InvalidOptionError
    * @throws QuorateError with code `already-served` when another server listens there
@@ -126,10 +127,10 @@ export class RpcServer implements AsyncDisposable {
   }
 
   /**
-   * Answers one call. For ways of your own in which calls arrive; `listen` does it for transports.
+   * Handles one call. Use it to serve calls over a protocol of your own; for transports, use `listen`.
    *
    * @param path - `service/method`
-   * @throws what the caller is to be told, always a `QuorateError`
+   * @throws the error to send to the caller, always a `QuorateError`
    */
   answer(path: string, input: unknown, call: ArrivedCall): unknown {
     return this.answerBy(asItIs, path, input, call);
@@ -235,8 +236,8 @@ export class RpcServer implements AsyncDisposable {
   }
 
   /**
-   * Stops without failing a call: tells all clients, who turn to other servers, and waits for the calls that are under way. The signals of
-   * those that take longer than `timeoutMs` abort. Close the transports afterwards. Closing twice is harmless.
+   * Shuts down gracefully: tells all clients to use other servers, and waits for running calls. After `timeoutMs` it
+   * aborts the signals of the remaining calls. Close the transports afterwards. Safe to call twice.
    */
   close(options: CloseOptions = {}): Promise<void> {
     checkOptionKeys('close', options, 'timeoutMs');
@@ -284,7 +285,7 @@ export class RpcServer implements AsyncDisposable {
 }
 
 /**
- * A server for services: answers calls that arrive on transports, by `listen`, or over HTTP, by `httpHandler` of `quorate/rpc/http`.
+ * Creates an RPC server. Serve it on a transport with `listen`, or over HTTP with `httpHandler` of `quorate/rpc/http`.
  *
  * @throws InvalidOptionError
  */

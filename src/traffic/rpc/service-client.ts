@@ -27,7 +27,7 @@ export type ServiceClient<M extends Methods = Methods> = {
     : StreamCall<M[Name]>;
 };
 
-/** Calls a method with streams. What the server streams begins when it is first read, and ends when its reader leaves. */
+/** Calls a streaming method. A server stream starts when you first read it, and ends when you stop iterating. */
 export type StreamCall<M extends Method> = (
   input: M['stream'] extends 'server' ? InputOf<M> : AsyncIterable<InputOf<M>> | Iterable<InputOf<M>>,
   options?: CallOptions,

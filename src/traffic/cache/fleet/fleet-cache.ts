@@ -34,17 +34,18 @@ export interface FleetCacheOptions<Value> extends Omit<CacheOptions<string, Valu
   /** Connects this member with the others. It stays open when the cache is closed. */
   readonly transport: Transport;
   /**
-   * The ids of all members, with this one; or what yields the whole list each time that it changes, such as a registry. Weights of
-   * endpoints count: a member of weight 2 owns twice as many keys.
+   * The ids of all members, including this one; or a source, such as a registry, that yields the whole list on each
+   * change. Endpoint weights apply: a member of weight 2 owns twice as many keys.
    */
   readonly members: readonly NodeId[] | AsyncIterable<readonly NodeId[] | readonly Endpoint[]>;
   /** The channel of the transport. Give each of several caches its own. @defaultValue `'cache'` */
   readonly channelName?: string;
   /**
-   * How long a member keeps what it got from the owner of a key, in milliseconds. For `ownerTimeoutMs` after that it still returns it, while it
-   * asks again. So a value may be out of date for that much longer than at its owner. A delete ends it at once.
+   * How long a member caches a value that it got from the key's owner, in milliseconds. After that it still returns the
+   * value for up to `ownerTimeoutMs` while it asks again. The value can be stale for that much longer than at the
+   * owner. A delete removes it at once.
    *
-   * @defaultValue 1000: a key that all ask for costs its owner one request a second from each member
+   * @defaultValue 1000: a hot key costs its owner one request a second from each member
    */
   readonly hotTtlMs?: number;
   /**
@@ -55,11 +56,11 @@ export interface FleetCacheOptions<Value> extends Omit<CacheOptions<string, Valu
   readonly ownerTimeoutMs?: number;
 }
 
-/** What a {@link FleetCache} has, and what it counted since it was made. */
+/** The contents and counters of a {@link FleetCache}. */
 export interface FleetCacheStatus {
   /** The members, as far as this one knows. */
   readonly members: readonly NodeId[];
-  /** The cache of what this member loaded: keys that it owns, and those whose owner was away. */
+  /** The cache of values that this member loaded: its own keys, and keys whose owner was unreachable. */
   readonly own: CacheStatus;
   /** The cache of what it got from others. */
   readonly hot: CacheStatus;
@@ -76,13 +77,13 @@ const HOT_SHARE = 1 / 8;
 const RESTART_MS = 10_000;
 
 /**
- * A cache that several processes share. Each key belongs to one of them by consistent hashing: all others ask it, and keep its answer for a
- * moment. So the fleet loads a key once, and has room for as many keys as all members together.
+ * A cache that several processes share. Consistent hashing assigns each key to one owner. Other members ask the owner
+ * and cache its answer briefly. So the fleet loads each key once, and its capacity is the sum of all members.
  *
- * A member that cannot reach the owner reports that, and loads the value by itself. A delete reaches every member.
- * Not for values that must never be out of date: a member that is cut off serves what it has until `ttlMs` is over.
+ * A member that cannot reach the owner reports the error and loads the value itself. A delete goes to every member. Do
+ * not use it for values that must never be stale: a disconnected member serves its values until `ttlMs` expires.
  *
- * Costs a request between members for each key that this one neither owns nor has asked for lately.
+ * A lookup costs one network request unless this member owns the key or fetched it recently.
  */
 export class FleetCache<Value> implements AsyncDisposable {
   readonly #id: NodeId;
@@ -148,8 +149,8 @@ export class FleetCache<Value> implements AsyncDisposable {
   }
 
   /**
-   * Makes every member forget a key. Call it after the source has changed. Resolves when all that can be reached have done so. Those that
-   * cannot are asked again at least once a second.
+   * Removes a key from every member. Call it after the source data has changed. Resolves when all reachable members
+   * have removed the key. Unreachable members are retried at least once a second.
    */
   async delete(key: string): Promise<void> {
     const owner = this.#ownerOf(key);
@@ -161,7 +162,7 @@ export class FleetCache<Value> implements AsyncDisposable {
     await Promise.all(others.map((id) => this.#deletes.tell(id, keys)));
   }
 
-  /** What it has, and its counters, as of now. */
+  /** Returns the current size and the counters. */
   status(): FleetCacheStatus {
     return {
       members: this.#ring.nodes,

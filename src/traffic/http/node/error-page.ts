@@ -2,17 +2,15 @@ import { STATUS_CODES, type IncomingMessage } from 'node:http';
 import { InvalidOptionError, isQuorateError } from '../../../base/core/errors.js';
 import { NoAnswerError } from '../errors.js';
 
-/** Why there is no answer of a server. */
+/** Why the proxy has no response from a server. */
 export interface ProxyFailure {
-  /**
-   * 400: the request cannot be passed on; 502: no server has answered; 503: none can be asked; 504: none has answered in time.
-   */
+  /** 400: the request cannot be forwarded; 502: no server answered; 503: no server is available; 504: timeout. */
   readonly status: 400 | 502 | 503 | 504;
-  /** With names of servers: for logs, not for the page. */
+  /** The cause. It may name your servers, so log it and keep it off the page. */
   readonly error: unknown;
 }
 
-/** What the client gets. */
+/** The error page that the proxy sends to the client. */
 export interface ErrorPage {
   /** The value of `Content-Type`, such as `text/html; charset=utf-8`. */
   readonly type: string;

@@ -9,16 +9,17 @@ import { sendResponse } from './fetch-response.js';
 import { cutShort, hasLeft, onOver } from './outgoing.js';
 import { Upload } from './upload.js';
 
-/** What a handler written for `fetch` looks like: so do those of Hono, Bun, Deno and workers. */
+/** A handler in the style of `fetch`, as used by Hono, Bun, Deno and workers. */
 export type FetchHandler = (request: Request) => Response | Promise<Response>;
 
 /**
- * Serves a handler written for `fetch` by a server of `node:http`, `node:https` or `node:http2`: `createServer(fetchListener(handler))`.
- * Or by Express, also behind its body parsers: `app.use('/rpc', fetchListener(handler))`. Bodies are streamed both ways; the signal of the
- * request aborts when the client goes away.
+ * Turns a `fetch`-style handler into a listener for `node:http`, `node:https` or `node:http2`:
+ * `createServer(fetchListener(handler))`. It also works in Express, even after body parsers:
+ * `app.use('/rpc', fetchListener(handler))`. Bodies are streamed both ways. The request's signal aborts when the client
+ * disconnects.
  *
- * A handler that throws answers with 500, and nothing of the error's text; the error goes to `onError` or `log`, unless the client has
- * left. A request whose URL would differ from what was sent, as with `/a/../b`, gets 400.
+ * If the handler throws, the client gets status 500 without the error's text. The error goes to `onError` or `log`,
+ * unless the client has disconnected. A request whose URL would change when parsed, such as `/a/../b`, gets 400.
  *
  * @throws InvalidOptionError
  */

@@ -11,20 +11,29 @@ import { stopOnSignals } from '../../../base/waiting/shutdown.js';
 /** Options of {@link GracefulServer}. */
 export interface GracefulServerOptions extends ReportOptions {
   /**
-   * How long it goes on accepting connections while its readiness fails, in milliseconds: the time that your load balancer needs to notice.
+   * How long the server still accepts connections after its readiness check starts to fail, in milliseconds. Set it to
+   * the time that your load balancer needs to notice.
    *
    * @defaultValue 0
    */
   readonly delayMs?: number;
-  /** How long open requests, streams and WebSockets have after that, in milliseconds. Then they are cut. @defaultValue 10000 */
+  /**
+   * How long open requests, streams and WebSockets get to finish after `delayMs`, in milliseconds. Then they are cut.
+   *
+   * @defaultValue 10000
+   */
   readonly timeoutMs?: number;
-  /** Whether SIGINT and SIGTERM close it. Parts that were given to `stopOnSignals` before wait for that. @defaultValue false */
+  /**
+   * Whether SIGINT and SIGTERM close the server. Parts passed to `stopOnSignals` earlier wait until it has closed.
+   *
+   * @defaultValue false
+   */
   readonly stopOnSignals?: boolean;
   /** @defaultValue `systemClock` */
   readonly clock?: Clock;
 }
 
-/** Where a {@link GracefulServer} stands. */
+/** The state and counts of a {@link GracefulServer}. */
 export interface GracefulServerStatus {
   /** `closing` once `close` was called. */
   readonly state: 'open' | 'closing' | 'closed';
@@ -41,14 +50,14 @@ export const QUIET_MS = 1000;
 const MAX_ACCEPT_TURNS = 1024;
 
 /**
- * Closes a server of `node:http` or `node:https` without losing a request, whichever framework answers them. Make it before the server
- * has connections. As a part of `inspect`, it makes `/readyz` fail while it closes.
+ * Closes a `node:http` or `node:https` server without losing requests, with any framework. Create it before the server
+ * has connections. If you pass it to `inspect`, `/readyz` fails while the server closes.
  *
- * `server.close()` alone goes on serving connections that were busy, resets those on which a request is just arriving, and waits for
- * streams for ever.
+ * Plain `server.close()` keeps serving busy connections, resets those on which a request is just arriving, and waits
+ * forever for streams.
  */
 export class GracefulServer implements AsyncDisposable {
-  /** For `inspect`. */
+  /** The readiness check that `inspect` uses. */
   readonly checks = {
     /** @throws ClosedError once `close` was called */
     ready: (): void => {
@@ -103,14 +112,15 @@ export class GracefulServer implements AsyncDisposable {
     return this.#stopped.signal;
   }
 
-  /** Where it stands now. */
+  /** Returns the current state and counts. */
   status(): GracefulServerStatus {
     return { state: this.#state, connections: this.#sockets.size, requests: this.#responses.length };
   }
 
   /**
-   * From now on, each answer closes its connection. After `delayMs` the server stops listening. Resolves when no connection is left, at
-   * most `timeoutMs` later. Requests that were cut before their answer began are reported. Closing twice is harmless.
+   * Starts the shutdown: each response now closes its connection, and after `delayMs` the server stops listening.
+   * Resolves when no connection is left, at most `timeoutMs` later. Requests that are cut before their response starts
+   * are reported as errors. Safe to call twice.
    */
   close(): Promise<void> {
     return (this.#closing ??= this.#close());

@@ -5,17 +5,17 @@ import type { ServersOptions } from '../server-options.js';
 import type { ErrorPage, ProxyFailure } from './error-page.js';
 import type { HeaderChanges } from './fields.js';
 
-/** A cookie that the proxy sets, and that names the server of a client; besides, attributes of the cookie and how long it lasts. */
+/** The cookie that the proxy sets to keep a client on one server, with its attributes and lifetime. */
 export interface StickyCookie extends Pick<
   CookieSessionsOptions,
   'maxIdleMs' | 'maxLifeMs' | 'path' | 'domain' | 'secure' | 'sameSite' | 'whenUnavailable'
 > {
-  /** Its name. */
+  /** The name of the cookie. */
   readonly cookie: string;
   /**
-   * Signs it and hides the addresses of servers: at least 16 random bytes, the same in all proxies.
+   * Signs the cookie and hides server addresses. Use at least 16 random bytes, the same in all proxies.
    *
-   * @defaultValue random: sessions begin anew when the proxy starts, and several proxies do not know each other's
+   * @defaultValue random: sessions are lost when the proxy restarts, and are not shared between proxies
    */
   readonly secret?: string | Uint8Array;
 }
@@ -23,21 +23,26 @@ export interface StickyCookie extends Pick<
 /** Options of {@link reverseProxy}. */
 export interface ReverseProxyOptions extends Omit<ServersOptions, 'onError'> {
   /**
-   * Keeps each client on its server, as long as that is up: by a cookie that the proxy sets, or by a header field that clients send.
+   * Keeps each client on one server while that server is up, using a cookie that the proxy sets or a header that
+   * clients send.
    *
-   * @defaultValue none stay
+   * @defaultValue none
    */
   readonly sticky?: StickyCookie | { readonly header: string };
   /**
-   * Addresses of proxies before this one, such as `['10.0.0.0/8']`. What they say in `X-Forwarded-*` and `Forwarded` is passed on; what
-   * others say there is dropped, since any client can write it.
+   * Addresses of the proxies in front of this one, such as `['10.0.0.0/8']`. Their `X-Forwarded-*` and `Forwarded`
+   * headers are passed on. From other senders these headers are dropped, since any client can forge them.
    *
    * @defaultValue none
    */
   readonly trustedProxies?: Iterable<string>;
-  /** Whether servers are told of the client by the field `Forwarded`, too. @defaultValue false: `X-Forwarded-*` are more usual */
+  /** Whether to send the `Forwarded` header to servers too. @defaultValue false: `X-Forwarded-*` is more common */
   readonly forwarded?: boolean;
-  /** Whether servers see the `Host` that the client asked for, and not their own. @defaultValue true: they make links of it */
+  /**
+   * Whether servers see the client's `Host` header instead of their own host.
+   *
+   * @defaultValue true: servers build links from it
+   */
   readonly preserveHost?: boolean;
   /**
    * Headers to set or remove in each request, after the proxy has added its own: an object, or a function that is called
@@ -47,7 +52,8 @@ export interface ReverseProxyOptions extends Omit<ServersOptions, 'onError'> {
    */
   readonly requestHeaders?: HeaderChanges | ((request: IncomingMessage) => HeaderChanges);
   /**
-   * The same for each answer of a server; the client gets 502 if one cannot be sent. The function must not read the body.
+   * Headers to set or remove in each response, like `requestHeaders`. If a header cannot be sent, the client gets 502.
+   * The function must not read the body.
    *
    * @defaultValue none
    */
@@ -60,23 +66,31 @@ export interface ReverseProxyOptions extends Omit<ServersOptions, 'onError'> {
    */
   readonly connectTimeoutMs?: number;
   /**
-   * How long a connection to a server is kept for another request, in milliseconds; 0 keeps none. Set it below the time
-   * after which your servers close theirs. A shorter time that a server announces in `Keep-Alive` counts, less a second.
+   * How long an idle connection to a server is kept for reuse, in milliseconds; 0 disables reuse. Set it below the idle
+   * timeout of your servers. If a server announces a shorter time in `Keep-Alive`, that time minus one second applies.
    *
    * @defaultValue 4000: Node.js, Apache and others close after 5 s
    */
   readonly idleTimeoutMs?: number;
-  /** The largest head of an answer, in bytes. @defaultValue `--max-http-header-size` of Node.js, which is 16384 unless set */
+  /**
+   * The maximum size of a response's headers, in bytes.
+   *
+   * @defaultValue `--max-http-header-size` of Node.js, which is 16384 unless set
+   */
   readonly maxHeaderBytes?: number;
   /** Options of TLS for servers with `https://` URLs, such as `ca` or `servername`. @defaultValue what the platform trusts */
   readonly tls?: ConnectionOptions;
   /**
-   * How long an answer that has begun may pause, in milliseconds; so does a client that does not read it.
+   * How long a response may stall after it has started, in milliseconds. Also applies when the client stops reading.
    *
    * @defaultValue 300000
    */
   readonly silenceTimeoutMs?: number;
-  /** Makes the page that clients see when no server has answered. @defaultValue a short one, in HTML or JSON as they accept */
+  /**
+   * Builds the page that clients see when no server has answered.
+   *
+   * @defaultValue a short page, in HTML or JSON according to `Accept`
+   */
   readonly errorPage?: (failure: ProxyFailure, request: IncomingMessage) => ErrorPage;
   /**
    * Called when a request gets no answer or only a part of it, when a list of servers is refused, and when a source

@@ -6,32 +6,35 @@ import type { ServerStatus } from '../server.js';
 import { ProxyHost } from './proxy-host.js';
 import type { ReverseProxyOptions } from './proxy-options.js';
 
-/** What {@link reverseProxy} returns: a listener for `http.createServer`, and what there is to say to it. */
+/** What {@link reverseProxy} returns: a listener for `http.createServer`, with methods that control the proxy. */
 export interface ReverseProxy extends AsyncDisposable {
-  /** Answers a request. As a listener for `checkContinue` too, it lets servers refuse a body before the client sends it. */
+  /**
+   * Handles a request. Also register it for `checkContinue` to let servers refuse a body before the client sends it.
+   */
   (request: IncomingMessage | Http2ServerRequest, response: ServerResponse | Http2ServerResponse): void;
   /** Passes on WebSockets and other protocols: `server.on('upgrade', proxy.upgrade)`. */
   readonly upgrade: (request: IncomingMessage, socket: Duplex, head: Buffer) => void;
   /** What is known of each server, in the order of the list. */
   status(): ServerStatus[];
-  /** Replaces the list of servers; requests under way go on to their end. @throws InvalidOptionError when an entry is wrong */
+  /** Replaces the list of servers. Open requests finish. @throws InvalidOptionError when an entry is wrong */
   setServers(servers: Iterable<HttpServer>): void;
-  /** Gives a server no further requests, nor those of its sessions. Resolves when it has none in flight. */
+  /** Stops sending requests to a server, even for sticky sessions. Resolves when it has none in flight. */
   drain(server: string): Promise<void>;
-  /** Gives a server that was drained requests again. */
+  /** Sends requests to a drained server again. */
   resume(server: string): void;
   /**
-   * For the end of the program, after `server.close()`: clients are asked to make no further requests, and those that come are still
-   * answered. Resolves when none is in flight. After `timeoutMs` it cuts those that are left, such as event streams. Twice is harmless.
+   * Shuts the proxy down; call it after `server.close()`. Clients are asked to send no more requests, but those that
+   * arrive are still answered. Resolves when no request is in flight. After `timeoutMs` it cuts the remaining ones,
+   * such as event streams. Safe to call twice.
    */
   close(): Promise<void>;
 }
 
 /**
- * A reverse proxy for `node:http`: passes requests on to several servers that do the same, and their answers back. It streams both ways,
- * and chooses, checks, repeats and sticks as `balancedFetch` does.
+ * Creates a reverse proxy for `node:http` that spreads requests over interchangeable servers. Bodies are streamed both
+ * ways. Balancing, health checks, retries and sticky sessions work as in `balancedFetch`.
  *
- * Clients may speak HTTP/2; servers are asked in HTTP/1.1.
+ * Clients may use HTTP/2. The proxy uses HTTP/1.1 to reach the servers.
  *
  * @throws InvalidOptionError
  */

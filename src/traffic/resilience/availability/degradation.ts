@@ -14,19 +14,27 @@ import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from
 
 /** A part of a program that can be left out under load. */
 export interface DegradableFeature {
-  /** From which level on it is off. */
+  /** The feature is off at this level and above. */
   readonly offFrom: number;
-  /** Gives what callers get while it is off. @defaultValue they get a `RefusedError` with code `switched-off` */
+  /**
+   * Computes the result while the feature is off.
+   *
+   * @defaultValue callers get a `RefusedError` with code `switched-off`
+   */
   readonly fallback?: () => unknown;
 }
 
 /** Options of {@link Degradation}. */
 export interface DegradationOptions {
-  /** From which load on each level applies, the first for level 1: `[0.7, 0.9]`. In the unit that you report. */
+  /** The load at which each level starts, beginning with level 1: `[0.7, 0.9]`. Use the same unit as in `report`. */
   readonly levels: readonly number[];
-  /** By the name that calls give as `key`. */
+  /** The features by name. Calls pass that name as `key`. */
   readonly features: Readonly<Record<string, DegradableFeature>>;
-  /** The level falls by one after so long a time with less load. @defaultValue 10000, so that it does not go up and down */
+  /**
+   * How long the load must stay lower before the level falls by one, in milliseconds.
+   *
+   * @defaultValue 10000, to prevent flapping
+   */
   readonly calmMs?: number;
   /** Called after each change of the level. */
   readonly onLevelChange?: (level: number) => void;
@@ -37,17 +45,17 @@ export interface DegradationOptions {
 /** What {@link Degradation.status} returns. */
 export interface DegradationStatus {
   readonly level: number;
-  /** Whether `setLevel` keeps the level. */
+  /** Whether the level was fixed with `setLevel`. */
   readonly isFixed: boolean;
   /** The features that are off. */
   readonly off: readonly string[];
 }
 
 /**
- * Switches off features while there is too much load, the least important first, and each by hand. Tell it the load each second or so, for
- * instance the part of a `Bulkhead` that is in use, or the utilisation of the event loop.
+ * Switches features off under high load, the least important first. You can also switch each feature manually. Report
+ * the load about once a second, for example the used fraction of a `Bulkhead` or the event loop utilization.
  *
- * O(1) a call, without timers.
+ * O(1) per call, without timers.
  */
 export class Degradation implements Policy {
   readonly #levels: readonly number[];
@@ -80,7 +88,7 @@ export class Degradation implements Policy {
     this.#clock = checkClock(options.clock);
   }
 
-  /** Takes the load as of now: the level rises at once, and falls slowly. */
+  /** Reports the current load. The level rises at once and falls slowly. */
   report(load: number): void {
     checkNumber('load', load, { min: 0, max: Number.MAX_VALUE, integer: false });
     if (this.#isFixed) return;
@@ -96,14 +104,14 @@ export class Degradation implements Policy {
     this.#change(this.#level - 1);
   }
 
-  /** Keeps a level, whatever the load is; `null` ends that. */
+  /** Fixes the level regardless of the load; `null` makes it automatic again. */
   setLevel(level: number | null): void {
     if (level !== null) this.#change(checkNumber('level', level, { min: 0, max: this.#levels.length }));
     this.#isFixed = level !== null;
     this.#calmSince = null;
   }
 
-  /** Switches a feature by hand, whatever the level is; `null` ends that. */
+  /** Switches a feature on or off regardless of the level; `null` makes it automatic again. */
   setFeature(name: string, isOn: boolean | null): void {
     this.#featureOf(name);
     if (isOn === null) this.#switches.delete(name);

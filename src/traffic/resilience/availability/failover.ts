@@ -9,13 +9,14 @@ import type { CallOptions } from '../policy.js';
 
 /** Options of {@link Failover}. */
 export interface FailoverOptions extends RepeatRules {
-  /** What can do the same work, such as regions. With `standby` the most wanted first. */
+  /** Interchangeable targets, such as regions. In `standby` mode, list the preferred one first. */
   readonly targets: readonly string[];
   /** `standby`: one target gets all calls. `active`: all get some, in turn. @defaultValue `'standby'` */
   readonly mode?: 'standby' | 'active';
   /**
-   * Whether calls go back by themselves to a target that is more wanted and works again, or only by `switchTo`. Choose `manual` where each
-   * switch costs something, such as cold caches or data to be compared. Only for `standby`.
+   * Whether calls return to a preferred target automatically when it recovers, or only after `switchTo`. Choose
+   * `manual` if switching is costly, for example because caches are cold or data must be reconciled. Only for
+   * `standby`.
    *
    * @defaultValue `'automatic'`
    */
@@ -28,7 +29,7 @@ export interface FailoverOptions extends RepeatRules {
 
 /** What {@link Failover.status} returns. */
 export interface FailoverStatus {
-  /** The target that gets the calls; all that get some with `active`. */
+  /** The targets that get calls: one in `standby` mode, all working ones in `active` mode. */
   readonly active: readonly string[];
   readonly targets: Readonly<Record<string, BreakerState>>;
 }
@@ -63,7 +64,7 @@ export class Failover {
   }
 
   /**
-   * Runs a task with a target that works. If none does and one has returned a `Response`, that is the result.
+   * Runs a task on a working target. If all targets fail and one returned a `Response`, resolves with that response.
    *
    * @throws what the task throws; RefusedError with code `circuit-open` when all are down; the reason of the signal
    */

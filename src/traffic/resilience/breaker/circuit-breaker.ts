@@ -14,29 +14,38 @@ export type BreakerState = 'closed' | 'open' | 'half-open';
 
 /** Options of {@link CircuitBreaker}. */
 export interface CircuitBreakerOptions {
-  /** Opens when this part of the calls in the window failed. @defaultValue 0.5 */
+  /** The circuit opens when this fraction of the calls in the window has failed. @defaultValue 0.5 */
   readonly failureRate?: number;
-  /** Judges the calls of this time. @defaultValue 10000, as Hystrix does */
+  /** The length of the window in which calls are counted, in milliseconds. @defaultValue 10000, as Hystrix does */
   readonly windowMs?: number;
-  /** Judges so many calls instead, however old. For calls that are rare. */
+  /** Counts this many recent calls, however old, instead of using `windowMs`. Use it when calls are rare. */
   readonly windowCalls?: number;
-  /** Opens after so many calls in the window at the earliest. @defaultValue 20, or `windowCalls` if that is less */
+  /**
+   * The minimum number of calls in the window before the circuit can open.
+   *
+   * @defaultValue 20, or `windowCalls` if that is less
+   */
   readonly minCalls?: number;
-  /** How long it stays open. Each failed probe doubles that, up to `maxOpenMs`. @defaultValue 5000 */
+  /**
+   * How long the circuit stays open, in milliseconds. Each failed probe doubles the time, up to `maxOpenMs`.
+   *
+   * @defaultValue 5000
+   */
   readonly openMs?: number;
-  /** How long it stays open at most. @defaultValue 60000 */
+  /** The longest time that the circuit stays open, in milliseconds. @defaultValue 60000 */
   readonly maxOpenMs?: number;
-  /** How many calls decide whether it closes, by the same `failureRate`. @defaultValue 1 */
+  /** How many probe calls decide whether the circuit closes. They are judged by `failureRate` too. @defaultValue 1 */
   readonly probes?: number;
   /** A probe that takes longer counts as failed. @defaultValue 10000 */
   readonly probeTimeoutMs?: number;
   /** A call that takes longer counts as failed. @defaultValue none */
   readonly slowCallMs?: number;
   /**
-   * Says what an error means: `failed`, or `ignored` when it says nothing of what was called. A `Response` with status 408, 429 or
-   * 5xx that the task returns comes here as an error with `status` and `response`.
+   * Classifies an error as `failed`, or as `ignored` if it says nothing about the service's health. If the task returns
+   * a `Response` with status 408, 429 or 5xx, this function gets an error with `status` and `response`.
    *
-   * @defaultValue `ignored` if the caller gave up, is at fault, or got a valid no such as `not-found` or `rate-limited`; else `failed`
+   * @defaultValue `ignored` if the caller aborted, made an invalid call, or got a normal refusal such as `not-found` or
+   * `rate-limited`; otherwise `failed`
    */
   readonly judge?: (error: unknown, signal: AbortSignal | undefined) => Verdict;
   /** Called after each change. */
@@ -99,7 +108,7 @@ export interface CircuitBreakerStatus {
   readonly failures: number;
   /** How many calls were refused since it was made. */
   readonly refused: number;
-  /** After how long it may let a call through; 0 when it does now. */
+  /** Milliseconds until a call may pass; 0 if one may pass now. */
   readonly retryAfterMs: number;
 }
 
@@ -110,14 +119,14 @@ interface CallEnd {
 }
 
 /**
- * Refuses calls to what fails, so that callers do not wait in vain and it can recover. Use one for each thing that can fail alone, such
- * as a server.
+ * Refuses calls to a failing service, so that callers fail fast and the service can recover. Use one breaker for each
+ * thing that can fail independently, such as a server.
  *
- * When too many calls fail, it opens and refuses all. After a while it lets some through as probes, and closes when they succeed. Results
- * of calls that began in an earlier state count for nothing. A probe without a result cannot hold it up: one that is `ignored` makes room
- * for another, and one that hangs has failed after `probeTimeoutMs`.
+ * When too many calls fail, the circuit opens and all calls are refused. After a while a few calls pass as probes, and
+ * the circuit closes if they succeed. Results of calls that began in an earlier state are ignored. An `ignored` probe
+ * makes room for another one, and a probe that hangs fails after `probeTimeoutMs`.
  *
- * O(1) a call, without timers: time is looked at when calls come.
+ * O(1) per call, without timers.
  */
 export class CircuitBreaker implements Policy {
   readonly kind = 'breaker';
@@ -146,9 +155,10 @@ export class CircuitBreaker implements Policy {
   }
 
   /**
-   * Begins a call, without a promise. Returns its pass, which {@link CircuitBreaker.leave} takes once; 0 when the call is refused.
+   * Starts a call synchronously. Returns 0 if the call is refused. Otherwise returns a number that you pass to
+   * {@link CircuitBreaker.leave} exactly once.
    *
-   * @param now - what the clock says, if you know it
+   * @param now - the clock's current time, if you already have it
    */
   enter(now?: number): number {
     if (this.#state === 'closed') return this.#generation;
@@ -169,7 +179,7 @@ export class CircuitBreaker implements Policy {
   }
 
   /**
-   * Runs a task, and learns from how it ends.
+   * Runs a task unless the circuit is open, and records the result.
    *
    * @throws RefusedError with code `circuit-open`; what the task throws
    */
@@ -222,8 +232,8 @@ export class CircuitBreaker implements Policy {
   }
 
   /**
-   * Keeps it open or closed, for instance by hand during an incident. Closed it goes on counting. `null` ends that, and it begins
-   * closed.
+   * Holds the circuit open or closed, for example during an incident. While held closed, it still counts calls. `null`
+   * restores normal operation, starting in the closed state.
    */
   force(state: 'open' | 'closed' | null): void {
     if (state !== 'open' && state !== 'closed' && state !== null)

@@ -3,16 +3,22 @@ import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../..
 import { signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
 import { isSameEverywhere } from '../verdict.js';
 
-/** Gives what a call returns instead of failing. */
+/** Computes the result to return in place of an error. */
 export type FallbackTask<T> = (error: unknown, signal: AbortSignal | undefined) => T | Promise<T>;
 
 /** Options of {@link Fallback}. */
 export interface FallbackOptions<T> {
-  /** Gives another result when a call failed, such as a stored one. It must be of the type that the tasks return. */
+  /**
+   * Computes a substitute result, such as a cached one, when a call fails. It must have the type that the tasks return.
+   */
   readonly use: FallbackTask<T>;
-  /** The same when a limit or a breaker refused the call: then the server was not asked. @defaultValue `use` */
+  /** Replaces `use` when a limit or a breaker refused the call before it reached the server. @defaultValue `use` */
   readonly useWhenRefused?: FallbackTask<T>;
-  /** Whether an error has a fallback. @defaultValue all but wrong values, which the caller must hear of */
+  /**
+   * Whether to use the fallback for this error.
+   *
+   * @defaultValue true, except for errors that mean the call itself is invalid
+   */
   readonly applies?: (error: unknown) => boolean;
   /**
    * How many asynchronous fallbacks may run at a time, for those that could overload something else. Further calls fail.
@@ -24,12 +30,12 @@ export interface FallbackOptions<T> {
 
 /** What {@link Fallback.status} returns. */
 export interface FallbackStatus {
-  /** How many calls got another result since it was made. */
+  /** How many calls have used the fallback. */
   readonly used: number;
   readonly inFlight: number;
 }
 
-/** Gives callers another result when a call fails. Not when the caller gave up. Belongs outside of all other policies. */
+/** Returns a substitute result when a call fails, unless the caller aborted. Make it the outermost policy. */
 export class Fallback<Result> implements Policy {
   readonly kind = 'fallback';
   readonly #use: FallbackTask<Result>;
@@ -77,7 +83,7 @@ export class Fallback<Result> implements Policy {
     }
   }
 
-  /** How often it was needed. */
+  /** Returns how often the fallback was used. */
   status(): FallbackStatus {
     return { used: this.#used, inFlight: this.#inFlight };
   }

@@ -8,22 +8,22 @@ import { isSameEverywhere, isValidNo } from '../verdict.js';
 /** What decides whether a request may be sent again. */
 export interface RepeatRules {
   /**
-   * Whether it does no harm to send the request twice.
+   * Whether the request is safe to send twice.
    *
-   * @defaultValue false: it is sent again only when nothing has happened, by the outcome `failed` of a `QuorateError` or by
-   * `wasNotDone`
+   * @defaultValue false: it is retried only if it had no effect, as shown by a `QuorateError` with outcome `failed` or
+   * by `wasNotDone`
    */
   readonly idempotent?: boolean;
   /**
-   * Returns true for further errors after which nothing has happened, such as a refused connection. They are repeated even if they
-   * have a handler's own code or a status such as 409.
+   * Returns true for additional errors that mean the request had no effect, such as a refused connection. These errors
+   * are retried even if they have an application's own code or a status such as 409.
    *
    * @defaultValue none
    */
   readonly wasNotDone?: (error: unknown) => boolean;
 }
 
-/** Whether a request that failed so may be sent again. */
+/** Whether a request that failed with this error may be sent again. */
 export function isSafeToRepeat(error: unknown, { idempotent = false, wasNotDone }: RepeatRules): boolean {
   if (isSameEverywhere(error)) return false;
   // A refused connection alone is not enough: the task may have sent other requests before.
@@ -47,9 +47,9 @@ export interface BackOffOptions {
 }
 
 /**
- * Waits for a random part of a time, so that those that failed together do not come back together.
+ * Waits for a random fraction of the given time, so that clients that failed together do not retry together.
  *
- * @param leastMs - waits for this at least
+ * @param leastMs - the minimum wait
  * @throws the reason of the signal
  * @deprecated use `Retry`, whose pauses double and are never close to 0
  */

@@ -10,20 +10,30 @@ import { isLastWord, isSafeToRepeat, type RepeatRules } from './repeating.js';
 
 /** Options of {@link Retry}. */
 export interface RetryOptions extends RepeatRules {
-  /** How often a task runs at most. @defaultValue 3 */
+  /** The maximum number of attempts, including the first. @defaultValue 3 */
   readonly maxAttempts?: number;
   /** Limits the retries of all calls together. @defaultValue one with the defaults of `RetryBudget` */
   readonly budget?: RetryBudget;
   /**
-   * Returns false for errors that would come again. A `Response` with status 408, 429 or 5xx that the task returns comes here as an error
-   * with `status` and `response`.
+   * Returns false for errors that a retry cannot fix. If the task returns a `Response` with status 408, 429 or 5xx,
+   * this function gets an error with `status` and `response`.
    *
-   * @defaultValue false for final errors such as `not-found`, for a handler's own codes, and for HTTP statuses such as 404
+   * @defaultValue false for final errors such as `not-found`, for a handler's own codes, and for HTTP statuses such as
+   * 404
    */
   readonly isRetryable?: (error: unknown) => boolean;
-  /** Waits half to all of this before the second attempt; each further wait doubles. @defaultValue 100 */
+  /**
+   * The first retry waits between half and all of this time, in milliseconds. Each later wait doubles.
+   *
+   * @defaultValue 100
+   */
   readonly backoffMs?: number;
-  /** The longest such wait. When a policy inside or the server says to wait for longer, the call fails at once. @defaultValue 2000 */
+  /**
+   * The longest wait between attempts, in milliseconds. If an inner policy or the server asks for a longer wait, the
+   * call fails at once.
+   *
+   * @defaultValue 2000
+   */
   readonly maxBackoffMs?: number;
   /** Uniform in [0, 1). @defaultValue `Math.random` */
   readonly random?: () => number;
@@ -74,7 +84,8 @@ export class Retry implements Policy {
   }
 
   /**
-   * Runs a task until it succeeds. The `Response` of a last attempt is returned, whatever its status.
+   * Runs a task, and retries it on failure. If the last attempt returns a `Response`, resolves with it whatever its
+   * status.
    *
    * @throws what the last attempt throws; the reason of the signal
    */

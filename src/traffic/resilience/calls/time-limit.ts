@@ -9,7 +9,11 @@ import { signalOf, type CallOptions, type Policy, type Task } from '../policy.js
 /** Options of {@link TimeLimit}. */
 export interface TimeLimitOptions {
   readonly timeoutMs: number;
-  /** What it limits: `attempt` belongs inside a `Retry`, `total` outside of it. @defaultValue `'attempt'` */
+  /**
+   * What the limit covers. Put an `attempt` limit inside a `Retry`, and a `total` limit outside.
+   *
+   * @defaultValue `'attempt'`
+   */
   readonly scope?: 'attempt' | 'total';
   /** @defaultValue `systemClock` */
   readonly clock?: Clock;
@@ -23,8 +27,8 @@ export interface TimeLimitStatus {
 }
 
 /**
- * Gives up calls that take too long: aborts the signal of the task, and rejects at once, also when the task ignores that. One timer for all
- * calls.
+ * Times out slow calls: aborts the task's signal and rejects at once, even if the task ignores the signal. All calls
+ * share one timer.
  */
 export class TimeLimit implements Policy {
   readonly kind: 'attempt-time-limit' | 'total-time-limit';
@@ -84,7 +88,7 @@ export class TimeLimit implements Policy {
     }
   }
 
-  /** What is open, and what took too long since it was made. */
+  /** Returns how many calls are open, and how many have timed out. */
   status(): TimeLimitStatus {
     return { inFlight: this.#inFlight, timedOut: this.#timedOut };
   }

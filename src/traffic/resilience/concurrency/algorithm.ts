@@ -1,7 +1,7 @@
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { systemRandom } from '../../../base/core/system.js';
 
-/** What calls of one window met with. */
+/** Measurements of the calls in one window. */
 export interface ConcurrencySample {
   /** How long they took on average. */
   readonly rttMs: number;
@@ -11,15 +11,15 @@ export interface ConcurrencySample {
   readonly dropped: boolean;
 }
 
-/** Finds out how many calls a server can work on at a time. */
+/** Estimates how many concurrent calls a server can handle. */
 export interface ConcurrencyAlgorithm {
-  /** How many there may be; a fraction counts as the whole number below. */
+  /** The current limit on concurrent calls. A fraction is rounded down. */
   readonly limit: number;
   /** Learns from a window. */
   update(sample: ConcurrencySample): void;
 }
 
-/** What all algorithms are told. */
+/** The initial, minimum and maximum limit. All algorithms take these options. */
 export interface LimitRange {
   /** @defaultValue 20 */
   readonly initial?: number;
@@ -48,8 +48,8 @@ export interface AimdOptions extends LimitRange {
 }
 
 /**
- * Additive increase, multiplicative decrease: one more after each good window, a tenth less after one with drops. Simple, and right for
- * servers that refuse when they have too much.
+ * Additive increase, multiplicative decrease: raises the limit by one after each good window, and lowers it by a tenth
+ * after a window with drops. Use it for servers that refuse calls when overloaded.
  */
 export function aimd(options: AimdOptions = {}): ConcurrencyAlgorithm {
   const { initial, min, max } = checkRange(checkOptions('options', options));
@@ -74,7 +74,8 @@ export type Gradient2Options = LimitRange;
 const LONG = 600;
 
 /**
- * Compares times with their long average, and lowers the limit while they grow. For servers whose calls differ. It learns from drops, too.
+ * Compares recent latency with its long-term average, and lowers the limit while latency grows. It also reacts to
+ * drops. Use it for servers whose calls vary in duration.
  */
 export function gradient2(options: Gradient2Options = {}): ConcurrencyAlgorithm {
   const { initial, min, max } = checkRange(checkOptions('options', options));
@@ -113,11 +114,11 @@ export interface VegasOptions extends LimitRange {
 const [MEASURE_AFTER, MEASURE_SPREAD] = [15, 15];
 
 /**
- * Estimates from times how many calls wait within the server, and keeps that queue short, as TCP Vegas does. For servers whose calls take
- * about the same time.
+ * Estimates the server's queue length from latencies and keeps the queue short, as TCP Vegas does. Use it for servers
+ * whose calls all take about the same time.
  *
- * The shortest time may change, so it is measured again now and then. Then the limit is halved for two windows: otherwise the queue of
- * our own calls would be taken for the time that the server needs, and the limit would grow each time.
+ * From time to time it halves the limit for two windows to measure the minimum latency again. Otherwise it would
+ * mistake queueing for processing time, and the limit would keep growing.
  */
 export function vegas(options: VegasOptions = {}): ConcurrencyAlgorithm {
   const { initial, min, max } = checkRange(checkOptions('options', options), 1000);

@@ -20,10 +20,10 @@ export interface BulkheadStatus {
 }
 
 /**
- * Limits how many calls are open at a time, so that a slow part takes up only its own share of the process, and a busy customer only
- * theirs. Calls beyond that are refused at once; to let them wait use `RequestScheduler`.
+ * Limits the number of concurrent calls, so that one slow dependency or busy customer cannot use up the whole process.
+ * Excess calls are refused at once; to queue them, use `RequestScheduler`.
  *
- * O(1). Remembers a key while it has open calls.
+ * O(1). A key is kept only while it has open calls.
  */
 export class Bulkhead implements Policy {
   readonly kind = 'concurrency-limit';
@@ -42,7 +42,7 @@ export class Bulkhead implements Policy {
     this.#maxPerKey = checkNumber('maxPerKey', maxPerKey, { min: 1 });
   }
 
-  /** Whether a call may begin; then {@link Bulkhead.leave} must end it. */
+  /** Starts a call if there is room. If it returns true, end the call with {@link Bulkhead.leave}. */
   enter(key = ''): boolean {
     const ofKey = this.#perKey.get(key) ?? 0;
     if (this.#inFlight >= this.#maxConcurrent || ofKey >= this.#maxPerKey) {

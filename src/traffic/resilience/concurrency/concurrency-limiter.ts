@@ -13,14 +13,15 @@ import { gradient2, type ConcurrencyAlgorithm } from './algorithm.js';
 export interface ConcurrencyLimiterOptions {
   /** `aimd()`, `vegas()` or `gradient2()`, one for each limiter. @defaultValue `gradient2()` */
   readonly algorithm?: ConcurrencyAlgorithm;
-  /** The limit is adjusted after this time at the earliest. @defaultValue 1000 */
+  /** The minimum time between adjustments of the limit, in milliseconds. @defaultValue 1000 */
   readonly windowMs?: number;
-  /** The limit is adjusted after so many calls at the earliest. @defaultValue 10 */
+  /** The minimum number of calls between adjustments of the limit. @defaultValue 10 */
   readonly minCalls?: number;
   /**
-   * Whether an error says that the server has too much to do.
+   * Whether an error means that the server is overloaded.
    *
-   * @defaultValue errors with code `timeout` or `overloaded`, HTTP status 503 or 504, and calls that were given up because the time was up
+   * @defaultValue errors with code `timeout` or `overloaded`, HTTP status 503 or 504, and calls that were given up
+   * because the time was up
    */
   readonly isDrop?: (error: unknown, signal: AbortSignal | undefined) => boolean;
   /** @defaultValue `systemClock` */
@@ -37,10 +38,10 @@ export interface ConcurrencyLimiterStatus {
 }
 
 /**
- * Limits how many calls are open at a time, and finds out by itself how many the server bears. Calls beyond that are refused. Where you
- * know the number use `Bulkhead`, or `RequestScheduler` to let others wait.
+ * Limits the number of concurrent calls, and adapts the limit to what the server can handle. Excess calls are refused.
+ * If you know the right limit, use `Bulkhead`, or `RequestScheduler` to queue excess calls.
  *
- * O(1) a call, without timers.
+ * O(1) per call, without timers.
  */
 export class ConcurrencyLimiter implements Policy {
   readonly kind = 'concurrency-limit';
@@ -71,7 +72,7 @@ export class ConcurrencyLimiter implements Policy {
     this.#clock = checkClock(options.clock);
   }
 
-  /** Whether a call may begin; then {@link ConcurrencyLimiter.leave} must end it. */
+  /** Starts a call if there is room. If it returns true, end the call with {@link ConcurrencyLimiter.leave}. */
   enter(): boolean {
     if (this.#inFlight + 1 > Math.max(1, this.#algorithm.limit)) {
       this.#refused++;
@@ -85,8 +86,8 @@ export class ConcurrencyLimiter implements Policy {
   /**
    * Ends a call.
    *
-   * @param rttMs - how long it took
-   * @param result - `ignored` when its time says nothing, as that of a call that failed at once
+   * @param rttMs - how long the call took
+   * @param result - `ignored` if the duration is meaningless, as for a call that failed at once
    */
   leave(rttMs: number, result: 'succeeded' | 'dropped' | 'ignored', now = this.#clock.now()): void {
     if (this.#inFlight === 0) return; // ended twice
@@ -123,7 +124,7 @@ export class ConcurrencyLimiter implements Policy {
     }
   }
 
-  /** The limit as of now, and what it did. */
+  /** Returns the current limit and the counters. */
   status(): ConcurrencyLimiterStatus {
     return { limit: Math.floor(this.#algorithm.limit), inFlight: this.#inFlight, refused: this.#refused };
   }

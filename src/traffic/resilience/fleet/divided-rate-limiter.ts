@@ -13,22 +13,23 @@ import type { CallOptions, Policy, Task } from '../policy.js';
 export interface DividedRateLimiterOptions extends Omit<RateLimiterOptions, 'algorithm'>, ReportOptions {
   /** How many members share the limit, until `setMembers` says another number. @defaultValue 1 */
   readonly members?: number;
-  /** How many there are at most. @defaultValue 1000 */
+  /** The maximum number of members. @defaultValue 1000 */
   readonly maxMembers?: number;
 }
 
 export const DIVIDED_KEYS = 'limit windowMs burst maxKeys clock members maxMembers onError log';
 
 /**
- * A limit for a fleet, of which each member allows its share. Costs no request, and works while all else is down. For calls that a load
- * balancer spreads evenly: a member that gets more than others refuses calls though the fleet is below the limit.
+ * Splits a rate limit evenly among the members of a fleet. It makes no network requests, so it works during any outage.
+ * Use it when a load balancer spreads calls evenly: a member that gets more calls than others refuses some even though
+ * the fleet is below the limit.
  *
- * Tell each member how many there are, for instance from a registry of `quorate/coordination`:
- * `for await (const list of registry.watch('api')) limiter.setMembers(list.length)`.
+ * Tell each member how many members there are, for example from a registry of `quorate/coordination`: `for await (const
+ * list of registry.watch('api')) limiter.setMembers(list.length)`.
  *
- * Until a member hears of a change it allows the share of before: 4 members that each count 3 allow 4/3 of the limit. When there are more
- * members than `burst`, each still allows one call at once. Several that count together and are more than the share pass when none of it is
- * used up, and the next ones wait for longer.
+ * A member keeps its old share until it learns of a change: 4 members that each assume 3 allow 4/3 of the limit. With
+ * more members than `burst`, each still has a burst of one call. A call that costs more than the member's share passes
+ * only if the whole share is unused, and later calls then wait longer.
  */
 export class DividedRateLimiter implements Policy {
   readonly kind = 'rate-limit';
@@ -53,8 +54,8 @@ export class DividedRateLimiter implements Policy {
   }
 
   /**
-   * Says how many members there are now. What each key has used up stays so. A registry may list 0 members
-   * after an outage: that is reported, and the last count applies.
+   * Sets the current number of members. Each key keeps its usage. A count of 0, which a registry may give after an
+   * outage, is reported as an error, and the previous count stays.
    *
    * @throws InvalidOptionError
    */

@@ -3,7 +3,7 @@ import { dateAfter, systemClock } from '../../../base/core/system.js';
 import { KeyedNumbers } from '../limits/keyed-numbers.js';
 import type { SharedRateLimiter } from './shared-rate-limiter.js';
 
-/** What `express-rate-limit` hears of a key. */
+/** The usage of a key, in the form that `express-rate-limit` expects. */
 export interface ExpressRateLimitHits {
   readonly totalHits: number;
   readonly resetTime: Date;
@@ -11,7 +11,7 @@ export interface ExpressRateLimitHits {
 
 /** The option `store` of `express-rate-limit`, which calls these methods. */
 export interface ExpressRateLimitStore {
-  /** Tells the keys of several limits on one request apart. */
+  /** Separates the keys of different limits that apply to the same request. */
   readonly prefix: string;
   /** @throws InvalidOptionError if `limit` or `windowMs` differs from the limiter's, which applies nevertheless */
   init(options: { readonly limit: unknown; readonly windowMs: number }): void;
@@ -19,7 +19,7 @@ export interface ExpressRateLimitStore {
   increment(key: string): Promise<ExpressRateLimitHits>;
   /** Takes a request back. */
   decrement(key: string): Promise<void>;
-  /** Counts nothing. */
+  /** Returns the usage of a key without counting a request. */
   get(key: string): Promise<ExpressRateLimitHits>;
   /** Gives a key its whole limit again. */
   resetKey(key: string): Promise<void>;

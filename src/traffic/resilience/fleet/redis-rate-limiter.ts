@@ -12,17 +12,17 @@ import {
   type SharedRateLimiterStatus,
 } from './shared-rate-limiter.js';
 
-/** What is needed of a client of Redis; `ioredis` has it. */
+/** The part of a Redis client that the limiter needs. `ioredis` fits. */
 export interface ScriptClient {
   /** Runs a Lua script. The first `keyCount` of `args` are the keys. */
   eval(script: string, keyCount: number, ...args: (string | number)[]): Promise<unknown>;
 }
 
-/** What is needed of a client or cluster of the package `redis`. */
+/** The part of a client or cluster of the `redis` package that the limiter needs. */
 export interface NodeRedisClient {
   /** Runs a Lua script. */
   eval(script: string, options: { keys: string[]; arguments: string[] }): Promise<unknown>;
-  /** Only tells it from a {@link ScriptClient}. */
+  /** Used only to distinguish this client from a {@link ScriptClient}. */
   readonly evalSha: unknown;
 }
 
@@ -31,8 +31,8 @@ export interface RedisRateLimiterOptions extends SharedRateLimiterOptions {
   /** A client or cluster of `ioredis` or `redis`, or an object with the `eval` of `ioredis`. */
   readonly redis: ScriptClient | NodeRedisClient;
   /**
-   * What the names of keys in Redis begin with. If it is given without `name`, the caller's key follows directly, so each limit needs a
-   * prefix of its own. Otherwise the name and the rule come between them.
+   * The prefix of the keys in Redis. It is followed by the name, the rule and the caller's key. If you set it without
+   * `name`, the caller's key follows directly, so each limit needs its own prefix.
    *
    * @defaultValue `'quorate:limit:'`
    */
@@ -49,7 +49,10 @@ export interface RedisRateLimiterOptions extends SharedRateLimiterOptions {
 /** What `status` of a {@link RedisRateLimiter} returns. */
 export type RedisRateLimiterStatus = SharedRateLimiterStatus;
 
-/** A {@link SharedRateLimiter} on Redis, by the clock of Redis. Each key expires when it has its whole limit again. */
+/**
+ * A {@link SharedRateLimiter} that keeps its counts in Redis and uses the Redis clock. A key expires once its full
+ * limit is available again.
+ */
 export class RedisRateLimiter extends SharedRateLimiter {
   /** @throws InvalidOptionError */
   constructor(options: RedisRateLimiterOptions) {
@@ -58,7 +61,10 @@ export class RedisRateLimiter extends SharedRateLimiter {
     super(options, (rule) => new RedisStore(options, rule));
   }
 
-  /** As {@link SharedRateLimiter.consume}. It costs a part of one script, and in a cluster one script for each key of a turn. */
+  /**
+   * Works like {@link SharedRateLimiter.consume}. Calls in the same turn of the event loop share a script; in a
+   * cluster, each key needs its own.
+   */
   override consume(key?: string, calls?: number): Promise<RateLimitResult> {
     return super.consume(key, calls);
   }

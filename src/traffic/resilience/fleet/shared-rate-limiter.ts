@@ -21,15 +21,16 @@ export interface SharedRateLimiterOptions extends DividedRateLimiterOptions {
    */
   readonly name?: string;
   /**
-   * The store counts as away when it does not answer a request in this time, which includes connecting.
+   * How long to wait for the store, in milliseconds, including connecting. After that the store counts as unavailable.
    *
    * @defaultValue 1000 for Redis, 2000 for a database
    */
   readonly timeoutMs?: number;
-  /** While it is away it is asked again after this time. @defaultValue 1000 */
+  /** How long to wait before trying an unavailable store again, in milliseconds. @defaultValue 1000 */
   readonly retryMs?: number;
   /**
-   * What happens while the store is away. `share`: each member allows its part by `members`. `allow`: all calls pass. `refuse`: none does.
+   * What happens while the store is unavailable. `share`: each member allows the limit divided by `members`. `allow`:
+   * all calls pass. `refuse`: all calls are refused.
    *
    * @defaultValue `'share'`
    */
@@ -43,7 +44,7 @@ export interface SharedRateLimiterStatus {
   readonly allowed: number;
   readonly refused: number;
   readonly isAway: boolean;
-  /** What the store said, or did not say, when it was last away. */
+  /** The error from the store's most recent outage. */
   readonly lastError: unknown;
 }
 
@@ -54,12 +55,13 @@ const REMEMBER_MS = 1000;
 const [UNTIL, FULL_AT] = [0, 1];
 
 /**
- * What `RedisRateLimiter` and `SqlRateLimiter` have in common: a limit that a fleet shares through a store, and that is exact however
- * calls are spread. The calls of one turn make one request. A key that is over its limit is refused for up to a second without asking.
- * There is nothing to close.
+ * The base of `RedisRateLimiter` and `SqlRateLimiter`: a rate limit that a fleet shares through a store. It is exact
+ * however calls are spread. Calls in the same turn of the event loop share one request. A key over its limit is refused
+ * locally for up to a second. There is nothing to close.
  *
- * While the store is away each member allows its share as `DividedRateLimiter`: with `members` right, the fleet allows the limit, and in
- * the window in which the store goes up to twice of it, since members do not know what it had counted. The start of each outage is reported.
+ * While the store is unavailable, each member allows its share, like `DividedRateLimiter`. If `members` is correct, the
+ * fleet keeps to the limit. In the window in which the outage starts, up to twice the limit may pass, because members
+ * do not know the store's counts. The start of each outage is reported.
  */
 export abstract class SharedRateLimiter implements Policy {
   readonly kind = 'rate-limit';
@@ -106,7 +108,7 @@ export abstract class SharedRateLimiter implements Policy {
     });
   }
 
-  /** Says how many members share the limit while the store is away. */
+  /** Sets how many members share the limit while the store is unavailable. */
   setMembers(count: number): void {
     this.#standIn.setMembers(count);
   }
@@ -121,7 +123,7 @@ export abstract class SharedRateLimiter implements Policy {
     return this.#consume(key, calls);
   }
 
-  /** As {@link SharedRateLimiter.consume}, but only the verdict. */
+  /** Like {@link SharedRateLimiter.consume}, but only says whether the call is allowed. */
   async allow(key = '', calls = 1): Promise<boolean> {
     return (await this.#consume(key, calls)).allowed;
   }

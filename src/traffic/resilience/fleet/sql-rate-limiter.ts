@@ -14,8 +14,9 @@ export interface SqlRateLimiterOptions extends SharedRateLimiterOptions {
 }
 
 /**
- * A {@link SharedRateLimiter} on PostgreSQL, MariaDB, MySQL or SQLite, by the clock of the database. It uses one connection at a time.
- * Calls create its table if that is missing, and remove the rows of keys that have their whole limit again.
+ * A {@link SharedRateLimiter} that keeps its counts in PostgreSQL, MariaDB, MySQL or SQLite and uses the database's
+ * clock. It uses one connection at a time. It creates its table if needed, and deletes the rows of keys whose full
+ * limit is available again.
  */
 export class SqlRateLimiter extends SharedRateLimiter {
   readonly #table: SqlTable;

@@ -9,8 +9,8 @@ export interface RateRule {
 }
 
 /**
- * How a {@link RateLimiter} counts. It keeps nothing itself: the numbers of a key begin at `at` in `numbers`, and are zeros at
- * first.
+ * The counting algorithm of a {@link RateLimiter}. It is stateless: the state of a key is in the array `numbers`,
+ * starting at index `at`, and is all zeros at first.
  */
 export interface LimitAlgorithm {
   /** How many numbers a key has. */
@@ -21,13 +21,13 @@ export interface LimitAlgorithm {
   waitMs(numbers: Float64Array, at: number, calls: number, now: number): number;
   /** Counts calls that pass. */
   count(numbers: Float64Array, at: number, calls: number, now: number): void;
-  /** How many calls may pass now; a fraction is one that may soon. */
+  /** How many calls may pass now. A fractional part is a call that will be allowed soon. */
   remaining(numbers: Float64Array, at: number, now: number): number;
-  /** After how long all may pass that ever may. */
+  /** Milliseconds until the full limit is available again. */
   resetMs(numbers: Float64Array, at: number, now: number): number;
   /**
-   * The calls that still count, each with its time, the oldest first: `setLimit` counts them again by the new rule. Without it, all that
-   * a key has used counts as of now.
+   * The calls that still count, with their times, oldest first. `setLimit` replays them under the new rule. Without
+   * this method, all of a key's usage is treated as if it happened now.
    *
    * @param most - the new `burst`; earlier calls beyond that may be left out
    */

@@ -1,8 +1,9 @@
 import type { LimitAlgorithm, RateRule } from './algorithm.js';
 
 /**
- * The generic cell rate algorithm, which is a token bucket: calls may pass at an even pace, and `burst` at once after a pause. The
- * best choice for most limits: one number a key. A greedy caller gets `limit + burst - 1` calls in some window.
+ * The generic cell rate algorithm, equivalent to a token bucket: calls pass at an even pace, and `burst` calls may pass
+ * at once after a pause. It suits most limits and stores one number per key. At worst, `limit + burst - 1` calls pass
+ * in one window.
  */
 export function gcra(rule: RateRule): LimitAlgorithm {
   return gcraWithDebt(rule, rule.burst);

@@ -33,11 +33,11 @@ export interface LeakyQueueStatus {
 const LATE_MS = 20;
 
 /**
- * A leaky bucket as a queue: calls of a key pass at an even pace, and wait for it. For what must not get bursts, such as another company's
- * API. Answers come later, so use `RateLimiter` where the caller can try again. Calls whose turns fall between two timers pass
- * together: at most those of 20 ms.
+ * A leaky bucket that queues calls and releases those of each key at an even pace. Use it for a service that must not
+ * get bursts, such as a third-party API. Queueing adds latency, so use `RateLimiter` if the caller can retry. Calls
+ * that become due between two timer ticks pass together, at most 20 ms worth.
  *
- * O(1) a call, with one timer for all of them.
+ * O(1) per call, with one timer for all calls.
  */
 export class LeakyQueue implements Policy, AsyncDisposable {
   readonly kind = 'rate-limit';

@@ -11,14 +11,14 @@ import { resultOf, type RateLimitResult, type RateLimitState } from './result.js
 export interface RateLimiterOptions {
   /** How many calls of a key may pass in `windowMs`. */
   readonly limit: number;
-  /** Any length, also months. */
+  /** The length of the window in milliseconds. Any length works, even months. */
   readonly windowMs: number;
   /** How many may pass at once. `slidingCounter` and `slidingLog` always allow `limit`. @defaultValue `limit` */
   readonly burst?: number;
   /** `gcra`, `slidingCounter`, `slidingLog`, or your own. @defaultValue `gcra`: exact, and one number a key */
   readonly algorithm?: (rule: RateRule) => LimitAlgorithm;
   /**
-   * How many keys are kept. Beyond that, those not used for longest are forgotten and get their whole limit again.
+   * The maximum number of keys. Beyond it, the least recently used keys are forgotten and get their full limit again.
    *
    * @defaultValue 1000000
    */
@@ -38,10 +38,10 @@ export interface RateLimiterStatus {
 }
 
 /**
- * Limits how many calls each key may make in a time, and refuses further ones. To let them wait use `LeakyQueue`; against servers
- * that become slow use `ConcurrencyLimiter`.
+ * Limits how many calls each key may make per time window, and refuses the rest. To queue calls instead, use
+ * `LeakyQueue`. To protect a server that slows down under load, use `ConcurrencyLimiter`.
  *
- * O(1) a call, without timers.
+ * O(1) per call, without timers.
  */
 export class RateLimiter implements Policy {
   readonly kind = 'rate-limit';
@@ -102,11 +102,11 @@ export class RateLimiter implements Policy {
   }
 
   /**
-   * Whether a call may pass; if so it is counted. The cheapest way, and the one for messages that hold several calls.
+   * Returns whether a call is allowed, and counts it if so. This is the cheapest check.
    *
-   * @param calls - how many calls it is worth
-   * @param now - what the clock says, if you know it
-   * @throws InvalidOptionError when so many can never pass
+   * @param calls - the cost, for example the number of calls in a batch
+   * @param now - the clock's current time, if you already have it
+   * @throws InvalidOptionError if the cost is too high ever to pass
    */
   allow(key = '', calls = 1, now = this.#clock.now()): boolean {
     const { burst } = this.#rule;
@@ -122,7 +122,7 @@ export class RateLimiter implements Policy {
     return true;
   }
 
-  /** As {@link RateLimiter.allow}, and says what is left, also as HTTP headers. */
+  /** Like {@link RateLimiter.allow}, but also returns the remaining quota and the matching HTTP headers. */
   consume(key = '', calls = 1): RateLimitResult {
     const now = this.#clock.now();
     const { limit, windowMs } = this.#rule;
@@ -130,9 +130,9 @@ export class RateLimiter implements Policy {
   }
 
   /**
-   * What is left for a key. Counts nothing.
+   * Returns the remaining quota of a key without counting a call.
    *
-   * @param calls - for how many calls `retryAfterMs` is
+   * @param calls - the number of calls for which to compute `retryAfterMs`
    */
   look(key = '', now = this.#clock.now(), calls = 1): RateLimitState {
     const numbers = this.#keys.copyOf(key);

@@ -4,7 +4,7 @@ export interface RateLimitState {
   readonly limit: number;
   /** How many may pass now. */
   readonly remaining: number;
-  /** After how long `limit` calls may pass again. */
+  /** Milliseconds until `limit` calls may pass again. */
   readonly resetMs: number;
   /** How long to wait for the next call; 0 when it may pass now. */
   readonly retryAfterMs: number;

@@ -4,8 +4,8 @@ import { refuseBurst, type LimitAlgorithm, type RateRule } from './algorithm.js'
 const [WINDOW, CURRENT, PREVIOUS] = [0, 1, 2];
 
 /**
- * Counts calls in windows, and takes those of the previous window for evenly spread. Three numbers a key, and allows the whole limit at
- * once. When calls are not evenly spread, up to `2 * limit - 1` may pass in some window.
+ * A sliding window counter. It assumes that the calls of the previous window were evenly spread; if they were not, up
+ * to `2 * limit - 1` calls may pass in one window. It stores three numbers per key, and allows the whole limit at once.
  */
 export function slidingCounter(rule: RateRule): LimitAlgorithm {
   refuseBurst(rule);

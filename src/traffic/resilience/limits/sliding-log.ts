@@ -4,8 +4,8 @@ import { refuseBurst, type LimitAlgorithm, type RateRule } from './algorithm.js'
 const [OLDEST, COUNT, TIMES] = [0, 1, 2];
 
 /**
- * Keeps the time of each call: exactly `limit` may pass in any window. For small limits that must be exact, since a key has as many
- * numbers as the limit.
+ * Records the time of each call, so that at most `limit` calls pass in any window. Use it for small limits that must be
+ * exact: it stores `limit` numbers per key.
  */
 export function slidingLog(rule: RateRule): LimitAlgorithm {
   refuseBurst(rule);

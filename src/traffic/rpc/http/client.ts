@@ -29,17 +29,22 @@ import {
 
 /** What {@link httpClient} takes. */
 export interface HttpClientOptions {
-  /** Sends requests with paths, such as that of `balancedFetch({ servers })`, which finds servers and repeats. */
+  /** Sends a request to a path. Pass the `fetch` of `balancedFetch({ servers })` to get balancing and retries. */
   readonly fetch: Fetch;
   /** What paths begin with: the `prefix` of the server. @defaultValue `''` */
   readonly prefix?: string;
-  /** Around each call, the first outermost. @defaultValue none */
+  /** Wraps each call. The first middleware is the outermost. @defaultValue none */
   readonly middleware?: Iterable<Middleware<OutgoingCall>>;
   /** How long a call may take, in milliseconds, unless it or its method says otherwise. @defaultValue 5000 */
   readonly timeoutMs?: number;
-  /** How values are sent. Only MessagePack has bytes. @defaultValue `'application/json'` */
+  /** The content type of the values. Only MessagePack can carry bytes. @defaultValue `'application/json'` */
   readonly type?: 'application/json' | 'application/msgpack';
-  /** Other ways to send them, the best first, such as `protobufCodec(root)`; `type` is for what server or method do not know. @defaultValue none */
+  /**
+   * Other codecs in order of preference, such as `protobufCodec(root)`. If the server or method supports none, `type`
+   * is used.
+   *
+   * @defaultValue none
+   */
   readonly codecs?: Iterable<CallCodec>;
   /** @defaultValue `systemClock` */
   readonly clock?: Clock;
@@ -52,9 +57,11 @@ export interface HttpClient {
 }
 
 /**
- * A client of services that `httpHandler` serves. Idempotent methods are sent as `PUT`, by which `balancedFetch` and proxies know that they
- * may repeat them, all others as `POST`. Streams are JSON, and those of the client need a `fetch` that can send them, as that of Node.js: others
- * are refused with the code `not-supported`. Browsers have no answer before all was sent.
+ * Creates a client for services served by `httpHandler`. Idempotent methods are sent as `PUT`, so that `balancedFetch`
+ * and proxies may retry them. All others are sent as `POST`.
+ *
+ * Streams use JSON. Client streams need a `fetch` that can stream requests, as in Node.js; otherwise they fail with the
+ * code `not-supported`. Browsers get no response until the whole request is sent.
  *
  * @throws InvalidOptionError
  */

@@ -8,7 +8,7 @@ import {
   type HttpRequest,
 } from '../../balancer/keys/http-request.js';
 
-/** A group of servers, and which requests it gets: those for which all that is given here is so. */
+/** Routes requests to a group of servers. A request must match every condition that the rule sets. */
 export interface ContentRule<Group> {
   /** The host without its port: `shop.example`, or `*.example` for all below it. */
   readonly host?: string;
@@ -16,17 +16,17 @@ export interface ContentRule<Group> {
   readonly path?: string;
   /** Header fields by name, each with its whole value. */
   readonly headers?: Readonly<Record<string, string>>;
-  /** The language that the client likes best of those in the rules, such as `de`, which also stands for `de-CH`. */
+  /** Matches if the client prefers this language among those in the rules. `de` also matches `de-CH`. */
   readonly language?: string;
-  /** What stands for the group, such as a `reverseProxy`, a `balancedFetch` or a client. */
+  /** The value to return on a match, such as a `reverseProxy`, a `balancedFetch` or a client. */
   readonly group: Group;
 }
 
 type Test = (request: HttpRequest) => boolean;
 
 /**
- * Returns a function that finds the group of a request: that of the first rule that fits, or else the fallback. Takes requests of `fetch`
- * and of Node.js.
+ * Returns a function that routes a request to the group of the first matching rule, or else to the fallback. It accepts
+ * both `fetch` and Node.js requests.
  *
  * @throws InvalidOptionError
  */

@@ -28,7 +28,7 @@ import { answerType, hasNoValue, parseTimeout, TIMEOUT, toldOf, typeOf, writeErr
 export interface HttpHandlerOptions extends LogOptions {
   /** What paths begin with before the name of the service, such as `/api`. @defaultValue `''` */
   readonly prefix?: string;
-  /** The largest body, and of a stream the largest item, in bytes. @defaultValue 8 MiB, as for messages over TCP */
+  /** The maximum size of a body, or of one item of a stream, in bytes. @defaultValue 8 MiB, as for messages over TCP */
   readonly maxBodyBytes?: number;
   /** The header field `WWW-Authenticate` of answers with status 401. @defaultValue `'Bearer'` */
   readonly challenge?: string;
@@ -42,16 +42,18 @@ export interface HttpHandlerOptions extends LogOptions {
 }
 
 /**
- * Answers calls over HTTP: `POST /service/method` with the input as JSON, MessagePack or what the option `codecs` of the server has, named by
- * the content type. The answer is the output in the same form, or in one that the header field `accept` asks for; or `{ code, message,
- * outcome, details, retryAfterMs }` with a status from 400 up. Header fields are the metadata, and `timeout-ms` is the time that the caller gives.
+ * Serves RPC calls over HTTP. Returns a `fetch`-style handler; in Node.js, serve it with `fetchListener` of
+ * `quorate/http/node`.
  *
- * Streams are lines of JSON (`application/x-ndjson`): an item each in requests, and `{"result": item}` in answers, of which the last line is
- * `{"end": count}` or `{"error": error}`.
+ * A call is `POST /service/method`. The content type selects JSON, MessagePack or one of the server's `codecs`. The
+ * response uses the same format, or the one that `accept` asks for. An error is
+ * `{ code, message, outcome, details, retryAfterMs }` with status 400 or above. Headers become metadata, and the header
+ * `timeout-ms` sets the timeout.
  *
- * It also speaks the Connect protocol, to requests with `connect-protocol-version` or a content type that only Connect has.
+ * Streams are JSON lines (`application/x-ndjson`). Each request line is one item. Each response line is
+ * `{"result": item}`, and the last is `{"end": count}` or `{"error": error}`.
  *
- * Returns a function as `fetch` has it. With Node.js serve it by `fetchListener` of `quorate/http/node`.
+ * Requests with `connect-protocol-version` or a Connect-only content type are served with the Connect protocol.
  *
  * @throws InvalidOptionError
  */

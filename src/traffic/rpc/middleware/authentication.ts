@@ -7,15 +7,17 @@ import type { Handler } from '../middleware.js';
 /** Middleware that knows who calls. Made by {@link authentication}. */
 export interface Authentication<Identity> {
   (next: Handler<CallContext>): Handler<CallContext>;
-  /** Who makes the call, as `identify` said. For handlers and for middleware inside. */
+  /** Returns the caller's identity from `identify`. Use it in handlers and inner middleware. */
   of(context: CallContext): Identity;
 }
 
 /**
- * Finds out who makes each call, and refuses others with the code `unauthenticated`, before anything has happened.
+ * Middleware that identifies the caller. It rejects unknown callers with the code `unauthenticated` before the handler
+ * runs.
  *
- * @param identify - returns who calls, for instance by `metadata.authorization`; `null` or `undefined` when that is not known. What it throws
- * counts as not known, too, unless it is a `QuorateError`, which the caller gets.
+ * @param identify - returns the caller's identity, for example from `metadata.authorization`, or `null` or `undefined`
+ * for an unknown caller. If it throws a `QuorateError`, the caller gets that error; any other error counts as an
+ * unknown caller.
  */
 export function authentication<Identity extends NonNullable<unknown>>(
   identify: (context: CallContext) => Identity | null | undefined | Promise<Identity | null | undefined>,

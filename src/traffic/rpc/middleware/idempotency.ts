@@ -19,7 +19,7 @@ export interface IdempotencyKeysOptions {
   /** How many answers are kept; beyond it the oldest are forgotten. @defaultValue 10000 */
   readonly maxKeys?: number;
   /**
-   * Whose key it is: others with the same key have calls of their own.
+   * Returns the owner of a key. Calls of different owners never share an answer, even with the same key.
    *
    * @defaultValue the metadata `authorization`, and the node that calls
    */
@@ -64,11 +64,14 @@ function answerAgain(first: Kept, call: ServedCall): Promise<unknown> {
 }
 
 /**
- * Lets a client repeat a call without doing it twice: calls with the same metadata `idempotency-key` have one answer, also while the first is
- * under way. A call that failed without an effect runs again. The key with another input is refused with the code `key-reused`.
- * Items of streams are not kept: a repeated call whose server streams gets `result-not-kept`, and those of clients are not compared.
+ * Middleware that lets a client retry a call without running it twice. Calls with the same metadata `idempotency-key`
+ * share one answer, even while the first is still running. A call that failed without an effect runs again. Reusing a
+ * key with another input fails with the code `key-reused`.
  *
- * Answers are in the memory of this server, so a client must repeat the call there.
+ * Stream items are not stored: repeating a server-streaming call fails with `result-not-kept`, and the items of client
+ * streams are not compared.
+ *
+ * Answers are kept in this server's memory, so the client must retry on the same server.
  *
  * @throws InvalidOptionError
  */

@@ -6,15 +6,15 @@ import type { Middleware } from '../middleware.js';
 
 /** Options of {@link limited}. */
 export interface LimitedOptions {
-  /** Whose call it is, for limits for each user or address. @defaultValue none: all calls share the limit */
+  /** Returns the key of a call, for limits per user or address. @defaultValue none: all calls share the limit */
   readonly key?: (context: CallContext) => string;
   /** From 0, the most important, to 7. @defaultValue 0 for all */
   readonly priority?: (context: CallContext) => number;
 }
 
 /**
- * Has a policy of `quorate/resilience`, such as a rate limit, run each call, or refuse it. Put limits for all before `authentication`, and
- * those for each user behind it.
+ * Middleware that runs each call through a policy of `quorate/resilience`, such as a rate limit. Put global limits
+ * before `authentication`, and per-user limits after it.
  *
  * @throws InvalidOptionError
  */

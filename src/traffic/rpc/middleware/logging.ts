@@ -4,7 +4,7 @@ import { isError, reasonOf } from '../../../base/core/reason.js';
 import { checkClock } from '../../../base/core/system.js';
 import { whenEnded, type CommonMiddleware } from '../middleware.js';
 
-/** What is logged of a call. Plain data, but for the error. */
+/** The log record of a call. All fields except `error` are plain data. */
 export interface CallRecord {
   readonly service: string;
   readonly method: string;

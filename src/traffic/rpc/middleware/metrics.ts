@@ -14,7 +14,7 @@ export interface MethodMetrics {
   readonly errors: Readonly<Record<string, number>>;
   /** How long all of them took together, in milliseconds. */
   readonly totalMs: number;
-  /** How many took so long or less, for each limit of {@link DURATIONS_MS}. */
+  /** How many calls took at most each duration in {@link DURATIONS_MS}. */
   readonly within: readonly number[];
 }
 

@@ -35,8 +35,8 @@ export interface TracingOptions {
 }
 
 /**
- * Gives each call a place in a trace, by the metadata `traceparent` (W3C Trace Context). For servers and clients; calls `within` a context
- * go on with its trace.
+ * Middleware that traces calls with the metadata `traceparent` (W3C Trace Context), on servers and clients. A call made
+ * `within` a context continues that context's trace.
  */
 export function tracing(options: TracingOptions = {}): CommonMiddleware {
   const { onSpan, isSampled = () => true, random = systemRandom } = checkOptions('options', options);

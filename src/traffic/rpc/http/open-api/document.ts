@@ -22,10 +22,10 @@ export interface OpenApiOptions {
   /** Where it is served, such as `['https://shop.example']`. @defaultValue where the document is */
   readonly servers?: Iterable<string>;
   /**
-   * Gives the JSON Schema (draft 2020-12) of what a schema takes. It is asked first, and may return `undefined` to pass. `{}` says that
-   * any value goes. `name` is such as `stock.reserve.input`.
+   * Converts a schema to the JSON Schema (draft 2020-12) of the values that it accepts. Return `undefined` to use the
+   * default conversion, or `{}` to allow any value. `name` looks like `stock.reserve.input`.
    *
-   * @defaultValue the schema is asked by Standard JSON Schema, which zod 4 has
+   * @defaultValue uses Standard JSON Schema, which zod 4 supports
    */
   readonly toJsonSchema?: (schema: AnySchema, name: string) => object | undefined;
 }
