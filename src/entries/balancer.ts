@@ -1,5 +1,5 @@
 /**
- * Load balancing: strategies that choose the server of each request. They send nothing themselves.
+ * Load balancing strategies, which choose a server for each request. They do not send the request.
  *
  * @module balancer
  */

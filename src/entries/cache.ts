@@ -1,5 +1,5 @@
 /**
- * Values in the memory of this process, within limits of number, size and age, loaded once for all who ask for them.
+ * An in-process cache with limits on the number, size and age of entries. Concurrent callers share one load.
  *
  * @module cache
  */

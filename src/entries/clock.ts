@@ -1,5 +1,6 @@
 /**
- * Logical clocks: which event came first, and which could not know of each other, where the clocks of machines cannot tell.
+ * Logical clocks, which tell whether one event came before another or the two were concurrent. Wall clocks cannot tell
+ * that.
  *
  * @module clock
  */

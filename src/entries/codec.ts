@@ -1,6 +1,6 @@
 /**
- * Values to bytes and back: the {@link Codec} interface, MessagePack made safe for bytes from outside, and what codecs of a
- * protocol's own are made of.
+ * Converts values to bytes and back: the {@link Codec} interface, a MessagePack codec that is safe for untrusted input,
+ * and helpers for writing your own codec.
  *
  * @module codec
  */

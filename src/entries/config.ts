@@ -1,6 +1,6 @@
 /**
- * Settings from several sources, checked by a schema and changed as a whole. Runs anywhere; files, the environment and flags are in
- * `quorate/config/node`.
+ * Settings from several sources, validated by a schema and replaced atomically. Runs anywhere. To read files,
+ * environment variables and flags, see `quorate/config/node`.
  *
  * @module config
  */

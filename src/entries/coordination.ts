@@ -1,6 +1,6 @@
 /**
- * Locks, elections, registries and settings that several processes share, on a store that is embedded or that people already run. Runs
- * anywhere.
+ * Locks, elections, registries and settings that several processes share. They use the embedded store, or a store that
+ * you already run. Runs anywhere.
  *
  * @module coordination
  */

@@ -1,7 +1,7 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 /**
- * What every primitive shares: the machine and its effects, the Clock, Transport and Journal interfaces, errors, node
- * ids, seeded randomness, and the clock of the platform.
+ * What all primitives share: the Machine, Clock, Transport and Journal interfaces, errors, node ids, seeded random
+ * numbers and the system clock.
  *
  * @module core
  */

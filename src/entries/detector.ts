@@ -1,5 +1,6 @@
 /**
- * Failure detectors: whether a process is still there, judged by when its heartbeats arrive, with an injected clock.
+ * Failure detectors, which judge from the arrival times of heartbeats whether a process is alive. You can inject the
+ * clock.
  *
  * @module detector
  */

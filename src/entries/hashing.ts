@@ -1,6 +1,6 @@
 /**
- * Placing keys on nodes so that few move when nodes come and go, and the hashes of keys for it: the same on every platform
- * and in every process.
+ * Consistent hashing, which assigns keys to nodes so that few keys move when a node is added or removed. Also has hash
+ * functions for keys. Results are the same on every platform and in every process.
  *
  * @module hashing
  */

@@ -1,6 +1,6 @@
 /**
- * Which servers are healthy, by checks, requests or heartbeats; and rolling restarts. Runs anywhere; checks by TCP and HTTP, and
- * servers from DNS, are in `quorate/health/node`.
+ * Tracks the health of servers from checks, request results or heartbeats, and runs rolling restarts. Runs anywhere.
+ * For TCP and HTTP checks and DNS discovery, see `quorate/health/node`.
  *
  * @module health
  */

@@ -1,6 +1,6 @@
 /**
- * Runs machines for real: the driver, request and answer over any channel, and the interfaces of a replicated log and of
- * the state machine that it drives.
+ * Runs protocol state machines with real I/O. Has the driver, request and response over any channel, and the interfaces
+ * of a replicated log and its state machine.
  *
  * @module host
  */

@@ -1,6 +1,6 @@
 /**
- * HTTP to several servers that do the same: a `fetch` that balances, checks, repeats and sticks. Runs anywhere; the reverse proxy for
- * Node.js is in `quorate/http/node`.
+ * A `fetch` for several equivalent servers, with load balancing, health checks, retries and sticky sessions. Runs
+ * anywhere. The reverse proxy for Node.js is in `quorate/http/node`.
  *
  * @module http
  */

@@ -1,6 +1,6 @@
 /**
- * Names that never repeat: the gpid, which names one run of one process, and message ids, which are a gpid and a counter.
- * No server, no coordination, no state on disk. `quorate/id/node` has the gpid of the running process.
+ * Unique ids that need no server, coordination or disk. A gpid (global process id) identifies one run of one process. A
+ * message id is a gpid plus a counter. `quorate/id/node` gives the gpid of the running process.
  *
  * @module id
  */

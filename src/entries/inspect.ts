@@ -1,6 +1,6 @@
 /**
- * Shows whether a cluster is well, to people as a page and to programs as JSON; answers the probes of orchestrators; and lets operators
- * steer it.
+ * Shows the health of a cluster as a web page and as JSON, answers the probes of orchestrators, and lets operators
+ * control the cluster.
  *
  * @module inspect
  */

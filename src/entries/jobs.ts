@@ -1,6 +1,6 @@
 /**
- * Queues of jobs and schedules, on any engine. `quorate/jobs/node` opens one that needs no server, `quorate/jobs/sql` one in your database,
- * and `quorate/jobs/redis` one on Redis.
+ * Job queues and schedules, on any engine. `quorate/jobs/node` needs no server, `quorate/jobs/sql` uses your database,
+ * and `quorate/jobs/redis` uses Redis.
  *
  * @module jobs
  */

@@ -1,5 +1,6 @@
 /**
- * Servers from EndpointSlices, and elections on Lease objects, through the API server of Kubernetes. Needs Node.js.
+ * Discovers servers from EndpointSlices and runs elections on Lease objects, through the Kubernetes API server. Needs
+ * Node.js.
  *
  * @module kubernetes
  */

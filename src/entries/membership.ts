@@ -1,6 +1,6 @@
 /**
- * Who is in a large group of processes, without a server: who came, who left, and who does not answer. By SWIM with Lifeguard, over any
- * transport.
+ * Membership of a large group of processes, without a server: reports which members joined, left or stopped answering.
+ * Uses SWIM with Lifeguard, over any transport.
  *
  * @module membership
  */

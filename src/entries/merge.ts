@@ -1,6 +1,6 @@
 /**
- * Values that several processes change at once, without asking each other, and that end up equal everywhere: counters, registers, sets,
- * maps of these, and documents of Yjs and Automerge. Also known as conflict-free replicated data types (CRDTs).
+ * Conflict-free replicated data types (CRDTs): counters, registers, sets, maps of these, and Yjs and Automerge
+ * documents. Several processes change a value without coordination, and all copies end up equal.
  *
  * @module merge
  */

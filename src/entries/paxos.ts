@@ -1,5 +1,5 @@
 /**
- * The Paxos family: a value on which several nodes agree, registers without a leader, and a replicated log.
+ * The Paxos family: consensus on a single value, leaderless registers, and a replicated log.
  *
  * @module paxos
  */

@@ -1,6 +1,7 @@
 /**
- * A primary that ships its log to backups. A coordination store keeps the epoch and the in-sync set, so two members survive the loss of
- * either. Its log is that of Raft, so `quorate/raft` has the types of entries, records and commands.
+ * Replication from a primary to its backups. A coordination store keeps the epoch and the in-sync set, so a pair of
+ * members survives the loss of either one. It uses Raft's log, so the types of entries, records and commands are in
+ * `quorate/raft`.
  *
  * @module primary-backup
  */

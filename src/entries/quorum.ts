@@ -1,6 +1,6 @@
 /**
- * Quorum systems: who must agree, what votes and indexes decide, and requests to as many members as it takes. Pure functions,
- * except `gather` and its helpers.
+ * Quorum systems: define which members must agree, count votes, find the committed index, and send requests to a
+ * quorum. Pure functions, except `gather` and its helpers.
  *
  * @module quorum
  */

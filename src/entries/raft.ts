@@ -1,5 +1,5 @@
 /**
- * Raft: a replicated log with one leader at a time. The protocol as a machine, and a node that runs it.
+ * Raft: a replicated log with one leader at a time. Has the protocol as a state machine, and a node that runs it.
  *
  * @module raft
  */

@@ -1,6 +1,6 @@
 /**
- * Reads from the replicas of PostgreSQL, MariaDB and MySQL that are never older than the caller's own writes, or than a stated age.
- * Writes go to the primary, also after a failover.
+ * Sends reads to PostgreSQL, MariaDB and MySQL replicas that have the caller's own writes, or that lag by no more than
+ * a given time. Writes go to the primary, also after a failover.
  *
  * @module replicas
  */

@@ -1,5 +1,5 @@
 /**
- * Protection against overload: limits, queues and budgets, as plain objects on a clock. Runs anywhere.
+ * Protection against overload: limits, queues and budgets. They are plain objects that take a clock. Runs anywhere.
  *
  * @module resilience
  */

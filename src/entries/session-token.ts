@@ -1,6 +1,6 @@
 /**
- * Session guarantees on replicas that may be behind: a client reads what it wrote and never sees older data than before, whichever
- * replica answers. For replicas of Raft, of merged values, and of anything that tells its position.
+ * Session guarantees on replicas that may lag: a client reads its own writes and never sees older data than before,
+ * whichever replica answers. Works with Raft, merged values, and any replica that reports its position.
  *
  * @module session-token
  */

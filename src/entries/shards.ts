@@ -1,6 +1,6 @@
 /**
- * One owner for each key: shards that are spread over the live processes by leases with tokens, and calls that reach the owner. Runs
- * anywhere.
+ * Gives each key one owner. Spreads shards over the live processes, using leases with tokens, and routes calls to the
+ * owner. Runs anywhere.
  *
  * @module shards
  */

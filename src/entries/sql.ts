@@ -1,5 +1,5 @@
 /**
- * Transactions in PostgreSQL, MariaDB, MySQL and SQLite by the driver of your choice, which an ORM can share.
+ * Transactions in PostgreSQL, MariaDB, MySQL and SQLite, through the driver of your choice. An ORM can share them.
  *
  * @module sql
  */

@@ -1,6 +1,6 @@
 /**
- * A state that all members of a cluster have, made of collections and functions: typed calls on every member and on clients, without
- * encoding, snapshots or sessions of your own. With Node.js `quorate/state/node` opens a member or a client in one call.
+ * Replicated state, defined as collections and functions. Members and clients make typed calls, and the library handles
+ * encoding, snapshots and sessions. On Node.js, `quorate/state/node` opens a member or a client in one call.
  *
  * @module state
  */

@@ -1,6 +1,6 @@
 /**
- * Durable logs with partitions, consumer groups and event sourcing, on any engine. `quorate/stream/node` opens one that needs no server;
- * `/sql`, `/nats`, `/redis` and `/kafka` use the server that you run.
+ * Durable logs with partitions, consumer groups and event sourcing, on any engine. `quorate/stream/node` needs no
+ * server; `/sql`, `/nats`, `/redis` and `/kafka` use a server that you run.
  *
  * @module stream
  */

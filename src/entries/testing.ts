@@ -1,5 +1,5 @@
 /**
- * Hosts and tools to test machines and everything that takes a clock: a virtual clock and a seeded simulation.
+ * Tools to test protocol state machines and any code that takes a clock: a virtual clock and a seeded simulation.
  *
  * @module testing
  */

@@ -1,6 +1,7 @@
 /**
- * Zab, the atomic broadcast of ZooKeeper: a replicated log with one leader at a time. The protocol as a machine, and a node that runs it.
- * Its log is that of Raft, so `quorate/raft` has the types of entries, records and commands.
+ * Zab, the atomic broadcast of ZooKeeper: a replicated log with one leader at a time. Has the protocol as a state
+ * machine, and a node that runs it. It uses Raft's log, so the types of entries, records and commands are in
+ * `quorate/raft`.
  *
  * @module zab
  */

@@ -1,15 +1,18 @@
 import { QuorateError } from '../core/errors.js';
 
-/** One thing that is wrong with settings. It never has a value: that may be a secret. */
+/** One problem with the settings. It never includes the value, which may be a secret. */
 export interface ConfigProblem {
   /** The name of the setting, such as `database.port`; empty for a whole source. */
   readonly setting: string;
   readonly message: string;
-  /** Where it stands, such as `config.yaml:3`; empty where that is not known. */
+  /** Where the setting is defined, such as `config.yaml:3`; empty if unknown. */
   readonly place: string;
 }
 
-/** Settings were refused, and none of them holds. Code `invalid-config`. The message names all problems, without values. */
+/**
+ * The settings were rejected, and none of them was applied. Code `invalid-config`. The message lists all problems,
+ * without values.
+ */
 export class ConfigError extends QuorateError {
   static override get name(): string {
     return 'ConfigError';

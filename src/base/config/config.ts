@@ -15,51 +15,55 @@ import { isSame } from './tree.js';
 /** A day: platforms have no timers beyond 24. */
 const LONGEST_MS = 86_400_000;
 
-/** Options of {@link openConfig}. It reports refused changes, and sources that it cannot watch. */
+/**
+ * Options of {@link openConfig}. Rejected changes, and sources that cannot be watched, are reported to `onError` or
+ * `log`.
+ */
 export interface ConfigOptions<Schema extends StandardSchema<unknown, unknown>> extends ReportOptions {
-  /** What the settings must be: a schema of zod, valibot, arktype or another library that follows Standard Schema. */
+  /** Validates the settings: a schema from zod, valibot, arktype or another library that follows Standard Schema. */
   readonly schema: Schema;
   /** Where the settings come from. Later sources win. */
   readonly sources: Iterable<ConfigSource>;
   /**
-   * How long sources must say the same before a change is taken, so that no file is read while it is half written; in milliseconds.
+   * How long the sources must stay unchanged before a change is applied, in milliseconds. This avoids using a
+   * half-written file.
    *
-   * @defaultValue 100: editors write a file in less
+   * @defaultValue 100: editors write a file in less time
    */
   readonly settleMs?: number;
   /**
-   * How often all sources are read without being told of a change, in milliseconds, up to a day; for sources that cannot be watched, such
-   * as network drives. `Infinity` for never.
+   * The interval at which all sources are polled, in milliseconds, up to a day; `Infinity` for never. Use it for
+   * sources that cannot be watched, such as network drives.
    *
    * @defaultValue `Infinity`
    */
   readonly refreshMs?: number;
-  /** How long sources and the schema may take together, in milliseconds, up to a day. @defaultValue 10000 */
+  /** The time limit for reading the sources and validating them, in milliseconds, up to a day. @defaultValue 10000 */
   readonly timeoutMs?: number;
-  /** Ends the first reading. */
+  /** Aborts the first read. */
   readonly signal?: AbortSignal | undefined;
   /** @defaultValue `systemClock` */
   readonly clock?: Clock;
 }
 
-/** What is known of settings. */
+/** The status of the settings. */
 export interface ConfigStatus {
-  /** Counts the changes; 1 are the first settings. */
+  /** Starts at 1 and grows with each change. */
   readonly version: number;
-  /** When these settings were taken, in milliseconds since 1970. */
+  /** When the current settings were applied, in milliseconds since 1970. */
   readonly changedAt: number;
-  /** Why newer settings were refused; null when the newest ones hold. */
+  /** Why newer settings were rejected; null if the newest settings are in use. */
   readonly error: unknown;
-  /** Settings that the schema does not know or replaces by a fallback, with their places: most are misspelled. */
+  /** Settings that the schema does not know or replaces with a fallback, and where each is defined. Most are typos. */
   readonly ignored: readonly string[];
 }
 
-/** Is called after a change, with the new and the former settings. */
+/** Called after a change, with the new and the previous settings. */
 export type ConfigListener<Value> = (value: Value, previous: Value) => void;
 
 /**
- * Settings that change while the program runs. A change is taken as a whole, or not at all: then the last good settings stay. Open it
- * with {@link openConfig}.
+ * Settings that can change while the program runs. A change is applied completely or not at all. If it is rejected, the
+ * last good settings stay. Open it with {@link openConfig}.
  */
 export class Config<Value> implements AsyncDisposable {
   readonly #schema: StandardSchema<unknown, Value>;
@@ -109,29 +113,29 @@ export class Config<Value> implements AsyncDisposable {
     }
   }
 
-  /** The settings that hold: one frozen object, until a change replaces it. O(1). */
+  /** The current settings: a frozen object that each change replaces. O(1). */
   get value(): Value {
     return this.#current!.value;
   }
 
-  /** What is known of the settings, and why newer ones were refused. */
+  /** Returns the status of the settings, including why newer ones were rejected. */
   status(): ConfigStatus {
     return this.#status;
   }
 
   /**
-   * Calls a function after each change, with the new and the former settings. What it throws is an uncaught error.
+   * Calls `listener` after each change, with the new and the previous settings. If it throws, the error is uncaught.
    *
-   * @returns a function that ends this; it may be called twice
+   * @returns a function that unsubscribes; calling it twice is harmless
    */
   subscribe(listener: ConfigListener<Value>): () => void {
     return this.#listeners.add(listener);
   }
 
   /**
-   * Reads all sources now, and takes what they say without waiting for it to settle.
+   * Reads all sources now and applies the result, without waiting for `settleMs`.
    *
-   * @throws ConfigError when the settings are refused, and the former ones stay; ClosedError
+   * @throws ConfigError if the settings are rejected (the previous ones stay); ClosedError
    */
   async reload(options: { readonly signal?: AbortSignal | null | undefined } = {}): Promise<Value> {
     const signal = checkSignal(checkOptionKeys('reload', options, 'signal').signal);
@@ -199,9 +203,10 @@ function checkSource(source: ConfigSource): ConfigSource {
 }
 
 /**
- * Reads settings, has a schema check them, and follows their changes until it is closed. It does not keep the process alive.
+ * Reads settings, validates them with a schema, and watches for changes until you close the result. It does not keep
+ * the process alive.
  *
- * @throws ConfigError when the first settings are refused; InvalidOptionError
+ * @throws ConfigError if the first settings are rejected; InvalidOptionError
  */
 export async function openConfig<Schema extends StandardSchema<unknown, unknown>>(
   options: ConfigOptions<Schema>,

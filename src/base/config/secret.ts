@@ -1,8 +1,8 @@
 const TEXT = '[secret]';
 
 /**
- * A value that is never shown by accident: texts, JSON, logs and `util.inspect` have `[secret]` in its place. Make it with
- * {@link secret}.
+ * Wraps a value so that it is not printed by accident: strings, JSON, logs and `util.inspect` show `[secret]` instead.
+ * Create it with {@link secret}.
  */
 export class Secret<Value = string> {
   readonly #value: Value;
@@ -13,7 +13,7 @@ export class Secret<Value = string> {
     Object.freeze(this);
   }
 
-  /** The value itself. Call it where it is used, and do not keep what it returns. */
+  /** Returns the value. Call this where the value is needed, and do not store the result. */
   reveal(): Value {
     return this.#value;
   }
@@ -34,7 +34,7 @@ export class Secret<Value = string> {
   }
 }
 
-/** Marks a setting as secret, at the end of its part of the schema: `z.string().transform(secret)`. */
+/** Marks a setting as secret. Use it as the last step of the setting's schema: `z.string().transform(secret)`. */
 export function secret<Value>(value: Value): Secret<Value> {
   return new Secret(value);
 }

@@ -1,26 +1,26 @@
 import type { ConfigSource, ConfigValues } from './source.js';
 
-/** Settings as they were at one time. */
+/** One version of the settings. */
 export interface NumberedSettings {
   /** Counts the changes. */
   readonly version: number;
   readonly value: object;
 }
 
-/** `Settings` of `quorate/coordination`, as far as they are used here. */
+/** The methods that this source needs from `Settings` of `quorate/coordination`. */
 export interface VersionedSettings {
-  /** Those that hold now. */
+  /** Returns the current settings. */
   get(options: { readonly signal: AbortSignal }): Promise<NumberedSettings>;
-  /** Those that hold, and then each change. */
+  /** Yields the current settings, and then each change. */
   watch(options: { readonly signal: AbortSignal }): AsyncIterable<NumberedSettings>;
 }
 
 /**
- * Settings that all processes share: `sharedSettings(new Settings(store, 'shop', { initial: {} }))`. While the store is away, the last
- * ones that it had hold, so that other sources can still change.
+ * Reads settings that all processes share: `sharedSettings(new Settings(store, 'shop', { initial: {} }))`. While the
+ * store is unreachable, its last settings stay in use, so other sources can still change.
  *
- * @param settings - of `quorate/coordination`
- * @param name - for people, in errors
+ * @param settings - a `Settings` of `quorate/coordination`
+ * @param name - the name of this source in error messages
  */
 export function sharedSettings(settings: VersionedSettings, name = 'shared settings'): ConfigSource {
   let last: NumberedSettings | null = null;

@@ -1,12 +1,15 @@
-/** Settings by their names. Values are texts, numbers, booleans, null, lists and such objects; dates and others are passed on as they are. */
+/**
+ * Settings by name. Values are strings, numbers, booleans, null, arrays and nested objects. Other values, such as
+ * dates, are passed on unchanged.
+ */
 export type ConfigValues = Readonly<Record<string, unknown>>;
 
-/** All that one source says. */
+/** The settings that one source provides. */
 export interface ConfigLayer {
   readonly values: ConfigValues;
-  /** Where a setting stands, for people, such as `config.yaml:3`. @defaultValue the name of the source */
+  /** Returns where a setting is defined, such as `config.yaml:3`, for messages. @defaultValue the name of the source */
   readonly placeOf?: (path: readonly string[]) => string | undefined;
-  /** What references may name besides settings, such as the variables of the environment. @defaultValue none */
+  /** Extra values that references can use besides settings, such as environment variables. @defaultValue none */
   readonly variables?: ConfigValues;
   /** @internal Variables whose own references are followed, each with all its definitions in their order. */
   readonly definitions?: ReadonlyMap<string, readonly Definition[]>;
@@ -25,25 +28,25 @@ export interface Definition {
   readonly line: number;
 }
 
-/** What a source calls while it is watched. */
+/** The callbacks that a watched source calls. */
 export interface ConfigSourceListener {
-  /** Something may have changed: the source is read again. May be called too often. */
+  /** Call this when something may have changed; the source is then read again. Extra calls are harmless. */
   readonly changed: () => void;
-  /** Changes can be missed from now on. */
+  /** Call this when watching has failed, so that changes may be missed from now on. */
   readonly failed: (error: unknown) => void;
 }
 
-/** Where settings come from: files, the environment, a store, or a function of yours. */
+/** A source of settings: a file, the environment, a store, or your own function. */
 export interface ConfigSource {
-  /** For people, in errors: `config.yaml`. */
+  /** The name in error messages, such as `config.yaml`. */
   readonly name: string;
-  /** Reads the whole layer, each time. Rejects or throws when it cannot: then the settings stay as they are. */
+  /** Reads all settings of this source. If it throws or rejects, the current settings stay. */
   read(options: { readonly signal: AbortSignal }): ConfigLayer | Promise<ConfigLayer>;
-  /** Tells when something changed, until the returned function is called. Optional. */
+  /** Reports changes to `listener` until the returned function is called. Optional. */
   watch?(listener: ConfigSourceListener): () => void;
 }
 
-/** Settings that stand in the program. Put them first: later sources win. */
+/** Settings that are defined in code. Put them first, because later sources win. */
 export function defaults(values: ConfigValues, name = 'defaults'): ConfigSource {
   return { name, read: () => ({ values }) };
 }

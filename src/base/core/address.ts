@@ -1,6 +1,6 @@
 import { InvalidOptionError } from './errors.js';
 
-/** Where something listens, or is dialed. */
+/** A host and a port to listen on or connect to. */
 export interface HostPort {
   /** A host name or an IP address, without brackets. */
   readonly host: string;

@@ -14,15 +14,15 @@ type Gathered<Effect extends { readonly after: number }> = Omit<Effect, 'after'>
 const LAST_WRITE = -1;
 
 /**
- * A {@link Machine} that gathers its effects, so that a protocol is its rules: extend it, and override a method for each
- * kind of input that the protocol reacts to.
+ * A base class for a {@link Machine} that collects the effects for you. Extend it, and override one method for each
+ * kind of input that your protocol handles.
  *
- * Whatever it sends or puts out leaves when all that it has written is durable, in whichever order a step does these things:
- * no crash takes back what others were told. Where a protocol need not wait for its disk, that costs latency; there is
- * {@link BaseMachine.sendAtOnce}, and {@link Machine} for full control.
+ * Messages and outputs are held back until all writes are durable, in whichever order a step makes the calls. So a
+ * crash never undoes anything that other nodes have seen. This adds latency where a protocol need not wait for its
+ * disk: use {@link BaseMachine.sendAtOnce} there, or implement {@link Machine} for full control.
  *
- * The state is an object of plain data. Deadlines are in its field `timers` by name, if it has any. The machine counts its
- * writes in the field `writeCount`, which it adds.
+ * The state is an object of plain data. Its optional field `timers` holds deadlines by name. The machine adds the field
+ * `writeCount` to count its writes.
  *
  * @typeParam Message - what nodes send each other; immutable once sent
  * @typeParam Command - what the local host asks for
@@ -42,13 +42,16 @@ export abstract class BaseMachine<Message, Command, Output, Write, State extends
   #messages: readonly Gathered<Outgoing<Message>>[] = NOTHING.messages;
   #outputs: readonly Gathered<Decision<Output>>[] = NOTHING.outputs;
 
-  /** @param state - a new one with the records of the journal folded in, or that of another machine; the machine changes it */
+  /**
+   * @param state - a new state with the journal's records applied, or the state of another machine; the machine changes
+   * it in place
+   */
   constructor(state: State) {
     this.#state = state;
     this.#state.writeCount ??= 0;
   }
 
-  /** The earliest deadline in `timers` of the state; `Infinity` for a state without. */
+  /** The earliest deadline in the state's `timers`; `Infinity` if there is none. */
   get wakeAt(): number {
     const { timers } = this.#state;
     let earliest = Infinity;
@@ -56,12 +59,15 @@ export abstract class BaseMachine<Message, Command, Output, Write, State extends
     return earliest;
   }
 
-  /** The live state: the protocol reads and changes it here. Others copy it before the next step, and do not change it. */
+  /**
+   * Returns the live state, which the protocol reads and changes. Other callers must not change it, and must copy it
+   * before the next step.
+   */
   state(): State {
     return this.#state;
   }
 
-  /** Takes one input in, by the method for its kind. */
+  /** Handles one input by calling the method for its kind. */
   step(input: Input<Message, Command>, now: number): void {
     switch (input.type) {
       case 'message':
@@ -76,7 +82,7 @@ export abstract class BaseMachine<Message, Command, Output, Write, State extends
     }
   }
 
-  /** What to do since the last take. */
+  /** Returns the effects collected since the last call. */
   take(): Effects<Message, Output, Write> {
     const [writes, messages, outputs] = [this.#writes, this.#messages, this.#outputs];
     if (writes.length + messages.length + outputs.length === 0) return NOTHING;
@@ -89,16 +95,19 @@ export abstract class BaseMachine<Message, Command, Output, Write, State extends
     return { writes, messages, outputs };
   }
 
-  /** A message has arrived. Does nothing unless it is overridden, like the other three. */
+  /** Called when a message arrives. Does nothing by default, like the other three handlers. */
   protected onMessage(_from: NodeId, _message: Message, _now: number): void {}
 
-  /** The local host asks for something, or answers an output. */
+  /** Called when the local host makes a request or answers an output. */
   protected onCommand(_command: Command, _now: number): void {}
 
-  /** A deadline in `timers` has come, at first those that are `-Infinity`. Set it anew, or to `Infinity` for never. */
+  /**
+   * Called when a deadline in `timers` is due; deadlines of `-Infinity` are due at the start. Set the deadline again,
+   * or set it to `Infinity` for never.
+   */
   protected onWake(_now: number): void {}
 
-  /** A peer came or went, perhaps: a hint, never a proof. */
+  /** Called when a peer seems to have connected or disconnected. This is only a hint. */
   protected onPeer(_id: NodeId, _up: boolean, _now: number): void {}
 
   /** Makes a record durable. */
@@ -106,22 +115,24 @@ export abstract class BaseMachine<Message, Command, Output, Write, State extends
     this.#writes = addEffect(this.#writes, record);
   }
 
-  /** Sends a message, once all that was written is durable. */
+  /** Sends a message once all writes are durable. */
   protected send(to: NodeId, message: Message): void {
     this.#messages = addEffect(this.#messages, { to, message, after: LAST_WRITE });
   }
 
-  /** Sends a message without waiting for the disk: one that stays right if a crash takes back what is not durable yet. */
+  /**
+   * Sends a message without waiting for the disk. The message must stay correct if a crash loses the pending writes.
+   */
   protected sendAtOnce(to: NodeId, message: Message): void {
     this.#messages = addEffect(this.#messages, { to, message, after: 0 });
   }
 
-  /** Tells the host something, once all that was written is durable. Outputs that wait keep their order. */
+  /** Emits an output to the host once all writes are durable. Waiting outputs keep their order. */
   protected output(output: Output): void {
     this.#outputs = addEffect(this.#outputs, { output, after: LAST_WRITE });
   }
 
-  /** Tells the host something without waiting for the disk: as `sendAtOnce`. */
+  /** Emits an output to the host without waiting for the disk, like `sendAtOnce`. */
   protected outputAtOnce(output: Output): void {
     this.#outputs = addEffect(this.#outputs, { output, after: 0 });
   }

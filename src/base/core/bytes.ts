@@ -13,11 +13,12 @@ let slab = /* @__PURE__ */ new Uint8Array(0);
 let used = 0;
 
 /**
- * Zeroed memory, for bytes that are made often, such as commands. A `new Uint8Array` of more than 64 bytes has memory outside
- * the heap, whose allocation and release take microseconds on V8. Small pieces from here share theirs, and take a tenth.
+ * Allocates zeroed bytes quickly, for frequent allocations such as commands. On V8, a `new Uint8Array` of more than 64
+ * bytes lives outside the heap, and takes microseconds to allocate and free. Small arrays from this function share a
+ * buffer, and take a tenth of that time.
  *
- * Not for memory that is transferred to a worker, which would take the other pieces along: its `buffer` may be larger than
- * the piece, which begins at `byteOffset`.
+ * Do not transfer the result to a worker: that would also transfer the other arrays in its `buffer`. The result begins
+ * at `byteOffset`, and the buffer may be larger.
  */
 export function allocateBytes(length: number): Uint8Array<ArrayBuffer> {
   if (length <= HEAP_BYTES || length > MAX_PIECE_BYTES) return new Uint8Array(length);
@@ -30,7 +31,7 @@ export function allocateBytes(length: number): Uint8Array<ArrayBuffer> {
   return piece;
 }
 
-/** A copy that nobody else writes to, in memory as of {@link allocateBytes}. */
+/** Copies bytes into memory from {@link allocateBytes}. No other code writes to the copy. */
 export function copyBytes(bytes: Uint8Array): Uint8Array<ArrayBuffer> {
   const copy = allocateBytes(bytes.length);
   copy.set(bytes);

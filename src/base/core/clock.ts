@@ -2,13 +2,13 @@
 export type Cancel = () => void;
 
 /**
- * Where time comes from. Everything above the edges takes a clock, so that the same code runs on real time and on the
- * virtual time of a simulation.
+ * A source of time and timers. Code that takes a clock runs unchanged on real time and on the virtual time of a
+ * simulation.
  */
 export interface Clock {
   /**
-   * Monotonic milliseconds, fractions allowed, from an arbitrary origin. Never goes back. Values are never stored, nor
-   * compared with those of another process.
+   * Monotonic time in milliseconds, from an arbitrary origin; may have a fraction. Never goes back. Do not store these
+   * values or compare them between processes.
    */
   now(): number;
   /**
@@ -17,11 +17,14 @@ export interface Clock {
    */
   after(ms: number, callback: () => void): Cancel;
   /**
-   * Calls `callback` once, after everything that has arrived already was handled: what came from several sockets is then
-   * worked on together. Never within this call; it cannot be cancelled. Optional: callers make do with a microtask, which
-   * comes before the next socket has its turn.
+   * Calls `callback` once, after all input that has already arrived is handled, so that data from several sockets can
+   * be processed together. The callback never runs inside this call, and cannot be cancelled. Optional: without it,
+   * callers use a microtask, which runs before the next socket is read.
    */
   soon?(callback: () => void): void;
-  /** Milliseconds since the Unix epoch, for ids, hybrid clocks and schedules only: it may jump in both directions. */
+  /**
+   * Milliseconds since the Unix epoch. May jump in either direction, so use it only for ids, hybrid clocks and
+   * schedules.
+   */
   wall(): number;
 }

@@ -3,17 +3,17 @@
  * null, booleans, finite numbers, strings, byte arrays, arrays and plain objects.
  */
 export interface Codec {
-  /** The bytes of a value. Nobody writes to them later; their `buffer` may hold more than them. */
+  /** Encodes a value. The returned bytes are never changed later. Their `buffer` may also hold other data. */
   encode(value: unknown): Uint8Array;
   /**
-   * The bytes of a value, in memory that the next call of this codec overwrites: for callers that copy them away at
-   * once, such as a transport that appends them to its send buffer. Optional; without it callers use `encode`.
+   * Encodes a value into memory that the next call of this codec overwrites. For callers that copy the bytes at once,
+   * such as a transport that appends them to its send buffer. Optional; without it, callers use `encode`.
    */
   encodeShared?(value: unknown): Uint8Array;
   /**
-   * The value of bytes from outside. Byte arrays in it may alias `bytes`, which the caller must not reuse.
+   * Decodes untrusted bytes. Byte arrays in the result may share memory with `bytes`, so do not reuse `bytes`.
    *
-   * @throws MalformedError when the bytes are no value, or break a limit of the codec
+   * @throws MalformedError if the bytes are not a valid encoding, or exceed a limit of the codec
    */
   decode(bytes: Uint8Array): unknown;
 }

@@ -1,7 +1,7 @@
 /** How many bytes the largest count takes: 53 bits, seven in each. */
 export const MAX_COUNT_BYTES = 8;
 
-/** A place in bytes that are being read. */
+/** A read position in a byte array. */
 export interface Cursor {
   at: number;
 }

@@ -37,9 +37,9 @@ const LOST = /^(ECONN(RESET|ABORTED)|EPIPE|ETIMEDOUT|E(HOST|NET)(UNREACH|DOWN)|U
 const MAX_DEPTH = 4;
 
 /**
- * Says what an error means. The first `QuorateError` among the error and its causes decides, with its own `outcome`.
- * Network errors of the platform are known too. Any other error, and any code of your own, has the kind `other`: it is
- * neither temporary nor final.
+ * Classifies an error. The first `QuorateError` in the chain of causes decides the result, including its `outcome`.
+ * Network errors of the platform are recognised too. Any other error, and any code of your own, has the kind `other`,
+ * which is neither temporary nor final.
  */
 export function meaningOf(error: unknown): ErrorMeaning {
   const causes: PlatformError[] = causesOf(error);
@@ -62,14 +62,14 @@ function meaningOfOwn({ name, code, outcome }: QuorateError): ErrorMeaning {
 }
 
 /**
- * Whether the same call is known to have a chance later. It says nothing of whether repeating is safe: for that, the
- * call must be idempotent or its outcome `failed`. False for errors that nobody has sorted, such as a `TypeError`.
+ * Whether the same call may succeed later. This does not mean that a retry is safe: for that, the call must be
+ * idempotent or its outcome must be `failed`. False for unclassified errors, such as a `TypeError`.
  */
 export function isTemporary(error: unknown): boolean {
   return meaningOf(error).duration === 'temporary';
 }
 
-/** Whether the same call is known to fail again. False for errors that nobody has sorted, such as a `TypeError`. */
+/** Whether the same call is known to fail again. False for unclassified errors, such as a `TypeError`. */
 export function isFinal(error: unknown): boolean {
   return meaningOf(error).duration === 'final';
 }
@@ -84,8 +84,8 @@ export function httpStatusOf(error: unknown): number {
 }
 
 /**
- * Whether an error proves that the server saw nothing of a request: there was no address, no connection or no TLS
- * handshake.
+ * Whether an error proves that a request never reached the server: the address lookup, the connection or the TLS
+ * handshake failed.
  *
  * @param url - where the request went. An error that names another host or port came after a redirect, so it proves
  * nothing.

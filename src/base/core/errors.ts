@@ -4,9 +4,8 @@ import { isError } from './reason.js';
 const BRAND = Symbol.for('quorate.error');
 
 /**
- * What is known of the effect of a request that did not succeed. `failed`: it had no effect and will have none.
- * `unknown`: it may have happened, or may still happen. Only a `failed` request is safe to send again when it is not
- * idempotent.
+ * Whether a request that ended in an error took effect. `failed`: it had no effect and will have none. `unknown`: it
+ * may have taken effect, or still may. Retry a request that is not idempotent only after `failed`.
  */
 export type Outcome = 'failed' | 'unknown';
 
@@ -14,14 +13,17 @@ export type Outcome = 'failed' | 'unknown';
 export interface QuorateErrorOptions {
   /** The error that led to this one. */
   readonly cause?: unknown;
-  /** What is known of the effect. @defaultValue `'failed'`: most errors are raised before anything happened */
+  /**
+   * Whether the request may have taken effect.
+   *
+   * @defaultValue `'failed'`: most errors are raised before anything happened
+   */
   readonly outcome?: Outcome;
 }
 
 /**
- * The base of all errors of this library. `code` is stable across versions and is what programs compare; the message
- * is for people and may change. Use {@link isQuorateError} and not `instanceof` where two copies of the package may
- * be loaded.
+ * The base class of all errors of this library. Compare `code`, which is stable across versions; the message may
+ * change. If two copies of the package may be loaded, use {@link isQuorateError} instead of `instanceof`.
  */
 export class QuorateError extends Error {
   // Literal in each class, since builds that minify rename classes. Those that extend one have their own, as all classes.
@@ -31,7 +33,7 @@ export class QuorateError extends Error {
 
   /** A stable, kebab-case name of what went wrong: one of {@link ErrorCode}, or a code of your own. */
   readonly code: ErrorCode | (string & {});
-  /** What is known of the effect of the request that failed. */
+  /** Whether the request may have taken effect: `failed` if it did not, `unknown` if it may have. */
   readonly outcome: Outcome;
 
   constructor(code: ErrorCode | (string & {}), message: string, options: QuorateErrorOptions = {}) {
@@ -44,7 +46,7 @@ export class QuorateError extends Error {
 }
 
 /**
- * Recognises a {@link QuorateError}, also one that another loaded copy of the package made.
+ * Whether a value is a {@link QuorateError}, even one from another loaded copy of the package.
  *
  * @param code - when given, the error must have this code too
  */
@@ -61,7 +63,7 @@ export class InvalidOptionError extends QuorateError {
 
   /** The name of the option. */
   readonly option: string;
-  /** What it must be, as the message says it. */
+  /** The allowed values, in the words of the message. */
   readonly allowed: string;
 
   constructor(option: string, value: unknown, allowed: string) {
@@ -82,7 +84,10 @@ export class ClosedError extends QuorateError {
   }
 }
 
-/** No answer came in time. Code `timeout`. The outcome is `unknown` unless the caller knows better. The message names the `cause`. */
+/**
+ * No answer came in time. Code `timeout`. The outcome is `unknown` by default. If there is a `cause`, the message
+ * includes it.
+ */
 export class TimeoutError extends QuorateError {
   static override get name(): string {
     return 'TimeoutError';
@@ -94,7 +99,7 @@ export class TimeoutError extends QuorateError {
   }
 }
 
-/** A limit on what may be queued or pending is reached; wait and try again. Code `overloaded`. */
+/** A limit on queued or pending work was reached. Wait and try again. Code `overloaded`. */
 export class OverloadedError extends QuorateError {
   static override get name(): string {
     return 'OverloadedError';
@@ -105,7 +110,7 @@ export class OverloadedError extends QuorateError {
   }
 }
 
-/** Bytes or values from outside do not have the form they must have. Code `malformed`. */
+/** Untrusted bytes or values do not have the expected format. Code `malformed`. */
 export class MalformedError extends QuorateError {
   static override get name(): string {
     return 'MalformedError';

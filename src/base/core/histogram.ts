@@ -4,7 +4,7 @@ import { InvalidOptionError } from './errors.js';
 export interface HistogramStatus {
   /** The upper limits of the buckets, ascending. */
   readonly limits: readonly number[];
-  /** How many values were as large as each limit, or smaller. */
+  /** For each limit, how many values were less than or equal to it. */
   readonly within: readonly number[];
   /** How many values there were. */
   readonly count: number;
@@ -13,8 +13,8 @@ export interface HistogramStatus {
 }
 
 /**
- * Counts values by size: how long the disk takes, for instance. Takes some nanoseconds for each value, and no memory. Not for a few
- * values that must be known exactly.
+ * Counts values, such as disk latencies, in buckets. Adding a value takes a few nanoseconds and allocates nothing. It
+ * does not keep the exact values.
  */
 export class Histogram {
   readonly #limits: readonly number[];
@@ -30,7 +30,7 @@ export class Histogram {
     this.#counts = new Float64Array(this.#limits.length + 1);
   }
 
-  /** Counts a value. Ignores what is not a finite number, which would spoil the sum for ever. */
+  /** Counts a value. Ignores anything but a finite number, to keep the sum valid. */
   add(value: number): void {
     if (!Number.isFinite(value)) return;
     const limits = this.#limits;
@@ -48,7 +48,7 @@ export class Histogram {
   }
 }
 
-/** So many limits, each twice the one before. */
+/** Returns `count` bucket limits that start at `first` and double each time. */
 export function doubling(first: number, count: number): readonly number[] {
   return Array.from({ length: count }, (_, i) => first * 2 ** i);
 }

@@ -1,61 +1,65 @@
 /** One record of a {@link Journal}. */
 export interface JournalRecord {
-  /** Which of the logs that share the journal it belongs to: a name of 1 to 64 printable ASCII characters. */
+  /**
+   * The name of the log that the record belongs to: 1 to 64 printable ASCII characters. Several logs can share a
+   * journal.
+   */
   readonly group: string;
   /**
-   * The log index of a log entry, from 1; 0 for what is no log entry (a vote, for instance). An entry whose index is at
-   * or below the group's last one replaces that entry and discards all behind it: truncation is a record like any other.
+   * The index of a log entry, from 1; 0 for other records, such as a vote. An entry at or below the group's last index
+   * replaces the entry there and discards all later ones. This is how a log is truncated.
    */
   readonly index: number;
-  /** The record itself. Not changed by the caller after it was handed over. */
+  /** The contents of the record. The caller must not change them after passing them in. */
   readonly data: Uint8Array;
 }
 
 /**
- * Durable storage for what a protocol must not forget. Several groups (logs) share one journal, so that they share its
- * fsync. Raft, Paxos acceptors, transaction logs and outboxes use this one seam.
+ * Durable storage for the state of a protocol. Several groups (logs) can share one journal, and so share its fsync
+ * calls. Raft, Paxos acceptors, transaction logs and outboxes all use this interface.
  *
- * A failed write poisons the journal: every later call rejects with the same error until it is opened anew, because
- * what a failed fsync left on the disk is unknown.
+ * After a failed write, every call rejects with the same error until the journal is reopened, because the contents of
+ * the disk are unknown after a failed fsync.
  */
 export interface Journal extends AsyncDisposable {
   /**
-   * Appends records in this order and resolves when they are durable. Calls are carried out in the order in which they
-   * were made; concurrent ones share one fsync. All records of one call survive a crash, or a prefix of them does. A
-   * group begins with index 1, or where its last checkpoint lets it begin.
+   * Appends records in order, and resolves when they are durable. Calls run in the order in which they were made, and
+   * concurrent calls share one fsync. After a crash, all records of a call survive, or a prefix of them. A group begins
+   * at index 1, or at an index that its last checkpoint allows.
    *
-   * A journal that refuses a call for want of room refuses what the same turn of the event loop brings behind it for the same
-   * groups too, though there may be room for that: else a log would go on behind records that are not there.
+   * If the journal rejects a call for lack of space, it also rejects later calls for the same groups in the same turn
+   * of the event loop, even if they would fit. Otherwise a log would have a gap.
    *
-   * @throws InvalidOptionError (as a rejection) when an entry leaves a gap behind the group's last index
+   * @throws InvalidOptionError (as a rejection) if an entry leaves a gap after the group's last index
    */
   append(records: readonly JournalRecord[]): Promise<void>;
   /**
-   * The entries of a group with `from <= index <= to`, in order: as many as fit into `maxBytes` of data, but at least
-   * one when there is one. Durable entries only. Entries below the first that is kept are not there: the result then
-   * starts later.
+   * Reads the durable entries of a group with `from <= index <= to`, in order. Returns as many as fit into `maxBytes`
+   * of data, but at least one if there is one. If early entries were discarded, the result starts at the first entry
+   * that is kept.
    */
   read(group: string, from: number, to: number, options?: ReadOptions): Promise<JournalRecord[]>;
   /**
-   * Everything that is stored, as it must be folded to get the state back: for each group its checkpoint if it has one,
-   * then what that checkpoint carried, then the records in the order of their appends, without those that were replaced.
+   * Yields everything that is stored, in the order needed to rebuild the state. For each group, that is its checkpoint
+   * (if any), the records that the checkpoint carried, and then the other records in append order. Replaced records are
+   * left out.
    *
-   * With `group` that of one group, at a cost that goes with what the group has stored. A journal may ignore this and yield all:
-   * callers look at the group of each item.
+   * With `group`, it yields only that group, at a cost proportional to the size of the group. A journal may ignore this
+   * option, so check the group of each item.
    */
   replay(options?: ReplayOptions): AsyncIterable<ReplayItem>;
   /**
-   * Atomically replaces what is below: the new checkpoint and `carry` take the place of the old checkpoint, of the
-   * entries below `keepFrom`, and of all records with index 0 that were appended before this call. What is appended
-   * during the call is kept, whatever its index. Resolves when the replacement is durable; a crash before that leaves
-   * the old state. When `chunks` throws, nothing has changed and the journal goes on.
+   * Atomically stores a new checkpoint and `carry`. They replace the old checkpoint, the entries below `keepFrom`, and
+   * all records with index 0 that were appended before this call. Records appended during the call are kept, whatever
+   * their index. Resolves when the change is durable; a crash before that leaves the old state. If `chunks` throws,
+   * nothing changes and the journal stays usable.
    *
-   * @throws QuorateError with code `checkpoint-under-way` when the group has one under way already
+   * @throws QuorateError with code `checkpoint-under-way` if the group is already writing a checkpoint
    */
   checkpoint(group: string, chunks: AsyncIterable<Uint8Array>, options: CheckpointOptions): Promise<void>;
   /**
-   * A piece of a group's current checkpoint; `null` when there is none. A newer checkpoint may have taken its place
-   * between two calls: `sequence` tells.
+   * Reads a piece of a group's current checkpoint; `null` if there is none. A newer checkpoint may replace it between
+   * two calls, so compare `sequence`.
    */
   readCheckpoint(group: string, offset: number, maxBytes: number): Promise<CheckpointPiece | null>;
   /** Waits for the appends under way and frees the storage. Closing twice is harmless. */
@@ -79,17 +83,20 @@ export interface ReadOptions {
 /** Options of `checkpoint` of a {@link Journal}. */
 export interface CheckpointOptions {
   /**
-   * The first index whose entry is kept. Above the last entry, the next one may have any index up to it; `Infinity`
-   * keeps none, and the next one may have any index.
+   * The index of the first entry to keep. If it is above the last entry, the next entry may have any index up to
+   * `keepFrom`. `Infinity` keeps no entries, and the next entry may have any index.
    */
   readonly keepFrom: number;
-  /** Records with index 0 to keep besides: what the replaced records said and the checkpoint does not. */
+  /**
+   * Records with index 0 to keep with the checkpoint. They hold the data from replaced records that the checkpoint
+   * lacks.
+   */
   readonly carry: readonly JournalRecord[];
 }
 
 /** A piece of a checkpoint. */
 export interface CheckpointPiece {
-  /** Grows with each checkpoint of the group; pieces of one checkpoint have the same. */
+  /** Grows with each checkpoint of the group. All pieces of one checkpoint have the same number. */
   readonly sequence: number;
   readonly offset: number;
   readonly data: Uint8Array;

@@ -1,6 +1,6 @@
 import { describeValue, QuorateError } from './errors.js';
 
-/** What collections find their entries by. Numbers come before texts; texts are in the order of their UTF-16 units, as `<` has it. */
+/** The key of an entry in a collection. Numbers sort before strings. Strings sort by UTF-16 code unit, as with `<`. */
 export type Key = string | number;
 
 /** A key that survives encoding as it is. @throws QuorateError with code `invalid-key` */

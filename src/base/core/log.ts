@@ -1,14 +1,14 @@
 import { InvalidOptionError } from './errors.js';
 import { isError } from './reason.js';
 
-/** How much a line of a {@link Log} matters, from the least. */
+/** The severity of a line in a {@link Log}, from lowest to highest. */
 export type LogLevel = 'trace' | 'debug' | 'info' | 'warn' | 'error' | 'fatal';
 
 /**
  * Writes a line to the log of the program.
  *
- * @param event - what happened, the same text each time, such as `leader changed`
- * @param fields - what differs from time to time, as plain data; an `Error` goes by the name `error`
+ * @param event - a fixed text that says what happened, such as `leader changed`
+ * @param fields - the details, as plain data; an `Error` is in the field `error`
  */
 export type Log = (level: LogLevel, event: string, fields?: Readonly<Record<string, unknown>>) => void;
 

@@ -1,42 +1,41 @@
 import type { NodeId } from './node-id.js';
 
 /**
- * A protocol as a deterministic state machine: no clock, no randomness, no I/O. A host steps inputs in, takes effects
- * out, carries them out, and feeds back what came of them. The same machine runs for real, in a seeded simulation and
- * under an exhaustive checker.
+ * A protocol as a deterministic state machine, with no clock, randomness or I/O. A host passes inputs to `step`, gets
+ * effects from `take`, performs them, and passes the results back as inputs. The same machine runs in production, in a
+ * seeded simulation and under an exhaustive checker.
  *
- * `step` is a pure function of the state, the input, `now` and the generator that the state holds. `step` records,
- * `take` builds: what one take returns is formed once for all the inputs since the last one, which is where batching
- * comes from.
+ * `step` depends only on the state, the input, `now` and the random generator in the state. `take` builds the effects
+ * once for all inputs since the previous `take`, which batches them.
  *
- * @typeParam Message - what nodes send each other; immutable once sent; null, booleans, finite numbers, strings,
- * bytes, arrays and plain objects only
+ * @typeParam Message - what nodes send each other; immutable once sent; null, booleans, finite numbers, strings, bytes,
+ * arrays and plain objects only
  * @typeParam Command - what the local host asks for, and its answers to outputs that asked for help
  * @typeParam Output - decisions for the host, and requests for its help
  * @typeParam Write - records to make durable, in order
  * @typeParam State - plain data
  */
 export interface Machine<Message, Command, Output, Write, State> {
-  /** Takes one input in. `now` is the host's monotonic time in milliseconds and never goes back. */
+  /** Handles one input. `now` is the host's monotonic time in milliseconds, and never goes back. */
   step(input: Input<Message, Command>, now: number): void;
   /**
-   * What to do since the last take. Returns {@link NOTHING}, the very object, exactly when there is nothing; the host
-   * takes until it sees that.
+   * Returns the effects since the last call. If there are none, it must return the object {@link NOTHING} itself. The
+   * host calls `take` until it gets that object.
    */
   take(): Effects<Message, Output, Write>;
   /**
-   * The next time the machine wants a `wake`; `Infinity` for never. A new machine says `-Infinity`, and the first wake
-   * arms its timers. May move at any time, in both directions.
+   * When the machine next needs a `wake` input; `Infinity` for never. A new machine has `-Infinity`, and sets its
+   * timers on the first wake. The value may move earlier or later at any time.
    */
   readonly wakeAt: number;
   /**
-   * The whole state as plain data, asked only after `take()` returned {@link NOTHING}. It is the live object: copy it
-   * before the next step, and do not change it.
+   * Returns the whole state as plain data. Call it only after `take()` returned {@link NOTHING}. The result is the live
+   * object: do not change it, and copy it before the next step.
    */
   state(): State;
 }
 
-/** What a {@link Machine} is told. */
+/** An input to a {@link Machine}. */
 export type Input<Message, Command> =
   /** A message arrived. It has passed the protocol's `parseMessage`. */
   | { readonly type: 'message'; readonly from: NodeId; readonly message: Message }
@@ -44,15 +43,15 @@ export type Input<Message, Command> =
   | { readonly type: 'command'; readonly command: Command }
   /** All writes with numbers up to `upTo` are durable. A write number, never a log index. */
   | { readonly type: 'stored'; readonly upTo: number }
-  /** The transport noticed that a peer came or went. A hint, never a proof. */
+  /** The transport noticed that a peer connected or disconnected. This is only a hint. */
   | { readonly type: 'peer'; readonly id: NodeId; readonly up: boolean }
   /** `wakeAt` is reached. */
   | { readonly type: 'wake' };
 
 /**
- * What a {@link Machine} wants done. Writes are numbered 1, 2, 3 ... in the order in which `take` returned them, from 1
- * in each incarnation; `after` names the write that must be durable before an effect may leave, 0 for at once. Arrays
- * belong to the host once taken; the machine does not touch them again.
+ * The actions that a {@link Machine} asks its host to perform. Writes are numbered in the order in which `take`
+ * returned them, starting at 1 after each restart. A message or output waits until the write with the number `after` is
+ * durable; 0 means that it does not wait. The arrays belong to the host, and the machine does not touch them again.
  */
 export interface Effects<Message, Output, Write> {
   /** Records to make durable, in this order. */

@@ -1,9 +1,8 @@
 import { InvalidOptionError } from './errors.js';
 
 /**
- * The name of one member of a cluster: a short printable string that the user chooses and that stays the same across
- * restarts. It is not an address (see `setAddress` of {@link Transport}), and it does not tell two runs of one member
- * apart (that is what a gpid does).
+ * The name of a member of a cluster: a short printable string that you choose and that stays the same across restarts.
+ * It is not an address (see `setAddress` of {@link Transport}). To tell two runs of one member apart, use a gpid.
  */
 export type NodeId = string;
 
@@ -14,8 +13,8 @@ export const MAX_NODE_ID_LENGTH = 128;
 const PRINTABLE = /^[\x21-\x7e]{1,128}$/;
 
 /**
- * Tells whether a value from outside is a valid {@link NodeId}: 1 to 128 printable ASCII characters, no spaces, and none of
- * the names that every object has, such as `constructor`.
+ * Whether an untrusted value is a valid {@link NodeId}: 1 to 128 printable ASCII characters without spaces, and not a
+ * property that every object has, such as `constructor`.
  */
 export function isNodeId(value: unknown): value is NodeId {
   // Ids are keys of plain objects, which seem to have the names of the prototype already.

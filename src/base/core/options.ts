@@ -101,7 +101,7 @@ export function checkRecord<Value>(
 }
 
 /**
- * Each option once: the compiler reports a missing one.
+ * Lists every option name of a type. The compiler reports a missing name.
  *
  * @typeParam Options - the options of a call
  * @deprecated an internal helper; it stays for programs that use it

@@ -10,9 +10,9 @@ export interface RandomState {
 }
 
 /**
- * The start state for a seed. Equal seeds give equal sequences on every platform.
+ * Returns the initial generator state for a seed. Equal seeds give equal sequences on every platform.
  *
- * @param seed - any finite number; its lower 32 bits count
+ * @param seed - any finite number; only its lower 32 bits are used
  * @param stream - a second number, to derive independent generators from one seed
  */
 export function seedRandom(seed: number, stream = 0): RandomState {
@@ -46,7 +46,7 @@ export function nextRandom(state: RandomState): number {
   return nextUint32(state) / 0x1_0000_0000;
 }
 
-/** A `random` function for policies, over a seeded generator. */
+/** Returns a seeded replacement for `Math.random`, for the `random` option of policies. */
 export function seededRandom(seed: number, stream = 0): () => number {
   const state = seedRandom(seed, stream);
   return () => nextRandom(state);

@@ -4,8 +4,8 @@ export function isError(value: unknown): value is Error {
 }
 
 /**
- * Why something failed, in words for another message. What stands for several errors names them all: Node fails so, and without
- * a message of its own, when none of a name's addresses could be reached.
+ * Describes an error as text, for use in another message. For an aggregate error, it lists all inner errors. Node.js
+ * throws such an error, with an empty message, when no address of a host can be reached.
  */
 export function reasonOf(error: unknown): string {
   if (!isError(error)) return textOf(error);

@@ -8,16 +8,16 @@ import { systemClock } from './system.js';
 /** The option `log`. */
 export interface LogOptions {
   /**
-   * Gets warnings, and failures in the background if there is no `onError`: pino, winston, `console` or a function.
+   * Receives warnings, and also background failures if there is no `onError`: pino, winston, `console` or a function.
    *
-   * @defaultValue warnings of the process
+   * @defaultValue process warnings
    */
   readonly log?: Logger | undefined;
 }
 
-/** Who hears of a failure in the background: `onError` if given, else `log` if given, else a warning of the process. */
+/** Where background failures are reported: to `onError` if given, else to `log` if given, else as process warnings. */
 export interface ReportOptions extends LogOptions {
-  /** Gets each failure in the background. @defaultValue `log` gets it */
+  /** Called with each background failure. @defaultValue failures go to `log` */
   readonly onError?: ((error: unknown) => void) | undefined;
 }
 

@@ -7,28 +7,28 @@ export interface StandardSchema<Input = unknown, Output = Input> {
   readonly '~standard': {
     readonly version: 1;
     readonly vendor: string;
-    /** Says whether a value fits, at once or by a promise. */
+    /** Validates a value, synchronously or asynchronously. */
     readonly validate: (value: unknown) => SchemaResult<Output> | Promise<SchemaResult<Output>>;
     /** Only for the type checker. */
     readonly types?: { readonly input: Input; readonly output: Output } | undefined;
   };
 }
 
-/** What a schema says of a value: the value, perhaps converted, or what is wrong with it. */
+/** The result of validation: the value, possibly converted, or a list of issues. */
 export type SchemaResult<Output> =
   { readonly value: Output; readonly issues?: undefined } | { readonly issues: readonly SchemaIssue[] };
 
 /** One thing that is wrong with a value. */
 export interface SchemaIssue {
   readonly message: string;
-  /** Where it is, from the outermost field inwards. */
+  /** The path to the invalid field, outermost key first. */
   readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined;
 }
 
-/** The type that a schema takes. */
+/** The input type of a schema. */
 export type SchemaInput<Schema> = Schema extends StandardSchema<infer Input, infer _> ? Input : never;
 
-/** The type that a schema gives. */
+/** The output type of a schema. */
 export type SchemaOutput<Schema> = Schema extends StandardSchema<infer _, infer Output> ? Output : never;
 
 /** @throws InvalidOptionError */

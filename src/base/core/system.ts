@@ -3,8 +3,8 @@ import { InvalidOptionError } from './errors.js';
 import { parseWaitMs } from './reason.js';
 
 /**
- * The clock of the platform. Works in Node, browsers and workers. Delays above 2^31 - 1 ms, which platforms treat as
- * zero, are shortened to that: whoever waits for longer looks at the time and arms again.
+ * The real clock. Works in Node.js, browsers and workers. Delays above 2^31 - 1 ms, which platforms treat as zero, are
+ * capped at that value. To wait longer, check the time when the timer fires and set a new timer.
  */
 export const systemClock: Clock = {
   now: () => performance.now(),

@@ -2,10 +2,9 @@ import { checkBytes } from './bytes.js';
 import { MalformedError } from './errors.js';
 
 /**
- * The text of a file as editors save it: UTF-8 or UTF-16, with or without a byte-order mark, with any line ends. In the result
- * each line ends with `\n`.
+ * Decodes a text file: UTF-8 or UTF-16, with or without a byte-order mark. Converts all line endings to `\n`.
  *
- * Give it the bytes of the file. A string will do when it was read in the right encoding.
+ * Pass the bytes of the file. A string also works, if it was read in the right encoding.
  *
  * @throws {@link MalformedError} when the file has another encoding
  */

@@ -2,22 +2,22 @@ import type { Codec } from './codec.js';
 import type { NodeId } from './node-id.js';
 
 /**
- * Carries messages between nodes with datagram semantics: a message may be lost, duplicated or reordered; it is never
- * corrupted and never delivered to another node. Nothing here waits for anything.
+ * Carries messages between nodes with datagram semantics. A message may be lost, duplicated or reordered, but is never
+ * corrupted or delivered to the wrong node. Sending never waits.
  */
 export interface Transport extends AsyncDisposable {
-  /** The node at this end. */
+  /** The id of the local node. */
   readonly id: NodeId;
   /**
-   * The channel of that name, made on first use. Protocols that share a transport use one channel each; both ends of a
-   * channel use the same name, and the same codec.
+   * Returns the channel with this name, and creates it on first use. Protocols that share a transport use one channel
+   * each. Both ends of a channel must use the same name and codec.
    */
   channel(name: string, options?: ChannelOptions): Channel;
   /**
-   * Says where a node is reached, in the form the transport uses (for TCP `host:port`); `null` forgets it. A node
-   * without an address can still be answered while it is connected. That of this node itself is checked, and changes nothing.
+   * Sets the address of a node, in the transport's format (`host:port` for TCP); `null` removes it. A node without an
+   * address can still get replies while it is connected. An address for the local node is validated, but has no effect.
    *
-   * @throws InvalidOptionError when it is no node id, or no address in that form
+   * @throws InvalidOptionError if the node id or the address is invalid
    */
   setAddress(id: NodeId, address: string | null): void;
   /** Counters and queue sizes, as of now. */
@@ -26,63 +26,67 @@ export interface Transport extends AsyncDisposable {
   close(): Promise<void>;
 }
 
-/** What a protocol may say of its {@link Channel}; the first that says something counts. */
+/** Options of a {@link Channel}. The first value that is given for an option applies. */
 export interface ChannelOptions {
   /**
-   * Turns the messages of this channel into bytes, where the transport does so at all: for protocols that have a form of
-   * their own for messages of which there are many. The transports over UDP and over message ports warn of it,
-   * and take only their option `codecs`. @defaultValue that of the transport
+   * Encodes the messages of this channel, on transports that encode messages. Use it if a protocol has its own format
+   * for frequent messages. The UDP and message port transports ignore it with a warning, and use only their option
+   * `codecs`.
+   *
+   * @defaultValue the codec of the transport
    */
   readonly codec?: Codec;
   /**
-   * Sends each message of this channel over a connection, where the transport has datagrams as well: for what must not be lost for
-   * its size alone, and to find out whether connections work where datagrams do not. Each side decides for what it sends.
+   * Sends every message of this channel over a connection, even if the transport also has datagrams. Use it for
+   * messages that must not be lost because of their size, or to test whether connections work where datagrams do not.
+   * It affects only what this side sends.
    *
-   * @defaultValue `false`: what fits into a datagram travels as one
+   * @defaultValue `false`: a message that fits into a datagram is sent as one
    */
   readonly stream?: boolean;
 }
 
-/** One protocol's share of a {@link Transport}. */
+/** A named part of a {@link Transport} that carries the messages of one protocol. */
 export interface Channel {
   /** The name that both ends use. */
   readonly name: string;
-  /** What this channel promises beyond datagrams. */
+  /** The ordering guarantee and size limits of this channel. */
   readonly supports: ChannelSupport;
   /**
-   * Hands a message over for sending and returns at once. Never throws for an unreachable peer. `false`: it was
-   * dropped here (not connected, queue full, too large, closed); `true` promises nothing.
+   * Queues a message for sending and returns at once. Never throws for an unreachable peer. Returns `false` if the
+   * message was dropped locally (not connected, queue full, too large or closed). `true` does not guarantee delivery.
    *
-   * @throws QuorateError with code `not-encodable` when the message holds what messages must not hold
+   * @throws QuorateError with code `not-encodable` if the message contains a value that cannot be encoded
    */
   send(to: NodeId, message: unknown): boolean;
   /**
-   * As `send`, and says why the message was dropped here; `null` when it was not. May be left out by a transport of your own:
-   * call {@link trySend}, which does without it.
+   * Like `send`, but returns why the message was dropped locally, or `null` if it was not. Your own transport may omit
+   * this method, so callers should use {@link trySend}, which works without it.
    */
   trySend?(to: NodeId, message: unknown): DropReason | null;
   /**
-   * The largest encoded message that flows to this peer, in bytes: what it takes, or what this side sends, whichever is less.
-   * `undefined` while it is not connected. May be left out where all nodes have the same limit.
+   * The size limit for an encoded message to this peer, in bytes: the lower of the peer's limit and the local limit.
+   * `undefined` while the peer is not connected. A transport may omit this method if all nodes have the same limit.
    */
   maxBytesTo?(to: NodeId): number | undefined;
   /**
-   * Starts delivery to `listener`, at most one at a time; what arrives while none listens is dropped.
+   * Starts delivering messages to `listener`. A channel has at most one listener, and drops incoming messages while it
+   * has none.
    *
    * @returns a function that stops delivery
-   * @throws QuorateError with code `channel-in-use` when somebody listens already
+   * @throws QuorateError with code `channel-in-use` if the channel already has a listener
    */
   listen(listener: ChannelListener): () => void;
 }
 
 /**
- * Why a {@link Channel} dropped a message at once. `unreachable`: the peer is not connected, or has no address. `queue-full`: too
- * much waits to be sent to it. `too-large`: the message is larger than one of the two sides takes, now and always. `closed`: the
- * transport is. `dropped`: the transport does not say why.
+ * Why a {@link Channel} dropped a message locally. `unreachable`: the peer is not connected, or has no address.
+ * `queue-full`: the send queue for the peer is full. `too-large`: the message exceeds the size limit of one side, so a
+ * retry cannot help. `closed`: the transport is closed. `dropped`: the transport gives no reason.
  */
 export type DropReason = 'unreachable' | 'queue-full' | 'too-large' | 'closed' | 'dropped';
 
-/** Sends a message, and returns why it was dropped at once; `null` when it was not. For any {@link Channel}. */
+/** Sends a message on any {@link Channel}. Returns why it was dropped locally, or `null` if it was not. */
 export function trySend(channel: Channel, to: NodeId, message: unknown): DropReason | null {
   if (channel.trySend !== undefined) return channel.trySend(to, message);
   return channel.send(to, message) ? null : 'dropped';
@@ -90,21 +94,22 @@ export function trySend(channel: Channel, to: NodeId, message: unknown): DropRea
 
 /** Receives what arrives on a {@link Channel}. Calls never happen inside `send` or `listen`. */
 export interface ChannelListener {
-  /** A message arrived. It comes from outside: parse it before use. */
+  /** Called when a message arrives. The message is untrusted: validate it before use. */
   message(from: NodeId, message: unknown): void;
-  /** The transport noticed that a peer came or went. A hint, never a proof. */
+  /** Called when the transport notices that a peer connected or disconnected. This is only a hint. */
   peer?(id: NodeId, up: boolean): void;
 }
 
-/** What a {@link Channel} promises. */
+/** The ordering guarantee and size limits of a {@link Channel}. */
 export interface ChannelSupport {
   /** Messages between two nodes that both stay connected arrive in the order in which they were sent. */
   readonly ordered: boolean;
   /** The largest encoded message, in bytes. */
   readonly maxBytes: number;
   /**
-   * The largest encoded message that travels as one datagram, in bytes. Larger ones need a connection, so protocols that fill up
-   * their messages stop here. Left out by transports that carry all messages in the same way, up to `maxBytes`.
+   * The largest encoded message that fits into one datagram, in bytes. Larger messages need a connection, so protocols
+   * that pack their messages stop at this size. Absent if the transport sends all messages up to `maxBytes` in the same
+   * way.
    */
   readonly maxDatagramBytes?: number;
 }
@@ -127,30 +132,36 @@ export type PeerProblemReason =
   | 'no-answer'
   /** The host name in its address is not known. */
   | 'unknown-host'
-  /** The connection was accepted, and closed without a word: only one side may have TLS, or a proxy finds nobody behind it. */
+  /**
+   * The connection was accepted and then closed with no data. Perhaps only one side uses TLS, or a proxy has no
+   * backend.
+   */
   | 'hung-up'
   /** Dialing fails in another way. */
   | 'unreachable'
-  /** It has another option `cluster`. */
+  /** The peer has a different `cluster` option. */
   | 'other-cluster'
-  /** It has another option `secret`, or only one of the two nodes has one. */
+  /** The peer has a different `secret` option, or only one of the two nodes has one. */
   | 'other-secret'
   /** One of the two certificates is missing, expired, signed by a foreign authority, or for another node. */
   | 'certificate'
   /** Only one of the two nodes has TLS. */
   | 'tls'
-  /** It speaks another version of the protocol. */
+  /** The peer uses a different protocol version. */
   | 'other-version'
-  /** What answers at its address is not a node of this library. */
+  /** The program at the peer's address is not a node of this library. */
   | 'other-program'
-  /** Another node is at its address. */
+  /** A different node is at the peer's address. */
   | 'other-member'
   /** Two processes use one id. */
   | 'same-id'
   /** One of the two nodes refuses the other for another reason. */
   | 'refused';
 
-/** What keeps a {@link Transport} from a peer, as it noticed last. Plain data, for people; programs compare `reason`. */
+/**
+ * The last problem that kept a {@link Transport} from reaching a peer. Plain data. The texts are for people; programs
+ * compare `reason`.
+ */
 export interface PeerProblem {
   readonly reason: PeerProblemReason;
   /** What is wrong, such as `nothing listens at 10.0.0.3:7000`. */
@@ -163,27 +174,32 @@ export interface PeerProblem {
 export interface PeerStatus {
   readonly id: NodeId;
   /**
-   * Where it is dialled, as `setAddress` or an option said, perhaps in another form; `null` when it is not. Left out where
-   * addresses are not used. Nodes take back only what they find here: others go on dialling members that were removed.
+   * The address used to connect to the peer, from `setAddress` or an option, possibly in a different form; `null` if
+   * there is none. Absent if the transport does not use addresses. A node removes only the addresses that it finds
+   * here, so a transport that omits this field keeps dialling removed members.
    */
   readonly address?: string | null;
   /** Whether messages can flow now, as far as is known. */
   readonly connected: boolean;
   /**
-   * What the peer can do beyond the first version of this library, as it said when it last connected. A newer form of a message
-   * goes only to peers that name its feature. Left out by transports without a greeting, and while nothing is known.
+   * The features added since the first version of this library that the peer announced when it last connected. A newer
+   * message format is sent only to peers that list its feature. Absent until known, and on transports without a
+   * handshake.
    */
   readonly features?: readonly string[];
   /**
-   * What went wrong last between this node and the peer. Left out while they are connected, except for `same-id`, and by
-   * transports that do not know.
+   * The last problem between this node and the peer. Absent while they are connected (except for `same-id`), and on
+   * transports that do not track problems.
    */
   readonly problem?: PeerProblem;
-  /** Messages handed over and not dropped here. */
+  /** Messages accepted for sending, not counting those dropped locally. */
   readonly sent: number;
-  /** Messages delivered here. */
+  /** Messages received from the peer and delivered locally. */
   readonly received: number;
-  /** Bytes of the messages that were sent, and of those that were delivered. Left out by transports that have no bytes. */
+  /**
+   * Bytes of the messages that were sent, and of those that were delivered. Absent on transports that do not encode
+   * messages.
+   */
   readonly sentBytes?: number;
   readonly receivedBytes?: number;
   /** Messages dropped here, for whatever reason. */

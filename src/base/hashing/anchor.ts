@@ -12,8 +12,8 @@ const NEXT = 0x3c6e_f372;
 /** Options of {@link AnchorHash}. */
 export interface AnchorHashOptions {
   /**
-   * The greatest number of nodes there will ever be, from 1 to 2^24. Processes that are to agree must have the same, and
-   * it cannot change, so there is no default; twice what is expected costs little.
+   * The maximum number of nodes, from 1 to 2^24. It cannot change later, and must be the same in all processes, so
+   * there is no default. Twice the expected number costs little.
    */
   readonly capacity: number;
   /** Hashes keys. @defaultValue `hashKey32` */
@@ -21,15 +21,15 @@ export interface AnchorHashOptions {
 }
 
 /**
- * AnchorHash (Mendelson, Vargaftik, Barabash, Lorenz, Keslassy & Orda 2020): equal shares and quick lookups for many nodes
- * that come and go, up to a fixed number. Only the keys of a changed node move. All weights are 1; for others use
- * `RendezvousHash` or `Maglev`. Without a known maximum use `MementoHash`.
+ * AnchorHash (Mendelson, Vargaftik, Barabash, Lorenz, Keslassy & Orda 2020): even distribution and fast lookups for
+ * many changing nodes, up to a fixed maximum. Only the keys of an added or removed node move. All weights must be 1;
+ * for other weights, use `RendezvousHash` or `Maglev`. If you do not know the maximum, use `MementoHash`.
  *
- * **It depends on the history of removals**, not only on the list of nodes. Give a new process the `toJSON()` of another
- * one, and make the same changes in the same order everywhere.
+ * **Placement depends on the history of removals**, not only on the list of nodes. Start a new process from the
+ * `toJSON()` of another, and make the same changes in the same order everywhere.
  *
- * About 1 + ln(capacity / nodes) steps a lookup, 20 bytes for each node of the capacity. The fullest of ten nodes has 1 %
- * more keys than the average, of a hundred 3 %.
+ * A lookup takes about 1 + ln(capacity / nodes) steps. Uses 20 bytes per unit of capacity. The fullest node has 1 %
+ * more keys than the average with ten nodes, and 3 % more with a hundred.
  */
 export class AnchorHash extends BucketHash {
   /** The greatest number of nodes. */
@@ -63,9 +63,9 @@ export class AnchorHash extends BucketHash {
   }
 
   /**
-   * Makes one from the state of another, which places keys alike.
+   * Restores an instance from the result of `toJSON()`. It places keys like the original.
    *
-   * @throws MalformedError when it is not a state of an AnchorHash, InvalidOptionError for more buckets than there can be
+   * @throws MalformedError if `state` is not the state of an AnchorHash; InvalidOptionError if it has too many buckets
    */
   static from(state: unknown, options: Omit<AnchorHashOptions, 'capacity'> = {}): AnchorHash {
     const checked = checkBucketState(state, 'anchor');

@@ -4,25 +4,25 @@ import { checkNodes, sortedNames, type ConsistentHash, type Nodes } from './cons
 import type { Key } from './key.js';
 import { HashRing } from './ring.js';
 
-/** A place on a node, until you call `done`. */
+/** One unit of load on a node. It counts until you call `done`. */
 export interface Lease {
   /** The node. */
   readonly node: string;
-  /** Gives the place back. Further calls do nothing. */
+  /** Releases the lease. Further calls do nothing. */
   readonly done: () => void;
 }
 
 /** Options of {@link BoundedLoads}. */
 export interface BoundedLoadsOptions {
   /**
-   * How much more than its share a node may have at a time: 0.25 is a quarter more. Lower values are more even, and move
-   * more keys to other nodes.
+   * How far the load of a node may exceed its fair share: 0.25 allows 25 % more. Lower values spread load more evenly,
+   * but move more keys to other nodes.
    *
    * @defaultValue 0.25
    */
   readonly epsilon?: number;
   /**
-   * Makes the algorithm that places keys.
+   * Creates the consistent hash that places keys.
    *
    * @defaultValue `(nodes) => new HashRing(nodes)`
    */
@@ -35,14 +35,14 @@ interface Member {
 }
 
 /**
- * Consistent hashing with bounded loads (Mirrokni, Thorup & Zadimoghaddam 2018), for keys of which some are very popular: a
- * key goes to the first node that it prefers and that has room. No node has more than 1 + `epsilon` times its share of what
- * is open.
+ * Consistent hashing with bounded loads (Mirrokni, Thorup & Zadimoghaddam 2018), for workloads with hot keys. A key
+ * goes to the first node in its order of preference that has room. No node holds more than 1 + `epsilon` times its
+ * share of the open leases.
  *
- * Two processes may place a popular key on different nodes. Not for data that is on one node only, nor where nobody calls
- * `done`.
+ * Two processes may place a hot key on different nodes, so do not use it for data that only one node has. You must call
+ * `done` on each lease.
  *
- * A lookup, and more while nodes are full.
+ * Costs one lookup, or more while nodes are full.
  */
 export class BoundedLoads {
   readonly #epsilon: number;
@@ -70,12 +70,12 @@ export class BoundedLoads {
     return this.#placement.nodes;
   }
 
-  /** How many leases of each node are out, as of now, in order of name. */
+  /** The current number of open leases on each node, sorted by node name. */
   get loads(): ReadonlyMap<string, number> {
     return new Map(sortedNames(this.#members.keys()).map((node) => [node, this.#members.get(node)!.load]));
   }
 
-  /** Adds a node, or changes the weight of one, which keeps its load. @throws InvalidOptionError */
+  /** Adds a node, or changes its weight. An existing node keeps its load. @throws InvalidOptionError */
   add(node: string, weight = 1): void {
     this.#placement.add(node, weight);
     const member = this.#members.get(node);
@@ -108,7 +108,9 @@ export class BoundedLoads {
     }
   }
 
-  /** Takes a place on the first node with room that the key prefers; undefined when no node has a weight. */
+  /**
+   * Takes a lease on the key's most preferred node that has room. Returns undefined if no node has a weight above 0.
+   */
   acquire(key: Key): Lease | undefined {
     const node = this.peek(key);
     if (node === undefined) return undefined;

@@ -13,9 +13,9 @@ import { rehashed } from './mix.js';
 
 /** The state of an {@link AnchorHash} or a {@link MementoHash}, as plain data. */
 export interface BucketState {
-  /** Which algorithm it is of. */
+  /** The algorithm that this state belongs to. */
   readonly algorithm: 'anchor' | 'memento';
-  /** How many buckets there are, with and without nodes; the capacity of an AnchorHash. */
+  /** The number of buckets, including empty ones. For an AnchorHash, this is the capacity. */
   readonly buckets: number;
   /** The nodes in order of their buckets. */
   readonly nodes: readonly string[];

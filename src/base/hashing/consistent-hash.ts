@@ -12,7 +12,7 @@ export interface ConsistentHash {
   /**
    * Adds a node, or changes its weight.
    *
-   * @param weight - its share of the keys relative to others. @defaultValue 1
+   * @param weight - the node's share of the keys, relative to other nodes. @defaultValue 1
    * @throws InvalidOptionError for an empty name, or a weight that this algorithm does not support
    */
   add(node: string, weight?: number): void;
@@ -21,8 +21,8 @@ export interface ConsistentHash {
   /** The node of a key; undefined when there are no nodes. */
   get(key: Key): string | undefined;
   /**
-   * Different nodes for a key in order of preference, beginning with that of `get`. Fewer than `count` when there are
-   * fewer.
+   * Returns `count` distinct nodes for a key in order of preference, starting with the node that `get` returns. Returns
+   * fewer if there are not enough nodes.
    */
   getN(key: Key, count: number): string[];
 }

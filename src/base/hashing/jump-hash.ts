@@ -12,13 +12,14 @@ export interface JumpHashOptions {
 }
 
 /**
- * Jump consistent hashing (Lamping & Veach 2014) of nodes in order of their names: for numbered shards that are only added
- * at the end. Pad the numbers: `shard-0002`.
+ * Jump consistent hashing (Lamping & Veach 2014) over nodes sorted by name. Use it for numbered shards that are only
+ * added at the end. Pad the numbers, as in `shard-0002`.
  *
- * When any other node comes or goes most keys move; `MementoHash` places keys alike and lets any node go. All weights are
- * 1. The fullest of ten nodes has 1 % more keys than the average, of a hundred 3 %.
+ * Adding or removing any node but the last moves most keys. `MementoHash` places keys in the same way, and lets you
+ * remove any node. All weights must be 1. The fullest node has 1 % more keys than the average with ten nodes, and 3 %
+ * more with a hundred.
  *
- * O(ln nodes) a lookup, no memory but the names.
+ * A lookup takes O(ln nodes). Stores only the names.
  *
  * @throws InvalidOptionError
  */

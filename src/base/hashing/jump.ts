@@ -15,8 +15,8 @@ const LOW_0 = 0xb0fd;
 const HIGH_HALF = 0x6a09_e667;
 
 /**
- * Jump consistent hash (Lamping & Veach 2014): the bucket of a key, from 0 to `buckets - 1`, the same as in other
- * implementations. Only the last bucket can be added or removed; if any may go use `MementoHash`.
+ * Jump consistent hash (Lamping & Veach 2014). Returns the bucket of a key, from 0 to `buckets - 1`, and agrees with
+ * other implementations. Only the last bucket can be added or removed; to remove any bucket, use `MementoHash`.
  *
  * O(ln buckets), no memory.
  *

@@ -12,7 +12,7 @@ export type Md5 = (bytes: Uint8Array) => Uint8Array;
 
 /** Options of {@link KetamaRing}. */
 export interface KetamaRingOptions {
-  /** MD5: that of Node.js is in `quorate/hashing/node`; browsers have none. */
+  /** An MD5 function. For Node.js, `quorate/hashing/node` has one; browsers have none built in. */
   readonly md5: Md5;
 }
 
@@ -21,15 +21,16 @@ const MAX_NODES = Math.floor(MAX_POINTS / (4 * DIGESTS_PER_NODE));
 const EMPTY = 'd41d8cd98f00b204e9800998ecf8427e';
 
 /**
- * The ring of libketama (Jones 2007): places each key where clients of memcached do that use it. Use the names that these
- * hash, such as `10.0.0.1:11211`. If no other client must agree use `HashRing`, which is ten times as fast.
+ * The ring of libketama (Jones 2007). It places each key on the same node as memcached clients that use libketama. Use
+ * the same node names as those clients, such as `10.0.0.1:11211`. If you need not agree with another client, use
+ * `HashRing`, which is ten times as fast.
  *
- * libmemcached (PHP, Python) leaves out the port 11211, and places 2 % of the keys elsewhere with 25, 47, 50, 55, 71, 94,
- * 100, 107, 109, 110 or 115 equal nodes.
+ * libmemcached (PHP, Python) omits the port 11211 from names. It also places 2 % of the keys differently with 25, 47,
+ * 50, 55, 71, 94, 100, 107, 109, 110 or 115 equal nodes.
  *
- * Weights are shares of the total, so with unequal ones keys also move between other nodes when one comes or goes.
+ * Weights are shares of the total. With unequal weights, adding or removing a node also moves keys between other nodes.
  *
- * O(1) and one MD5 a lookup (about a microsecond), 10 bytes a point.
+ * A lookup takes O(1) plus one MD5 (about a microsecond). Uses 10 bytes per point.
  *
  * @throws InvalidOptionError
  */

@@ -8,7 +8,10 @@ const murmur = library as typeof library & { inputValidation: boolean };
 /** A key: a string, hashed as UTF-8, or bytes. */
 export type Key = string | Uint8Array;
 
-/** A hash of keys: a whole number from 0 to 2^32 - 1, the same everywhere for the same key and seed. */
+/**
+ * A hash function for keys. It returns an integer from 0 to 2^32 - 1, which must be the same everywhere for the same
+ * key and seed.
+ */
 export type KeyHash = (key: Key, seed?: number) => number;
 
 /** @throws InvalidOptionError for what is not a function */

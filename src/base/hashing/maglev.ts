@@ -10,7 +10,7 @@ const MAX_TABLE_SIZE = 0x100_0000;
 const SKIP = 0xbb67_ae85;
 const FREE = -1;
 
-/** The order in which a node takes slots: `offset` first, then `skip` further each time, around the table. */
+/** The order in which a node takes slots: it starts at `offset` and advances by `skip`, wrapping around the table. */
 export interface MaglevPermutation {
   /** From 0 to the table's size - 1. */
   readonly offset: number;
@@ -21,7 +21,7 @@ export interface MaglevPermutation {
 /** Options of {@link Maglev}. */
 export interface MaglevOptions {
   /**
-   * How many slots the table has: a prime up to 2^24, best a hundred times the number of nodes.
+   * The number of slots in the table: a prime up to 2^24, ideally a hundred times the number of nodes.
    *
    * @defaultValue 65537: shares differ by 1 % with up to 650 nodes
    */
@@ -37,14 +37,14 @@ export interface MaglevOptions {
 }
 
 /**
- * Maglev hashing (Eisenbud et al. 2016, section 3.4): the quickest lookups and very equal shares. Nodes fill a table in
- * turns, the heavier ones more often, and a key belongs to the node in its slot.
+ * Maglev hashing (Eisenbud et al. 2016, section 3.4): the fastest lookups and a very even distribution. Nodes take
+ * turns to fill a table, and nodes with more weight get more turns. A key belongs to the node in its slot.
  *
- * When a node comes or goes a few keys also move between others: 0.3 % of all keys with ten nodes, 0.6 % with a hundred. If
- * none may move use `HashRing` or `RendezvousHash`.
+ * Adding or removing a node also moves a few keys between other nodes: 0.3 % of all keys with ten nodes, 0.6 % with a
+ * hundred. To avoid that, use `HashRing` or `RendezvousHash`.
  *
- * O(1) a lookup, 4 bytes a slot. The first lookup after a change takes about 10 ms. `getN` for all nodes of very unequal
- * weights takes O(slots).
+ * A lookup takes O(1), but the first one after a change takes about 10 ms. `getN` for all nodes takes O(slots) if
+ * weights are very unequal. Uses 4 bytes per slot.
  *
  * @throws InvalidOptionError
  */

@@ -15,14 +15,14 @@ export interface MementoHashOptions {
 }
 
 /**
- * MementoHash (Coluzzi, Brocco, Antonucci & Leidi 2023): equal shares in little memory, and any node may come or go; only
- * its keys move. All weights are 1; for others use `RendezvousHash` or `Maglev`.
+ * MementoHash (Coluzzi, Brocco, Antonucci & Leidi 2023): even distribution in little memory. Any node can be added or
+ * removed, and only its keys move. All weights must be 1; for other weights, use `RendezvousHash` or `Maglev`.
  *
- * **It depends on the history of removals**, not only on the list of nodes. Give a new process the `toJSON()` of another
- * one, and make the same changes in the same order everywhere.
+ * **Placement depends on the history of removals**, not only on the list of nodes. Start a new process from the
+ * `toJSON()` of another, and make the same changes in the same order everywhere.
  *
- * O(ln nodes) a lookup, more after many removals: if most nodes stay away make a new one. The fullest of ten nodes has 1 %
- * more keys than the average, of a hundred 3 %.
+ * A lookup takes O(ln nodes), and longer after many removals. If most nodes are gone for good, create a new instance.
+ * The fullest node has 1 % more keys than the average with ten nodes, and 3 % more with a hundred.
  */
 export class MementoHash extends BucketHash {
   /** How many buckets there are, with those without a node. */
@@ -40,7 +40,7 @@ export class MementoHash extends BucketHash {
   }
 
   /**
-   * Makes one from the state of another, which places keys alike.
+   * Restores an instance from the result of `toJSON()`. It places keys like the original.
    *
    * @throws MalformedError when it is not a state of a MementoHash
    */

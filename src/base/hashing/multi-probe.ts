@@ -8,10 +8,10 @@ import { KeptPoints, type Points } from './points.js';
 /** Options of {@link MultiProbe}. */
 export interface MultiProbeOptions {
   /**
-   * How often a key is looked up.
+   * How many positions on the ring are probed for each key.
    *
-   * @defaultValue 21, as in the paper: with many nodes the fullest has 1.05 times the average; of ten or a hundred about
-   * 1.2 times
+   * @defaultValue 21, as in the paper. The fullest node then has 1.05 times the average with many nodes, and about 1.2
+   * times with ten or a hundred
    */
   readonly probes?: number;
   /** Hashes keys and names. @defaultValue `hashKey32` */
@@ -19,13 +19,13 @@ export interface MultiProbeOptions {
 }
 
 /**
- * Multi-probe consistent hashing (Appleton & O'Reilly 2015): a ring in little memory. Each node has one point, and a key is
- * looked up at several places. Only the keys of a changed node move. All weights are 1.
+ * Multi-probe consistent hashing (Appleton & O'Reilly 2015): a ring that needs little memory. Each node has one point,
+ * and each key is looked up at several positions. Only the keys of an added or removed node move. All weights must be 1.
  *
- * For many nodes where memory matters. With few nodes the emptiest may have next to nothing; `HashRing` is quicker and more
- * even.
+ * Use it for many nodes when memory matters. With few nodes, one of them may get almost no keys; `HashRing` is faster
+ * and more even.
  *
- * O(probes) a lookup, 10 bytes a node.
+ * A lookup takes O(probes). Uses 10 bytes per node.
  *
  * @throws InvalidOptionError
  */

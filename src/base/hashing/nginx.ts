@@ -12,14 +12,14 @@ const MAX_WEIGHT = 65_535;
 const MAX_TOTAL_WEIGHT = 104_857;
 
 /**
- * The ring of nginx (`hash ... consistent`): places each key where nginx sends it, with the same servers. Name them as its
- * configuration does: `10.0.0.1:8080`, `backend.example`,
- * `unix:/run/a.sock`. If nothing must agree with nginx use `HashRing`.
+ * The ring of nginx (`hash ... consistent`). Given the same servers, it places each key where nginx sends it. Name the
+ * servers as in the nginx configuration: `10.0.0.1:8080`, `backend.example`, `unix:/run/a.sock`. If you need not agree
+ * with nginx, use `HashRing`.
  *
- * Weights are whole numbers, 0 for a server that is `down`. Only the keys of a changed server move. Unlike here, nginx uses
- * round robin for empty keys, and after 21 failed points.
+ * Weights are whole numbers; use 0 for a server that is `down`. Only the keys of a changed server move. Unlike this
+ * class, nginx falls back to round robin for empty keys, and after 21 failed points.
  *
- * O(1) a lookup, 10 bytes a point. The fullest of ten servers has 10 to 20 % more keys than the average.
+ * A lookup takes O(1). Uses 10 bytes per point. The fullest of ten servers has 10 to 20 % more keys than the average.
  *
  * @throws InvalidOptionError also for a weight that is not a whole number
  */

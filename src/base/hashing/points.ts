@@ -120,7 +120,7 @@ export class Points {
     return this.#nodes[point]!;
   }
 
-  /** Whether the point before it has the same hash. */
+  /** Whether the previous point has the same hash as this one. */
   isRepeated(point: number): boolean {
     return point > 0 && this.#hashes[point] === this.#hashes[point - 1];
   }
@@ -130,7 +130,7 @@ export class Points {
     return (this.#hashes[point]! - hash) >>> 0;
   }
 
-  /** The first point whose hash is at least this; behind the last one the first: it is a ring. */
+  /** The first point whose hash is at least `hash`. After the last point, it wraps around to the first. */
   next(hash: number): number {
     let point = this.#starts[hash >>> this.#shift]!;
     while (point < this.length && this.#hashes[point]! < hash) point++;
@@ -138,10 +138,10 @@ export class Points {
   }
 
   /**
-   * These points and others, under new numbers of the nodes. O(length), and no hashing and no sorting.
+   * Merges these points with `others`, and renumbers the nodes. O(length), with no hashing or sorting.
    *
-   * @param numbers - by old number the new one, in the same order; `GONE` leaves the points out
-   * @param others - the points to add, and by the number of each node there its number in the result
+   * @param numbers - maps each old node number to the new one, keeping their order; `GONE` drops the points of a node
+   * @param others - the points to add; `otherNumbers` maps their node numbers to those of the result
    */
   changed(numbers: Uint32Array, others: Points, otherNumbers: Uint32Array): Points {
     const most = this.length + others.length;

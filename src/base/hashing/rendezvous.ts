@@ -6,19 +6,19 @@ import { mix32 } from './mix.js';
 
 /** Options of {@link RendezvousHash}. */
 export interface RendezvousHashOptions {
-  /** Hashes keys and, with the seeds 0 and 1, names. @defaultValue `hashKey32` */
+  /** Hashes keys. Also hashes node names, with the seeds 0 and 1. @defaultValue `hashKey32` */
   readonly hash?: KeyHash;
 }
 
 /**
- * Rendezvous hashing, or highest random weight (Thaler & Ravishankar 1998; weights by Schindelhauer & Schomaker 2005): each
- * node has a score for each key, and the highest wins.
+ * Rendezvous hashing, or highest random weight (Thaler & Ravishankar 1998; weights by Schindelhauer & Schomaker 2005):
+ * each node has a score for each key, and the highest wins.
  *
- * For few nodes, with any weights and exact preferences: when a node goes, its keys go to their next node, and no others
- * move. The fullest of ten equal nodes has 1 % more keys than the average, of a hundred 3 %. For more than some hundred
- * nodes use `Maglev` or `HashRing`.
+ * Use it for few nodes. It supports any weights and keeps an exact order of preference: when a node is removed, each of
+ * its keys moves to the key's next choice, and no other keys move. The fullest node has 1 % more keys than the average
+ * with ten equal nodes, and 3 % more with a hundred. For more than a few hundred nodes, use `Maglev` or `HashRing`.
  *
- * O(nodes) a lookup, about 3 ns for each; 16 bytes a node.
+ * A lookup takes O(nodes), about 3 ns per node. Uses 16 bytes per node.
  *
  * @throws InvalidOptionError
  */

@@ -92,8 +92,8 @@ export interface HashRingOptions {
   /**
    * How many points a node of weight 1 has.
    *
-   * @defaultValue 160: the fullest of ten nodes then has about 12 % more keys than the average. Four times as many halve
-   * that
+   * @defaultValue 160: the fullest of ten nodes then has about 12 % more keys than the average. Four times as many
+   * points halve that excess
    */
   readonly pointsPerNode?: number;
   /** Hashes keys and points. @defaultValue `hashKey32` */
@@ -106,15 +106,16 @@ const MAX_WEIGHED_POINTS = 2 ** 23;
 const MANY_POINTS = 1024;
 
 /**
- * A hash ring (Karger et al. 1997). **Begin with this one.** When a node comes or goes, only its keys move.
+ * A hash ring (Karger et al. 1997). **Begin with this one.** When a node is added or removed, only its keys move.
  *
- * If shares must be more equal than a few percent use `Maglev` or `RendezvousHash`; to agree with clients of memcached,
- * `KetamaRing`.
+ * If the shares of nodes must differ by less than a few percent, use `Maglev` or `RendezvousHash`. To agree with
+ * memcached clients, use `KetamaRing`.
  *
- * A node has `pointsPerNode` points for each unit of weight. Above 8,388,608 points in all, weights count as shares
- * instead: most keys move once, and then unequal weights move a few keys between other nodes when one comes or goes.
+ * A node has `pointsPerNode` points for each unit of weight. If the total exceeds 8,388,608 points, weights become
+ * relative shares instead. Most keys move once at that switch. After it, if weights are unequal, adding or removing a
+ * node also moves a few keys between other nodes.
  *
- * O(1) a lookup, 10 bytes a point. The first lookup after a change takes O(points).
+ * A lookup takes O(1), but the first one after a change takes O(points). Uses 10 bytes per point.
  *
  * @throws InvalidOptionError
  */

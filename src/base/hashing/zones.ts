@@ -10,11 +10,11 @@ import type { Key } from './key.js';
 export type ZoneOf = (node: string) => string | readonly string[];
 
 /**
- * The nodes of a key in order of preference, but each zone once before any twice: for replicas and quorums that do not fail
- * together. The first is that of `hash.get`. With nested zones this holds at each level, as for Cassandra's
- * NetworkTopologyStrategy.
+ * Picks nodes for a key in order of preference, but uses every zone once before it uses any zone twice. Use it for
+ * replicas and quorums that must not fail together. The first node is the one that `hash.get` returns. With nested
+ * zones, the rule applies at each level, as in Cassandra's NetworkTopologyStrategy.
  *
- * For millions of keys use a `ShardMap` of `quorate/hashing/sharding` instead: this takes O(nodes log nodes) a key.
+ * It takes O(nodes log nodes) per key. For millions of keys, use a `ShardMap` of `quorate/hashing/sharding` instead.
  *
  * @param count - how many nodes
  * @throws InvalidOptionError

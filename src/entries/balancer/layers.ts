@@ -1,6 +1,6 @@
 /**
- * Layers around balancers: health, ejection, slow start, priorities, zones, limits and queues, retries, sessions; and servers
- * from any source. Runs anywhere.
+ * Layers that wrap a balancer: health, ejection, slow start, priorities, zones, limits, queues, retries and sticky
+ * sessions. Also takes the list of servers from any source. Runs anywhere.
  *
  * @module balancer/layers
  */

@@ -1,5 +1,5 @@
 /**
- * Signatures of session cookies. Needs Node.js; the other parts of balancers run anywhere.
+ * Signs session cookies. Needs Node.js; the rest of the balancer runs anywhere.
  *
  * @module balancer/node
  */

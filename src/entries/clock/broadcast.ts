@@ -1,5 +1,5 @@
 /**
- * Causal broadcast: all members of a group get an answer after what it answers, over any transport.
+ * Causal broadcast over any transport: every member of a group receives a message before the replies to it.
  *
  * @module clock/broadcast
  */

@@ -1,5 +1,5 @@
 /**
- * Settings of files, of the environment and of the command line. Needs Node.js; `quorate/config` runs anywhere.
+ * Reads settings from files, environment variables and the command line. Needs Node.js; `quorate/config` runs anywhere.
  *
  * @module config/node
  */

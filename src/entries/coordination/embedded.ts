@@ -1,6 +1,6 @@
 /**
- * The replicated store of `quorate/coordination` on transports and journals of yours, for browsers and simulations; and what it can do beyond
- * other engines. Runs anywhere.
+ * The replicated store of `quorate/coordination` on your own transports and journals, for browsers and simulations.
+ * Also has the features that other engines lack. Runs anywhere.
  *
  * @module coordination/embedded
  */

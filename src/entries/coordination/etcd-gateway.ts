@@ -1,5 +1,6 @@
 /**
- * Answers etcd's JSON gateway from an embedded store, so that programs in other languages use it. Runs anywhere.
+ * Serves etcd's JSON gateway from an embedded store, so that programs in other languages can use the store. Runs
+ * anywhere.
  *
  * @module coordination/etcd-gateway
  */

@@ -1,5 +1,5 @@
 /**
- * Coordination on PostgreSQL. Needs the package `postgres`, or a pool of your own.
+ * Coordination on PostgreSQL. Needs the package `postgres`, or your own connection pool.
  *
  * @module coordination/postgres
  */

@@ -1,5 +1,5 @@
 /**
- * Coordination in the tables of PostgreSQL, MariaDB, MySQL or SQLite, by a pool of your own.
+ * Coordination in the tables of PostgreSQL, MariaDB, MySQL or SQLite, through your own connection pool.
  *
  * @module coordination/sql
  */

@@ -1,5 +1,6 @@
 /**
- * Heartbeats between processes, over a channel of any transport: who lives, who may be gone, who was restarted.
+ * Heartbeats between processes, over any transport. Reports which peers are alive, which may be down, and which have
+ * restarted.
  *
  * @module detector/heartbeats
  */

@@ -1,5 +1,6 @@
 /**
- * MD5 by Node.js, for rings that agree with other clients of memcached. Needs Node.js; `quorate/hashing` runs anywhere.
+ * MD5 from Node.js, for rings that must agree with other memcached clients. Needs Node.js; `quorate/hashing` runs
+ * anywhere.
  *
  * @module hashing/node
  */

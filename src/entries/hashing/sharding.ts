@@ -1,6 +1,6 @@
 /**
- * Which keys are in which shard, and which nodes hold it: maps with versions, plans that move the least, and what walks
- * them without losing a replica. Plain objects and plain data; runs anywhere.
+ * Versioned shard maps, which assign keys to shards and shards to nodes. Also plans the fewest moves to rebalance a
+ * map, and steps through the plan without losing a replica. Plain objects and plain data; runs anywhere.
  *
  * @module hashing/sharding
  */

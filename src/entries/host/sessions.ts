@@ -1,6 +1,6 @@
 /**
- * Client sessions on a replicated log: each command is applied exactly once, however often it is proposed. On every member
- * `withSessions` wraps the state machine; the client opens a session with `openSession`.
+ * Client sessions on a replicated log: each command is applied exactly once, however often it is proposed. Wrap the
+ * state machine in `withSessions` on every member, and call `openSession` on the client.
  *
  * @module host/sessions
  */

@@ -1,6 +1,6 @@
 /**
- * For servers of `node:http`: a reverse proxy on the same parts as `balancedFetch` of `quorate/http`, a listener for handlers written for
- * `fetch`, and a shutdown that loses no request. Needs Node.js.
+ * Tools for `node:http` servers: a reverse proxy built from the same parts as `balancedFetch` of `quorate/http`, an
+ * adapter for `fetch`-style handlers, and a graceful shutdown that loses no request. Needs Node.js.
  *
  * @module http/node
  */

@@ -1,5 +1,6 @@
 /**
- * The gpid of the running process. Needs Node; everything else about gpids runs anywhere and is in `quorate/id`.
+ * The gpid (global process id) of the running process. Needs Node.js; the other gpid functions are in `quorate/id` and
+ * run anywhere.
  *
  * @module id/node
  */

@@ -1,5 +1,5 @@
 /**
- * Serves the inspection of `quorate/inspect` on Node.js: by a server of its own, or as a listener of `node:http` and Express.
+ * Serves `quorate/inspect` on Node.js, as a standalone server or as a request listener for `node:http` and Express.
  *
  * @module inspect/node
  */

@@ -1,5 +1,6 @@
 /**
- * The embedded engine of `quorate/jobs` anywhere: in memory for tests, or as a member or a client on a transport of yours.
+ * The embedded engine of `quorate/jobs`: in memory for tests, or as a member or a client on your own transport. Runs
+ * anywhere.
  *
  * @module jobs/embedded
  */

@@ -1,5 +1,5 @@
 /**
- * A member of a large group in one call, over UDP and TCP. Needs Node.js.
+ * Starts a member of a large group in one call, over UDP and TCP. Needs Node.js.
  *
  * @module membership/node
  */

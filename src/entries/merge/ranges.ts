@@ -1,5 +1,5 @@
 /**
- * Finds out in which keys two replicas differ, and sends next to nothing about those that are equal.
+ * Finds the keys in which two replicas differ, and sends almost nothing for keys that are equal.
  *
  * @module merge/ranges
  */

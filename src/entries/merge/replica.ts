@@ -1,5 +1,5 @@
 /**
- * Merged values that keep themselves equal on several processes, over any transport.
+ * Keeps the values of `quorate/merge` in sync between processes, over any transport.
  *
  * @module merge/replica
  */

@@ -1,6 +1,6 @@
 /**
- * The Paxos family as machines: the protocols alone, without a network, a disk, a clock or a codec. To simulate a cluster,
- * to check it, or to run it in a host of your own; programs use the nodes of `quorate/paxos`, which bring all that.
+ * The Paxos protocols as pure state machines, without a network, disk, clock or codec. Use them to simulate or check a
+ * cluster, or to run it in your own host. Applications use the nodes of `quorate/paxos` instead.
  *
  * @module paxos/core
  */

@@ -1,6 +1,6 @@
 /**
- * What a quorum system is worth, before it is used: its minimal quorums, how many failures it survives and how likely they
- * are, the load on its members, strategies to pick quorums by, and how stale partial quorums may be.
+ * Evaluates a quorum system before you use it: minimal quorums, fault tolerance, failure probability, load on members,
+ * strategies for picking quorums, and staleness of partial quorums.
  *
  * @module quorum/analysis
  */

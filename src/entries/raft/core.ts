@@ -1,6 +1,6 @@
 /**
- * Raft as a machine: the protocol alone, without a network, a disk, a clock or a codec. To simulate a cluster, to check
- * it, or to run it in a host of your own; programs use `RaftNode` of `quorate/raft`, which brings all that.
+ * The Raft protocol as a pure state machine, without a network, disk, clock or codec. Use it to simulate or check a
+ * cluster, or to run it in your own host. Applications use `RaftNode` of `quorate/raft` instead.
  *
  * @module raft/core
  */

@@ -1,5 +1,5 @@
 /**
- * Calls of `quorate/rpc` over gRPC, as server and client, so that programs in any language can take either side. Needs Node.js.
+ * A gRPC server and client for `quorate/rpc`. The other side can be written in any language. Needs Node.js.
  *
  * @module rpc/grpc
  */

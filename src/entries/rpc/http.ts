@@ -1,5 +1,5 @@
 /**
- * Calls of `quorate/rpc` over HTTP, so that any client can make them, `curl` among them.
+ * `quorate/rpc` over HTTP, so that any HTTP client, such as `curl`, can make calls.
  *
  * @module rpc/http
  */

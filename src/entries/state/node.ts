@@ -1,5 +1,5 @@
 /**
- * A member or a client of a replicated state in one call, over TCP and with a journal in files. Needs Node.js.
+ * Opens a member or a client of a replicated state in one call, over TCP and with a journal on disk. Needs Node.js.
  *
  * @module state/node
  */

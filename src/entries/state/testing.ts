@@ -1,5 +1,6 @@
 /**
- * Tests of a replicated state without sockets, files or waiting: one member or a cluster with faults, on a virtual clock.
+ * Tests a replicated state without sockets, files or waiting. Runs one member, or a cluster with faults, on a virtual
+ * clock.
  *
  * @module state/testing
  */

@@ -1,5 +1,5 @@
 /**
- * A `Journal` whose contents are encrypted, on any other one. Needs Node.
+ * A `Journal` that wraps any other journal and encrypts its contents. Needs Node.js.
  *
  * @module storage/encrypted
  */

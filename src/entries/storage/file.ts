@@ -1,5 +1,5 @@
 /**
- * A `Journal` in a directory of a local disk. Needs Node and a POSIX system.
+ * A `Journal` in a directory on a local disk. Needs Node.js and a POSIX system.
  *
  * @module storage/file
  */

@@ -1,5 +1,5 @@
 /**
- * A `Journal` in memory, for tests, simulations and what need not survive its process. Runs anywhere.
+ * A `Journal` in memory, for tests, simulations and data that need not survive a restart. Runs anywhere.
  *
  * @module storage/memory
  */

@@ -1,5 +1,5 @@
 /**
- * The embedded engine of `quorate/stream` anywhere: as a member or a client on a transport of yours.
+ * The embedded engine of `quorate/stream`, as a member or a client on your own transport. Runs anywhere.
  *
  * @module stream/embedded
  */

@@ -1,5 +1,5 @@
 /**
- * Atomic commitment: several databases or services commit a transaction, or all abort it.
+ * Atomic commit: several databases or services either all commit a transaction or all abort it.
  *
  * @module transaction/commit
  */

@@ -1,5 +1,5 @@
 /**
- * RabbitMQ between an `Outbox` and an `Inbox` of `quorate/transaction`, through your `amqplib`. For Node.js.
+ * Connects an `Outbox` and an `Inbox` of `quorate/transaction` through RabbitMQ, using your `amqplib`. Needs Node.js.
  *
  * @module transaction/rabbitmq
  */

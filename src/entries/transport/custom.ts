@@ -1,5 +1,6 @@
 /**
- * A transport over anything that carries bytes, such as HTTP or a broker: you write how packets travel. Runs anywhere.
+ * Builds a transport on anything that carries bytes, such as HTTP or a broker. You write the code that delivers
+ * packets. Runs anywhere.
  *
  * @module transport/custom
  */

@@ -1,7 +1,7 @@
 /**
- * A transport for large groups, for Node: small messages travel as datagrams, large ones over connections that are made when they are
- * needed, all at one port. Thousands of addresses cost no connections. With a `secret` everything is encrypted, and keys change
- * while the nodes run.
+ * A transport for large groups. Small messages travel as datagrams, and large ones over connections opened on demand,
+ * all on one port. Knowing thousands of addresses needs no connections. With a `secret`, all traffic is encrypted, and
+ * keys can change while the nodes run. Needs Node.js.
  *
  * @module transport/gossip
  */

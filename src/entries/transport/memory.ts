@@ -1,6 +1,5 @@
 /**
- * A transport between nodes of one process, which runs anywhere: for tests, demos and programs that keep several nodes
- * in one process.
+ * A transport between nodes in the same process, for tests, demos and programs that run several nodes. Runs anywhere.
  *
  * @module transport/memory
  */

@@ -1,7 +1,7 @@
 /**
- * A transport over TCP for Node: length-prefixed frames, one connection for each pair of nodes, many messages a write,
- * and reconnecting for ever. With `tls` what is said is encrypted, and certificates name the nodes; with `secret` nodes
- * prove that they belong to the cluster. Without either anybody who reaches the port is believed.
+ * A TCP transport with length-prefixed frames, one connection for each pair of nodes, batched writes and unlimited
+ * reconnects. With `tls`, traffic is encrypted and certificates identify the nodes. With `secret`, nodes prove that
+ * they belong to the cluster. Without either, anyone who can reach the port is trusted. Needs Node.js.
  *
  * @module transport/tcp
  */

@@ -1,7 +1,7 @@
 /**
- * A transport over UDP for Node: each message is one datagram. For heartbeats and gossip, where a late message is worth
- * less than the next one. Not for large messages or bulk: nothing is repeated, ordered or slowed down to what the
- * network carries. Nothing is encrypted.
+ * A UDP transport that sends each message as one datagram. Use it for heartbeats and gossip, where the next message
+ * replaces a late one. Not for large messages or bulk data: it has no retransmission, ordering, congestion control or
+ * encryption. Needs Node.js.
  *
  * @module transport/udp
  */

@@ -1,6 +1,7 @@
 /**
- * A transport over WebSockets that runs anywhere, also in browsers, and only dials: a client of nodes that listen by
- * `quorate/transport/websocket/node`. What is sent is as over TCP: the same frames, in binary messages.
+ * A WebSocket transport for clients. It connects to nodes that listen with `quorate/transport/websocket/node`, and
+ * cannot listen itself. It sends the same frames as the TCP transport, in binary messages. Runs anywhere, including
+ * browsers.
  *
  * @module transport/websocket
  */

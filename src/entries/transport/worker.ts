@@ -1,5 +1,5 @@
 /**
- * A transport over message ports, for nodes in worker threads and workers of browsers. Runs anywhere.
+ * A transport over message ports, for nodes in worker threads and web workers. Runs anywhere.
  *
  * @module transport/worker
  */

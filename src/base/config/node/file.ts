@@ -19,18 +19,24 @@ import { parseYaml } from './yaml.js';
 /** As much as a ConfigMap of Kubernetes may have; what is larger is data, not settings. */
 const MAX_BYTES = 1_048_576;
 
-/** How the settings of a file are written. */
+/** The format of a settings file. */
 export type ConfigFormat = 'json' | 'yaml' | 'toml' | 'env';
 
 /** Options of {@link file}. */
 export interface FileOptions {
-  /** For `.env`: variables that begin so are settings, as for {@link environment}. @defaultValue `''`: all are */
+  /**
+   * For `.env` files: variables with this prefix are settings, as in {@link environment}.
+   *
+   * @defaultValue `''`: all variables
+   */
   readonly prefix?: string;
-  /** For `.env`: settings of other variables, as for {@link environment}. @defaultValue none */
+  /** For `.env` files: maps other variables to settings, as in {@link environment}. @defaultValue none */
   readonly names?: Readonly<Record<string, string>>;
-  /** Whether the file may be missing. @defaultValue false: a wrong path would go unnoticed */
+  /** Whether the file may be missing. @defaultValue false, so that a wrong path is noticed */
   readonly optional?: boolean;
-  /** @defaultValue by the end of its name: `.json`, `.jsonc`, `.yaml`, `.yml`, `.toml`, `.env`, `.env.local` */
+  /**
+   * @defaultValue chosen by the end of the file name: `.json`, `.jsonc`, `.yaml`, `.yml`, `.toml`, `.env`, `.env.local`
+   */
   readonly format?: ConfigFormat;
 }
 
@@ -44,7 +50,8 @@ const FORMATS: Readonly<Record<string, ConfigFormat>> = {
 };
 
 /**
- * Settings of a file, which is watched. JSON may have comments and trailing commas. YAML needs the package `yaml`, and TOML `smol-toml`.
+ * Reads settings from a file and watches it. JSON may have comments and trailing commas. YAML needs the package `yaml`,
+ * and TOML needs `smol-toml`.
  *
  * @throws InvalidOptionError
  */

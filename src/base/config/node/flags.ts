@@ -6,13 +6,13 @@ import { merge, valueAt } from '../tree.js';
 const FLAG = /^--(?!-)([^=]+)(?:=([^]*))?$/;
 
 /**
- * Settings of the command line: `--port 8080`, `--port=8080`, `--database.host=db`, `--verbose`, `--no-color`. A flag that is there
- * several times is a list. What follows a flag is its value, unless it begins with `-`: write `--verbose=true` before other arguments.
- * `--` ends the flags.
+ * Reads settings from the command line: `--port 8080`, `--port=8080`, `--database.host=db`, `--verbose`, `--no-color`.
+ * A repeated flag becomes a list. The argument after a flag is its value, unless it begins with `-`, so write
+ * `--verbose=true` before other arguments. `--` ends the flags.
  *
- * For flags with help and short names take a package such as `commander`, and give its result to `defaults`.
+ * For help text and short names, use a package such as `commander` and pass its result to `defaults`.
  *
- * @param args - by default those of the process
+ * @param args - by default, the arguments of the process
  */
 export function flags(args: readonly string[] = process.argv.slice(2)): ConfigSource {
   const given = checkList('args', args, 'arguments');

@@ -7,13 +7,13 @@ import { isGroup, keyOf, type Path } from '../tree.js';
 /** Which variables are settings. */
 export interface VariablesOptions {
   /**
-   * Variables that begin so are settings: with `SHOP_`, `SHOP_DATABASE__MAX_SIZE` is `database.maxSize`. Two `_` lead into a group. The
-   * schema decides how a name is spelled.
+   * Variables with this prefix are settings: with `SHOP_`, `SHOP_DATABASE__MAX_SIZE` sets `database.maxSize`. A double
+   * `_` separates nested names. The schema decides how a name is spelled.
    *
    * @defaultValue none: only `names` are settings
    */
   readonly prefix?: string;
-  /** Settings of other variables: `{ DATABASE_URL: 'database.url' }`. @defaultValue none */
+  /** Maps other variables to settings: `{ DATABASE_URL: 'database.url' }`. @defaultValue none */
   readonly names?: Readonly<Record<string, string>>;
 }
 
@@ -87,8 +87,8 @@ export interface EnvironmentOptions extends VariablesOptions {
 }
 
 /**
- * Settings of the environment. References of all sources may name its variables: `${HOME}`. Variables by which Kubernetes tells of services
- * are no settings, unless `names` has them.
+ * Reads settings from environment variables. Any source can then refer to a variable, as in `${HOME}`. The service
+ * variables that Kubernetes sets are not read as settings, unless `names` lists them.
  *
  * @throws InvalidOptionError
  */

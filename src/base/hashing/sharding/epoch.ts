@@ -3,9 +3,9 @@ import { checkNumber } from '../../core/options.js';
 import { checkMap, type ShardMap } from './shard-map.js';
 
 /**
- * A request has another epoch than this node. Code
- * `stale-epoch`: its sender must fetch the newer map and ask again. Code `unknown-epoch`: this node must. Nothing was done:
- * the outcome is `failed`.
+ * The epoch of a request differs from the epoch of this node. With code `stale-epoch`, the sender must fetch the newer
+ * map and retry. With code `unknown-epoch`, this node must fetch the newer map. The outcome is `failed`: nothing was
+ * done.
  */
 export class EpochMismatchError extends QuorateError {
   static override get name(): string {
@@ -27,8 +27,8 @@ export class EpochMismatchError extends QuorateError {
 }
 
 /**
- * Refuses a request that was made with another epoch: its shard may have been moved, split or merged. Call it before you
- * serve a key. O(1).
+ * Throws if a request was made with a different epoch, because its shard may have been moved, split or merged. Call it
+ * before you serve a key. O(1).
  *
  * @param theirs - the epoch in the request
  * @throws EpochMismatchError `stale-epoch` or `unknown-epoch`, with both numbers
@@ -42,12 +42,13 @@ export function checkEpoch(theirs: unknown, ours: number): void {
 }
 
 /**
- * The newer of two maps, so that a process never goes back, in whatever order maps arrive. Take maps only from trusted
- * senders: a forged map with a high epoch would shut out all later ones. O(1), and O(shards) for equal epochs.
+ * Returns the newer of two maps, so that a process never goes back to an old map when maps arrive out of order. Accept
+ * maps only from trusted senders: a forged map with a high epoch would block all later maps. O(1), or O(shards) for
+ * equal epochs.
  *
- * @throws InvalidOptionError for the JSON of a map: see {@link ShardMap.from}
- * @throws QuorateError `epoch-conflict` for different maps of one epoch: two processes changed the same map, so the place
- * where it is kept does not compare before it sets
+ * @throws InvalidOptionError if given the JSON of a map; parse it with {@link ShardMap.from} first
+ * @throws QuorateError `epoch-conflict` if two different maps have the same epoch. Two processes then changed the same
+ * map, which means that it is stored without compare-and-set
  */
 export function newerMap(ours: ShardMap, theirs: ShardMap): ShardMap {
   checkMap('ours', ours);

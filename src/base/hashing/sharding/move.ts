@@ -1,7 +1,7 @@
 import { InvalidOptionError } from '../../core/errors.js';
 
 /**
- * Moves a replica of a shard from one node to another. `from` is null for a new replica, `to` for one that is removed.
+ * A move of one replica of a shard between nodes. `from` is null for a new replica, and `to` is null for a removed one.
  * Plain data.
  */
 export interface Move {

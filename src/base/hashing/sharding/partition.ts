@@ -1,7 +1,7 @@
 import { InvalidOptionError } from '../../core/errors.js';
 import { bytesOf, hashKey32, type Key } from '../key.js';
 
-/** A range of keys: from `start`, up to and without `end`; to the last of all keys when `end` is null. */
+/** A range of keys from `start` (inclusive) to `end` (exclusive). If `end` is null, the range has no upper bound. */
 export interface KeyRange {
   readonly start: string;
   readonly end: string | null;

@@ -15,11 +15,11 @@ export interface RebalanceOptions {
   /**
    * How many replicas each shard has.
    *
-   * @defaultValue as many as the shard with the most has now; 1 if there are none
+   * @defaultValue the highest number of replicas that any shard has now; 1 if there are none
    */
   readonly replicas?: number;
   /**
-   * The zone of a node: what fails together. Each zone has one replica of a shard before any has two.
+   * Returns the zone (failure domain) of a node. Every zone gets one replica of a shard before any zone gets two.
    *
    * @defaultValue no zones
    */
@@ -40,15 +40,15 @@ export function planMoves(from: ShardMap, to: ShardMap): Move[] {
 }
 
 /**
- * Plans the fewest moves after which each node has its fair share by weight, and the replicas of a shard are on different
- * nodes and, if possible, zones. Use it to place a new map, to add, drain (weight 0) or remove nodes, and to change the
- * number of replicas. Equal inputs give equal plans everywhere.
+ * Plans the fewest moves that give each node its fair share by weight. The replicas of a shard end up on different
+ * nodes and, if possible, in different zones. Use it to place a new map, to add, drain (weight 0) or remove nodes, and
+ * to change the number of replicas. Equal inputs give equal plans everywhere.
  *
- * It does not look at the size or load of shards, nor at which replica is the primary. 1,024 shards and 100 nodes take 40
- * ms, 16,384 and 100 half a second. Above 4,194,304 pairs of shard and node a plan may copy a few replicas more than the
- * fewest.
+ * It ignores the size and load of shards, and which replica is the primary. With 100 nodes, it takes 40 ms for 1,024
+ * shards and half a second for 16,384. If shards times nodes exceeds 4,194,304, a plan may copy a few more replicas
+ * than necessary.
  *
- * @param nodes - names, or names with weights; at least as many with a weight as there are replicas
+ * @param nodes - names, or names with weights; there must be at least as many nodes with a weight above 0 as replicas
  * @throws InvalidOptionError
  */
 export function rebalance(map: ShardMap, nodes: Nodes, options: RebalanceOptions = {}): Move[] {

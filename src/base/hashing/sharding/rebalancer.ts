@@ -7,7 +7,7 @@ import { checkMap, type ShardMap } from './shard-map.js';
 export interface RebalancerOptions {
   /** How many moves run at a time. @defaultValue 8 */
   readonly maxConcurrentMoves?: number;
-  /** How many of these a node takes part in. @defaultValue 2, as in Elasticsearch */
+  /** How many running moves one node may take part in. @defaultValue 2, as in Elasticsearch */
   readonly maxMovesPerNode?: number;
   /** How often a step is tried before its move is abandoned. @defaultValue 3 */
   readonly maxAttempts?: number;
@@ -16,8 +16,8 @@ export interface RebalancerOptions {
 /** One half of a move, to be done now. Plain data. */
 export interface MoveStep {
   /**
-   * `add`: copy the data of the shard to `node`, and keep it up to date from then on. `remove`: see to it that all clients
-   * know the map with the new replica; delete the data when the step is finished and its map published.
+   * `add`: copy the shard's data to `node`, and keep the copy up to date. `remove`: make sure that all clients have the
+   * map with the new replica. Delete the data only after the step has finished and its map is published.
    */
   readonly type: 'add' | 'remove';
   readonly shard: number;
@@ -25,7 +25,7 @@ export interface MoveStep {
   readonly move: Move;
 }
 
-/** What {@link Rebalancer.status} tells. */
+/** The result of {@link Rebalancer.status}. */
 export interface RebalancerStatus {
   readonly waiting: number;
   readonly running: readonly MoveStep[];
@@ -41,11 +41,11 @@ interface OpenMove {
 }
 
 /**
- * Carries out a plan step by step, with limits, and never loses a replica: the new one is in the map before the old one
- * leaves it. Do the steps of `next()`, report each by `finished` or `failed`, and publish the map that `finished` returns.
- * It has no clock and sends nothing.
+ * Steps through a plan of moves, a limited number at a time. It never loses a replica: the new one enters the map
+ * before the old one leaves. Perform the steps that `next()` returns, report each with `finished` or `failed`, and
+ * publish the map that `finished` returns. It has no clock and sends nothing.
  *
- * After a crash, or when the map changed otherwise, make a new one from the last published map and
+ * After a crash, or if something else changed the map, create a new rebalancer from the last published map and
  * `planMoves` or `rebalance`.
  *
  * @throws InvalidOptionError for moves that do not fit the map, or name one node of a shard twice
@@ -73,17 +73,17 @@ export class Rebalancer {
     });
   }
 
-  /** The map after all that has finished. */
+  /** The map with all finished steps applied. */
   get map(): ShardMap {
     return this.#map;
   }
 
-  /** Whether nothing runs and nothing waits. Some moves may have been abandoned. */
+  /** Whether no moves are running or waiting. Some moves may have been abandoned. */
   get done(): boolean {
     return this.#running.size === 0 && this.#waiting.length === 0;
   }
 
-  /** The steps to begin now. A step that failed comes again. Empty while limits are reached. */
+  /** Returns the steps to start now, including retries of failed steps. Empty while the limits are reached. */
   next(): MoveStep[] {
     const busy = this.#busyNodes();
     const started: MoveStep[] = [];
@@ -104,7 +104,7 @@ export class Rebalancer {
   }
 
   /**
-   * The step is done. Returns the next map: publish it.
+   * Reports that a step has finished. Returns the next map, which you must publish.
    *
    * @throws InvalidOptionError for a step that is not running
    */
@@ -124,7 +124,8 @@ export class Rebalancer {
   }
 
   /**
-   * The step has failed; the map stays as it is. The step is tried again later, unless this was the last attempt.
+   * Reports that a step has failed. The map does not change. The step is retried later, unless this was the last
+   * attempt.
    *
    * @throws InvalidOptionError for a step that is not running
    */

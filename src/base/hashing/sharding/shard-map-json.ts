@@ -4,7 +4,7 @@ import { compareKeys, HashPartition, isSplitKey, MAX_SHARDS, RangePartition, typ
 /** A {@link ShardMap} as plain data. Shards name their nodes by the index in `nodes`. */
 export type ShardMapJson = HashShardMapJson | RangeShardMapJson;
 
-/** A map whose shards have equal parts of the hashes of keys. */
+/** A map that divides keys into equal shards by hash. */
 export interface HashShardMapJson {
   readonly epoch: number;
   readonly by: 'hash';
@@ -21,7 +21,7 @@ export interface RangeShardMapJson {
   readonly by: 'range';
   readonly nextId: number;
   readonly nodes: readonly string[];
-  /** In ascending order of their first keys, the first of which is empty. */
+  /** The shards, sorted by `start`. The first `start` is the empty string. */
   readonly shards: readonly { readonly id: number; readonly start: string; readonly nodes: readonly number[] }[];
 }
 

@@ -22,7 +22,7 @@ import {
 
 /** A part of the keys, and the nodes that hold it. */
 export interface Shard {
-  /** The id of the shard, which is never used again. */
+  /** The id of the shard. Ids are never reused. */
   readonly id: number;
   /** The nodes of its replicas; the first is the primary, if there is one. */
   readonly nodes: readonly string[];
@@ -35,28 +35,30 @@ export interface HashShardMapOptions {
   /**
    * The seed of `hashKey32`.
    *
-   * @defaultValue 1, so that a `HashRing` within a shard, whose seed is 0, does not see a slice of its circle only
+   * @defaultValue 1. A `HashRing` uses seed 0; with the same seed, the keys of one shard would cover only a slice of
+   * such a ring
    */
   readonly seed?: number;
 }
 
 /**
- * Says which shard a key is in, and which nodes hold it. Each change gives a new map with the next epoch. Keep the newest
- * map where all agree on it, such as a replicated log, and send the epoch with every request; see {@link checkEpoch}.
+ * Maps keys to shards, and shards to nodes. Each change returns a new map with the next epoch. Store the newest map
+ * where all processes agree on it, such as in a replicated log, and send the epoch with every request; see
+ * {@link checkEpoch}.
  *
- * By hash: a fixed number of shards with equal shares of the keys. Take ten to a hundred for each node, since a shard moves
- * as a whole. By range: neighbouring keys are together and can be scanned; shards split and merge; but keys that grow, such
- * as timestamps, all go to one shard.
+ * A map by hash has a fixed number of shards with equal shares of the keys. Use ten to a hundred shards per node,
+ * because a shard moves as a whole. A map by range keeps neighbouring keys together for scans, and can split and merge
+ * shards. But increasing keys, such as timestamps, all go to one shard.
  *
- * {@link rebalance} plans which nodes hold what. If you cannot keep a map use a `HashRing`, which needs only the list of
- * nodes.
+ * {@link rebalance} plans which nodes hold which shards. If you cannot store a map, use a `HashRing`, which needs only
+ * the list of nodes.
  */
 export class ShardMap {
   /** The version: greater by 1 after each change. */
   readonly epoch: number;
   /** Whether keys are divided by their hashes or by their order. */
   readonly by: 'hash' | 'range';
-  /** All shards: by id when by hash, in order of keys when by range. */
+  /** All shards: sorted by id in a map by hash, and by key in a map by range. */
   readonly shards: readonly Shard[];
   readonly #partition: Partition;
 
@@ -68,7 +70,8 @@ export class ShardMap {
   }
 
   /**
-   * A map of epoch 1 with this many shards by hash, without nodes. The number cannot change later.
+   * Creates a map with `count` shards by hash, at epoch 1 and with no nodes assigned. The number of shards cannot
+   * change later.
    *
    * @param count - up to 65,536
    * @throws InvalidOptionError
@@ -82,10 +85,10 @@ export class ShardMap {
   }
 
   /**
-   * A map of epoch 1 with ranges of keys, ids from 0, on no nodes yet. Keys are in the order of their UTF-8, which is
-   * that of code points and not that of `<` for strings.
+   * Creates a map of key ranges, at epoch 1, with shard ids from 0 and no nodes assigned. Keys sort by their UTF-8
+   * bytes. That is code point order, which differs from `<` on strings.
    *
-   * @param splitKeys - the first keys of all ranges but the first, ascending. @defaultValue none: one range
+   * @param splitKeys - the keys at which a new range starts, in ascending order. @defaultValue none: one range
    * @throws InvalidOptionError
    */
   static byRange(splitKeys: Iterable<string> = []): ShardMap {
@@ -99,7 +102,7 @@ export class ShardMap {
   }
 
   /**
-   * The map that `toJSON` made. Checks JSON from outside. O(shards).
+   * Restores a map from the result of `toJSON`. Validates untrusted input. O(shards).
    *
    * @throws MalformedError
    */
@@ -141,7 +144,7 @@ export class ShardMap {
   }
 
   /**
-   * The next map, after these moves: `map.move(rebalance(map, nodes))`. O(shards and moves).
+   * Returns the next map, with these moves applied: `map.move(rebalance(map, nodes))`. O(shards + moves).
    *
    * @throws InvalidOptionError for a move that does not fit
    */
@@ -193,7 +196,9 @@ export class ShardMap {
     return this.#next(this.shards.toSpliced(index, 2, merged), ranges.merge(index));
   }
 
-  /** Plain data for `ShardMap.from`, with each name once; what `JSON.stringify` calls. O(shards). */
+  /**
+   * Returns plain data for `ShardMap.from`, with each node name stored once. `JSON.stringify` calls this. O(shards).
+   */
   toJSON(): ShardMapJson {
     const replicas = this.shards.map(({ nodes }) => nodes);
     return formatShardMap({ epoch: this.epoch, partition: this.#partition, replicas });

@@ -1,6 +1,6 @@
 /**
- * A transport over WebSockets for Node, which listens and dials, by the package `ws`: where only HTTP gets through, or
- * nodes talk with browsers. Between nodes TCP is faster. Install `ws` beside this package: it is an optional peer.
+ * A WebSocket transport that both listens and connects. Use it where only HTTP gets through, or where nodes talk to
+ * browsers. Between nodes, TCP is faster. Needs Node.js and the package `ws`, an optional peer dependency.
  *
  * @module transport/websocket/node
  */
