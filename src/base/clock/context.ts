@@ -5,15 +5,19 @@ import { CountReader, CountWriter } from './bytes.js';
 import { isVersionVector } from './vector.js';
 
 /**
- * A set of events, each known by its dot: its node, and its number among the events of that node, from 1. Takes little memory where
- * few are missing in between. Plain data; the functions for it change it.
+ * A set of events. Each event is identified by a dot: its node and its sequence number on that node, from 1. The set is
+ * compact when the numbers have few gaps. Plain data, which its functions change in place.
  *
- * A replica notes in it which changes it has seen, so that it tells a value that it never had from one that was removed.
+ * A replica records here which changes it has seen. It can then tell a value that it never had from one that was
+ * removed.
  */
 export interface CausalContext {
-  /** By node: how many of its events are there from the first on, without a gap. */
+  /** For each node, how many of its events are in the set, counting from 1 up to the first gap. */
   vector: Record<NodeId, number>;
-  /** By node: those beyond a gap, as first and last number of each run, ascending. Nodes without any are missing. */
+  /**
+   * For each node, its events after the first gap: the first and last number of each run, ascending. Nodes without such
+   * events are omitted.
+   */
   beyond: Record<NodeId, number[]>;
 }
 
@@ -37,12 +41,12 @@ export function hasDot({ vector, beyond }: CausalContext, node: NodeId, count: n
   return run < runs.length && runs[run]! <= count;
 }
 
-/** The highest number of a node's events in the set; 0 for none. That of its next event is one more. */
+/** The highest event number of a node in the set; 0 if there is none. Add 1 to get the number of its next event. */
 export function newestCount({ vector, beyond }: CausalContext, node: NodeId): number {
   return beyond[node]?.at(-1) ?? vector[node] ?? 0;
 }
 
-/** Adds the events of a node from number `first` to `last`. O(log gaps), and O(gaps) where it closes or opens one. */
+/** Adds the events of a node from number `first` to `last`. O(log gaps), or O(gaps) if it opens or closes a gap. */
 export function addDots({ vector, beyond }: CausalContext, node: NodeId, first: number, last = first): void {
   const known = vector[node] ?? 0;
   if (last <= known) return;
@@ -59,7 +63,9 @@ export function addDots({ vector, beyond }: CausalContext, node: NodeId, first: 
   if (runs.length === 0) delete beyond[node];
 }
 
-/** Adds all events of another set, which stays as it is. O(nodes), and as {@link addDots} for each of its runs beyond a gap. */
+/**
+ * Adds all events of another set, which is not changed. O(nodes), plus one {@link addDots} for each run after a gap.
+ */
 export function mergeContext(context: CausalContext, { vector, beyond }: CausalContext): void {
   for (const node in vector) addDots(context, node, 1, vector[node]);
   for (const node in beyond) {
@@ -68,7 +74,7 @@ export function mergeContext(context: CausalContext, { vector, beyond }: CausalC
   }
 }
 
-/** Whether a value from outside is a {@link CausalContext}. */
+/** Whether an untrusted value is a {@link CausalContext}. */
 export function isCausalContext(value: unknown): value is CausalContext {
   if (typeof value !== 'object' || value === null) return false;
   const { vector, beyond } = value as Partial<CausalContext>;
@@ -76,7 +82,7 @@ export function isCausalContext(value: unknown): value is CausalContext {
   return Object.entries(beyond!).every(([node, runs]) => isNodeId(node) && areRuns(runs, vector[node] ?? 0));
 }
 
-/** The bytes of a set: the same for equal ones. @throws InvalidOptionError for an invalid node id or number */
+/** Encodes a set. Equal sets give equal bytes. @throws InvalidOptionError for an invalid node id or number */
 export function encodeContext({ vector, beyond }: CausalContext): Uint8Array {
   const writer = new CountWriter();
   const begun = Object.keys(vector).filter((node) => vector[node]! > 0);
@@ -98,7 +104,7 @@ export function encodeContext({ vector, beyond }: CausalContext): Uint8Array {
   return writer.finish();
 }
 
-/** The set of the bytes that {@link encodeContext} made. @throws MalformedError for any others */
+/** Decodes the result of {@link encodeContext}. @throws MalformedError for any other bytes */
 export function decodeContext(bytes: Uint8Array): CausalContext {
   const reader = new CountReader(bytes, 'a causal context');
   const { vector, beyond } = emptyContext();

@@ -3,37 +3,46 @@ import { checkNodeId, isNodeId, type NodeId } from '../core/node-id.js';
 import { isCount } from '../core/parsing.js';
 import { isVersionVector, type VersionVector } from './vector.js';
 
-/** What {@link DottedVersions} has of one server. */
+/** The entry of one server in {@link DottedVersions}. */
 export interface DottedVersion<Value> {
-  /** How many writes this server took. */
+  /** How many writes this server accepted. */
   readonly count: number;
-  /** Those of its values that no later write replaced, the newest first: that of write `count`, `count - 1` and so on. */
+  /**
+   * The values written at this server that no later write replaced, newest first: from write `count`, `count - 1` and
+   * so on.
+   */
   readonly values: readonly Value[];
 }
 
 /**
- * The values of one key that were written without knowledge of each other, by the server that took them: a dotted version vector set
- * (Preguiça and others, 2010). Plain data that nobody changes. It grows with the servers, not with the clients that write.
+ * A dotted version vector set (Preguiça and others, 2010): the concurrent values of one key, grouped by the server that
+ * accepted them. Immutable plain data. It grows with the number of servers, not of clients.
  *
  * @typeParam Value - what is stored
  */
 export type DottedVersions<Value> = Readonly<Record<NodeId, DottedVersion<Value>>>;
 
-/** All values that are there now. More than one: they were written at the same time, and the next write should settle it. */
+/**
+ * Returns the current values. If there are several, they were written concurrently, and the next write should resolve
+ * the conflict.
+ */
 export function dottedValues<Value>(versions: DottedVersions<Value>): Value[] {
   return Object.values(versions).flatMap(({ values }) => values);
 }
 
-/** What a reader has seen with the values: give it to {@link writeDotted} with the next write. */
+/**
+ * Returns the version vector to hand to a reader with the values. Pass it to {@link writeDotted} with the next write.
+ */
 export function dottedVector(versions: DottedVersions<unknown>): VersionVector {
   return Object.fromEntries(Object.entries(versions).map(([node, { count }]) => [node, count]));
 }
 
 /**
- * The versions after a write, which replaces what the writer had read and nothing else.
+ * Returns the versions after a write. The write replaces only the values that the writer had read.
  *
- * @param node - the server that takes the write. It must have all its own earlier ones: one that lost its data needs a new id
- * @param read - the vector that came with the last read; `{}` when there was none
+ * @param node - the server that accepts the write. It must have all its own earlier writes, so a server that lost its
+ * data needs a new id
+ * @param read - the vector that came with the last read; `{}` if there was none
  * @throws InvalidOptionError for an invalid node id or vector
  */
 export function writeDotted<Value>(
@@ -49,7 +58,7 @@ export function writeDotted<Value>(
   return { ...left, [node]: { count: count + 1, values: [value, ...values] } };
 }
 
-/** What two servers have together: the values that neither has seen replaced. */
+/** Merges the versions of two servers. Keeps each value that neither server has seen replaced. */
 export function mergeDotted<Value>(a: DottedVersions<Value>, b: DottedVersions<Value>): DottedVersions<Value> {
   const merged: Record<NodeId, DottedVersion<Value>> = { ...a };
   for (const node in b) merged[node] = a[node] === undefined ? b[node]! : mergeVersion(a[node], b[node]!);
@@ -63,7 +72,7 @@ function mergeVersion<Value>(a: DottedVersion<Value>, b: DottedVersion<Value>): 
   return { count: newer.count, values: newer.values.slice(0, newer.count - replaced) };
 }
 
-/** Whether a value from outside is a {@link DottedVersions}. The values in it are still to be checked. */
+/** Whether an untrusted value is a {@link DottedVersions}. It does not validate the stored values. */
 export function isDottedVersions(value: unknown): value is DottedVersions<unknown> {
   if (Object.prototype.toString.call(value) !== '[object Object]') return false;
   return Object.entries(value as object).every(([node, version]) => isNodeId(node) && isVersion(version));

@@ -15,8 +15,8 @@ const TIMESTAMP_BYTES = 8;
 const LOWEST: HybridTimestamp = /* @__PURE__ */ Object.freeze({ ms: 0, counter: 0 });
 
 /**
- * A moment of a {@link HybridClock}: about the time of the wall, and after everything that its node knew of. Plain data. Two nodes can
- * make equal ones, so compare the ids of the nodes next.
+ * A timestamp of a {@link HybridClock}: close to wall-clock time, and later than every event that its node knew of.
+ * Plain data. Two nodes can produce equal timestamps, so break ties by node id.
  */
 export interface HybridTimestamp {
   /** Milliseconds since the Unix epoch; a whole number below 2^48. */
@@ -30,29 +30,36 @@ export interface HybridClockOptions {
   /** Where time comes from. @defaultValue `systemClock`: the clock of the platform */
   readonly clock?: Clock;
   /**
-   * By how many milliseconds a timestamp of another node may be ahead of this machine's clock. `receive` refuses others, so that one
-   * machine with a wrong clock does not move the time of all. Must be more than the clocks of any two machines differ.
+   * How far a timestamp from another node may be ahead of the local clock, in milliseconds. `receive` rejects
+   * timestamps that are further ahead, so that one wrong clock cannot move the time of all nodes. Must exceed the clock
+   * skew between any two machines.
+   *
    * @defaultValue 500: clocks that are set by NTP differ by less
    */
   readonly maxOffsetMs?: number;
   /**
-   * What all new timestamps come after: the last one of the run before, or the bound that it stored. Needed where the machine's clock
-   * can be set back while the program is down. @defaultValue none: the machine's clock alone decides
+   * All new timestamps will be later than this one. Pass the last timestamp of the previous run, or the bound that it
+   * stored. Needed if the machine's clock can be set back while the program is down.
+   *
+   * @defaultValue none: the machine's clock alone decides
    */
   readonly after?: HybridTimestamp;
   /**
-   * Stores an upper bound of all timestamps until the next call, for `after` of the next run. It must be durable when the function
-   * returns. Called once in `maxOffsetMs / 2` at most while timestamps are made. Not needed by programs that store their timestamps
-   * anyway. @defaultValue none
+   * Stores an upper bound on all timestamps until the next call. Pass that bound as `after` in the next run. The bound
+   * must be durable when the function returns. Called at most once every `maxOffsetMs / 2`, while timestamps are being
+   * made. Not needed if your program stores its timestamps anyway.
+   *
+   * @defaultValue none
    */
   readonly storeBound?: (bound: HybridTimestamp) => void;
 }
 
 /**
- * A hybrid logical clock (Kulkarni and others, 2014): timestamps close to the time of the wall that never go back, and in which an effect
- * always comes after its cause. Send one with each message, and give it to `receive` at the other end.
+ * A hybrid logical clock (Kulkarni and others, 2014). Its timestamps stay close to wall-clock time, never go back, and
+ * always order an effect after its cause. Send a timestamp with each message, and pass it to `receive` at the other
+ * end.
  *
- * It does not tell whether two events knew of each other: see {@link compareVectors} for that.
+ * It cannot tell whether two events were concurrent: use {@link compareVectors} for that.
  */
 export class HybridClock {
   readonly #clock: Clock;
@@ -74,30 +81,35 @@ export class HybridClock {
     this.#boundMs = storeBound === undefined ? Infinity : -Infinity;
   }
 
-  /** The last timestamp that was made; that of `after` before the first. */
+  /** The most recent timestamp. Until the first one is made, this is the option `after`. */
   get last(): HybridTimestamp {
     return { ms: this.#ms, counter: this.#counter };
   }
 
   /**
-   * By how many milliseconds the last timestamp is ahead of the machine's clock; negative when it is behind. More than `maxOffsetMs` after
-   * that clock was set back: others refuse the timestamps of this node until it has caught up.
+   * How far the last timestamp is ahead of the machine's clock, in milliseconds; negative if it is behind. It can
+   * exceed `maxOffsetMs` after that clock was set back. Other nodes then reject this node's timestamps until the clock
+   * catches up.
    */
   get aheadMs(): number {
     return this.#ms - this.#clock.wall();
   }
 
-  /** The timestamp of an event here, such as a change or a message that is sent. After all that came before. Takes less than 100 ns. */
+  /**
+   * Returns a timestamp for a local event, such as a change or a sent message. It is later than all earlier timestamps.
+   * Takes less than 100 ns.
+   */
   now(): HybridTimestamp {
     return this.#next(Math.floor(this.#clock.wall()), 0, -1);
   }
 
   /**
-   * Takes in the timestamp of a message from another node, and returns that of its arrival, which comes after it.
+   * Advances the clock past the timestamp of a received message, and returns a timestamp for the arrival.
    *
-   * @throws MalformedError for what is not a timestamp
-   * @throws QuorateError with code `clock-offset` when it is more than `maxOffsetMs` ahead of the machine's clock. The clock is then as
-   * before: refuse the message, since all that follows from it would have a timestamp before it
+   * @throws MalformedError if the argument is not a timestamp
+   * @throws QuorateError with code `clock-offset` if the timestamp is more than `maxOffsetMs` ahead of the machine's
+   * clock. The clock is then unchanged. Reject the message, because its effects would get earlier timestamps than the
+   * message itself
    */
   receive(timestamp: HybridTimestamp): HybridTimestamp {
     if (!isHybridTimestamp(timestamp)) throw new MalformedError('what was received is not a hybrid timestamp');
@@ -137,19 +149,25 @@ export class HybridClock {
   }
 }
 
-/** Negative when `a` comes first, positive when `b` does, 0 when they are equal, which those of two nodes can be. */
+/**
+ * Negative if `a` is earlier, positive if `b` is earlier, 0 if they are equal. Timestamps of two nodes can be equal.
+ */
 export function compareHybridTimestamps(a: HybridTimestamp, b: HybridTimestamp): number {
   return a.ms - b.ms || a.counter - b.counter;
 }
 
-/** Whether a value from outside is a {@link HybridTimestamp}. */
+/** Whether an untrusted value is a {@link HybridTimestamp}. */
 export function isHybridTimestamp(value: unknown): value is HybridTimestamp {
   if (typeof value !== 'object' || value === null) return false;
   const { ms, counter } = value as Partial<HybridTimestamp>;
   return isWithin(ms, MAX_MS) && isWithin(counter, MAX_COUNTER);
 }
 
-/** The eight bytes of a timestamp. They sort as timestamps do, so they can begin the keys of a database. @throws InvalidOptionError */
+/**
+ * Encodes a timestamp as eight bytes. The bytes sort in timestamp order, so they work as a prefix of database keys.
+ *
+ * @throws InvalidOptionError
+ */
 export function encodeHybridTimestamp(timestamp: HybridTimestamp): Uint8Array {
   const { ms, counter } = checkTimestamp('timestamp', timestamp);
   const bytes = new Uint8Array(TIMESTAMP_BYTES);
@@ -160,7 +178,7 @@ export function encodeHybridTimestamp(timestamp: HybridTimestamp): Uint8Array {
   return bytes;
 }
 
-/** The timestamp of the bytes that {@link encodeHybridTimestamp} made. @throws MalformedError when they are not eight */
+/** Decodes the result of {@link encodeHybridTimestamp}. @throws MalformedError unless there are exactly eight bytes */
 export function decodeHybridTimestamp(bytes: Uint8Array): HybridTimestamp {
   const { buffer, byteOffset, length } = checkBytes('bytes', bytes);
   if (length !== TIMESTAMP_BYTES) throw new MalformedError(`a hybrid timestamp has 8 bytes, not ${length}`);

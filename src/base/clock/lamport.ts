@@ -3,7 +3,7 @@ import { checkNodeId, type NodeId } from '../core/node-id.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../core/options.js';
 import { isCount } from '../core/parsing.js';
 
-/** A moment of a {@link LamportClock}. Plain data. No two are equal, as long as no two nodes have one id. */
+/** A timestamp of a {@link LamportClock}. Plain data. Timestamps are unique as long as node ids are unique. */
 export interface LamportTimestamp {
   /** A whole number from 1. */
   readonly time: number;
@@ -19,8 +19,8 @@ export interface LamportClockOptions {
 }
 
 /**
- * A logical clock that counts (Lamport, 1978): an effect always comes after its cause, and all nodes put all events in the same order. Its
- * numbers say nothing about the time of day: use a `HybridClock` for that.
+ * A logical clock based on a counter (Lamport, 1978). An effect always comes after its cause, and all nodes put all
+ * events in the same order. The numbers are unrelated to wall-clock time: use a `HybridClock` for that.
  */
 export class LamportClock {
   readonly #node: NodeId;
@@ -39,13 +39,13 @@ export class LamportClock {
     return this.#time;
   }
 
-  /** The timestamp of an event here, such as a message that is sent. */
+  /** Returns a timestamp for a local event, such as a sent message. */
   tick(): LamportTimestamp {
     return { time: ++this.#time, node: this.#node };
   }
 
   /**
-   * Takes in the timestamp of a message from another node, and returns that of its arrival, which comes after it.
+   * Advances the clock past the timestamp of a received message, and returns a timestamp for the arrival.
    *
    * @throws MalformedError for a time that is not a whole number, or more than 2^52, which no honest node reaches
    */
@@ -59,7 +59,7 @@ export class LamportClock {
 /** Half of what a number holds: a bad peer cannot use up the times of all. */
 const MAX_TIME = 2 ** 52;
 
-/** Negative when `a` comes first, positive when `b` does, 0 for one and the same. A total order: by time, then by id. */
+/** A total order: by time, then by id. Negative if `a` is earlier, positive if `b` is earlier, 0 if they are equal. */
 export function compareLamportTimestamps(a: LamportTimestamp, b: LamportTimestamp): number {
   return a.time - b.time || (a.node < b.node ? -1 : Number(a.node > b.node));
 }

@@ -3,16 +3,16 @@ import { isCount } from '../core/parsing.js';
 import { CountReader, CountWriter } from './bytes.js';
 
 /**
- * How many events of each node are known: the first `vector[node]` of each; none of a node that is missing. Plain data that nobody changes.
+ * For each node, how many of its events are known. A missing node counts as 0. Immutable plain data.
  *
- * As a vector clock it is the timestamp of an event, as a version vector that of a value with all changes that went into it.
+ * Use it as a vector clock to timestamp an event, or as a version vector to record which changes a value includes.
  */
 export type VersionVector = Readonly<Record<NodeId, number>>;
 
-/** How one event stands to another: `before` it, `after` it, `equal`, or `concurrent`: neither knew of the other. */
+/** How one event relates to another: `before`, `after`, `equal`, or `concurrent` (neither knew of the other). */
 export type CausalOrder = 'before' | 'after' | 'equal' | 'concurrent';
 
-/** How the event of `a` stands to that of `b`. O(nodes). */
+/** Returns whether `a` is before, after, equal to or concurrent with `b`. O(nodes). */
 export function compareVectors(a: VersionVector, b: VersionVector): CausalOrder {
   const isBehind = isAhead(b, a);
   if (isAhead(a, b)) return isBehind ? 'concurrent' : 'after';
@@ -25,7 +25,7 @@ function isAhead(a: VersionVector, b: VersionVector): boolean {
   return false;
 }
 
-/** All that `a` or `b` knows: of each node the greater count. O(nodes). */
+/** Merges two vectors by taking the greater count for each node. O(nodes). */
 export function mergeVectors(a: VersionVector, b: VersionVector): VersionVector {
   if (!isAhead(b, a)) return a;
   const merged: Record<NodeId, number> = { ...a };
@@ -33,28 +33,34 @@ export function mergeVectors(a: VersionVector, b: VersionVector): VersionVector 
   return merged;
 }
 
-/** The vector with one event more of a node. O(nodes). @throws InvalidOptionError when `node` is not an id */
+/**
+ * Returns a new vector in which the count of `node` is 1 higher. O(nodes).
+ *
+ * @throws InvalidOptionError when `node` is not an id
+ */
 export function incrementVector(vector: VersionVector, node: NodeId): VersionVector {
   return { ...vector, [checkNodeId('node', node)]: (vector[node] ?? 0) + 1 };
 }
 
 /**
- * The vector without the nodes that `members` lacks. Vectors grow with each node that ever was, so drop those that are gone. Do so once every
- * member has all their events, and on all members: a pruned vector seems to be before one that is not.
+ * Returns a vector with only the nodes in `members`. Use it to drop nodes that have left, since vectors otherwise keep
+ * every node for ever. Wait until every member has all events of those nodes, and then prune on all members: a pruned
+ * vector compares as before an unpruned one.
  */
 export function pruneVector(vector: VersionVector, members: Iterable<NodeId>): VersionVector {
   const kept = new Set(members);
   return Object.fromEntries(Object.entries(vector).filter(([node]) => kept.has(node)));
 }
 
-/** Whether a value from outside is a {@link VersionVector}. */
+/** Whether an untrusted value is a {@link VersionVector}. */
 export function isVersionVector(value: unknown): value is VersionVector {
   if (Object.prototype.toString.call(value) !== '[object Object]') return false;
   return Object.entries(value as object).every(([node, count]) => isNodeId(node) && isCount(count));
 }
 
 /**
- * The bytes of a vector: the same for equal ones. An id takes its length and one, a count one for each seven bits.
+ * Encodes a vector. Equal vectors give equal bytes. An id takes its length plus one byte, and a count takes one byte
+ * per seven bits.
  *
  * @throws InvalidOptionError for a key that is not a node id, or a count that is not a whole number
  */
@@ -69,7 +75,7 @@ export function encodeVector(vector: VersionVector): Uint8Array {
   return writer.finish();
 }
 
-/** The vector of the bytes that {@link encodeVector} made. @throws MalformedError for any others */
+/** Decodes the result of {@link encodeVector}. @throws MalformedError for any other bytes */
 export function decodeVector(bytes: Uint8Array): VersionVector {
   const reader = new CountReader(bytes, 'a version vector');
   const vector: Record<NodeId, number> = {};

@@ -10,8 +10,8 @@ const KEPT_BYTES = 4 << 20;
 const INITIAL_BYTES = 4096;
 
 /**
- * Puts a message together in memory that is used again for the next one: for codecs of a protocol's own, where
- * MessagePack is too slow or too long. Numbers are big endian. Read it with a {@link ByteReader}.
+ * Builds a binary message in a buffer that is reused for the next message. Use it for your own codec, if MessagePack is
+ * too slow or too large. Numbers are big endian. Read the result with a {@link ByteReader}.
  */
 export class ByteWriter {
   #bytes = new Uint8Array(INITIAL_BYTES);
@@ -29,7 +29,7 @@ export class ByteWriter {
     this.#used = 0;
   }
 
-  /** Takes back what was written since `length` was this. */
+  /** Discards everything after the first `length` bytes of the message. */
   truncate(length: number): void {
     this.#used = Math.min(length, this.#used);
   }
@@ -48,9 +48,9 @@ export class ByteWriter {
   }
 
   /**
-   * A text of at most 255 ASCII characters, such as a node id: its length in a byte, and a byte for each.
+   * Writes a string of at most 255 ASCII characters, such as a node id: one length byte, then one byte per character.
    *
-   * @throws InvalidOptionError when it has more characters, or others that do not fit into a byte
+   * @throws InvalidOptionError if the string is longer, or a character does not fit into a byte
    */
   ascii(text: string): void {
     this.#reserve(1 + text.length);
@@ -65,7 +65,7 @@ export class ByteWriter {
     this.#used += 1 + text.length;
   }
 
-  /** A text as UTF-8, and before it how many bytes, in four. Half of a character of two units becomes U+FFFD. */
+  /** Writes a string as UTF-8, with a four-byte length prefix. A lone surrogate becomes U+FFFD. */
   text(text: string): void {
     this.#reserve(4 + 3 * text.length);
     const written = encodeText(text, this.#bytes, this.#used + 4);
@@ -73,7 +73,7 @@ export class ByteWriter {
     this.#used += 4 + written;
   }
 
-  /** Bytes, and before them how many, in four. @throws InvalidOptionError when they are something else */
+  /** Writes bytes with a four-byte length prefix. @throws InvalidOptionError if the argument is not a byte array */
   block(bytes: Uint8Array): void {
     checkBytes('bytes', bytes);
     this.#reserve(4 + bytes.length);
@@ -82,13 +82,13 @@ export class ByteWriter {
     this.#used += 4 + bytes.length;
   }
 
-  /** A safe integer from 0, in as few bytes as it needs: seven bits in each (LEB128). */
+  /** Writes a non-negative safe integer in as few bytes as it needs, seven bits per byte (LEB128). */
   count(value: number): void {
     this.#reserve(MAX_COUNT_BYTES);
     this.#used = writeCount(this.#bytes, this.#used, value);
   }
 
-  /** Bytes, and before them how many, as a count: shorter than {@link block} for small ones. */
+  /** Writes bytes with a `count` as the length prefix. For small arrays, this is shorter than {@link block}. */
   piece(bytes: Uint8Array): void {
     this.count(bytes.length);
     this.#reserve(bytes.length);
@@ -116,8 +116,8 @@ export class ByteWriter {
 }
 
 /**
- * Reads what a {@link ByteWriter} wrote, or anybody else: never beyond the end, and what it returns is never larger than
- * what it read. All methods throw {@link MalformedError} when the bytes end before the value does.
+ * Reads the format of {@link ByteWriter}, and is safe for untrusted bytes: it never reads past the end, and never
+ * returns more data than it read. All methods throw {@link MalformedError} if the bytes end in the middle of a value.
  */
 export class ByteReader {
   readonly #bytes: Uint8Array;
@@ -139,16 +139,16 @@ export class ByteReader {
     return this.#bytes[this.#take(1)]!;
   }
 
-  /** A float64: any number, so it is still to be checked. */
+  /** Reads a float64. It can be any number, so validate it. */
   number(): number {
     return numberView(this.#bytes, this.#take(8), 8).getFloat64(0);
   }
 
   /**
-   * A short text, of one character for each byte.
+   * Reads a short string with one byte per character.
    *
-   * @param likely - what it probably is, as the last one of its kind: returned if so, which saves making a text that other
-   * code has to hash and check anew
+   * @param likely - the expected string, such as the one in the previous message. If it matches, it is returned, which
+   * saves creating, hashing and checking a new string
    */
   ascii(likely = ''): string {
     const length = this.byte();
@@ -168,7 +168,7 @@ export class ByteReader {
     return text;
   }
 
-  /** Bytes with their length before them: a view, no copy. */
+  /** Reads bytes with a four-byte length prefix. Returns a view, not a copy. */
   block(): Uint8Array {
     return this.#part(this.#length());
   }
@@ -187,12 +187,12 @@ export class ByteReader {
     return this.#part(this.count());
   }
 
-  /** Goes past a text or a block. */
+  /** Skips a value that `text` or `block` wrote. */
   skipBlock(): void {
     this.#take(this.#length());
   }
 
-  /** @throws MalformedError when something is left: nothing may follow the message */
+  /** @throws MalformedError if unread bytes remain after the message */
   end(): void {
     if (this.left > 0) throw new MalformedError(`${this.left} bytes too many`);
   }

@@ -3,9 +3,9 @@ import { QuorateError } from '../core/errors.js';
 import { isPlain } from '../core/is-plain.js';
 
 /**
- * A value cannot be encoded, because it holds something that is no null, boolean, finite number, string, byte array,
- * array or plain object, or because it is nested too deep or too large. Code `not-encodable`. This is a mistake in the
- * program that made the value, never in what came from outside: that is a `MalformedError`.
+ * A value cannot be encoded: it is too large, is nested too deeply, or contains an unsupported type. The supported
+ * types are null, booleans, finite numbers, strings, byte arrays, arrays and plain objects. Code `not-encodable`. This
+ * is a bug in the program that made the value. Invalid input from outside causes a `MalformedError` instead.
  */
 export class NotEncodableError extends QuorateError {
   static override get name(): string {

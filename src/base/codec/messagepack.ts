@@ -5,7 +5,7 @@ import { Decoder } from './decoder.js';
 import { explainFailure, NotEncodableError } from './encode-error.js';
 import { Encoder } from './encoder.js';
 
-/** Limits of {@link messagePackCodec}. Both sides should have the same. */
+/** Limits of {@link messagePackCodec}. Use the same limits on both sides. */
 export interface MessagePackOptions {
   /**
    * How deep values may be nested: a number has depth 1, an array around it 2.
@@ -23,15 +23,15 @@ export interface MessagePackOptions {
 }
 
 /**
- * MessagePack, with a decoder that is safe for bytes from outside (see `decoder.ts`). Fields of objects that are undefined are
- * left out; everything else that is not a value of the model is refused. -0 becomes 0. Strings should be well-formed Unicode: a
- * lone surrogate becomes U+FFFD in strings of more than 50 characters, and in shorter ones bytes that other languages refuse.
+ * A MessagePack codec whose decoder is safe for untrusted bytes. It encodes null, booleans, finite numbers, strings,
+ * byte arrays, arrays and plain objects. It omits object fields that are undefined, and rejects all other values. -0
+ * becomes 0. Strings should be well-formed Unicode. A lone surrogate becomes U+FFFD in strings of more than 50
+ * characters; in shorter strings, it becomes bytes that other languages reject.
  *
- * Not for values that must be compared as bytes: equal objects whose keys were added in another order encode
- * differently.
+ * Do not compare values by their bytes: equal objects encode differently if their keys were added in a different order.
  *
- * @returns a codec whose `encode` throws {@link NotEncodableError} and whose `decode` throws `MalformedError`;
- * both linear in the size of the value
+ * @returns a codec whose `encode` throws {@link NotEncodableError} and whose `decode` throws `MalformedError`; both
+ * linear in the size of the value
  * @throws InvalidOptionError
  */
 export function messagePackCodec(options: MessagePackOptions = {}): Codec {

@@ -84,8 +84,8 @@ export function httpStatusOf(error: unknown): number {
 }
 
 /**
- * Whether an error proves that a request never reached the server: the address lookup, the connection or the TLS
- * handshake failed.
+ * Whether an error proves that a request never reached the server, for example because the address lookup, the
+ * connection or the TLS handshake failed.
  *
  * @param url - where the request went. An error that names another host or port came after a redirect, so it proves
  * nothing.

@@ -3,11 +3,11 @@ import { checkNumber, checkOptions } from '../core/options.js';
 import { canonicalIp } from './ip.js';
 
 /**
- * A global process id: names one run of one process. Plain data. Two runs never share one as long as the clock of a
- * machine is not set back across a restart that gets the same pid again; `nonce` covers that too. From Chen Shuo,
- * "Multithreaded server programming in Linux with C++", section 9.4.
+ * A global process id, which identifies one run of one process. Plain data. Two runs can share a gpid only if the
+ * machine's clock is set back across a restart and the process gets the same pid again; `nonce` covers that case. From
+ * Chen Shuo, "Multithreaded server programming in Linux with C++", section 9.4.
  *
- * Not a member's name: that stays the same across restarts (see `NodeId`), and this must not.
+ * A gpid changes with every restart. For the name of a member, which stays the same, see `NodeId`.
  */
 export interface Gpid {
   /** The address at which others know the machine, in the form {@link canonicalIp} returns. */
@@ -32,8 +32,8 @@ const ZERO = '0'.charCodeAt(0);
 const COLON = ':'.charCodeAt(0);
 
 /**
- * The text of a gpid: `ip:port:start_time:pid`, or `ip:port:start_time:pid-nonce`, all numbers decimal. Canonical: equal
- * gpids give equal texts, however their address was spelled, so texts can be compared and used as keys.
+ * Formats a gpid as `ip:port:start_time:pid` or `ip:port:start_time:pid-nonce`, with decimal numbers. Equal gpids give
+ * equal strings, however the address was spelled, so you can compare the strings and use them as keys.
  *
  * @throws InvalidOptionError naming the field that is wrong
  */
@@ -48,8 +48,9 @@ export function formatGpid(gpid: Gpid): string {
 }
 
 /**
- * The gpid of a text from outside. Strict: only what {@link formatGpid} writes is accepted, so that whoever compares
- * texts without parsing them is never fooled by another spelling. Read from the right, because IPv6 contains colons.
+ * Parses a gpid from an untrusted string. It accepts only the exact form that {@link formatGpid} writes, so each gpid
+ * has one spelling and strings can be compared without parsing. Fields are read from the right, because IPv6 addresses
+ * contain colons.
  *
  * @throws MalformedError naming the field that is wrong
  */
@@ -73,9 +74,9 @@ export function parseGpid(text: string): Gpid {
 }
 
 /**
- * A total order of canonical gpids, as {@link parseGpid} returns them: by address (as text), port, start time, pid,
- * nonce (none first). 0 exactly when their texts are equal. Runs at one address sort from old to new; beyond that the
- * order only breaks ties and says nothing about time.
+ * Compares canonical gpids, as {@link parseGpid} returns them: by address (as text), port, start time, pid and nonce
+ * (no nonce first). Returns 0 only if their strings are equal. Runs at one address sort from old to new. Between
+ * addresses, the order says nothing about time.
  */
 export function compareGpids(a: Gpid, b: Gpid): number {
   if (a.ip !== b.ip) return a.ip < b.ip ? -1 : 1;
@@ -83,9 +84,9 @@ export function compareGpids(a: Gpid, b: Gpid): number {
 }
 
 /**
- * Whether `newer` is a later run at the address of `older`: same ip and port, later start. It has then taken the place
- * of `older`, which is gone with all that it held in memory; it is no further member. `false` for the same run, for
- * another address, and for runs with the same start, of which none can be called later.
+ * Whether `newer` is a restart of `older`: it has the same ip and port, and a later start time. If so, `newer` replaces
+ * `older`, whose in-memory state is lost; do not count it as an additional member. Returns `false` for the same run, a
+ * different address, or equal start times.
  */
 export function isRestartOf(newer: Gpid, older: Gpid): boolean {
   return newer.ip === older.ip && newer.port === older.port && newer.startTimeUs > older.startTimeUs;

@@ -2,10 +2,11 @@ const IPV4 = /^(?:(?:25[0-5]|2[0-4]\d|1\d\d|[1-9]?\d)(?:\.(?!$)|$)){4}$/;
 const GROUP = /^[\da-f]{1,4}$/i;
 
 /**
- * The one text of an IP address, `null` when the text is no address. IPv4 must be four decimal numbers without leading
- * zeros. IPv6 comes back as RFC 5952 wants it (lower case, no leading zeros, the longest run of zeros as `::`), and an
- * IPv4-mapped address (`::ffff:10.0.0.7`, as dual-stack sockets report their peers) as the IPv4 address that it is.
- * Zones (`fe80::1%eth0`) are refused: the name of an interface means nothing on another machine. Not for host names.
+ * Returns the canonical form of an IP address, or `null` if the text is not an IP address. IPv4 must be four decimal
+ * numbers without leading zeros. IPv6 is formatted as in RFC 5952: lower case, no leading zeros, and `::` for the
+ * longest run of zeros. An IPv4-mapped address (`::ffff:10.0.0.7`, as dual-stack sockets report their peers) becomes
+ * plain IPv4. Host names are rejected. So are zones (`fe80::1%eth0`), because an interface name means nothing on
+ * another machine.
  */
 export function canonicalIp(text: string): string | null {
   if (typeof text !== 'string') return null;

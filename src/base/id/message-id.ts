@@ -2,7 +2,7 @@ import { MalformedError, QuorateError } from '../core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../core/options.js';
 import { compareGpids, formatGpid, parseGpid, type Gpid } from './gpid.js';
 
-/** A message id, taken apart. */
+/** The parts of a message id. */
 export interface MessageId {
   /** The run of the process that made it. */
   readonly gpid: Gpid;
@@ -22,14 +22,15 @@ export interface MessageIds {
 
 /** Options of {@link messageIds}. */
 export interface MessageIdsOptions {
-  /** The counter of the first id, at least 1. @defaultValue 1: counters start anew only with a new gpid */
+  /** The counter of the first id, at least 1. @defaultValue 1: a counter restarts only with a new gpid */
   readonly first?: number;
 }
 
 /**
- * A source of ids that no other process ever makes: the gpid and a counter, `10.0.0.7:4100:1700000000000000:4242/1`.
- * One source for one gpid: two with the same gpid make the same ids (give each its own `nonce`). Not for secrets: the
- * next id is easily guessed. Ids are no index keys ordered by time either; within a sender the counter orders them.
+ * Creates a generator of globally unique ids. Each id is the gpid plus a counter:
+ * `10.0.0.7:4100:1700000000000000:4242/1`. Create only one generator per gpid, or give each its own `nonce`: two
+ * generators with the same gpid make the same ids. The ids are easy to guess, so do not use them as secrets. They do
+ * not sort by time either; the counter orders only the ids of one sender.
  *
  * @throws InvalidOptionError when a field of the gpid or an option is wrong
  */
@@ -56,9 +57,9 @@ export function formatMessageId(id: MessageId): string {
 }
 
 /**
- * Takes a message id from outside apart. As strict as {@link parseGpid}: one id has one text.
+ * Parses a message id from an untrusted string. Like {@link parseGpid}, it accepts only the canonical form.
  *
- * @throws MalformedError when it is none
+ * @throws MalformedError if the string is not a message id
  */
 export function parseMessageId(text: string): MessageId {
   const slash = typeof text === 'string' ? text.lastIndexOf('/') : -1;

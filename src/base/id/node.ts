@@ -7,16 +7,18 @@ import { formatGpid, parseGpid, type Gpid } from './gpid.js';
 /** Options of {@link localGpid}. */
 export interface LocalGpidOptions {
   /**
-   * The address at which other machines know this one, any spelling. Not the address to bind to: `0.0.0.0` and `::` name
-   * no machine and are refused.
+   * The IP address at which other machines reach this one, in any spelling. This is not the bind address: `0.0.0.0` and
+   * `::` are rejected.
    */
   readonly ip: string;
   /** The port that the process listens on. @defaultValue 0, which says that it listens on none */
   readonly port?: number;
   /**
-   * The nonce: a number from 0 to 2^32 - 1; `true` for a random one, drawn once for each process and each worker
-   * thread; `false` for none. @defaultValue `true` when the pid is below 300, because processes in containers have much the same
-   * small pid at each start, and addresses are used again, so that only the clock would tell two runs apart; otherwise `false`
+   * The nonce: a number from 0 to 2^32 - 1, `true` for a random one (chosen once per process and per worker thread), or
+   * `false` for none.
+   *
+   * @defaultValue `true` if the pid is below 300, otherwise `false`. Containers reuse small pids and addresses, so
+   * without a nonce only the clock would tell two runs apart
    */
   readonly nonce?: number | boolean;
 }

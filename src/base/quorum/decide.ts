@@ -4,17 +4,17 @@ import { checkList, checkRecord } from '../core/options.js';
 import { hasReached, reached } from './reached.js';
 import { checkSystem, type QuorumSystem } from './system.js';
 
-/** The result of a vote: a quorum said yes; no quorum is possible any more; or it is still open. */
+/** The result of a vote. `won`: a quorum said yes. `lost`: no quorum can say yes any more. `pending`: still open. */
 export type VoteResult = 'won' | 'lost' | 'pending';
 
 const values: number[] = [];
 
 /**
- * The result of a vote, as early as it can be known. Votes of others than members do not count. O(parts), and allocates
+ * Returns the result of a vote, as early as it can be known. Votes of non-members are ignored. O(parts), and allocates
  * nothing.
  *
- * @param votes - true for yes, false for no, by member; members without a vote are left out
- * @throws InvalidOptionError for anything but an object with true and false, such as a Map
+ * @param votes - true for yes and false for no, by member; omit members that have not voted
+ * @throws InvalidOptionError unless `votes` is an object of booleans; a Map is rejected
  */
 export function tally(system: QuorumSystem, votes: Readonly<Record<NodeId, boolean>>): VoteResult {
   const { members } = checkSystem('system', system);

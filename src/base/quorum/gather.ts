@@ -13,7 +13,7 @@ export type MemberRequest<Answer> = (member: NodeId, signal: AbortSignal) => Pro
 
 /** Options of all requests to a quorum. */
 export interface QuorumOptions {
-  /** Times the requests. @defaultValue `systemClock` */
+  /** The clock for timers. @defaultValue `systemClock` */
   readonly clock?: Clock;
   /**
    * How long to wait, in milliseconds, for the decision and the answers after it.
@@ -21,11 +21,11 @@ export interface QuorumOptions {
    * @defaultValue 5000
    */
   readonly timeoutMs?: number;
-  /** Gives up when it aborts, and rejects with the reason. The request may have happened all the same. */
+  /** Aborts the call, which then rejects with the signal's reason. The request may still have taken effect. */
   readonly signal?: AbortSignal | undefined;
   /**
-   * Asks one more member each time that this long passes without a decision, in milliseconds (Dean and Barroso 2013).
-   * Choose what 95 % of the answers do not take.
+   * Asks one more member each time this many milliseconds pass without a decision (Dean and Barroso 2013). A good value
+   * is the 95th percentile of the response time.
    *
    * @defaultValue never
    */
@@ -34,18 +34,23 @@ export interface QuorumOptions {
 
 export const QUORUM_KEYS = 'clock timeoutMs signal hedgeAfterMs';
 
-/** The same with a clock, for functions of your own that read it. */
+/** The same options with a required clock, for your own functions that need one. */
 export interface QuorumRequestOptions extends QuorumOptions {
   readonly clock: Clock;
 }
 
 /** Options of {@link gather}. */
 export interface GatherOptions<Answer> extends QuorumOptions {
-  /** Whether an answer is a yes. If it throws, that is the error of the member. @defaultValue every answer is */
+  /**
+   * Whether an answer counts as a yes. If it throws, the error counts as that member's error.
+   *
+   * @defaultValue every answer is a yes
+   */
   readonly accepts?: (answer: Answer, member: NodeId) => boolean;
   /**
-   * Whom to ask at once; more are asked if these cannot be a quorum. `[]` asks as few as possible. @defaultValue all
-   * members
+   * The members to ask first. More are asked if these cannot form a quorum. `[]` asks as few as possible.
+   *
+   * @defaultValue all members
    */
   readonly first?: readonly NodeId[];
   /**
@@ -54,9 +59,9 @@ export interface GatherOptions<Answer> extends QuorumOptions {
    */
   readonly mayAsk?: (member: NodeId) => boolean;
   /**
-   * Whether to abort open requests after the decision. Right for reads.
+   * Whether to abort pending requests after the decision. Use it for reads.
    *
-   * @defaultValue `false`: a write that is cut off leaves a replica behind
+   * @defaultValue `false`: an aborted write leaves a replica out of date
    */
   readonly stopRest?: boolean;
 }
@@ -65,23 +70,24 @@ export interface GatherOptions<Answer> extends QuorumOptions {
 export interface Gathered<Answer> {
   /** Members whose answer was accepted. */
   readonly yes: ReadonlyMap<NodeId, Answer>;
-  /** Members that refused: the answer that was not accepted, or an error after which nothing has happened. */
+  /** Members that refused, each with its rejected answer or with an error that shows that the request had no effect. */
   readonly no: ReadonlyMap<NodeId, unknown>;
-  /** Members of which nobody knows whether the request has happened: the error. */
+  /** Members at which the request may or may not have taken effect, each with its error. */
   readonly unknown: ReadonlyMap<NodeId, unknown>;
   /** Members that have not answered yet. */
   readonly pending: readonly NodeId[];
-  /** All answers, when everybody has answered, the time is up, or the caller gave up. Never rejects. */
+  /** Resolves with all answers once every member has answered, the time is up, or the caller aborts. Never rejects. */
   readonly settled: Promise<Gathered<Answer>>;
 }
 
 /**
- * Asks members, resolves as soon as a quorum said yes, and rejects as soon as no quorum is possible.
+ * Sends a request to members. Resolves as soon as a quorum says yes, and rejects as soon as no quorum is possible.
  *
- * Each member says yes; no, when its answer was not accepted or its error has the outcome
- * `failed`; or its result is unknown, after any other error or without an answer. When members fail others are asked at once. Nobody is asked twice. Answers after the decision are in `settled`.
+ * A member counts as yes if its answer is accepted. It counts as no if its answer is not accepted, or its error has the
+ * outcome `failed`. After any other error, or without an answer, its result is unknown. When a member fails, others are
+ * asked at once. No member is asked twice. Answers that arrive after the decision are in `settled`.
  *
- * For reads that must not go back in time use {@link readRepair}.
+ * If a read must never return an older value than an earlier read, use {@link readRepair}.
  *
  * @param request - asks a member, most often by `request` of `quorate/host`
  * @throws QuorumNotReachedError (outcome `failed` or `unknown`); its `cause` is a TimeoutError when the time was up
@@ -270,8 +276,8 @@ function needed(system: QuorumSystem, states: readonly number[]): number[] {
 const MOST_REASONS = 3;
 
 /**
- * No quorum said yes. Code `quorum-not-reached`. Has the answers so far. The outcome is `failed` only if all members
- * refused; otherwise the request has happened at some of them, or may still happen.
+ * No quorum said yes. Code `quorum-not-reached`. It holds the answers so far. The outcome is `failed` only if all
+ * members refused; otherwise the request may have taken effect at some members, or still may.
  */
 export class QuorumNotReachedError extends QuorateError implements Gathered<unknown> {
   static override get name(): string {

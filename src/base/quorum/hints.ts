@@ -3,7 +3,7 @@ import type { NodeId } from '../core/node-id.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../core/options.js';
 import { checkSignal } from '../waiting/index.js';
 
-/** A value that is kept for a home, as plain data. */
+/** A value that is kept for its home, the member that should have stored it. Plain data. */
 export type Hint<Value> = readonly [home: NodeId, value: Value];
 
 /** Options of {@link Hints}. */
@@ -17,10 +17,10 @@ export interface HintsOptions<Value> {
   /**
    * How many hints to keep for one home.
    *
-   * @defaultValue half of `maxHints`: one home that stays away leaves room for others
+   * @defaultValue half of `maxHints`, so that one home that stays down leaves room for others
    */
   readonly maxHintsPerMember?: number;
-  /** The `entries()` of before a restart. @defaultValue none */
+  /** Hints to restore: the result of `entries()` before a restart. @defaultValue none */
   readonly entries?: Iterable<Hint<Value>>;
 }
 
@@ -33,9 +33,10 @@ export interface HintsStatus {
 }
 
 /**
- * Keeps the writes that a fallback took for other members, until these are back (hinted handoff; Dynamo 2007, section 4.6).
- * In memory only: to keep them over a restart store `entries()`, before you acknowledge the write. A home that was away for
- * long, or had too many hints, must be compared with the others.
+ * Keeps the writes that a fallback accepted for other members (their homes), until those members are back (hinted
+ * handoff; Dynamo 2007, section 4.6). Hints are only in memory. To keep them across a restart, store `entries()` before
+ * you acknowledge the write. If a home was down for long or had too many hints, compare its data with the other
+ * replicas.
  */
 export class Hints<Value> {
   readonly #maxHints: number;

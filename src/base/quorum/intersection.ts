@@ -33,8 +33,9 @@ export class DisjointQuorumsError extends QuorateError {
 }
 
 /**
- * Two minimal quorums, one of each system, that share no member; null when all quorums meet. Exact for every system. Takes
- * milliseconds for thresholds, grids and trees of dozens of members; the problem is hard in general.
+ * Finds two minimal quorums, one from each system, that share no member. Returns null if all quorums intersect. Exact
+ * for every system. Takes milliseconds for thresholds, grids and trees of dozens of members; the problem is hard in
+ * general.
  *
  * @throws QuorateError with code `quorums-too-complex` when it would take too long
  */
@@ -70,8 +71,10 @@ export function disjointQuorums(first: QuorumSystem, second: QuorumSystem): [Nod
 }
 
 /**
- * Checks that all quorums of the two systems meet. @param names - of the systems, for the message @throws
- * DisjointQuorumsError
+ * Checks that every quorum of one system intersects every quorum of the other.
+ *
+ * @param names - the names of the systems, for the error message
+ * @throws DisjointQuorumsError
  */
 export function requireIntersection(
   first: QuorumSystem,

@@ -3,15 +3,15 @@ import type { NodeId } from '../core/node-id.js';
 import { checkList } from '../core/options.js';
 import { makeSystem, type QuorumSystem } from './system.js';
 
-/** How many members are a majority: more than half. 0 of none. */
+/** The size of a majority of `size` members: more than half. Returns 0 for 0 members. */
 export function majoritySize(size: number): number {
   return size && (size >> 1) + 1;
 }
 
 /**
- * More than half of the members. **Begin with this one**: no system of equal members survives more failures. Choose another
- * one if members differ in weight or place, or if it is too much that each takes part in more than half of the requests.
- * Without members everything is a quorum.
+ * A quorum is more than half of the members. **Begin with this one**: no system of equal members survives more
+ * failures. Choose another system if members differ in weight or location, or if they cannot each handle more than half
+ * of the requests. Without members, every set is a quorum.
  *
  * @throws InvalidOptionError for invalid ids, or a member that is named twice
  */

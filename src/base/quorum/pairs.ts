@@ -5,7 +5,7 @@ import { checkMembers, majoritySize } from './majority.js';
 import { checkGrid } from './systems.js';
 import { and, checkSystem, dual, makeSystem, or, type QuorumSystem } from './system.js';
 
-/** The quorums for reads and for writes: each read quorum meets each write quorum. */
+/** The quorums for reads and for writes. Every read quorum intersects every write quorum. */
 export interface ReadWriteSystem {
   readonly read: QuorumSystem;
   readonly write: QuorumSystem;
@@ -20,9 +20,9 @@ export function isPair(system: QuorumSystem | ReadWriteSystem): system is ReadWr
 }
 
 /**
- * A pair of systems to read and write with, so that a read meets the last write.
+ * Pairs a read system with a write system, so that every read reaches a member that has the last write.
  *
- * @param systems - one or both. The missing one is computed: the largest that meets the other
+ * @param systems - one or both. If one is missing, it is computed as the largest system that intersects the other
  * @throws DisjointQuorumsError naming two quorums without a common member
  */
 export function readWrite(
@@ -49,8 +49,8 @@ function meeting(
 }
 
 /**
- * Reads from some members and writes to some, together more than there are (Gifford 1979). A small
- * `read` makes reads cheap, a small `write` writes.
+ * Reads from any `read` members and writes to any `write` members (Gifford 1979). `read + write` must exceed the number
+ * of members. A small `read` makes reads cheap, and a small `write` makes writes cheap.
  *
  * @throws InvalidOptionError; DisjointQuorumsError when read + write is too small
  */
@@ -69,8 +69,8 @@ export function readWriteCounts(
 }
 
 /**
- * Reads from one full row of a grid, and writes to one member of each row (Cheung, Ammar and Ahamad 1992). In a square of n
- * members each asks sqrt(n).
+ * Reads from one full row of a grid, and writes to one member of each row (Cheung, Ammar and Ahamad 1992). In a square
+ * of n members, a read or a write asks sqrt(n) members.
  *
  * @param rows - of equal length
  * @throws InvalidOptionError
@@ -82,15 +82,15 @@ export function readWriteGrid(rows: readonly (readonly NodeId[])[]): ReadWriteSy
 
 /** The quorums of the two phases of Paxos. */
 export interface FlexibleSystem {
-  /** Who must promise: to become leader, to prepare a ballot. */
+  /** The quorums that must promise in phase 1, to elect a leader or prepare a ballot. */
   readonly phase1: QuorumSystem;
-  /** Who must accept: to have a value chosen. */
+  /** The quorums that must accept in phase 2, to choose a value. */
   readonly phase2: QuorumSystem;
 }
 
 /**
- * Quorums of Flexible Paxos (Howard, Malkhi and Spiegelman 2016): only those of different phases must meet. A small phase 2
- * makes decisions cheap and elections expensive.
+ * The quorums of Flexible Paxos (Howard, Malkhi and Spiegelman 2016): only quorums of different phases must intersect.
+ * A small phase 2 makes decisions cheap and elections expensive.
  *
  * @param systems - one or both. The missing one is computed
  * @throws DisjointQuorumsError naming a quorum of each phase without a common member
@@ -111,8 +111,8 @@ export interface FastPaxosSizes {
 }
 
 /**
- * The smallest quorums of Fast Paxos (Lamport 2006): two classic ones meet, and a classic one meets any two fast ones in a
- * common member.
+ * The smallest quorum sizes for Fast Paxos (Lamport 2006). Any two classic quorums share a member, and so do any
+ * classic quorum and any two fast quorums together.
  *
  * @param size - how many members there are
  * @param classic - @defaultValue a majority
@@ -124,7 +124,7 @@ export function fastPaxosSizes(size: number, classic?: number): FastPaxosSizes {
   return { classic: chosen, fast: Math.floor((2 * size - chosen) / 2) + 1 };
 }
 
-/** The quorums of Fast Paxos of {@link fastPaxosSizes}, for these members. @throws InvalidOptionError */
+/** The Fast Paxos quorums for these members, with the sizes from {@link fastPaxosSizes}. @throws InvalidOptionError */
 export function fastPaxos(
   members: readonly NodeId[],
   classic?: number,

@@ -28,10 +28,11 @@ export function hasReached({ program }: QuorumSystem, of: ArrayLike<number>, lea
 }
 
 /**
- * The highest value that a quorum has reached: the largest `v` such that the members with at least `v` are a quorum. With
- * indexes as values this is what is committed; with times negated, when a quorum has answered.
+ * The highest value that a quorum has reached: the largest `v` such that the members with at least `v` form a quorum.
+ * With log indexes, this is the committed index. With negated response times, it is the negated time at which a quorum
+ * has answered.
  *
- * Exact for every system. `Infinity` when everything is a quorum. Allocates nothing. O(n²) in the parts of a threshold.
+ * Exact for every system. `Infinity` if every set is a quorum. Allocates nothing. O(n²) in the parts of a threshold.
  *
  * @param of - one value for each of `system.members`, in that order
  */

@@ -20,27 +20,27 @@ export interface ReadRepairOptions<Answer> extends QuorumOptions {
   readonly write: (member: NodeId, answer: Answer, signal: AbortSignal) => PromiseLike<unknown>;
   /** Positive when `a` is newer than `b`, 0 only for the same write. */
   readonly compare: (a: Answer, b: Answer) => number;
-  /** Whom to read from at once. @defaultValue all members of the read system */
+  /** The members to read from first. @defaultValue all members of the read system */
   readonly first?: readonly NodeId[];
 }
 
 /** The result of {@link readRepair}. */
 export interface ReadRepaired<Answer> {
-  /** The newest value, which a write quorum has. */
+  /** The newest value. A write quorum now stores it. */
   readonly value: Answer;
-  /** The members to which it was written for that. */
+  /** The members to which this call wrote the value. */
   readonly repaired: readonly NodeId[];
 }
 
 /**
- * Reads the newest value of a read quorum, and writes it to a write quorum before it returns. So no later read finds an
- * older one: with versions that grow this is a linearizable register (Attiya, Bar-Noy and Dolev 1995; Lynch and Shvartsman
- * 1997).
+ * Reads from a read quorum, and makes sure that a write quorum has the newest value before it returns that value. No
+ * later read then finds an older value. With increasing versions, this gives a linearizable register (Attiya, Bar-Noy
+ * and Dolev 1995; Lynch and Shvartsman 1997).
  *
- * Not for changes that depend on the old value: two of them may read the same. That takes consensus.
+ * Do not use it for read-modify-write: two callers may read the same old value. That needs consensus.
  *
- * Costs a round of reads, and a round of writes only if it is needed. `timeoutMs` is for both. Set `hedgeAfterMs`, or a
- * member that stops answering delays the write until the time is up.
+ * Costs one round of reads, plus one round of writes if needed. `timeoutMs` covers both. Set `hedgeAfterMs`; otherwise
+ * a member that stops answering delays the write until the timeout.
  *
  * @throws QuorumNotReachedError of the read or of the write
  * @throws the reason of the signal

@@ -9,14 +9,14 @@ export interface SloppyQuorumOptions<Answer> extends Omit<GatherOptions<Answer>,
   /** Members that stand in for homes, in the order in which they are asked. None of them is a home. */
   readonly fallbacks: readonly NodeId[];
   /**
-   * When the next fallback is asked if a home has not answered, in milliseconds.
+   * How long to wait for a home before the next fallback is asked, in milliseconds.
    *
    * @defaultValue never: only after a failure
    */
   readonly hedgeAfterMs?: number;
 }
 
-/** Who has the value for a home. */
+/** Says which member stores the value for a home. */
 export interface Held<Answer> {
   /** The home, or the fallback that keeps a hint for it. */
   readonly by: NodeId;
@@ -24,11 +24,12 @@ export interface Held<Answer> {
 }
 
 /**
- * Writes to the homes of a key, and to a fallback for each home that fails or is slow (Dynamo 2007, section 4.6). The
- * fallback keeps the value in {@link Hints} and hands it over when the home is back.
+ * Writes to the homes of a key, which are the members that should store it. For each home that fails or is slow, it
+ * writes to a fallback (Dynamo 2007, section 4.6). The fallback keeps the value in {@link Hints} and hands it over when
+ * the home is back.
  *
- * Writes succeed while most homes are down, but **a later read may miss them** until the hints were handed over, and a hint
- * is lost with its fallback. For data whose versions are merged later.
+ * Writes succeed while most homes are down, but **a later read may miss them** until the hints are handed over. If a
+ * fallback is lost, so are its hints. Use it for data whose versions can be merged later.
  *
  * @param request - asks a member; `hintFor` is the home that it stands in for, null for a home itself
  * @param homes - the quorum system of the homes

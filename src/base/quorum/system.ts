@@ -6,27 +6,30 @@ import { checkNumber } from '../core/options.js';
 export type Part = NodeId | QuorumSystem;
 
 /**
- * Says which sets of members are quorums: those of whose parts enough are satisfied, by weight. A member is satisfied when
- * it is in the set, a system when the set contains a quorum of it. Plain data, made by `majority`, `choose`, `and` and
- * others.
+ * Defines which sets of members are quorums. A system has weighted parts and a threshold. A set is a quorum if the
+ * weights of the parts that it satisfies reach the threshold. A set satisfies a member by containing it, and a nested
+ * system by containing one of its quorums. Plain data, made by `majority`, `choose`, `and` and others.
  */
 export interface QuorumSystem {
   /** All members, each once. */
   readonly members: readonly NodeId[];
-  /** What the weights of the satisfied parts must add up to. 0 without parts: everything is a quorum. */
+  /**
+   * The minimum total weight of the satisfied parts. It is 0 for a system without parts, in which every set is a
+   * quorum.
+   */
   readonly threshold: number;
   readonly parts: readonly Part[];
   /** The weight of each part. */
   readonly weights: readonly number[];
   /**
-   * For {@link reached}: systems in postfix order, each as threshold, count of parts, count of those that are systems,
-   * count of weights or 0 when all are 1; then for each part, systems first, its position in `members`, which means
-   * nothing for a system; then the weights.
+   * The compiled form that {@link reached} evaluates, with systems in postfix order. Each system begins with its
+   * threshold, number of parts, number of nested systems, and number of weights (0 if all are 1). Then comes each
+   * part's position in `members`, nested systems first (their positions are unused), and then the weights.
    */
   readonly program: readonly number[];
 }
 
-/** How many parts a system may have in all, those of inner ones included: evaluation works in memory of this size. */
+/** The maximum number of parts in a system, including nested parts. Evaluation uses a buffer of this size. */
 export const MAX_QUORUM_PARTS = 1024;
 
 /**
@@ -111,8 +114,8 @@ export function or(...parts: readonly Part[]): QuorumSystem {
 }
 
 /**
- * The system whose quorums are the sets that meet each quorum of `system`: the largest one to write with when `system` is
- * read with. O(parts).
+ * Returns the system whose quorums are the sets that intersect every quorum of `system`. If you read with `system`,
+ * this is the largest system that you can write with. O(parts).
  *
  * @throws InvalidOptionError for a system without members
  */

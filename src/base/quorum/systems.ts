@@ -40,8 +40,9 @@ function isPairs(weights: object): weights is readonly (readonly [Part, number])
 }
 
 /**
- * A quorum is a full row and a full column (Maekawa 1985; Cheung, Ammar and Ahamad 1992). For many members and small
- * quorums: of n in a square 2 sqrt(n) - 1 are asked. As few failures as there are rows or columns can stop it.
+ * A quorum is a full row and a full column (Maekawa 1985; Cheung, Ammar and Ahamad 1992). Use it for small quorums
+ * among many members: in a square of n members, a quorum has 2 sqrt(n) - 1. One failure in every row, or in every
+ * column, leaves no quorum.
  *
  * @param rows - of equal length
  * @throws InvalidOptionError
@@ -98,7 +99,7 @@ export function tree(members: readonly NodeId[], degree = 2): QuorumSystem {
 
 /**
  * A quorum is a full row and one member of each row below it (a crumbling wall; Peleg and Wool 1995). For small quorums
- * that are likely alive: begin with a row of one, and let rows grow slowly.
+ * with high availability, begin with a row of one member and let the rows grow slowly.
  *
  * @param rows - from top to bottom
  * @throws InvalidOptionError
@@ -109,11 +110,11 @@ export function wall(rows: readonly (readonly NodeId[])[]): QuorumSystem {
 }
 
 /**
- * Groups of weighted members, as ZooKeeper defines it: a quorum has more than half of the weight of a group, in more than
- * half of the groups whose weight is not 0. For several sites: with three sites of three, four of nine members decide, and
- * the loss of one site does no harm.
+ * Groups of weighted members, as in ZooKeeper. A quorum needs more than half of the groups, and more than half of the
+ * weight in each of those. Groups of weight 0 do not count. Use it for several sites: with three sites of three
+ * members, four of the nine can decide, and the system survives the loss of one site.
  *
- * @param groups - of each group the members, or the weight of each member
+ * @param groups - for each group, its members or the weight of each member
  * @throws InvalidOptionError
  */
 export function hierarchical(groups: readonly (readonly NodeId[] | Readonly<Record<NodeId, number>>)[]): QuorumSystem {
@@ -132,8 +133,8 @@ function isList(group: readonly NodeId[] | Readonly<Record<NodeId, number>>): gr
 }
 
 /**
- * A quorum of each system: for decisions while one group of members takes over from another (Raft, section 6). Systems
- * without members do not matter.
+ * A quorum contains a quorum of each system. Use it while one group of members takes over from another (Raft, section
+ * 6). Systems without members are ignored.
  */
 export function joint(...systems: readonly QuorumSystem[]): QuorumSystem {
   return and(...systems);
@@ -151,8 +152,8 @@ export function dissemination(members: readonly NodeId[], faults: number): Quoru
 }
 
 /**
- * A Byzantine masking system (Malkhi and Reiter 1998): any two quorums share more honest members than may lie, so that
- * also data without signatures can be believed. Needs more than four times as many members as may lie.
+ * A Byzantine masking system (Malkhi and Reiter 1998): any two quorums share more than `faults` honest members, so even
+ * unsigned data can be trusted. Needs more than 4 times `faults` members.
  *
  * @param faults - how many may lie, called b
  * @throws InvalidOptionError

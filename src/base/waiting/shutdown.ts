@@ -9,7 +9,8 @@ import { waitAtMost } from './limit.js';
 /** Options of {@link stopOnSignals}. */
 export interface StopOnSignalsOptions extends ReportOptions {
   /**
-   * How long the next parts wait for this one, in milliseconds. Then it is reported and they are stopped; the process still waits for it.
+   * How long to wait for this part to stop, in milliseconds. After that, the delay is reported and the next parts are
+   * stopped. The process still waits for this part before it exits.
    *
    * @defaultValue 10000
    */
@@ -32,11 +33,12 @@ let stopped = Promise.resolve();
 let mayBeRaisedAgain = false;
 
 /**
- * Stops a part of the program on SIGINT and SIGTERM. Call it for any number of parts: they stop one after the other, the last one first.
- * Then the process ends, also as process 1 of a container. A second signal ends it at once.
+ * Calls `stop` on SIGINT and SIGTERM, to stop one part of your program. You can register any number of parts; they stop
+ * one at a time, in reverse order. Then the process exits, even as PID 1 in a container. A second signal ends it at
+ * once.
  *
- * If the program has a handler of its own for the signal, that handler runs once, and ending the process is left to it. If it does so
- * by raising the signal again, as Nest does, the parts finish first.
+ * If the program has its own handler for the signal, that handler runs once and must end the process. If it does so by
+ * raising the signal again, as Nest does, the parts finish stopping first.
  *
  * @returns a function that removes this part
  * @throws InvalidOptionError

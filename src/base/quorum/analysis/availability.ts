@@ -7,10 +7,10 @@ import { measureSets } from './assignments.js';
 import { fatalFailures, namesOnce } from './failures.js';
 
 /**
- * How many members may fail, whichever they are, so that a quorum is left. Of a pair the lower number of both. `Infinity`
- * where everything is a quorum; -1 where not even all members are one.
+ * How many members can fail, in the worst case, while a quorum remains. For a read/write pair, it is the lower of the
+ * two numbers. `Infinity` if every set is a quorum; -1 if even all members together are not a quorum.
  *
- * For chances instead of the worst case use `failureProbability`.
+ * For a probability instead of the worst case, use `failureProbability`.
  *
  * @throws QuorateError with code `quorums-too-complex` when it would take too long
  */
@@ -37,13 +37,13 @@ export function resilience(system: QuorumSystem | ReadWriteSystem): number {
 }
 
 /**
- * The probability that no quorum is left when each member is down with its own probability, independently of the others;
- * exact. Of a pair the probability that reads or writes have none. If members fail together, as those of one site, make the
- * site a member.
+ * The exact probability that no quorum is left, if members fail independently. For a read/write pair, it is the
+ * probability that reads or writes have no quorum. If members fail together, such as those of one site, model the site
+ * as one member.
  *
- * Takes a second for hundreds of members that are each named once, or a grid with ten in each row.
+ * Takes a second for hundreds of members that each appear once, or for a grid with ten in each row.
  *
- * @param probability - from 0 to 1, of all members or by member
+ * @param probability - that a member is down, from 0 to 1: one number for all members, or one for each
  * @throws InvalidOptionError; QuorateError with code `quorums-too-complex` when it would take much longer
  */
 export function failureProbability(

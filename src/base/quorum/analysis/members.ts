@@ -3,10 +3,10 @@ import { checkNumber } from '../../core/options.js';
 import { reached } from '../reached.js';
 import type { QuorumSystem } from '../system.js';
 
-/** What a member can do, as far as it is known. */
+/** The capacity and latency of a member, if known. */
 export interface MemberFigures {
   /**
-   * How many requests it can serve in a unit of time, in all or of each kind.
+   * How many requests it can serve per unit of time: one number, or separate numbers for reads and writes.
    *
    * @defaultValue 1
    */
@@ -15,7 +15,7 @@ export interface MemberFigures {
   readonly latencyMs?: number;
 }
 
-/** The figures of members, by their ids. Members that are not named have the defaults; others do not matter. */
+/** Capacity and latency by member id. Missing members get the defaults. Ids that are not members are ignored. */
 export type MembersFigures = Readonly<Record<NodeId, MemberFigures>>;
 
 /** The capacity of a member, for each kind of request. */
@@ -40,11 +40,10 @@ export function checkLatencyMs(members: MembersFigures, member: NodeId): number 
 }
 
 /**
- * How long it takes until the members that answered contain a quorum, when all of `set` are asked at once: the least
- * time within which a quorum among them answers. So members beyond a minimal quorum can make it shorter and never longer.
- * `Infinity` when the set contains no quorum, 0 where everything is one.
+ * How long it takes until a quorum has answered, if all members of `set` are asked at once. Adding members to the set
+ * can shorten this time, but never lengthen it. `Infinity` if the set contains no quorum; 0 if every set is a quorum.
  *
- * @param latenciesMs - of each member of the set
+ * @param latenciesMs - the latency of each member of the set
  */
 export function quorumLatencyMs(
   system: QuorumSystem,

@@ -9,7 +9,7 @@ import { compareSets, DEFAULT_LIMIT, named, tooMany, Work, type Positions } from
 /** What to list, for {@link minimalQuorums}. */
 export interface MinimalQuorumsOptions {
   /**
-   * How many members of a quorum may fail such that the others are still one.
+   * How many members of a listed quorum can fail while the rest still form a quorum.
    *
    * @defaultValue 0
    */

@@ -13,7 +13,7 @@ export class NoStrategyError extends QuorateError {
     return 'NoStrategyError';
   }
 
-  /** The limit that cannot be kept, or null when each can, but not all of them at once. */
+  /** The limit that cannot be met; null if each limit can be met alone, but not all together. */
   readonly limit: Measure | 'resilience' | null;
 
   constructor(limit: Measure | 'resilience' | null, message: string) {

@@ -17,9 +17,9 @@ import {
   type Workload,
 } from './strategy.js';
 
-/** What a strategy may have at most. */
+/** Upper limits that a strategy must meet. */
 export interface StrategyLimits {
-  /** See `Strategy.load`. For a capacity of at least c it is 1 / c. */
+  /** See `Strategy.load`. To require a capacity of at least c, use 1 / c. */
   readonly load?: number;
   /** How many members a request is sent to, on average. */
   readonly network?: number;
@@ -32,7 +32,7 @@ export interface OptimalStrategyOptions {
   /** One system for all requests, or one to read and one to write with. */
   readonly system: QuorumSystem | ReadWriteSystem;
   /**
-   * How much of the work is reading. Needed for a pair.
+   * The fraction of requests that are reads. Needed for a read/write pair.
    *
    * @defaultValue a half
    */
@@ -43,21 +43,21 @@ export interface OptimalStrategyOptions {
   readonly limits?: StrategyLimits;
   /** How many members of each quorum may fail. @defaultValue 0 */
   readonly resilience?: number;
-  /** What the members can do. @defaultValue a capacity of 1 for each, and no latency */
+  /** The capacity and latency of each member. @defaultValue a capacity of 1 for each, and no latency */
   readonly members?: MembersFigures;
-  /** How many quorums of each kind to weigh up. @defaultValue 10,000, which takes seconds */
+  /** The maximum number of quorums of each kind to consider. @defaultValue 10,000, which takes seconds */
   readonly maxQuorums?: number;
 }
 
 /**
- * How often to pick which quorum, so that load, network load or latency is as small as possible within limits on the others
- * (Naor and Wool 1998, section 3; Whittaker et al. 2021). It is proved to be the best, to within 2e-7.
+ * Finds how often to pick each quorum so as to minimise load, network load or latency, within limits on the other two
+ * (Naor and Wool 1998, section 3; Whittaker et al. 2021). The result is proved optimal to within 2e-7.
  *
- * Needs the package `yalps`. A thousand quorums take tens of milliseconds, ten thousand seconds.
+ * Needs the package `yalps`. A thousand quorums take tens of milliseconds; ten thousand take seconds.
  *
  * @throws InvalidOptionError; {@link NoStrategyError} when no strategy keeps the limits or no quorum is that resilient;
- * QuorateError with code `missing-package` without yalps, `quorums-too-many` above `maxQuorums`, `quorums-too-complex` when
- * no result can be proved
+ * QuorateError with code `missing-package` without yalps, `quorums-too-many` above `maxQuorums`, `quorums-too-complex`
+ * when no result can be proved
  */
 export async function optimalStrategy(options: OptimalStrategyOptions): Promise<Strategy> {
   checkOptionKeys('optimalStrategy', options, 'system readFraction optimize limits resilience members maxQuorums');

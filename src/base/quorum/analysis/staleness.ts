@@ -2,13 +2,18 @@ import { InvalidOptionError } from '../../core/errors.js';
 import { checkNumber, checkOptionKeys } from '../../core/options.js';
 
 /**
- * A distribution of durations, in milliseconds: draws one. Any function is one: `() => 5` is always 5.
+ * A distribution of durations: a function that draws one sample, in milliseconds. For example, `() => 5` is always 5.
  *
  * @param random - uniform in [0, 1), as `seededRandom` of core makes it
  */
 export type Distribution = (random: () => number) => number;
 
-/** The exponential distribution, whose mean is 1 / rate. @param rate - a millisecond. @throws InvalidOptionError */
+/**
+ * The exponential distribution, whose mean is 1 / rate.
+ *
+ * @param rate - per millisecond.
+ * @throws InvalidOptionError
+ */
 export function exponential(rate: number): Distribution {
   checkNumber('rate', rate, { min: Number.MIN_VALUE, integer: false });
   return (random) => -Math.log(1 - random()) / rate;
@@ -16,7 +21,7 @@ export function exponential(rate: number): Distribution {
 
 /**
  * The Pareto distribution: never less than `minMs`, and more than x with probability (minMs / x) ^ shape. A small shape
- * has long tails, and without a mean at 1 and below.
+ * gives a long tail. With a shape of 1 or less, the mean is infinite.
  *
  * @throws InvalidOptionError
  */
@@ -26,7 +31,12 @@ export function pareto(minMs: number, shape: number): Distribution {
   return (random) => minMs * (1 - random()) ** (-1 / shape);
 }
 
-/** One of several distributions each time. @param parts - with weights, which need not add up to 1. @throws InvalidOptionError */
+/**
+ * Draws each sample from one of several distributions, chosen by weight.
+ *
+ * @param parts - pairs of a weight and a distribution; the weights need not add up to 1.
+ * @throws InvalidOptionError
+ */
 export function mixture(parts: readonly (readonly [weight: number, distribution: Distribution])[]): Distribution {
   for (const [weight] of parts) checkNumber('weight', weight, { min: 0, integer: false });
   const total = parts.reduce((sum, [weight]) => sum + weight, 0);
@@ -102,7 +112,7 @@ export interface StalenessOptions extends PartialQuorums {
   readonly trials?: number;
 }
 
-/** What was sampled: how soon after a write is done reads see it. */
+/** The result of sampling: how soon reads see a completed write. */
 export interface Staleness {
   /** The probability that a read that begins `afterMs` after the write was acknowledged sees it. */
   visibleProbability(afterMs: number): number;
@@ -168,7 +178,7 @@ function countUpTo(sorted: Float64Array, limit: number): number {
   return low;
 }
 
-/** All messages take as long as on LinkedIn's machines with SSDs, as fitted by Bailis et al. (2012). */
+/** Message delays on LinkedIn's machines with SSDs, as fitted by Bailis et al. (2012). */
 export function linkedInSsd(): MessageDelays {
   const any = mixture([
     [0.9122, pareto(0.235, 10)],
@@ -186,7 +196,7 @@ export function linkedInDisk(): MessageDelays {
   return { ...linkedInSsd(), write };
 }
 
-/** Messages take as long as in Yammer's store, as fitted by Bailis et al. (2012): writes have a tail of seconds. */
+/** Message delays in Yammer's store, as fitted by Bailis et al. (2012). The slowest writes take seconds. */
 export function yammer(): MessageDelays {
   const write = mixture([
     [0.939, pareto(3, 3.35)],

@@ -7,8 +7,8 @@ import type { QuorumSystem } from '../system.js';
 import { checkCapacity, checkLatencyMs, quorumLatencyMs, type Capacity, type MembersFigures } from './members.js';
 
 /**
- * How much of the work is reading, from 0 to 1; or several such fractions with weights: `[[0.1, 1], [0.75, 1]]` is a tenth
- * half of the time and three quarters the other half.
+ * The fraction of requests that are reads, from 0 to 1, or several fractions with weights. `[[0.1, 1], [0.75, 1]]`
+ * means 10 % reads half of the time, and 75 % reads the other half.
  */
 export type ReadFraction = number | readonly (readonly [fraction: number, weight: number])[];
 
@@ -57,19 +57,19 @@ export interface StrategyOptions {
   readonly system: QuorumSystem | ReadWriteSystem;
   /** The quorums to read with, or for all requests. */
   readonly reads: WeightedQuorums;
-  /** The quorums to write with. @defaultValue those to read with, when there is one system */
+  /** The quorums to write with. @defaultValue the same as `reads`, if there is one system */
   readonly writes?: WeightedQuorums;
-  /** What the members can do. @defaultValue a capacity of 1 for each, and no latency */
+  /** The capacity and latency of each member. @defaultValue a capacity of 1 for each, and no latency */
   readonly members?: MembersFigures;
 }
 
 /**
- * How to pick quorums: probabilities over the read quorums and over the write quorums (Naor and Wool 1998, section 3; for
- * reads and writes Whittaker et al., "Read-Write Quorum Systems Made Practical", 2021), and what follows from them.
- * Immutable. Made by hand here, or by `uniformStrategy` and `optimalStrategy`.
+ * The probabilities with which read quorums and write quorums are picked, and the resulting load and latency (Naor and
+ * Wool 1998, section 3; for reads and writes, Whittaker et al., "Read-Write Quorum Systems Made Practical", 2021).
+ * Immutable. Create one with the constructor, `uniformStrategy` or `optimalStrategy`.
  *
- * Each figure is for a {@link ReadFraction}, which may be left out where there is one system for all requests: half of
- * them count as reads then, which matters only where members have two capacities.
+ * Each figure depends on a {@link ReadFraction}. You may omit it if one system serves all requests. Half of the
+ * requests then count as reads, which matters only if members have separate read and write capacities.
  */
 export class Strategy {
   readonly system: ReadWriteSystem;
@@ -80,7 +80,7 @@ export class Strategy {
   readonly #shares = new Map<NodeId, { readonly share: Capacity; readonly capacity: Capacity }>();
   readonly #isPair: boolean;
 
-  /** @throws InvalidOptionError for anything but quorums, a weight below 0, and when all weights are 0 */
+  /** @throws InvalidOptionError if a set is not a quorum, a weight is negative, or all weights are 0 */
   constructor(options: StrategyOptions) {
     const { system, reads, writes, members = {} } = checkOptionKeys('Strategy', options, 'system reads writes members');
     this.#isPair = isPair(system);
@@ -97,9 +97,10 @@ export class Strategy {
   }
 
   /**
-   * The load: that of the member with the highest. With capacities of 1, how likely it is that a request meets the
-   * busiest member; otherwise the part of its time that one request in a unit of time takes. With several read fractions
-   * it is the mean of the loads at each, sum of p L, because the busiest member may be another one each time.
+   * The load of the busiest member. With capacities of 1, this is the probability that a request reaches that member.
+   * Otherwise it is the fraction of time that the member is busy at one request per unit of time. With several read
+   * fractions, it is the weighted mean of the load at each fraction, because the busiest member may differ between
+   * them.
    *
    * @throws InvalidOptionError
    */
@@ -109,9 +110,9 @@ export class Strategy {
   }
 
   /**
-   * The capacity: how many requests in a unit of time make the busiest member busy all the time, 1 / load. With several
-   * read fractions it is the mean of the capacities at each, sum of p / L. That is more than 1 / sum of p L, and two
-   * strategies of equal load can differ in it.
+   * The number of requests per unit of time that saturates the busiest member: 1 / load. With several read fractions,
+   * it is the weighted mean of the capacity at each fraction. That can exceed 1 / mean load, so two strategies with
+   * equal load can differ in capacity.
    *
    * @throws InvalidOptionError
    */
@@ -138,8 +139,8 @@ export class Strategy {
   }
 
   /**
-   * The load of one member: how often it is picked, divided by its capacity, for each kind of request. 0 for others than
-   * members.
+   * The load of one member: how often it is picked, divided by its capacity, for each kind of request. 0 for an id that
+   * is not a member.
    *
    * @throws InvalidOptionError
    */

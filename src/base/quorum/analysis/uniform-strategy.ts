@@ -9,7 +9,7 @@ import { Strategy, type WeightedQuorums } from './strategy.js';
 /** What {@link uniformStrategy} needs to know. */
 export interface UniformStrategyOptions extends MinimalQuorumsOptions {
   readonly system: QuorumSystem | ReadWriteSystem;
-  /** What the members can do. @defaultValue a capacity of 1 for each, and no latency */
+  /** The capacity and latency of each member. @defaultValue a capacity of 1 for each, and no latency */
   readonly members?: MembersFigures;
 }
 
