@@ -27,26 +27,28 @@ export interface CausalBroadcastOptions extends BroadcastOptions, ReportOptions 
 
 const KEYS = 'transport members channelName clock exchangeEveryMs giveUpAfterMs maxKept onError log';
 
-/** What a {@link CausalBroadcast} tells, with the arguments of its listeners. */
+/** The events of a {@link CausalBroadcast}, with the arguments of their listeners. */
 export interface CausalBroadcastEvents {
-  /** A value of another member, after everything that its sender had got before it sent it. */
+  /** A value from another member. It is delivered after all values that its sender had received before sending it. */
   value: [value: unknown, sender: NodeId];
   /**
-   * So many values of a member will not come: all members that had them are gone, or this one was cut off for too long.
-   * Without a listener, `onError` gets the code `values-lost`.
+   * `count` values from a member will never arrive: all members that had them are gone, or this one was cut off for too
+   * long. Without a listener, `onError` gets the code `values-lost`.
    */
   lost: [sender: NodeId, count: number];
-  /** A member was restarted. Values that it sent before, and that had not arrived, do not come. */
+  /** A member restarted. Values that it sent before and that have not arrived will not be delivered. */
   resumed: [sender: NodeId];
   /** The broadcast has stopped for good. Without a listener or `onError`, the error is uncaught. */
   error: [error: QuorateError];
 }
 
 /**
- * Sends values to all members of a group, so that all get an answer after what it answers. Runs a {@link CausalBroadcastMachine} on a transport.
+ * Sends values to all members of a group in causal order: no member gets a reply before the value that it replies to.
+ * Runs a {@link CausalBroadcastMachine} on a transport.
  *
- * Values that were sent at the same time may come in another order at each member: replicate a log with `quorate/raft` where all need the same
- * one. For groups of some dozen members: each value goes to each of them directly, with a number for each. Nothing is stored.
+ * Concurrent values may arrive in a different order at each member; for one total order, use `quorate/raft`. Suits
+ * groups of a few dozen members: each value goes directly to every member, and carries one number per member. Nothing
+ * is stored.
  */
 export class CausalBroadcast extends Emitter<CausalBroadcastEvents> {
   readonly #driver: ChannelDriver<BroadcastMessage, BroadcastCommand, BroadcastOutput, never, BroadcastState>;
@@ -91,8 +93,8 @@ export class CausalBroadcast extends Emitter<CausalBroadcastEvents> {
   }
 
   /**
-   * The members from now on: new ones get what is sent after this call. Tell all members of each change. One that is removed only here still
-   * waits for what this one sends.
+   * Replaces the list of members. New members get the values sent after this call. Make the same change on all members:
+   * a member that is removed only here still waits for this member's values.
    *
    * @throws InvalidOptionError, ClosedError once closed
    */
@@ -101,7 +103,10 @@ export class CausalBroadcast extends Emitter<CausalBroadcastEvents> {
     this.#driver.command({ type: 'members', members: checkMembers(members) });
   }
 
-  /** Ends it when all values have left. What gets lost on the way comes from the other members, if one has it. Closing twice is harmless. */
+  /**
+   * Closes once all values have been sent. If a value is lost on the way, another member that has it passes it on.
+   * Closing twice is harmless.
+   */
   async close(): Promise<void> {
     await this.#driver.taken();
     this.#driver.close();
@@ -137,5 +142,5 @@ function checkMembers(members: Iterable<NodeId>): readonly NodeId[] {
   return ids.map((id) => checkNodeId('members', id));
 }
 
-/** What `Emitter` has besides. */
+/** Further methods inherited from `Emitter`. */
 export interface CausalBroadcast extends NodeEmitter {}

@@ -17,25 +17,28 @@ const LAST_RUN = 2 ** 52;
 /** Options of a {@link CausalBroadcastMachine}. */
 export interface BroadcastOptions {
   /**
-   * How often members tell each other what they have seen, and ask for what they lack, in milliseconds. Silent while nobody lacks
-   * anything. @defaultValue 200: a lost message is there again within half a second
+   * How often members exchange what they have seen and request missing values, in milliseconds. Nothing is sent while
+   * no value is missing.
+   * @defaultValue 200: a lost message is there again within half a second
    */
   readonly exchangeEveryMs?: number;
   /**
-   * After how many milliseconds a value that no member sends again is given up, with the event `lost`. Later ones wait so long.
+   * How long to wait for a missing value before giving it up with the event `lost`, in milliseconds. Later values are
+   * held back meanwhile.
    * @defaultValue 10000: a member that is cut off for less misses nothing
    */
   readonly giveUpAfterMs?: number;
   /**
-   * How many values of each sender are kept for members that lack them, and as many that arrived too early. A member that falls further
-   * behind loses the oldest. @defaultValue 1000
+   * How many values per sender are kept for members that lack them; the same limit applies to values that arrived too
+   * early. A member that falls further behind loses the oldest.
+   * @defaultValue 1000
    */
   readonly maxKept?: number;
 }
 
 /**
- * Causal broadcast as a machine (Birman, Schiper and Stephenson, 1991): each member sends values to all others, and none gets an answer before
- * what it answers. Values whose senders did not know of each other's come in any order.
+ * Causal broadcast as a machine (Birman, Schiper and Stephenson, 1991): each member sends values to all others, and no
+ * member gets a reply before the value that it replies to. Concurrent values arrive in any order.
  *
  * Members keep a value until all have it. So what a member sent to some before it died reaches the others, too.
  */
@@ -279,7 +282,7 @@ export class CausalBroadcastMachine extends BaseMachine<
   }
 }
 
-/** A machine that goes on from a state. @throws InvalidOptionError */
+/** Creates a machine that continues from the given state. @throws InvalidOptionError */
 export function create(options: BroadcastOptions, state: BroadcastState): CausalBroadcastMachine {
   return new CausalBroadcastMachine(options, state);
 }

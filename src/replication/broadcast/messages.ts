@@ -40,7 +40,9 @@ export interface BroadcastMissing {
 /** What the members of a causal broadcast send each other. */
 export type BroadcastMessage = BroadcastValue | BroadcastSeen | BroadcastMissing;
 
-/** The message of a value from outside, without fields that this version does not know; `undefined` when it is none. */
+/**
+ * Parses an untrusted value into a message, without unknown fields. Returns `undefined` if it is not a valid message.
+ */
 export function parseMessage(value: unknown): BroadcastMessage | undefined {
   if (typeof value !== 'object' || value === null) return undefined;
   const message = value as Partial<BroadcastMessage>;

@@ -73,9 +73,9 @@ export interface BroadcastState {
 /**
  * The state of a member that starts.
  *
- * @param run - more than any number that an earlier run of this member gave to itself or to a value, such as the time in microseconds.
- * Values are numbered from there on. 0 for a member that never ran before. If it is less, others say so, and the member takes a greater one: what it
- * sent until then does not arrive
+ * @param run - a number above every run number and value number of this member's earlier runs, such as the time in
+ * microseconds. Values are numbered from there on. 0 for a member that never ran before. If it is too low, other
+ * members say so and this member picks a higher one; values sent until then are lost
  */
 export function initialState(id: NodeId, run = 0): BroadcastState {
   const timers = { exchange: -Infinity };

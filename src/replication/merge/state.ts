@@ -23,9 +23,9 @@ export type MergedData<Shape extends MergeShape> = {
 export interface MergeStateOptions {
   /** Names this replica; at most 119 characters. */
   readonly id: NodeId;
-  /** Tells the time of writes to registers. @defaultValue `systemClock` */
+  /** Supplies the timestamps of writes to registers. @defaultValue `systemClock` */
   readonly clock?: Clock;
-  /** Draws the name of this run. Two runs must not draw the same. @defaultValue `Math.random` */
+  /** Random source for the name of this run. Two runs must not get the same name. @defaultValue `Math.random` */
   readonly random?: () => number;
   /**
    * How large a value may be, in bytes. @defaultValue 1 MiB: with it a change fits into a message of TCP and WebSocket transports
@@ -37,13 +37,15 @@ export interface MergeStateOptions {
 const RUN_LENGTH = 8;
 
 /**
- * Values that several replicas change at once, each without asking the others, and that are equal on all of them once each has what the
- * others wrote, in any order, some of it repeatedly. This is the state alone: carry its bytes as you like, or have `MergeReplica` do it.
+ * Values that several replicas change concurrently, without coordination (CRDTs). Replicas are equal once each has
+ * merged the others' writes, in any order and with any duplicates. This class is only the state: send its bytes
+ * yourself, or use `MergeReplica`.
  *
- * Each object writes under a name of its own, drawn when it is made: a program that restarts, or that begins with the copy of another one's
- * state, makes a new object and merges the stored bytes into it.
+ * Each object writes under its own random name. After a restart, or to start from a copy of another replica, create a
+ * new object and merge the stored bytes into it.
  *
- * Not for what needs the agreement of all, such as unique names or a stock that must not fall below zero: see `quorate/state`.
+ * Do not use it for rules that need consensus, such as unique names or a stock that must not fall below zero: see
+ * `quorate/state`.
  */
 export class MergeState<Shape extends MergeShape> {
   /** The values, to read and to change. */
@@ -79,8 +81,8 @@ export class MergeState<Shape extends MergeShape> {
   }
 
   /**
-   * What was changed here since the last call, for the other replicas; `null` when nothing was. Each must get it, or a later `encode()`.
-   * O(changes).
+   * Returns the local changes since the last call, or `null` if there are none. Every other replica must receive these
+   * bytes, or a later `encode()`. O(changes).
    */
   takeDelta(): Uint8Array | null {
     const delta = this.store.takeDelta();
@@ -88,8 +90,8 @@ export class MergeState<Shape extends MergeShape> {
   }
 
   /**
-   * Takes in what `takeDelta` or `encode` of another replica returned, or of an earlier run of this one. Returns whether anything was new.
-   * A delta takes time that grows with the delta, not with the state.
+   * Merges the bytes from `takeDelta` or `encode` of another replica, or of an earlier run of this one. Returns whether
+   * anything was new. The time to merge a delta depends on the size of the delta, not of the state.
    *
    * @throws MalformedError for other bytes: then nothing has changed
    */

@@ -17,8 +17,9 @@ import {
 /** Options of {@link SessionReplica}. */
 export interface SessionReplicaOptions {
   /**
-   * How far each shard of this replica is now, by name: all changes up to there are applied. Called often, so it must be quick. It gets the
-   * names of the shards that the session has seen, for replicas that learn of shards by and by.
+   * Returns the position up to which each shard of this replica has applied all changes, by shard name. Called often,
+   * so it must be fast. It gets the names of the shards that the session has seen, for replicas that discover shards
+   * over time.
    */
   readonly positions: (shards: readonly string[]) => SessionToken;
   /**
@@ -27,40 +28,43 @@ export interface SessionReplicaOptions {
    */
   readonly onChange: (listener: () => void) => () => void;
   /**
-   * Makes a call, and resolves once `positions` counts what it changed. For replicas that send writes elsewhere, and have the answer before
-   * the change.
+   * Makes a call, and resolves once `positions` includes its changes. For replicas that forward writes, and get the
+   * answer before the change.
    *
    * @defaultValue makes the call: right for replicas that change their own data
    */
   readonly settle?: <Value>(call: () => Value | Promise<Value>) => Promise<Value>;
   /**
-   * Resolves when a crash can no longer take away what `positions` counts now. Otherwise sessions could wait for changes that are gone.
-   * Called after each call, also after reads.
+   * Resolves when everything that `positions` now includes would survive a crash. Otherwise sessions could wait for
+   * lost changes. Called after each call, including reads.
    *
    * @defaultValue none: right for replicas that count only what is durable, as a Raft log does
    */
   readonly flush?: () => Promise<void>;
   /**
-   * Where an earlier epoch of a shard ended: the last index that the present history has of it. Sessions that saw more get the error
-   * `session-lost`. @defaultValue nothing is ever lost, which holds as long as the shard is not restored from a backup
+   * Returns the last index of an earlier epoch of a shard that is still part of the current history. Sessions that saw
+   * a later index get the error `session-lost`.
+   * @defaultValue nothing is ever lost, which holds as long as the shard is not restored from a backup
    */
   readonly endOf?: (shard: string, epoch: number) => number | undefined;
   /**
-   * Whether no replica has to wait for a shard any more, now or later: all have its changes, or `positions` counts them under another
-   * name. Answers then tell sessions to drop it. A wrong `true` breaks the guarantees.
+   * Whether no replica will ever have to wait for this shard again: all replicas have its changes, or `positions`
+   * includes them under another name. Answers then tell sessions to drop the shard. A wrong `true` breaks the
+   * guarantees.
    *
    * @defaultValue none is: right where the shards stay the same
    */
   readonly isRetired?: (shard: string) => boolean;
   /**
-   * How long the token of an answer may be, in bytes. Set it where something would drop a longer one without a word: 4000 for cookies.
+   * The maximum size of the token in an answer, in bytes. Set it where a longer token would be dropped silently: 4000
+   * for cookies.
    *
-   * @defaultValue as long as 1000 shards make it
+   * @defaultValue no limit other than 1000 shards
    */
   readonly maxTokenBytes?: number;
   /**
    * How long a call waits for this replica to catch up, in milliseconds.
-   * @defaultValue 1000: longer than replicas of one place are behind, and short enough to ask another one then
+   * @defaultValue 1000: above the usual lag within one site, and short enough to try another replica afterwards
    */
   readonly timeoutMs?: number;
   /** How many calls may wait. @defaultValue 1000: each change looks at all of them, in about 0.1 ms */
@@ -86,11 +90,11 @@ export interface SessionAnswer<Value> {
 }
 
 /**
- * The server's end: makes the calls of a session on one replica, once that has all that the session has seen. With it a client that
- * changes from replica to replica reads what it wrote, and never sees older data than before (read your writes, monotonic reads); and
- * its writes come after what it has read and written before (writes follow reads, monotonic writes).
+ * The server side of a session: runs each call once this replica has everything that the session has seen. A client
+ * that moves between replicas then reads its own writes and never sees older data than before (read your writes,
+ * monotonic reads). Its writes are ordered after its earlier reads and writes (writes follow reads, monotonic writes).
  *
- * It is no linearizability: what others wrote may be missing until the session has seen some of it.
+ * This is weaker than linearizability: a session may miss writes of other clients that it has not seen yet.
  */
 export class SessionReplica {
   readonly #options: Required<Omit<SessionReplicaOptions, 'onChange'>>;
@@ -130,7 +134,7 @@ export class SessionReplica {
    * Waits until this replica has what the session has seen, makes the call, and returns its value with the token to send back. When the
    * call throws, send `token` of this replica with the error, if the error says something about the data.
    *
-   * @param token - what the client sent; `undefined` or the empty text if it sent none
+   * @param token - what the client sent; `undefined` or the empty string if it sent none
    * @throws ReplicaBehindError when it is still behind after `timeoutMs`: it says how far it is. The call was not made
    * @throws QuorateError with code `session-lost` when no replica will ever have it, `token-too-large`, `overloaded`, `closed`
    * @throws MalformedError for what is not a token
@@ -241,8 +245,8 @@ export class SessionReplica {
 }
 
 /**
- * A replica has not seen yet what the session has. Code `replica-behind`, outcome `failed`: the call was not made. Ask another replica,
- * or the one that takes the writes.
+ * The replica has not caught up with the session. Code `replica-behind`, outcome `failed`: the call was not made. Try
+ * another replica, or the one that accepts writes.
  */
 export class ReplicaBehindError extends QuorateError {
   static override get name(): string {
@@ -281,11 +285,14 @@ function tokenTooLargeError(problem: string, outcome: Outcome): QuorateError {
 
 /** What {@link positionsOf} needs of a member: those of `quorate/state` have it. */
 export interface AppliedLogMember {
-  /** Says how far it is. */
+  /** Returns the last index that the member has applied. */
   readonly status: () => { readonly appliedIndex: number };
-  /** Tells a listener each time that it went on; what it returns ends that. */
+  /** Calls the listener whenever the member has applied entries. Returns a function that removes the listener. */
   readonly onApplied: (listener: () => void) => () => void;
-  /** Makes a call, and resolves once the member has applied what it changed. Without it calls must change nothing by other members. */
+  /**
+   * Makes a call, and resolves once the member has applied what it changed. Without it, calls must not write through
+   * other members.
+   */
   readonly applied?: NonNullable<SessionReplicaOptions['settle']>;
 }
 

@@ -3,11 +3,11 @@ import { wellFormed } from '../../base/core/key.js';
 import { checkList, checkRecord } from '../../base/core/options.js';
 import { isCount } from '../../base/core/parsing.js';
 
-/** How far a shard had come: a place in the order of its changes. */
+/** A position in the sequence of a shard's changes. */
 export interface Position {
   /**
-   * Counts how often the shard began another history, such as after a restore from a backup. A whole number from 0. Compared first:
-   * an index says nothing about another epoch.
+   * Counts how often the shard started a new history, such as after a restore from a backup. An integer from 0.
+   * Compared first, since indexes of different epochs are not comparable.
    */
   readonly epoch: number;
   /** The last change that is included: a whole number from 0. */
@@ -38,9 +38,9 @@ function shardsOf(token: SessionToken | string): [string, Position][] {
   return checkRecord('token', typeof token === 'string' ? parseToken(token) : token, 'a session token');
 }
 
-/** What two tokens have seen together: for each shard the later position. */
+/** Combines two tokens, taking the later position of each shard. */
 export function joinTokens(a: SessionToken, b: SessionToken | string): SessionToken;
-/** The same for the text of a token, as a text. @throws MalformedError */
+/** Combines two tokens, taking and returning the string form. @throws MalformedError */
 export function joinTokens(a: string, b: SessionToken | string): string;
 export function joinTokens(a: SessionToken | string, b: SessionToken | string): SessionToken | string {
   const joined = new Map(shardsOf(a));
@@ -53,13 +53,13 @@ export function joinTokens(a: SessionToken | string, b: SessionToken | string): 
 }
 
 /**
- * A token after a shard was split: each part inherits the position of the whole, so that no session reads
- * from a part that is older than what it saw. For servers that get tokens from before the split.
+ * Updates a token after a shard was split. Each part inherits the position of the old shard, so that the session never
+ * reads older data than it has seen. For servers that receive tokens from before the split.
  *
  * @param parts - the names of the parts; the old name may be one of them
  */
 export function splitToken(token: SessionToken, shard: string, parts: readonly string[]): SessionToken;
-/** The same for the text that a client sent, or for `undefined` if it sent none. @throws MalformedError */
+/** The same for the string that a client sent, or for `undefined` if it sent none. @throws MalformedError */
 export function splitToken(token: string | undefined, shard: string, parts: readonly string[]): string;
 export function splitToken(
   token: SessionToken | string = '',
@@ -74,7 +74,7 @@ export function splitToken(
 }
 
 /**
- * A token as a text of printable ASCII characters, for headers and cookies: `1:orders=2.50;users=1.900`.
+ * Formats a token as printable ASCII, for headers and cookies: `1:orders=2.50;users=1.900`.
  *
  * @throws InvalidOptionError when it is not a token, or names more than 1000 shards
  */
@@ -90,7 +90,7 @@ export function formatToken(token: SessionToken | string): string {
 }
 
 /**
- * The token of a text from outside. The empty text is the token of a session that has seen nothing.
+ * Parses an untrusted string into a token. The empty string is the token of a session that has seen nothing.
  *
  * @throws MalformedError when {@link formatToken} did not write it
  */
@@ -152,8 +152,9 @@ function isPosition(value: Position | undefined): boolean {
 }
 
 /**
- * The client's end: what one user, browser or job has seen so far. Send `token` with each call, reads and writes, and give each token
- * that comes back to `receive`, also that of an error which the service itself answered, such as "not found".
+ * The client side of a session: tracks what one user, browser or job has seen. Send `token` with every read and write.
+ * Pass every token that comes back to `receive`, including those of errors from the service itself, such as "not
+ * found".
  */
 export class Session {
   #seen: SessionToken = {};
@@ -168,14 +169,14 @@ export class Session {
     this.#seen = token;
   }
 
-  /** What to send: a text for {@link parseToken}; empty before the first answer. */
+  /** The token to send, as a string for {@link parseToken}; empty before the first answer. */
   get token(): string {
     return Object.keys(this.#seen).length === 0 ? '' : formatToken(this.#seen);
   }
 
   /**
-   * Takes the token of an answer in. Answers may come in any order: a session never goes back. It drops shards that the answer
-   * calls retired, which no replica would wait for.
+   * Merges the token of an answer into the session. Answers may arrive in any order: a session never goes back. Shards
+   * that the answer marks as retired are dropped.
    *
    * @throws MalformedError for what is not a token
    * @throws OverloadedError when the session has then seen more than 1000 shards: begin another one

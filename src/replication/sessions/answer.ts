@@ -7,23 +7,27 @@ import { isLimits, type SessionLimits } from './limits.js';
  * Why a command was not answered with its result.
  *
  * - `session-expired`: the session is not open, or not any more; not applied now.
- * - `already-answered`: the client said that it has the answer; not applied again, and forgotten.
+ * - `already-answered`: the client has acknowledged the result, which is no longer stored; not applied again.
  * - `overloaded`: too far ahead of the oldest command without an answer; not applied, may be repeated.
- * - `result-not-kept`: applied once, but its result cannot be remembered: too large, or no value of the codec.
- * - `malformed`: no command of sessions; not applied.
- * - `too-many-sessions`: all that there may be are in use; not opened.
+ * - `result-not-kept`: applied once, but its result cannot be remembered: it is too large, or the codec cannot encode
+ * it.
+ * - `malformed`: not a session command; not applied.
+ * - `too-many-sessions`: `maxSessions` is reached; not opened.
  */
 export type SessionRefusal =
   'session-expired' | 'already-answered' | 'overloaded' | 'result-not-kept' | 'malformed' | 'too-many-sessions';
 
-/** What a state machine with sessions answers. Plain data as long as the results are, so that it can cross the wire. */
+/**
+ * The answer of a state machine with sessions. If the results are plain data, so is the answer, and it can be sent over
+ * the network.
+ */
 export type SessionAnswer<Result = unknown> =
   | { readonly type: 'result'; readonly result: Result }
   | {
       readonly type: 'opened';
       /** The number of the session. */
       readonly session: number;
-      /** Whether commands of it were applied before: then somebody else uses the same id. */
+      /** Whether commands of this session were applied before, which means that another client uses the same id. */
       readonly used: boolean;
       /** The limits at this point of the log. */
       readonly limits: SessionLimits;
@@ -35,7 +39,7 @@ export type SessionAnswer<Result = unknown> =
   | {
       readonly type: 'refused';
       readonly code: SessionRefusal;
-      /** A refusal that clients of the first version do not know: they go by `code`. */
+      /** A refusal that clients of the first version do not know; those clients use `code`. */
       readonly reason?: SessionRefusal;
     };
 
@@ -81,9 +85,9 @@ export function strange({ type }: SessionAnswer): QuorateError {
 }
 
 /**
- * What the state machine returned for a command that was proposed without a session: `resultOf(await
- * log.propose(plainCommand(payload)))`; `undefined` for commands that have no result, such as those of `sessionLimits`. Not
- * needed with a `Session`, which does the same.
+ * Unwraps the result of a command that was proposed without a session:
+ * `resultOf(await log.propose(plainCommand(payload)))`. Returns `undefined` for commands without a result, such as
+ * `sessionLimits`. A `Session` does this for you.
  *
  * @throws QuorateError with the code of the refusal: `malformed` (failed) for bytes without an envelope, and (unknown) for what is not
  * an answer of a state machine with sessions

@@ -9,8 +9,8 @@ import { currentTrace } from '../../io/requests/traced.js';
 import { parseAnswer, refusalError, type SessionAnswer } from './answer.js';
 
 /**
- * Whatever takes a command to a log whose state machine is wrapped by {@link withSessions}: a `ReplicatedLog` is one, and
- * so is an object with a function that asks the leader over the network.
+ * Anything that can propose a command to a log whose state machine is wrapped by {@link withSessions}: a
+ * `ReplicatedLog`, or an object that sends the command to the leader over the network.
  */
 export interface Proposer<Result = unknown> {
   /**
@@ -19,21 +19,21 @@ export interface Proposer<Result = unknown> {
    */
   propose(command: Uint8Array, options?: CallOptions): Promise<SessionAnswer<Result>>;
   /**
-   * Gives a signal that aborts when a command that has failed has a new chance, as after an election. The session then repeats it
-   * without the rest of its pause. May be left out.
+   * Returns a signal that aborts when a failed command may now succeed, for example after an election. The session then
+   * retries without waiting for the rest of its pause. Optional.
    */
   readonly news?: (() => AbortSignal) | undefined;
 }
 
-/** How commands are repeated. */
+/** How commands are retried. */
 export interface RepeatOptions {
   /** Times the pauses, and stamps commands. @defaultValue `systemClock` */
   readonly clock?: Clock;
-  /** Spreads the pauses, uniform in [0, 1). @defaultValue `systemRandom` */
+  /** Random source for the jitter of the pauses, uniform in [0, 1). @defaultValue `systemRandom` */
   readonly random?: () => number;
   /**
-   * How long to pause before the first repetition, in milliseconds; each further pause is twice as long. Of each pause a
-   * half at most is taken off by chance.
+   * The pause before the first retry, in milliseconds. Each further pause is twice as long. Jitter shortens each pause
+   * by up to half.
    *
    * @defaultValue 20: several round trips
    */
@@ -41,15 +41,14 @@ export interface RepeatOptions {
   /** The longest pause, in milliseconds. @defaultValue 1000: a new leader is found that soon after an election */
   readonly maxPauseMs?: number;
   /**
-   * How long a call may go on with all its attempts, and the wait for its turn, in milliseconds; 1 to 2^31 - 1. Then it rejects
-   * with a `TimeoutError` whose `cause` is the last failure: a wrong address for instance.
+   * The time limit of a call, including its retries and its wait for a turn, in milliseconds; 1 to 2^31 - 1. After that
+   * the call rejects with a `TimeoutError` whose `cause` is the last failure, such as a wrong address.
    *
    * @defaultValue none: calls outlast any outage, and only a signal or closing the session ends them before there is an answer
    */
   readonly callTimeoutMs?: number;
   /**
-   * Whether a command that met with this error is proposed again. Called after each failure, so it is also the place to log
-   * them.
+   * Decides whether to retry a command after this error. Called after each failure, so you can also log failures here.
    *
    * @defaultValue {@link isWorthRepeating}
    */
@@ -63,10 +62,10 @@ export type RepeatRules = Required<RepeatOptions>;
 const EARLY_MS = 1;
 
 /**
- * Whether it makes sense to repeat a command of a session after an error: its outcome is unknown, or it failed for a reason
- * that passes, `not-leader` and `overloaded` for instance, or because the peer that was asked has closed: another may lead
- * by then. Not after errors of other origin, nor after an answer that is none: a state machine that knows no sessions would
- * apply each attempt. Nor after an answer that fits into no message: the next one would not, either.
+ * Whether a session should retry a command after this error. True if the outcome is unknown, if the cause is temporary
+ * (such as `not-leader` or `overloaded`), or if the peer has closed, since another member may lead by then. False for
+ * errors from outside this library. Also false for an invalid answer, because a state machine without sessions would
+ * apply every attempt, and for an answer that is too large for a message.
  */
 export function isWorthRepeating(error: unknown): boolean {
   const own = causesOf(error).find((cause) => isQuorateError(cause));

@@ -32,8 +32,8 @@ const MOST_QUESTIONS = 1024;
 /** Options of a request to the leader. */
 export interface AskOptions extends RequestOptions {
   /**
-   * Whether the request may be handled twice. Then it stops waiting for a silent member as soon as a new leader is known, and goes
-   * there.
+   * Whether the request is safe to handle twice. If so, it is resent to a new leader as soon as one is known, instead
+   * of waiting for a silent member.
    *
    * @defaultValue false
    */
@@ -44,7 +44,7 @@ export interface AskOptions extends RequestOptions {
 export interface LeaderRouteOptions {
   /** Reaches the members. */
   readonly transport: Transport;
-  /** On a channel of it, on which the members serve clients: see {@link serveClients}. */
+  /** Requests on the channel of that transport where the members serve clients: see {@link serveClients}. */
   readonly requests: Requests;
   /** At least one member that the transport has the address of. */
   readonly members: Iterable<NodeId>;
@@ -55,8 +55,8 @@ export interface LeaderRouteOptions {
    */
   readonly self?: (body: unknown, signal: AbortSignal | undefined, timeoutMs?: number) => Promise<unknown>;
   /**
-   * Who leads, as far as the member of this process knows. After a failure the route turns there. Call {@link LeaderRoute.follow} when
-   * that changes: the route then does not ask other members who leads.
+   * Returns the leader known to the member in this process. The route tries that leader after a failure. Call
+   * {@link LeaderRoute.follow} when the leader changes, so that the route need not ask other members.
    *
    * @defaultValue none
    */
@@ -64,8 +64,9 @@ export interface LeaderRouteOptions {
 }
 
 /**
- * Serves clients of a log: proposes what they send, and tells them who the members are and who leads. Open the channel as soon as there is a
- * transport, and call this once the node is open: until then clients are told to ask another member.
+ * Serves the clients of a log: proposes their commands, and tells them the members and the leader. Open the channel as
+ * soon as the transport exists, and call this once the node is open. Until then, clients are told to ask another
+ * member.
  */
 export function serveClients(requests: Requests, log: ReplicatedLog): void {
   const news = new LeaderNews(log, clockOf(requests), MOST_QUESTIONS);
@@ -114,9 +115,10 @@ export function inBatches<Result>(route: LeaderRoute<Result>, _options: InBatche
 }
 
 /**
- * Takes commands to the member that leads, and follows it and the members as they change: what a session of a process that is no member
- * stands on. It asks once for each call, and once more where a member says that another one leads; the session repeats. While an
- * answer is late it asks the other members who leads, so that it leaves a frozen leader as soon as another one is elected.
+ * Sends commands to the leader, and follows changes of leader and members. Open a session on it in a process that is
+ * not a member. Each call makes one attempt, plus one more if a member names another leader; retries are left to the
+ * session. While an answer is late, the route asks the other members who leads, so it leaves a frozen leader as soon as
+ * a new one is elected.
  */
 export class LeaderRoute<Result = unknown> implements Proposer<Result> {
   readonly #options: LeaderRouteOptions;
@@ -176,7 +178,9 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
     );
   }
 
-  /** Gives a signal that aborts when requests that have failed have a new chance: a leader is found, or a member has connected. */
+  /**
+   * Returns a signal that aborts when failed requests may now succeed: a leader was found, or a member has connected.
+   */
   readonly news = (): AbortSignal => (this.#news ??= new AbortController()).signal;
 
   #tellNews(): void {
@@ -196,8 +200,8 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
   }
 
   /**
-   * How many requests went to members of other processes. What such a request changes, the member of this process may apply after the
-   * answer came.
+   * How many requests were sent to members in other processes. The member in this process may apply the changes of such
+   * a request only after the answer has arrived.
    */
   get sentToOthers(): number {
     return this.#sentToOthers;
@@ -208,7 +212,7 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
     return [...this.#members];
   }
 
-  /** What keeps this process from members, as far as the transport knows; empty when nothing does. */
+  /** Why this process cannot reach members, as far as the transport knows; empty if there is no problem. */
   get problems(): string[] {
     const { peers } = this.#options.transport.status();
     const members = peers.filter(({ id }) => this.#members.has(id));
@@ -310,7 +314,9 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
     this.#hasMet = false;
   }
 
-  /** Turns to a leader that this process knows of from elsewhere, such as its own log. A stranger is ignored. */
+  /**
+   * Switches to a leader known from another source, such as the local log. An id that is not a known member is ignored.
+   */
   follow(leader: NodeId): void {
     if (!this.#members.has(leader)) return;
     if (leader !== this.#leader) this.#turnTo(leader);
@@ -362,8 +368,8 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
   }
 
   /**
-   * Learns from all known members who the members are and where they are reached. Call it regularly, once a minute for instance: a leader
-   * that refuses nothing tells nothing, and its members may change.
+   * Asks all known members for the current members and their addresses. Call it regularly, such as once a minute: the
+   * route otherwise learns of changes only when a request is refused.
    */
   async learnMembers(): Promise<void> {
     await Promise.allSettled(this.members.map((id) => this.#learnFrom(id)));

@@ -1,8 +1,8 @@
 import { checkNumber, type NumberRange } from '../../base/core/options.js';
 
 /**
- * What sessions may cost, for all clients together. Part of the replicated state: a new log begins with the defaults, and
- * the command that `sessionLimits` makes changes them on all members at the same index, so that no two can differ.
+ * The resource limits of sessions, for all clients together. They are part of the replicated state: a new log starts
+ * with the defaults, and the command from `sessionLimits` changes them on all members at the same index.
  */
 export interface SessionLimits {
   /**
@@ -26,8 +26,8 @@ export interface SessionLimits {
    */
   readonly maxOutstanding: number;
   /**
-   * How large a result may be, in bytes of the codec; 1 to 2^24. Of a larger one nothing is remembered, and so its command
-   * is always answered with `result-not-kept`.
+   * The maximum size of an encoded result, in bytes; 1 to 2^24. A larger result is not stored, and its command is
+   * always answered with `result-not-kept`.
    *
    * @defaultValue 16 KiB: commands change something and rarely answer with more; large values are read, not proposed
    */

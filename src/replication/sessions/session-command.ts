@@ -160,9 +160,9 @@ function onlyCounts(bytes: Uint8Array, cursor: Cursor, howMany: number): number[
 }
 
 /**
- * A command of no session for a state machine with sessions: it costs one byte, is applied as often as it is in the log,
- * and is answered with `{ type: 'result' }`. For commands that do no harm when they are applied twice. Plain commands
- * have this mark so that a proposer which forgot its session is refused instead of being applied twice.
+ * Wraps a command that belongs to no session, for a state machine with sessions. It adds one byte, is applied each time
+ * it appears in the log, and is answered with `{ type: 'result' }`. Use it for idempotent commands. Unwrapped commands
+ * are refused, so that a forgotten session cannot cause a command to be applied twice.
  */
 export function plainCommand(payload: Uint8Array): Uint8Array {
   checkBytes('payload', payload);
@@ -170,9 +170,10 @@ export function plainCommand(payload: Uint8Array): Uint8Array {
 }
 
 /**
- * The command that sets the limits of sessions on all members, answered with `{ type: 'done' }`; limits that are not given
- * become the default. Applying it twice does no harm. A lower `maxSessions` ends no session at once: those that are not used from
- * then on give way to new ones. A lower `maxOutstanding` makes clients wait that are ahead of it.
+ * The command that sets the limits of sessions on all members, answered with `{ type: 'done' }`; limits that are not
+ * given become the default. Applying it twice does no harm. Lowering `maxSessions` closes no session at once: sessions
+ * that stay unused from then on make room for new ones. Lowering `maxOutstanding` makes clients above the new limit
+ * wait.
  *
  * @throws InvalidOptionError
  */
@@ -182,10 +183,10 @@ export function sessionLimits(limits: Partial<SessionLimits>): Uint8Array {
 }
 
 /**
- * The command that makes all members follow the newest rules for sessions from there on, answered with `{ type: 'done' }`. New logs
- * begin with them; a log that began with version 0.1.0 gets them by this command. Propose it once, when no server is left of that
- * version and none will go back to it: it would go on by the old rules, and with another state than the others. Applying it
- * twice does no harm.
+ * Returns the command that switches all members to the newest session rules, answered with `{ type: 'done' }`. New logs
+ * start with these rules; a log created by version 0.1.0 needs this command. Propose it once, when no server runs 0.1.0
+ * and none will be downgraded to it: such a server would keep the old rules, and its state would diverge. Applying it
+ * twice is harmless.
  */
 export function sessionRules(): Uint8Array {
   return encodeSessionCommand({ type: 'rules', rules: NEWEST_RULES, payload: null });

@@ -7,17 +7,18 @@ import { isSessionId } from './session-command.js';
 
 /** Options of `openSession`. */
 export interface SessionOptions extends RepeatOptions, ReportOptions {
-  /** Gives up opening. @defaultValue none */
+  /** Aborts opening the session. @defaultValue none */
   readonly signal?: AbortSignal | undefined;
   /**
-   * What the session is called: 1 to 128 printable ASCII characters. It must never be used again, not even by the same
-   * process after a restart; a message id of `quorate/id` is such a name, and says in a snapshot whose session it is.
+   * The id of the session: 1 to 128 printable ASCII characters. Never reuse it, not even in the same process after a
+   * restart. A message id of `quorate/id` is suitable, and shows in a snapshot which process owns the session.
    *
    * @defaultValue 128 random bits
    */
   readonly id?: string;
   /**
-   * How far commands may run ahead of the oldest one without an answer. The limit of the log counts when it is lower.
+   * How far commands may run ahead of the oldest one without an answer. If the log's limit is lower, that limit
+   * applies.
    *
    * @defaultValue that of the log. 1 makes the log apply the commands of this session in the order of the calls
    */
@@ -25,11 +26,12 @@ export interface SessionOptions extends RepeatOptions, ReportOptions {
   /**
    * How many commands may wait for their turn; more are refused.
    *
-   * @defaultValue 4096: they hold memory only, and whoever awaits what it proposes never comes near
+   * @defaultValue 4096: they hold memory only, and a caller that awaits its proposals stays far below
    */
   readonly maxWaiting?: number;
   /**
-   * Whether an idle session is kept alive, by 20 commands in its timeout: one each three minutes.
+   * Whether an idle session is kept alive. It then sends 20 commands per session timeout: by default, one every three
+   * minutes.
    *
    * @defaultValue `false`: an idle client costs the log nothing, and finds its session expired after an hour
    */

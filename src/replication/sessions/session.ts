@@ -26,17 +26,18 @@ export interface SessionStatus {
 
 /** A client's session with a replicated log. Made by {@link openSession}. */
 export interface Session<Result = unknown> extends AsyncDisposable {
-  /** What it is called. */
+  /** The id of the session. */
   readonly id: string;
   /** The log index at which it was last opened: its number in the log. */
   readonly number: number;
   /**
-   * Has a command applied exactly once, and resolves with its result. It is repeated until there is an answer; commands that
-   * are too far ahead wait for their turn. Several that are under way may be applied in any order; see `maxOutstanding`.
+   * Applies a command exactly once, and resolves with its result. Retries until there is an answer. Commands beyond
+   * `maxOutstanding` wait for their turn. Concurrent commands may be applied in any order; see `maxOutstanding`.
    *
-   * @throws SessionExpiredError when the log has forgotten the session: open another one. With outcome `unknown` when an earlier
-   * attempt at this command may have been applied. A log that follows the first rules (see `sessionRules`) may forget sessions that
-   * are in use: then this one is opened anew, and only an unknown outcome is told
+   * @throws SessionExpiredError when the log has forgotten the session: open another one. With outcome `unknown` when
+   * an earlier attempt at this command may have been applied. A log that follows the first rules (see `sessionRules`)
+   * may forget sessions that are in use: this session is then reopened, and only a command with an unknown outcome
+   * rejects
    * @throws QuorateError with code `result-not-kept` when it was applied, but its result is too large or cannot be encoded
    * @throws QuorateError with code `already-answered` (unknown) when another client uses the session, which expires then
    * @throws OverloadedError (failed) when `maxWaiting` commands wait
@@ -49,8 +50,8 @@ export interface Session<Result = unknown> extends AsyncDisposable {
   /** How busy it is, as of now. */
   status(): SessionStatus;
   /**
-   * Closes the session: rejects what is under way, and tells the log to forget it. That is tried once; if it does not
-   * arrive, the session expires. Closing twice is harmless.
+   * Closes the session: rejects pending calls, and asks the log once to forget the session. If that request is lost,
+   * the session expires later. Closing twice is harmless.
    */
   close(): Promise<void>;
 }
@@ -71,14 +72,15 @@ const CLOSE_WITHIN_MS = 1000;
  * Opens a session with a log whose state machine is wrapped by {@link withSessions}. Opening is repeated until the log has
  * answered, as commands are.
  *
- * Not needed for commands that may be applied twice; see {@link plainCommand}. Not a lock, and no sign that the client lives.
+ * Not needed for commands that may be applied twice; see {@link plainCommand}. A session is not a lock, and does not
+ * show that its client is alive.
  *
  * @throws InvalidOptionError
- * @throws QuorateError with code `session-in-use` when another client has used the id; with code `too-many-sessions` when all that
- * there may be are in use
+ * @throws QuorateError with code `session-in-use` when another client has used the id; with code `too-many-sessions`
+ * when `maxSessions` is reached
  * @throws TimeoutError after `callTimeoutMs`, when that is set; its `cause` is the last failure
- * @throws the reason of the signal. Where the log opens the session all the same it is closed again, unless it has an `id` of the
- * caller's, which may be opened again: that one expires
+ * @throws the reason of the signal. If the log still opens the session, it is closed again. A session with an `id` that
+ * you gave is left to expire instead, since you may open it again
  */
 export async function openSession<Result>(
   proposer: Proposer<Result>,

@@ -46,30 +46,33 @@ export interface SessionMachineStatus {
   readonly logTimeMs: number;
   /** The version of the rules that the log follows, 2; left out in a log that follows the first ones: see `sessionRules`. */
   readonly rules?: number;
-  /** What holds at this point of the log. */
+  /** The limits in force at this point of the log. */
   readonly limits: SessionLimits;
 }
 
 /** A state machine that applies the commands of sessions once. Made by {@link withSessions}. */
 export interface SessionMachine<Result = unknown> extends StateMachine<SessionAnswer<Result>> {
-  /** Makes a new log follow the newest rules, and brings the first command of the state machine inside along. */
+  /**
+   * Returns the first command of a new log. It selects the newest rules, and includes the first command of the wrapped
+   * state machine.
+   */
   firstCommand(): Uint8Array;
   /** What is remembered, as of now. O(sessions). */
   status(): SessionMachineStatus;
 }
 
 /**
- * Wraps a state machine so that each command of a session is applied at most once, however often it is in the log: the first
- * time it is applied, and later answered with the result that is remembered. With clients that repeat until they have
- * an answer ({@link openSession}) that makes exactly once, as long as the session lives. From Ongaro, "Consensus: Bridging
- * Theory and Practice", section 6.3, and section 8 of the Raft paper.
+ * Wraps a state machine so that each command of a session is applied at most once, however often it is in the log.
+ * Duplicates are answered with the stored result. Together with clients that retry until they get an answer
+ * ({@link openSession}), this gives exactly-once semantics as long as the session lives. From Ongaro, "Consensus:
+ * Bridging Theory and Practice", section 6.3, and section 8 of the Raft paper.
  *
  * The state machine sees its own commands only, as they were proposed, at their index, and in the same batches. The
- * sessions are part of the state: they stand before its own bytes in snapshots. All that comes from outside is checked: what
- * is no command of sessions, or none that can be applied, is answered with `refused`.
+ * sessions are part of the state: in snapshots they come before the state machine's own bytes. All input is validated:
+ * anything that is not a valid session command is answered with `refused`.
  *
- * Not for a log that holds commands without sessions already, and not needed where all commands may be applied
- * twice. All members wrap, or none.
+ * Not for a log that holds commands without sessions already, and not needed where all commands may be applied twice.
+ * Either all members use it, or none.
  *
  * A command costs O(1) besides that of the state machine, and its result is encoded once. Memory: the results of commands
  * whose client has not yet said that it has the answer; see {@link SessionLimits}.

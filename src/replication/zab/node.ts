@@ -18,10 +18,10 @@ import { initialState, type ZabRole, type ZabState } from './state.js';
 export interface ZabNodeOptions<Result = unknown>
   extends Omit<ZabOptions, 'id' | 'trailingEntries'>, LeaderLogNodeOptions<Result> {}
 
-/** What a {@link ZabNode} tells, with the arguments of its listeners. */
+/** The events of a {@link ZabNode}, with the arguments of their listeners. */
 export type ZabNodeEvents = LeaderLogEvents<ZabRole>;
 
-/** Where a {@link ZabNode} stands. `term` is the last epoch that it has promised. */
+/** The status of a {@link ZabNode}. `term` is the last epoch that it has promised. */
 export type ZabNodeStatus = LeaderLogStatus<ZabRole>;
 
 const KEYS = `${LOG_TUNING_KEYS} ${LOG_NODE_KEYS} ${FLOW_KEYS} checkQuorum finalizeWaitMs forwardProposals` as const;
@@ -33,8 +33,8 @@ const KEYS = `${LOG_TUNING_KEYS} ${LOG_NODE_KEYS} ${FLOW_KEYS} checkQuorum final
  */
 export class ZabNode<Result = unknown> extends LeaderLogNode<Result, ZabRole, ZabNodeEvents> {
   /**
-   * Brings the state back from the journal, restores the state machine, and takes part. A server whose journal is blank becomes a founding
-   * member when `members` says so.
+   * Recovers from the journal, restores the state machine, and starts the node. With an empty journal, a server listed
+   * in `members` becomes a founding member.
    *
    * @throws InvalidOptionError naming the option, the value and what is allowed
    * @throws QuorateError with code `journal-inconsistent` when the journal lacks entries, `journal-mismatch` when another member or

@@ -1,7 +1,10 @@
 import { resolveLeaderLogOptions, type LeaderLogOptions } from '../consensus/leader-log/options.js';
 import { ELECTION_TIMEOUT_MS } from '../log/log-options.js';
 
-/** Options of a {@link ZabMachine}. There is no `electionPriority`: the longest history leads, and of equal ones the greatest id. */
+/**
+ * Options of a {@link ZabMachine}. There is no `electionPriority`: the server with the longest history leads, and the
+ * greatest id breaks ties.
+ */
 export interface ZabOptions extends Omit<LeaderLogOptions, 'electionPriority'> {
   /**
    * How long a server waits for a better vote, once a majority agrees and others are silent. At most half of `electionTimeoutMs`.

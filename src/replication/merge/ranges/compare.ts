@@ -14,22 +14,32 @@ const MAX_ROUNDS = 1000;
 
 /** Options of {@link beginComparison} and {@link answerComparison}. */
 export interface ComparisonOptions {
-  /** How long a message may be, in bytes; at least 8192. @defaultValue 60000: it fits into a frame of each transport */
+  /**
+   * The maximum size of a message, in bytes; at least 8192.
+   * @defaultValue 60000: it fits into a frame of each transport
+   */
   readonly maxBytes?: number;
-  /** How many keys an answer may have. The next answer has others. @defaultValue 1000: their values fit into a few messages */
+  /**
+   * The maximum number of keys in one answer. Later answers have the remaining keys.
+   * @defaultValue 1000: their values fit into a few messages
+   */
   readonly maxKeys?: number;
 }
 
 /** What {@link answerComparison} returns. */
 export interface ComparisonAnswer {
-  /** Keys of this side that the other one lacks, or has in another version: send it their values. Some may come again later. */
+  /**
+   * Local keys that the other replica lacks or has in another version: send it their values. A key may be listed again
+   * later.
+   */
   readonly keys: readonly string[];
   /** What to send back; `null` at the end. */
   readonly reply: Uint8Array | null;
 }
 
 /**
- * The first message of a comparison with the set of another replica, which gives it to {@link answerComparison}. Some 250 bytes.
+ * Returns the first message of a comparison, about 250 bytes. Send it to another replica, which passes it to
+ * {@link answerComparison}.
  *
  * @throws InvalidOptionError
  */
@@ -40,10 +50,11 @@ export function beginComparison(set: RangeSet, options: ComparisonOptions = {}):
 }
 
 /**
- * Answers a message of a comparison, at either side, until a reply is `null`. Nothing is kept between two messages: sets may change, and one
- * that is lost only ends the comparison. Begin another one from time to time.
+ * Answers a message of a comparison. Both sides call it in turn until `reply` is `null`. No state is kept between
+ * messages, so the sets may change meanwhile, and a lost message only ends the comparison. Start a new comparison from
+ * time to time.
  *
- * @throws MalformedError when the message is none
+ * @throws MalformedError when the message is not valid
  * @throws InvalidOptionError
  */
 export function answerComparison(

@@ -9,7 +9,9 @@ export interface RangeEntry extends RangeHash {
   readonly key: string;
 }
 
-/** What a part of a set has: how many entries, and the sum of their hashes. Equal ones mean equal entries. */
+/**
+ * A summary of a part of a set: the number of entries and the sum of their hashes. Equal summaries mean equal entries.
+ */
 export interface RangeSum extends RangeHash {
   readonly count: number;
 }

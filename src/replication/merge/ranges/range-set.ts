@@ -8,7 +8,7 @@ const PAGE_ENTRIES = 256;
 /** The longest key, in characters. So a message always has room for the ends of a range. */
 export const MAX_KEY_LENGTH = 512;
 
-/** A part of a range: its entries come before the key `to`; `null` for all that follow. */
+/** A part of a range. Its entries come before the key `to`; if `to` is `null`, the part has no upper bound. */
 export interface RangePart extends RangeSum {
   readonly to: string | null;
 }
@@ -20,11 +20,12 @@ interface Place {
 }
 
 /**
- * What a replica has, as keys in order, each with a hash of its version. Two replicas find out by {@link beginComparison} and
- * {@link answerComparison} in which keys they differ, and send each other next to nothing about the others.
+ * The sorted keys of a replica, each with a hash of its version. With {@link beginComparison} and
+ * {@link answerComparison}, two replicas find the keys in which they differ, and send almost nothing about the other
+ * keys.
  *
- * Keep it beside the data, and change it with them. Keys that change at the same time should stand together: begin those of events with
- * their time, in a form that sorts. An entry takes 24 bytes besides its key.
+ * Update the set whenever your data changes. Keys that change together should sort together: for example, start the key
+ * of an event with its time in a sortable form. An entry takes 24 bytes besides its key.
  */
 export class RangeSet {
   /** Ascending; none is empty. */
@@ -40,7 +41,7 @@ export class RangeSet {
    * Adds an entry, or gives it another version. O(log size).
    *
    * @param key - at most 512 characters
-   * @param version - what differs whenever the value does: a timestamp, or the encoded value
+   * @param version - anything that changes whenever the value changes: a timestamp, or the encoded value
    * @throws InvalidOptionError
    */
   set(key: string, version: Key): void {
@@ -67,12 +68,12 @@ export class RangeSet {
     return true;
   }
 
-  /** The sum of the entries from one key on, and before another one. */
+  /** The sum of the entries from the key `from` (inclusive) to the key `to` (exclusive). */
   sum(from: string, to: string | null): RangeSum {
     return this.#sumOf(this.#seek(from), this.#end(to));
   }
 
-  /** The entries from one key on, and before another one. */
+  /** The entries from the key `from` (inclusive) to the key `to` (exclusive). */
   *entries(from: string, to: string | null): Generator<RangeEntry, void, undefined> {
     const end = this.#end(to);
     for (let { page, at } = this.#seek(from); page <= end.page && page < this.#pages.length; page++, at = 0) {
@@ -81,7 +82,7 @@ export class RangeSet {
     }
   }
 
-  /** A range in parts that have about as many entries each, at most `count` of them. None is empty, unless the range is. */
+  /** Splits a range into at most `count` parts of about equal size. No part is empty, unless the range is. */
   *parts(from: string, to: string | null, count: number): Generator<RangePart, void, undefined> {
     const end = this.#end(to);
     let start = this.#seek(from);

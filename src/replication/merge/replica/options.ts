@@ -17,7 +17,7 @@ export type MergePeers = Readonly<Record<NodeId, string | null>>;
 
 /** Options of {@link openMergeReplica}. */
 export interface MergeReplicaOptions<Shape extends MergeShape> extends Pick<NodeOptions, 'transport'>, ReportOptions {
-  /** The values, by name: a program with more of them can be added while the others run. */
+  /** The type of each value, by name. A replica whose shape has more values can join running replicas. */
   readonly shape: Shape;
   /** The replicas. This one may be among them. */
   readonly members: MergePeers;
@@ -30,16 +30,17 @@ export interface MergeReplicaOptions<Shape extends MergeShape> extends Pick<Node
   readonly group?: string;
   /** @defaultValue `systemClock` */
   readonly clock?: Clock;
-  /** Draws the name of this run, and whom to compare with. @defaultValue `Math.random` */
+  /** Random source for the name of this run, and for choosing the peer to compare with. @defaultValue `Math.random` */
   readonly random?: () => number;
   /**
-   * How often the replica compares itself with another one, in milliseconds: so long it may take to find what was lost on the way.
+   * How often the replica compares its data with a peer, in milliseconds. A lost update may go unnoticed for this long.
    * @defaultValue 2000: it costs some 300 bytes each time
    */
   readonly compareEveryMs?: number;
   /**
-   * How many bytes the replica keeps of transfers that are not complete yet, of all peers together. It catches up by such transfers, so a new
-   * replica needs room for all values, encoded. Beyond the limit it drops the largest transfer, with the event `problem`.
+   * The maximum bytes of incomplete transfers that the replica keeps, for all peers together. Replicas catch up through
+   * such transfers, so a new replica needs room for all values in encoded form. Above the limit it drops the largest
+   * transfer and emits `problem`.
    * @defaultValue 1 GiB: a million short elements of a set take 8 to 20 MB
    */
   readonly maxIncomingBytes?: number;

@@ -34,20 +34,21 @@ import {
 } from './options.js';
 import { replayInto } from './records.js';
 
-/** What a {@link MergeReplica} tells, with the arguments of its listeners. */
+/** The events of a {@link MergeReplica}, with the arguments of their listeners. */
 export interface MergeReplicaEvents {
-  /** Others changed values. */
+  /** Another replica changed values. */
   change: [];
   /**
-   * The replica dropped a transfer at `maxIncomingBytes` (code `too-large`). It goes on, without the values of that
-   * transfer. Or its clock went back behind its last write to a register (code `clock-offset`). Without a listener, `onError` gets the error.
+   * With code `too-large`: the replica dropped a transfer at `maxIncomingBytes`, and continues without its values. With
+   * code `clock-offset`: its clock went back to before its last write to a register. Without a listener, `onError` gets
+   * the error.
    */
   problem: [error: QuorateError];
   /** The journal failed, and the replica has stopped: open a new one. Without a listener or `onError`, it is uncaught. */
   failed: [error: unknown];
 }
 
-/** A {@link MergeReplica} as of now. */
+/** The status of a {@link MergeReplica}. */
 export interface MergeReplicaStatus extends Omit<NodeStatus, 'admitted'> {
   /** The other replicas. */
   readonly peers: readonly NodeId[];
@@ -66,8 +67,8 @@ const FORGET_AFTER_MS = 3_600_000;
 const CHUNK_BYTES = 64 * 1024;
 
 /**
- * A `MergeState` that keeps itself equal with those of other processes. Change `data` at once; the others have it a moment later, or when
- * they can be reached again. Made by {@link openMergeReplica}.
+ * A `MergeState` that synchronizes itself with other processes. Changes to `data` apply locally at once. Other replicas
+ * get them a moment later, or when they are reachable again. Made by {@link openMergeReplica}.
  */
 export class MergeReplica<Shape extends MergeShape = MergeShape>
   extends Emitter<MergeReplicaEvents>
@@ -122,7 +123,8 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
   }
 
   /**
-   * Replaces the list of replicas, such as when one was added or is gone for good. What a removed one had told stays.
+   * Replaces the list of replicas, for example after one was added or permanently removed. The writes of a removed
+   * replica are kept.
    *
    * @throws InvalidOptionError
    */
@@ -159,13 +161,16 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
     return shard.startsWith(prefix) && this.#store.isForgotten(shard.slice(prefix.length));
   };
 
-  /** Calls a function whenever values change, here or elsewhere, until what it returns is called. It must not throw. */
+  /**
+   * Calls the listener whenever values change, here or on another replica. The listener must not throw. Returns a
+   * function that removes it.
+   */
   readonly onChange = (listener: () => void): (() => void) => {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
   };
 
-  /** What can be seen of the replica now. */
+  /** Returns the current status of the replica. */
   status(): MergeReplicaStatus {
     const { status } = this.#driver;
     return {
@@ -179,7 +184,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
   }
 
   /**
-   * Resolves when all that was changed here before is durable, if there is a journal, and on its way to the others.
+   * Resolves when all earlier local changes are durable (if there is a journal) and on their way to the other replicas.
    *
    * @throws ClosedError once it is closed, and the error of a journal that fails
    */
@@ -191,7 +196,10 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
     await whileHeld(this.#options.clock, flushed.promise);
   }
 
-  /** Closes it when all that was changed here is durable and on its way. Transport and journal stay open. Harmless twice. */
+  /**
+   * Closes the replica once all local changes are durable and on their way. The transport and the journal stay open.
+   * Closing twice is harmless.
+   */
   async close(): Promise<void> {
     await this.flush().catch(() => {}); // it is closed already, or was told as `failed`
     this.#driver.close();
@@ -285,8 +293,8 @@ function* piecesOf(store: MergeStore): Generator<Uint8Array, void, undefined> {
 }
 
 /**
- * Opens a replica of merged values: brings them back from the journal, if there is one, and takes part. It works at once, whether others can
- * be reached or not.
+ * Opens a replica of merged values. Restores them from the journal, if there is one, and starts synchronizing. The
+ * replica is usable at once, even if no other replica is reachable.
  *
  * @throws InvalidOptionError
  * @throws MalformedError when the journal holds what replicas did not write
@@ -316,6 +324,6 @@ export async function openMergeReplica<Shape extends MergeShape>(
   return new MergeReplica(resolved, state);
 }
 
-/** What `Emitter` has besides. */
+/** Further methods inherited from `Emitter`. */
 // eslint-disable-next-line @typescript-eslint/no-unused-vars -- as the class that it belongs to
 export interface MergeReplica<Shape extends MergeShape = MergeShape> extends NodeEmitter {}

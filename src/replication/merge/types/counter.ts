@@ -37,7 +37,7 @@ type Share = Part & { readonly run: number };
 /** What was left of a share that another one took over. As it is written: its owner, its last write, its sum, and the write that took it. */
 type Taken = readonly [owner: NodeId, count: number, total: number, at: number];
 
-/** Whole numbers that several replicas add to at once: nothing is lost, and nothing counts twice. */
+/** An integer that several replicas add to concurrently. No addition is lost or counted twice. */
 export class MergedCounter {
   readonly #site: Site;
   readonly #min: number;
@@ -57,7 +57,7 @@ export class MergedCounter {
   }
 
   /**
-   * Adds a whole number, by default 1; less than 0 subtracts, unless the counter only grows.
+   * Adds an integer, by default 1. A negative amount subtracts; a growing counter refuses it.
    *
    * @throws InvalidOptionError
    * @throws QuorateError with code `overflow` when this replica has added more than 2^53 - 1 in all
@@ -206,7 +206,7 @@ export function counter(): MergeType<MergedCounter> {
   return upAndDown;
 }
 
-/** A {@link MergedCounter} that only grows: `add` refuses what is less than 0. */
+/** A {@link MergedCounter} that only grows: `add` refuses negative amounts. */
 export function growingCounter(): MergeType<MergedCounter> {
   return growing;
 }

@@ -4,15 +4,15 @@ import type { Entry } from '../store.js';
 import { plainType, type MergeType, type Site } from './type.js';
 
 /**
- * Makes one update of several, in any order, some of them repeated: `Y.mergeUpdates` of Yjs, or for Automerge
- * `(updates) => A.save(updates.reduce((doc, update) => A.loadIncremental(doc, update), A.init()))`.
+ * Combines several updates into one. They may come in any order and with duplicates. Use `Y.mergeUpdates` of Yjs, or
+ * for Automerge `(updates) => A.save(updates.reduce((doc, update) => A.loadIncremental(doc, update), A.init()))`.
  */
 export type MergeUpdates = (updates: Uint8Array[]) => Uint8Array;
 
 /** From so many small updates on, the next one is merged with them. */
 const MAX_UPDATES = 16;
 
-/** A document of another library, such as Yjs or Automerge, as the updates that lead to it. */
+/** A document of another library, such as Yjs or Automerge, stored as its updates. */
 export class MergedDocument {
   readonly #site: Site;
   readonly #merge: MergeUpdates;
@@ -23,13 +23,13 @@ export class MergedDocument {
     this.#merge = merge;
   }
 
-  /** All updates as one, which leads to the document from an empty one; `undefined` when there is none. */
+  /** Returns all updates combined into one; apply it to an empty document. `undefined` if there are none. */
   get(): Uint8Array | undefined {
     const updates = this.#site.entries.map(({ value }) => copyBytes(value));
     return updates.length > 1 ? this.#merge(updates) : updates[0];
   }
 
-  /** Adds an update of the document, as its library tells it after a change. */
+  /** Adds an update that the document's library produced for a change. */
   update(update: Uint8Array): void {
     checkBytes('update', update);
     const merged = this.#mergedWith(update);
@@ -53,7 +53,10 @@ export class MergedDocument {
     return merged.length <= maxValueBytes ? { update: merged, replaced } : null;
   }
 
-  /** Removes the document. Not while others change it: their next updates lack what came before. */
+  /**
+   * Removes the document. Do not call it while other replicas edit the document: their next updates depend on the
+   * removed ones.
+   */
   delete(): void {
     this.#site.clear();
   }

@@ -2,8 +2,8 @@ import { checkKey, type Key } from '../../../base/core/key.js';
 import type { MergeType, Site } from './type.js';
 
 /**
- * Values of one kind by key. There is nothing to create: `get` returns the value of any key, and a key is there as soon as something was
- * written to it. When one replica removes a key and another one changes its value at the same time, the change stays.
+ * Values of one type by key. `get` returns a value for any key, and the key exists once something is written to that
+ * value. If one replica removes a key while another changes its value, the change is kept.
  */
 export class MergedMap<K extends Key, View> {
   readonly #site: Site;
@@ -20,12 +20,12 @@ export class MergedMap<K extends Key, View> {
     return this.#type.view(this.#site.at(checkKey(key)));
   }
 
-  /** Whether anything is there. */
+  /** Whether the key exists. */
   has(key: K): boolean {
     return this.#isThere(checkKey(key));
   }
 
-  /** Removes what this replica sees of a key, and returns whether that was anything. */
+  /** Removes a key's value as this replica currently sees it. Returns whether the key existed. */
   delete(key: K): boolean {
     const isThere = this.has(key);
     if (isThere) this.#type.clear(this.#site.at(checkKey(key)));

@@ -1,6 +1,6 @@
 import { plainType, valueOf, type MergeType, type Site } from './type.js';
 
-/** A value that keeps both writes when two replicas write at once, until one of them, or the user, decides. */
+/** A register that keeps all concurrent writes, until a later write replaces them. */
 export class MergedMultiRegister<Value> {
   readonly #site: Site;
 
@@ -9,13 +9,16 @@ export class MergedMultiRegister<Value> {
     this.#site = site;
   }
 
-  /** Copies of all values that nothing has replaced: one, or several that were written at once; in the same order on all replicas. */
+  /** Copies of the current values: one, or several after concurrent writes. The order is the same on all replicas. */
   get(): Value[] {
     const entries = [...this.#site.entries].sort((a, b) => (a.actor < b.actor ? -1 : 1));
     return entries.map((entry) => valueOf(entry) as Value).filter((value) => value !== undefined);
   }
 
-  /** Replaces all values that this replica sees by plain data. @throws NotEncodableError */
+  /**
+   * Replaces all values that this replica sees with the given value, which must be plain data.
+   * @throws NotEncodableError
+   */
   set(value: Value): void {
     this.#site.write(value);
   }
@@ -28,7 +31,10 @@ export class MergedMultiRegister<Value> {
 
 const type = /* @__PURE__ */ plainType((site) => new MergedMultiRegister<unknown>(site));
 
-/** A {@link MergedMultiRegister} of plain data: for what must not be lost, and can be put together by the program or the user. */
+/**
+ * A {@link MergedMultiRegister} of plain data. Use it when no write may be lost, and the program or the user can
+ * resolve conflicts.
+ */
 export function multiRegister<Value>(): MergeType<MergedMultiRegister<Value>> {
   return type as MergeType<MergedMultiRegister<Value>>;
 }

@@ -3,7 +3,7 @@ import { isQuorateError } from '../../../base/core/errors.js';
 import type { Entry } from '../store.js';
 import { plainType, valueOf, type MergeType, type Site } from './type.js';
 
-/** A value of which the last write counts. When two replicas write at once, that with the later time wins, on all of them. */
+/** A last-writer-wins register. Of two concurrent writes, the one with the later timestamp wins on all replicas. */
 export class MergedRegister<Value> {
   readonly #site: Site;
 
@@ -23,7 +23,7 @@ export class MergedRegister<Value> {
     this.#site.write([ms, counter, value]);
   }
 
-  /** Removes the value. A write of another replica at the same time stays. */
+  /** Removes the value. A concurrent write on another replica is kept. */
   delete(): void {
     this.#site.clear();
   }
@@ -78,7 +78,10 @@ function parse(entry: Entry): Written | undefined {
 
 const type = /* @__PURE__ */ plainType((site) => new MergedRegister<unknown>(site));
 
-/** A {@link MergedRegister} of plain data: for titles, settings, and whatever may lose one of two writes at once. */
+/**
+ * A {@link MergedRegister} of plain data: for titles, settings, and other values where one of two concurrent writes may
+ * be lost.
+ */
 export function register<Value>(): MergeType<MergedRegister<Value>> {
   return type as MergeType<MergedRegister<Value>>;
 }

@@ -2,8 +2,9 @@ import { checkKey, type Key } from '../../../base/core/key.js';
 import { hasEntries, plainType, type MergeType, type Site } from './type.js';
 
 /**
- * A set that several replicas may change at once. When one adds what another one removes at the same time, it stays: a removal takes away
- * only what its replica had seen. All methods are O(1), but for loops.
+ * A set that several replicas may change concurrently. If one adds an element while another removes it, the element
+ * stays: a removal affects only the additions that its replica had seen. All methods are O(1), except those that visit
+ * every element.
  */
 export class MergedSet<Element extends Key> implements Iterable<Element> {
   readonly #site: Site;

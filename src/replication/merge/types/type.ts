@@ -33,10 +33,10 @@ export interface Past {
 }
 
 /**
- * A kind of value that several replicas may change at once: what `counter()`, `set()` and the others return. Plain data and functions
- * without a state: one serves all values of its kind.
+ * A type of value that several replicas may change concurrently, as returned by `counter()`, `set()` and the others. It
+ * has no state, so one object serves all values of its type.
  *
- * @typeParam View - what programs read and change it by
+ * @typeParam View - the object through which programs read and change the value
  */
 export interface MergeType<View> {
   /** The value at a place. */
