@@ -7,7 +7,7 @@ import type { NodeId } from '../../base/core/node-id.js';
  * enough others have confirmed the identity of its journal. One that comes back with another journal is refused.
  */
 
-/** A founding member says which journal it has, before it takes part. */
+/** A founding member announces the identity of its journal before it takes part. */
 export interface Introduction {
   readonly type: 'introduction';
   readonly identity: string;
@@ -18,7 +18,7 @@ export interface IntroductionReply {
   readonly type: 'introductionReply';
   /** The identity in the introduction. */
   readonly identity: string;
-  /** The identity in the first introduction that the sender of this ever had from that member. */
+  /** The identity in the first introduction that the sender ever received from that member. */
   readonly known: string;
 }
 
@@ -28,9 +28,12 @@ export interface Identities {
   identity: string | null;
   /** Whether it takes part. Persistent. */
   admitted: boolean;
-  /** Who answered its introduction: whether they knew no other journal of it. */
+  /** For each member that answered the introduction: whether it knew no other journal of this member. */
   introductions: Record<NodeId, boolean>;
-  /** The identities of the journals of others, and under its own id where it joined. Persistent. */
+  /**
+   * The journal identities of the other members, by id. The entry for its own id records where this member joined.
+   * Persistent.
+   */
   acquaintances: Record<NodeId, string>;
 }
 

@@ -23,11 +23,11 @@ export interface ReadingState {
 
 /** A read that waits to be confirmed. */
 export interface PendingRead {
-  /** Of this node's own read; of another's, the number of its latest question. */
+  /** For a local read, its id. For a read of another node, the number of that node's latest request. */
   id: number;
   /** Who asked; `null` for this node. */
   readonly from: NodeId | null;
-  /** The run of whoever asked. */
+  /** The incarnation of the node that asked. */
   readonly incarnation: number;
   /** What was committed when the read came; 0 until the leader knows. */
   index: number;

@@ -3,14 +3,14 @@ import type { Identities } from './admission.js';
 import type { ReadingState } from './reading.js';
 
 /**
- * What the machine of every replicated log knows, whatever protocol agrees on the log. Each makes its state by one literal: one that is put
- * together from parts is a third slower in V8.
+ * The state shared by the machines of all replicated logs. Each protocol builds its state as one object literal,
+ * because an object assembled from parts is a third slower in V8.
  */
 export interface LogMachineState extends ReadingState, Identities {
   /** Whether enough of the others know the identity. Persistent. */
   introduced: boolean;
 
-  /** What this member puts before all other commands if it leads and the log has none; `null` for nothing. */
+  /** The command that this member proposes first if it leads and the log has no command yet; `null` for none. */
   firstCommand?: Uint8Array | null;
   /** Highest index that the host confirmed as applied. */
   lastApplied: number;

@@ -2,7 +2,8 @@ import type { NodeId } from '../../base/core/node-id.js';
 import type { MembershipChange } from './replicated-log.js';
 
 /**
- * What the machine of any replicated log is asked by its host, and the host's answers to outputs that asked for help.
+ * The commands that the host gives the machine of a replicated log, including the host's answers to the machine's
+ * requests.
  *
  * @typeParam Entry - what the log consists of
  */
@@ -35,7 +36,10 @@ export type LogMachineCommand<Entry> =
   /** Answers `checkpoint`: it is durable. */
   | { readonly type: 'compacted'; readonly index: number; readonly firstIndex: number };
 
-/** Why the machine of a replicated log refuses something. Nothing of it has happened or will happen, but for `timeout`. */
+/**
+ * Why the machine of a replicated log refused a request. Except with `timeout`, the request had no effect and will have
+ * none.
+ */
 export type Refusal =
   /** Another node leads, or none does. */
   | 'notLeader'
@@ -53,7 +57,7 @@ export type Refusal =
   | 'timeout';
 
 /**
- * What the machine of any replicated log decides, and what it needs of its host.
+ * The outputs of the machine of a replicated log: its decisions, and its requests to the host.
  *
  * @typeParam Entry - what the log consists of
  * @typeParam Reason - why the protocol may refuse something

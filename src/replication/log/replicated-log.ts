@@ -9,9 +9,9 @@ import type { LastSnapshot, SnapshotFailure } from './snapshot-taking.js';
 
 /** A change to the members of a cluster. A new voter first catches up on the log without voting. */
 export type MembershipChange =
-  /** From any set to any other. Who is in both is a voter. */
+  /** Replaces all members. A member in both lists is a voter. */
   | { readonly type: 'set'; readonly voters: readonly Member[]; readonly learners: readonly Member[] }
-  /** A new member; or one that is there gets another role or address. */
+  /** Adds a member, or changes the role or address of an existing one. */
   | { readonly type: 'add'; readonly member: Member; readonly as: 'voter' | 'learner' }
   | { readonly type: 'remove'; readonly member: NodeId };
 

@@ -46,19 +46,19 @@ export type MembershipOutput =
 export interface PingAnswered {
   readonly peer: NodeId;
   readonly roundTripMs: number;
-  /** Where it is on a map of delays, if it says so. */
+  /** The member's network coordinates, if it sent any. */
   readonly coordinate: readonly number[] | null;
 }
 
-/** Something has changed about another member, which is now as `member` says. @group Machine */
+/** A change of another member; `member` is its new record. @group Machine */
 export interface MemberChange {
   /**
    * - `joined`: it is new, or back after it had left;
-   * - `suspected`: it does not answer, and may still say that it lives;
-   * - `recovered`: it was suspected or taken for failed, and lives;
+   * - `suspected`: it does not answer, and may still show that it is alive;
+   * - `recovered`: it was suspected or declared failed, and is alive;
    * - `failed`: it has not answered for so long that it counts as gone;
    * - `left`: it said that it stops;
-   * - `restarted`: another run took the place of the one before, with whatever that held in memory;
+   * - `restarted`: a new run replaced the old one, whose in-memory state is gone;
    * - `updated`: it has another address or other metadata. Comes after another change if there are both.
    */
   readonly type: 'joined' | 'suspected' | 'recovered' | 'failed' | 'left' | 'restarted' | 'updated';

@@ -1,9 +1,9 @@
-/** Something to pass on. @group Machine */
+/** An item to gossip. @group Machine */
 export interface GossipItem<Value> {
-  /** Of all that have one key only the last is passed on. */
+  /** Of several items with the same key, only the last is gossiped. */
   readonly key: string;
   readonly value: Value;
-  /** What it takes in a message. */
+  /** Its size in a message. */
   readonly bytes: number;
   /** How often it was sent. */
   readonly sent: number;

@@ -4,18 +4,18 @@ import type { Group } from './group.js';
 import { eventKey, type Answer, type GroupEvent } from './messages.js';
 import type { MembershipState } from './state.js';
 
-/** An event that was told. @group Machine */
+/** An event that was delivered. @group Machine */
 export interface SeenEvent {
   readonly key: string;
-  /** The run that told it. */
+  /** The run that sent the event. */
   readonly run: string;
   readonly time: number;
 }
 
-/** What is known of the events of a run that were told and forgotten. @group Machine */
+/** A summary of the events of one run that were delivered and then forgotten. @group Machine */
 export interface ForgottenEvents {
   readonly run: string;
-  /** The time of the last one: none up to it is taken again. */
+  /** The logical time of the last such event. Events up to this time are not accepted again. */
   readonly time: number;
 }
 

@@ -15,8 +15,8 @@ import { Probing } from './probing.js';
 import type { MembershipCounters, MembershipState, Standing } from './state.js';
 
 /**
- * Who is in a group, by SWIM with the extensions of Lifeguard: each member pings one other after the other, news travels by gossip, and
- * one that does not answer is suspected before it counts as failed.
+ * Group membership by SWIM with the Lifeguard extensions. Each member pings the others in turn, and updates spread by
+ * gossip. A member that does not answer is suspected before it is declared failed.
  *
  * A message takes constant time, whatever the size of the group, but for `sync`, which compares all that two members know.
  *
@@ -94,7 +94,7 @@ export class MembershipMachine implements Machine<
     };
   }
 
-  /** This member, as it says of itself. */
+  /** This member's own record. */
   get self(): Member {
     return this.#group.self;
   }
@@ -119,12 +119,14 @@ export class MembershipMachine implements Machine<
     return this.#group.size;
   }
 
-  /** By how many intervals this member stretches its own, because it seems to be slow: 0 when all goes well. */
+  /**
+   * By how many intervals this member lengthens its probe interval because it seems to be slow itself; 0 when healthy.
+   */
   get slowness(): number {
     return this.#probing.slowness;
   }
 
-  /** How much news is to be passed on. */
+  /** How many updates and events wait to be gossiped. */
   get waiting(): { readonly updates: number; readonly events: number } {
     return this.#news.waiting;
   }
@@ -274,7 +276,7 @@ export class MembershipMachine implements Machine<
   }
 }
 
-/** A machine that goes on from a state. @throws InvalidOptionError @group Machine */
+/** Creates a machine that continues from the given state. @throws InvalidOptionError @group Machine */
 export function create(options: MembershipMachineOptions, state: MembershipState): MembershipMachine {
   return new MembershipMachine(options, state);
 }

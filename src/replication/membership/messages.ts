@@ -14,16 +14,16 @@ export interface MemberUpdate {
 /** What members send each other. @group Machine */
 export type MembershipMessage = Ping | Ack | Nack | PingRequest | Gossip | Sync | Answer;
 
-/** Something that a program tells all members. @group Machine */
+/** A broadcast or query that a program sends to all members. @group Machine */
 export interface GroupEvent {
   readonly name: string;
   readonly body: Uint8Array;
-  /** Who tells it, and in which run. */
+  /** The member that sent the event; `run` names its run. */
   readonly origin: NodeId;
   readonly run: string;
   /** By the logical clock of the group (Lamport 1978): later than all that its origin had heard. */
   readonly time: number;
-  /** For questions: through how many others each answer travels besides. `null` for what is not to be answered. */
+  /** For a query: through how many other members each answer is also relayed. `null` for a broadcast. */
   readonly relays: number | null;
 }
 
@@ -33,7 +33,7 @@ export interface Piggyback {
   readonly events: readonly GroupEvent[];
 }
 
-/** Are you there? Answered by {@link Ack} if that run is. @group Machine */
+/** Checks that a run of a member is alive. That run answers with an {@link Ack}. @group Machine */
 export interface Ping extends Piggyback {
   readonly type: 'ping';
   readonly sequence: number;
@@ -41,21 +41,21 @@ export interface Ping extends Piggyback {
   readonly run: string;
 }
 
-/** The run that was asked for is there. @group Machine */
+/** The answer to a ping: the run is alive. @group Machine */
 export interface Ack extends Piggyback {
   readonly type: 'ack';
   readonly sequence: number;
-  /** Where the sender is on a map of delays, if it knows. */
+  /** The sender's network coordinates, if it has any. */
   readonly coordinate: readonly number[] | null;
 }
 
-/** A helper is there, but the member that it was to ping did not answer in time. @group Machine */
+/** Answers a ping request: the sender is alive, but the target did not answer in time. @group Machine */
 export interface Nack {
   readonly type: 'nack';
   readonly sequence: number;
 }
 
-/** Ping that run of that member for me. @group Machine */
+/** Asks another member to ping the given run of a target. @group Machine */
 export interface PingRequest extends Piggyback {
   readonly type: 'pingRequest';
   readonly sequence: number;
@@ -63,7 +63,7 @@ export interface PingRequest extends Piggyback {
   readonly run: string;
 }
 
-/** News. @group Machine */
+/** A message that carries only gossip. @group Machine */
 export interface Gossip extends Piggyback {
   readonly type: 'gossip';
 }
@@ -80,16 +80,19 @@ export interface Sync {
   readonly digest?: Uint8Array;
 }
 
-/** An answer to a question of `to`, which others pass on. @group Machine */
+/** An answer to a query from `to`, relayed by other members. @group Machine */
 export interface Answer {
   readonly type: 'answer';
   readonly to: NodeId;
   /** Who answers. */
   readonly by: NodeId;
-  /** That of the event that asked. */
+  /** The logical time of the query. */
   readonly time: number;
   readonly body: Uint8Array;
-  /** The run that asked: a restarted process takes no answers to its former one. Earlier versions do not say it. */
+  /**
+   * The run that sent the query, so that a restarted process ignores answers to its earlier run. Earlier versions leave
+   * it out.
+   */
   readonly run?: string;
 }
 
@@ -134,8 +137,8 @@ export function eventKey({ run, time }: Pick<GroupEvent, 'run' | 'time'>): strin
 }
 
 /**
- * A message as it travels: lists in place of objects, which take half the bytes. What is added later stands behind what is there, and
- * is ignored by those that do not know it.
+ * Packs a message for sending. It uses arrays instead of objects, which halves the size. New fields are added at the
+ * end, and older versions ignore them.
  */
 export function packMessage(message: MembershipMessage): readonly unknown[] {
   const type = TYPES.indexOf(message.type);
@@ -157,8 +160,8 @@ export function packMessage(message: MembershipMessage): readonly unknown[] {
 }
 
 /**
- * Parses an untrusted value. Returns `undefined` if it is not a valid message. Whether a run is a gpid is looked at later, when it is
- * news.
+ * Parses an untrusted value. Returns `undefined` if it is not a valid message. A run is checked to be a gpid only
+ * later, if the update is new.
  */
 export function parseMessage(value: unknown): MembershipMessage | undefined {
   if (!Array.isArray(value)) return undefined;

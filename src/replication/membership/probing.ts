@@ -22,9 +22,9 @@ export interface RelayedPing {
   readonly sequence: number;
   readonly target: NodeId;
   readonly from: NodeId;
-  /** The number that it has there. */
+  /** The ping's number at the member that requested it. */
   readonly theirs: number;
-  /** When it is told that there was no answer. */
+  /** When to tell that member that the target did not answer. */
   readonly nackAt: number;
 }
 

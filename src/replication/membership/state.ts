@@ -9,8 +9,8 @@ import { resolveOptions, type MembershipMachineOptions } from './options.js';
 import type { ProbingState } from './probing.js';
 
 /**
- * What a member is in its group: `displaced` while another living process has its name, `leaving` until enough others know that it has
- * left.
+ * A member's standing in its group. `displaced`: another live process has its name. `leaving`: not enough members know
+ * yet that it has left.
  */
 export type Standing = 'member' | 'leaving' | 'left' | 'displaced';
 
@@ -20,7 +20,7 @@ export interface MembershipState {
   /** This member. */
   readonly self: Member;
   readonly standing: Standing;
-  /** Those to try when they are not there. */
+  /** The members to contact whenever they are not in the group. */
   readonly seeds: readonly NodeId[];
   /** Whether no seed has answered yet. */
   readonly joining: boolean;
@@ -36,13 +36,13 @@ export interface MembershipState {
   readonly eventsFirst: boolean;
   /** The logical clock of events. */
   readonly time: number;
-  /** The last events that were told. */
+  /** The most recently delivered events. */
   readonly seen: readonly SeenEvent[];
-  /** Which events were told and forgotten, by run. */
+  /** The events that were delivered and forgotten, by run. */
   readonly forgottenRuns: readonly ForgottenEvents[];
-  /** Of all other runs, events up to that time may have been told, and are not taken. */
+  /** For all other runs, events up to this time may have been delivered already, and are not accepted. */
   readonly forgottenTime: number;
-  /** Where this member is on a map of delays, if its host knows. */
+  /** This member's network coordinates, if the host has set them. */
   readonly coordinate: readonly number[] | null;
   /**
    * What is due when; `Infinity` for never. `probe`: the next member is probed; `help`: others are asked to ping it, too; `gossip`: news is
@@ -54,7 +54,7 @@ export interface MembershipState {
 
 /** What a `MembershipMachine` has counted since it started. */
 export interface MembershipCounters {
-  /** How often this member answered a suspicion of others. */
+  /** How often this member refuted a suspicion. */
   refuted: number;
   /** How often it suspected a member that did not answer. */
   accused: number;

@@ -1,20 +1,20 @@
 import type { NodeId } from '../../base/core/node-id.js';
 
-/** How long a suspected member has to say that it lives. @group Machine */
+/** The suspicion timeout: how long a suspected member has to show that it is alive. @group Machine */
 export interface SuspicionTimes {
-  /** When enough others suspect it, too. */
+  /** The timeout once enough other members confirm the suspicion. */
   readonly minMs: number;
-  /** While nobody else does. */
+  /** The timeout while no other member confirms the suspicion. */
   readonly maxMs: number;
-  /** How many others are enough. */
+  /** How many confirmations reduce the timeout to `minMs`. */
   readonly confirmations: number;
 }
 
-/** A suspicion that runs. @group Machine */
+/** An active suspicion. @group Machine */
 export interface Suspicion extends SuspicionTimes {
   /** Since when, by the clock of this member. */
   readonly since: number;
-  /** Who suspects it, each on his own. */
+  /** The members that suspect it independently. */
   readonly accusers: readonly NodeId[];
 }
 

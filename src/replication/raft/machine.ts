@@ -6,13 +6,13 @@ import type { RaftMessage } from './messages.js';
 import { resolveOptions, type RaftOptions } from './options.js';
 import type { RaftState, Role } from './state.js';
 
-/** What the local host asks of a Raft machine, and its answers to outputs that asked for help. */
+/** The commands that the host gives a Raft machine, including the host's answers to the machine's requests. */
 export type RaftCommand = LeaderLogCommand;
 
-/** What a Raft machine decides, and what it needs of its host. */
+/** The outputs of a Raft machine: its decisions, and its requests to the host. */
 export type RaftOutput = LeaderLogOutput<Role>;
 
-/** What a Raft server makes durable: log entries, its term and vote, and which journals are whose. */
+/** What a Raft server makes durable: log entries, its term and vote, and the identities of the members' journals. */
 export type RaftRecord = LeaderLogRecord;
 
 /**
@@ -20,7 +20,7 @@ export type RaftRecord = LeaderLogRecord;
  * Ongaro and Ousterhout, with pre-vote, check-quorum, read index and chunked snapshots after Ongaro's thesis. Every rule
  * of figure 2 is a function of that name.
  *
- * It does no I/O. Use a `RaftNode` to run one, and this to simulate, check or embed one.
+ * It does no I/O. Use a `RaftNode` to run it; use the machine directly to simulate, check or embed the protocol.
  */
 export class RaftMachine extends LeaderLogMachine<RaftMessage, RaftCommand, RaftOutput, RaftState> {
   /** Use {@link create}. */
@@ -30,8 +30,8 @@ export class RaftMachine extends LeaderLogMachine<RaftMessage, RaftCommand, Raft
 }
 
 /**
- * A machine for a state: from {@link initialState}, brought up to date by {@link replay}; or the state of another
- * machine, which then goes on here. The machine changes it.
+ * Creates a machine from a state. The state comes from {@link initialState}, brought up to date by {@link replay}, or
+ * from another machine that this one replaces. The machine mutates the state.
  *
  * @throws InvalidOptionError naming the option, the value and what is allowed
  */

@@ -30,7 +30,10 @@ export interface RequestVote {
   readonly term: number;
   readonly lastLogIndex: number;
   readonly lastLogTerm: number;
-  /** Whether the leader asked for this campaign, so that it is no reason to refuse that one leads (thesis, section 4.2.3). */
+  /**
+   * Whether the leader asked for this campaign. If so, the receiver does not refuse its vote just because it knows a
+   * leader (thesis, section 4.2.3).
+   */
   readonly transfer: boolean;
 }
 

@@ -40,14 +40,14 @@ export interface VersionOptions<C extends Collections = Collections> {
    */
   readonly version?: number;
   /**
-   * Migrates data from the older version `from` to this version. Runs once, like a command, when a majority of members
+   * Migrates data from the older version `from` to this version. Runs once, like a command, when a majority of voters
    * run this version. If it throws, nothing changes. A new cluster starts at this version and runs no migration.
    *
    * @defaultValue none: the data stays as it is
    */
   migrate?(this: void, state: CommandState<C>, from: number, collection: CollectionOf): NotAsync | void;
   /**
-   * Converts the data back to the older version `to`, once a majority of members have been rolled back to it. A member
+   * Converts the data back to the older version `to`, once a majority of voters have been rolled back to it. A member
    * that still runs this version does the conversion, so roll back one member at a time.
    *
    * @defaultValue none: members of older versions cannot use the data

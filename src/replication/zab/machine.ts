@@ -5,14 +5,14 @@ import { resolveOptions, type ZabOptions } from './options.js';
 import { ZAB } from './rules.js';
 import type { ZabRole, ZabState } from './state.js';
 
-/** What a Zab machine decides, and what it needs of its host. */
+/** The outputs of a Zab machine: its decisions, and its requests to the host. */
 export type ZabOutput = LeaderLogOutput<ZabRole>;
 
 /**
  * One Zab server as a `Machine`: "Zab: High-performance broadcast for primary-backup systems" by Junqueira, Reed and Serafini, with the fast
  * leader election of ZooKeeper.
  *
- * It does no I/O. Use a `ZabNode` to run one, and this to simulate, check or embed one.
+ * It does no I/O. Use a `ZabNode` to run it; use the machine directly to simulate, check or embed the protocol.
  */
 export class ZabMachine extends LeaderLogMachine<ZabMessage, LeaderLogCommand, ZabOutput, ZabState> {
   /** Use {@link create}. */
@@ -22,8 +22,8 @@ export class ZabMachine extends LeaderLogMachine<ZabMessage, LeaderLogCommand, Z
 }
 
 /**
- * A machine for a state: from {@link initialState}, brought up to date by `replay`; or the state of another machine, which then goes on
- * here. The machine changes it.
+ * Creates a machine from a state. The state comes from {@link initialState}, brought up to date by `replay`, or from
+ * another machine that this one replaces. The machine mutates the state.
  *
  * @throws InvalidOptionError naming the option, the value and what is allowed
  */

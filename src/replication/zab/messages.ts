@@ -38,7 +38,10 @@ export interface FollowerInfo {
 export interface LeaderInfo extends Zxid {
   readonly type: 'leaderInfo';
   readonly newEpoch: number;
-  /** Whether the leader asked for it, so that it is no reason to refuse that one leads. */
+  /**
+   * Whether the leader asked the sender to take over. If so, the receiver does not refuse just because it knows a
+   * leader.
+   */
   readonly isHandover: boolean;
 }
 
@@ -48,7 +51,7 @@ export interface AckEpoch extends Zxid {
   readonly newEpoch: number;
 }
 
-/** A server that may not lead misses a leader. If it was removed, it is told so. */
+/** Sent by a server that cannot lead and knows no leader. If it was removed, the receiver tells it so. */
 export interface ObserverInfo {
   readonly type: 'observerInfo';
 }
@@ -69,7 +72,10 @@ const KINDS: Kinds<ElectionMessage> = {
   observerInfo: {},
 };
 
-/** The message that a value from outside is, made anew so that nothing else comes along; `undefined` when it is none. */
+/**
+ * Parses an untrusted value into a new message object, without unknown fields. Returns `undefined` if it is not a valid
+ * message.
+ */
 export function parseMessage(value: unknown): ZabMessage | undefined {
   return parseLogMessage<ElectionMessage>(value, KINDS);
 }

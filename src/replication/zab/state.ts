@@ -25,15 +25,15 @@ export interface ZabState extends LeaderLogState {
   election: Election;
 }
 
-/** Election and discovery. Nothing of it is stored, and only `round` counts on leaders and followers. */
+/** The state of election and discovery. It is not stored. On leaders and followers, only `round` is used. */
 export interface Election {
   /** Votes of other rounds do not count. */
   round: number;
   /** The best vote of this round; later, whom this server has settled on. */
   vote: Vote | null;
-  /** Was elected in the round before and did not come to lead: it gets no vote in this one. */
+  /** The server that won the previous round but failed to lead. It gets no vote in this round. */
   passedOver: NodeId | null;
-  /** The greatest epoch that those have promised who follow this server. */
+  /** The greatest epoch promised by the servers that follow this one. */
   greatestEpoch: number;
   /** Whether the leader asked this server to take over. */
   isHandover: boolean;

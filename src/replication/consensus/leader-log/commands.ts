@@ -11,7 +11,10 @@ export interface ProposalOrder {
   readonly after: number;
 }
 
-/** What the local host asks of a machine, and its answers to outputs that asked for help. */
+/**
+ * The commands that the host gives the machine of a replicated log, including the host's answers to the machine's
+ * requests.
+ */
 export type LeaderLogCommand =
   | LogMachineCommand<Entry>
   /** As `propose`, in primary order. */
@@ -50,7 +53,7 @@ export type LeaderLogCommand =
   /** Taking the snapshot in failed; it begins again when the leader next sends it. */
   | { readonly type: 'installFailed'; readonly index: number };
 
-/** What a machine decides, and what it needs of its host. */
+/** The outputs of the machine of a replicated log: its decisions, and its requests to the host. */
 export type LeaderLogOutput<Role extends string = string> =
   | LogMachineOutput<Entry>
   /** A proposal is in the log: its payloads have `index` and the indexes that follow, in `term`. Not yet committed. */

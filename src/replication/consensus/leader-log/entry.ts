@@ -9,11 +9,14 @@ export interface Configuration {
   /** The members that vote and are counted. */
   readonly voters: readonly Member[];
   /**
-   * While the cluster changes from one set of voters to another (joint consensus, section 6): those from before, of
-   * whom a majority is needed besides one of `voters`. Else empty.
+   * During joint consensus (section 6): the previous voters. A majority of them is needed as well as a majority of
+   * `voters`. Otherwise empty.
    */
   readonly outgoing: readonly Member[];
-  /** Members that get the log and do not vote. None of them is in `voters`; who is to be demoted is in `outgoing` too. */
+  /**
+   * Members that get the log and do not vote. None of them is in `voters`; a voter that is being demoted is also in
+   * `outgoing`.
+   */
   readonly learners: readonly Member[];
 }
 
@@ -34,7 +37,7 @@ export interface CommandEntry {
   readonly data: Uint8Array;
 }
 
-/** An {@link Entry} that says nothing. */
+/** An {@link Entry} without content. */
 export interface NoopEntry {
   readonly type: 'noop';
   readonly index: number;
@@ -50,7 +53,7 @@ export interface ConfigurationEntry {
   readonly data: Configuration;
 }
 
-/** The term that a server is in and whom it voted for in that term: one record, so that they are never torn apart. */
+/** A server's current term and its vote in that term. They share one record, so they are written atomically. */
 export interface HardState {
   readonly type: 'hardState';
   readonly term: number;
@@ -70,14 +73,14 @@ export interface Identity {
   readonly restored?: true;
 }
 
-/** Whose journal has which identity, as another member has said. */
+/** The identity of another member's journal, as that member announced it. */
 export interface Introduced {
   readonly type: 'introduced';
   readonly member: NodeId;
   readonly identity: string;
 }
 
-/** What a server makes durable: log entries, its term and vote, and which journals are whose. */
+/** What a server makes durable: log entries, its term and vote, and the identities of the members' journals. */
 export type LeaderLogRecord = Entry | HardState | Identity | Introduced;
 
 /** Whether a record is an entry of the log. */

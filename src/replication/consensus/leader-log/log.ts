@@ -18,9 +18,9 @@ export interface LogState {
   terms: TermStart[];
   /** The tail of the log, in memory; its last element has index `lastIndex`. */
   entries: Entry[];
-  /** What `entries` counts for, by `entryBytes`. */
+  /** The size of `entries`, as measured by `entryBytes`. */
   bytes: number;
-  /** How much of that stays in memory when the journal has it too. */
+  /** How many of those bytes stay in memory once the journal has them too. */
   memoryBytes: number;
 }
 

@@ -12,7 +12,7 @@ import type { LeaderLogState } from './state.js';
 
 const RULES: TurnRules<Server, LeaderLogMessage, LeaderLogCommand> = { receive, runCommand, stored, peerChanged, wake };
 
-/** One server as a {@link Machine}, by the rules of this folder and those of a protocol. */
+/** One server as a {@link Machine}: the shared rules of a leader-based log, plus those of one protocol. */
 export abstract class LeaderLogMachine<Message, Command, Output, State extends LeaderLogState> implements Machine<
   Message,
   Command,
@@ -39,13 +39,13 @@ export abstract class LeaderLogMachine<Message, Command, Output, State extends L
     return Math.min(election, heartbeat, quorum, introduction, transfer, protocol.wakeAt?.(this.#server) ?? Infinity);
   }
 
-  /** Takes one input in. */
+  /** Processes one input. */
   step(input: Input<Message, Command>, now: number): void {
     this.#stepped = true;
     takeIn(this.#server, RULES, input as Input<LeaderLogMessage, LeaderLogCommand>, now); // the rules pass the others on
   }
 
-  /** What to do since the last take. */
+  /** Returns the effects produced since the last call. */
   take(): Effects<Message, Output, LeaderLogRecord> {
     if (!this.#stepped) return NOTHING;
     this.#stepped = false;

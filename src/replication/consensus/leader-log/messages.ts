@@ -90,7 +90,7 @@ export interface TimeoutNow {
 export interface ReadIndex {
   readonly type: 'readIndex';
   readonly term: number;
-  /** Distinguishes this run of the sender from those before: an answer to one of those says nothing of reads of this. */
+  /** Distinguishes this run of the sender from earlier runs, whose answers must not confirm this run's reads. */
   readonly incarnation: number;
   /** Numbers the questions of the run. */
   readonly ask: number;
@@ -108,7 +108,7 @@ export interface ReadIndexReply {
 /** Tells a server that asks for votes that it is not a member. It may have been removed while it was down. */
 export interface Removed {
   readonly type: 'removed';
-  /** The last entry that the sender knows to be committed: as of this one, the receiver is no member. */
+  /** The last entry that the sender knows to be committed. As of this entry, the receiver is not a member. */
   readonly index: number;
   /** The term of that entry. */
   readonly term: number;

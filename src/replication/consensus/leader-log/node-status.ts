@@ -58,7 +58,7 @@ export interface FollowerStatus {
   readonly flow: 'probe' | 'replicate' | 'snapshot';
   /** Appends on the way to it; see `maxInflightAppends`. */
   readonly inflightAppends: number;
-  /** The bytes of entries in those appends; see `maxInflightBytes`. */
+  /** The bytes of entries in the appends on the way to the follower; see `maxInflightBytes`. */
   readonly inflightBytes: number;
   /** The bytes that the follower has received of a snapshot in transfer; `null` if none is being sent. */
   readonly snapshotBytes: number | null;

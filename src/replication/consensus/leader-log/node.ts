@@ -242,7 +242,7 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
   /**
    * Resolves when a retry makes sense after an `OverloadedError` from `propose` or `read`: the node has room, or the
    * leader has changed. Waiting callers are released a few at a time, in order. Other callers may take the room first,
-   * so retry in a loop. After a refused read, it always waits one millisecond.
+   * so retry in a loop. After a refused read, it waits a millisecond, whether or not other reads have finished.
    */
   async drained(options: CallOptions = {}): Promise<void> {
     checkCallOptions('drained', options);

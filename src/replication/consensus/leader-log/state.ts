@@ -24,7 +24,7 @@ export interface LeaderLogState extends LogMachineState {
   role: string;
   /** The configurations in the log, ascending; the last one is in force as soon as it is appended. */
   configurations: ConfigurationAt[];
-  /** Who has answered this step of a campaign, and whether with yes. */
+  /** The servers that answered this step of the campaign, and whether they said yes. */
   votes: Record<NodeId, boolean>;
 
   /** The election timeout of this campaign. */
@@ -48,7 +48,7 @@ export interface LeaderLogState extends LogMachineState {
   transfer: PendingTransfer | null;
   /** On leaders: bytes of this term's entries that are not committed, durable here, and applied here. */
   backlogBytes: number;
-  /** On leaders: what the largest proposal counts for that was refused since there was room; 0 for none. */
+  /** On leaders: the size of the largest proposal refused since there was last room; 0 for none. */
   refusedBytes: number;
   /** On leaders: the id of the last `proposeInOrder` that was taken. */
   lastInOrder?: number;
@@ -91,15 +91,18 @@ export interface PeerState {
   flow: 'probe' | 'replicate' | 'snapshot';
   /** The last index of each append that is unanswered, ascending. */
   inflight: number[];
-  /** What the entries of each of these count for. */
+  /** The size of the entries in each unanswered append. */
   inflightBytes: number[];
-  /** How large the entries of a message to it may be; `Infinity` while the host has said nothing. */
+  /** The maximum size of the entries in one message to this follower; `Infinity` until the host sets a limit. */
   maxBytes?: number;
-  /** The last entry that is larger, and was left out in case that it has it; 0 for none. */
+  /** The last entry above `maxBytes` that was skipped in case the follower already has it; 0 for none. */
   skipped?: number;
-  /** An entry that is larger, and that it said to lack: it needs a snapshot; 0 for none. */
+  /** An entry above `maxBytes` that the follower lacks, so that it needs a snapshot; 0 for none. */
   lacks?: number;
-  /** The new journal with which it asks to return, and the last heartbeat round before that was heard of. */
+  /**
+   * The identity of the new journal with which the member asks to rejoin, and the last heartbeat round before that
+   * request.
+   */
   returning?: { readonly identity: string; readonly round: number };
   /** The commit index that it was last told. */
   toldCommit: number;
@@ -124,7 +127,7 @@ export interface SendingSnapshot {
   step: 'idle' | 'reading' | 'sent';
   /** When the last piece was sent. */
   sentAt: number;
-  /** How long its answer may take until it is sent again. */
+  /** How long to wait for the answer before resending the piece. */
   patienceMs: number;
 }
 
@@ -146,19 +149,19 @@ export interface InstallState {
 export interface UnstoredEntries {
   write: number;
   index: number;
-  /** When the write was issued; for the oldest one, when the disk last finished anything, if that is later. */
+  /** When the write was issued; for the oldest one, when the disk last completed a write, if that is later. */
   at: number;
 }
 
 /** A change of members on its way. */
 export interface PendingChange {
   readonly id: number;
-  /** Where it is to lead. */
+  /** The target set of voters. */
   readonly voters: readonly Member[];
   readonly learners: readonly Member[];
   /** Whether a configuration was appended for it. */
   begun: boolean;
-  /** How far the voters to be are with catching up. */
+  /** The catch-up progress of the future voters. */
   catchUp: CatchUp[];
 }
 
@@ -261,7 +264,9 @@ export interface SnapshotHeader {
   readonly configuration: Configuration;
 }
 
-/** Folds the header of a checkpoint in: everything up to its index is committed and in the state machine. */
+/**
+ * Replays the header of a checkpoint into the state: everything up to its index is committed and in the state machine.
+ */
 export function replaySnapshot(state: LeaderLogState, snapshot: SnapshotHeader): void {
   state.log = logAfterSnapshot(state.log, snapshot.index, snapshot.term);
   state.configurations = [{ index: snapshot.index, configuration: snapshot.configuration }];
@@ -280,8 +285,8 @@ export function inconsistent(found: string): QuorateError {
 }
 
 /**
- * Folds one journal record in, in the order in which they were written; the entries of a checkpoint's time come after
- * {@link replaySnapshot}.
+ * Replays one journal record into the state. Call it in the order in which the records were written, and after
+ * {@link replaySnapshot} if there is a checkpoint.
  *
  * @throws QuorateError with code `journal-inconsistent` when an entry leaves a gap
  */

@@ -4,7 +4,7 @@ import type { Membership } from '../../log/membership.js';
 import type { Ballot } from '../ballot.js';
 import type { LogEntry, MultiPaxosRecord } from './entry.js';
 
-/** What the local host asks of a Multi-Paxos machine, and its answers to outputs that asked for help. */
+/** The commands that the host gives a Multi-Paxos machine, including the host's answers to the machine's requests. */
 export type MultiPaxosCommand =
   | LogMachineCommand<LogEntry>
   /** Answers `fetchCheckpoint`: it is durable here, and the state machine restored from it. */
@@ -12,13 +12,13 @@ export type MultiPaxosCommand =
   /** Answers `fetchCheckpoint`: it could not be had. The leader will say again what it lacks. */
   | { readonly type: 'installFailed' };
 
-/** Why something was refused. Nothing of it has happened or will happen. */
+/** Why a request was refused. It had no effect and will have none. */
 export type MultiPaxosRefusal = Exclude<Refusal, 'transferring' | 'noSuccessor' | 'timeout'>;
 
 /** What a node is at the moment. All are acceptors and learners besides. */
 export type MultiPaxosRole = 'follower' | 'candidate' | 'leader';
 
-/** What a Multi-Paxos machine decides, and what it needs of its host. */
+/** The outputs of a Multi-Paxos machine: its decisions, and its requests to the host. */
 export type MultiPaxosOutput =
   | LogMachineOutput<LogEntry, MultiPaxosRefusal>
   /** A proposal has its places: `index` and those that follow, proposed in `ballot`. Not yet chosen. */

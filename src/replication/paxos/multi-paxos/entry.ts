@@ -23,7 +23,7 @@ export interface NoopEntry extends EntryBase {
   readonly data: null;
 }
 
-/** Who the members are, for all places behind this one. */
+/** Sets the members for all later places in the log. */
 export interface MembershipEntry extends EntryBase {
   readonly type: 'membership';
   readonly data: Membership;
@@ -68,12 +68,12 @@ export interface FoundingRecord {
   readonly admitted: boolean;
 }
 
-/** All others know a founding member by the journal that it has. */
+/** Records that all other members know this founding member's journal. */
 export interface IntroducedRecord {
   readonly type: 'introduced';
 }
 
-/** By which journal another founding member is known. */
+/** Records the journal identity of another founding member. */
 export interface AcquaintanceRecord {
   readonly type: 'acquaintance';
   readonly member: NodeId;

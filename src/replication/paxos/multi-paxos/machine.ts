@@ -54,13 +54,13 @@ export class MultiPaxosMachine implements Machine<
     return Math.min(election, heartbeat, quorum, introduction);
   }
 
-  /** Takes one input in. */
+  /** Processes one input. */
   step(input: Input<MultiPaxosMessage, MultiPaxosCommand>, now: number): void {
     this.#stepped = true;
     takeIn(this.#node, RULES, input, now);
   }
 
-  /** What to do since the last take. */
+  /** Returns the effects produced since the last call. */
   take(): Effects<MultiPaxosMessage, MultiPaxosOutput, MultiPaxosRecord> {
     if (!this.#stepped) return NOTHING;
     this.#stepped = false;
@@ -91,8 +91,8 @@ export class MultiPaxosMachine implements Machine<
 }
 
 /**
- * A machine for a state: from {@link initialMultiPaxosState}, brought up to date by {@link replayMultiPaxos}; or the state
- * of another machine, which then goes on here. The machine changes it.
+ * Creates a machine from a state. The state comes from {@link initialMultiPaxosState}, brought up to date by
+ * {@link replayMultiPaxos}, or from another machine that this one replaces. The machine mutates the state.
  *
  * @throws InvalidOptionError naming the option, the value and what is allowed
  */

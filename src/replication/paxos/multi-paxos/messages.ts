@@ -34,7 +34,7 @@ export interface Accept {
   readonly entries: readonly LogEntry[];
   /** Everything up to here is chosen. */
   readonly chosenIndex: number;
-  /** Numbers heartbeats, which are answered at once; 0 for what is none. */
+  /** The number of the heartbeat round; 0 if this is not a heartbeat. Heartbeats are answered at once. */
   readonly round: number;
 }
 
@@ -56,7 +56,7 @@ export interface Refused {
   readonly promised: Ballot;
 }
 
-/** The answer to who lacks entries that are gone from the journal here: take the checkpoint. */
+/** Tells a member that the entries it lacks are gone from the sender's journal, so it must fetch the checkpoint. */
 export interface Truncated {
   readonly type: 'truncated';
   readonly ballot: Ballot;
@@ -69,7 +69,7 @@ export interface ReadIndex {
   readonly type: 'readIndex';
   /** Numbers the questions of a run. */
   readonly ask: number;
-  /** Tells the runs of the member that asks apart. */
+  /** Distinguishes the runs of the member that asks. */
   readonly incarnation: number;
 }
 

@@ -44,7 +44,7 @@ export interface MultiPaxosState extends LogMachineState {
   /** The highest ballot that was heard of: the next one to begin is above it. */
   heardOf: Ballot | null;
 
-  /** Whom votes are told that are being read from the journal. */
+  /** The pending answer to a phase 1 request, while its votes are read from the journal. */
   telling: { readonly to: NodeId; readonly ballot: Ballot; readonly from: number } | null;
   /** On candidates: what was promised to it so far. */
   promises: PromiseState[];
@@ -91,7 +91,7 @@ export interface Timers {
   introduction: number;
 }
 
-/** Members that were chosen at a place in the log, for those behind it. */
+/** The members chosen at a place in the log. They apply to the places after it. */
 export interface KnownMembership {
   /** 0 for the founding members. */
   readonly index: number;
@@ -131,7 +131,7 @@ export interface PeerState {
   readingLog: boolean;
   /** The latest heartbeat round that it answered. */
   round: number;
-  /** What `acceptedIndex` was at the last heartbeat: no more since then, and what was on the way is lost. */
+  /** `acceptedIndex` at the last heartbeat. If it has not advanced since, the entries on the way are taken as lost. */
   acceptedBefore: number;
   /** When it was last heard from in this ballot. */
   heardAt: number;
@@ -144,7 +144,7 @@ export interface UnstoredVotes {
   index: number;
   /** What their entries count for. */
   bytes: number;
-  /** When the write was issued; for the oldest one, when the disk last finished anything, if that is later. */
+  /** When the write was issued; for the oldest one, when the disk last completed a write, if that is later. */
   at: number;
 }
 
@@ -208,7 +208,7 @@ export function initialState(options: MultiPaxosOptions): MultiPaxosState {
     unstored: [],
   };
 }
-/** Folds one journal record in, in the order in which they were written. */
+/** Replays one journal record into the state. Call it in the order in which the records were written. */
 export function replay(state: MultiPaxosState, record: MultiPaxosRecord): void {
   switch (record.type) {
     case 'vote':
@@ -250,7 +250,7 @@ export function finishReplay(state: MultiPaxosState): void {
   state.acceptedIndex = Math.max(state.acceptedIndex, state.chosenIndex);
 }
 
-/** Folds a checkpoint in, which comes before the records that it left. */
+/** Replays a checkpoint into the state. Call it before replaying the records that were kept with the checkpoint. */
 export function replaySnapshot(
   state: MultiPaxosState,
   { index, firstIndex, voteCount, membership }: SnapshotHeader,

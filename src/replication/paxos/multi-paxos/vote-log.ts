@@ -13,9 +13,9 @@ export interface VoteLog {
   /** The index of `entries[0]`. */
   memoryFrom: number;
   entries: (LogEntry | null)[];
-  /** What `entries` counts for, by `entryBytes`. */
+  /** The size of `entries`, as measured by `entryBytes`. */
   bytes: number;
-  /** How much of that stays in memory when the journal has it too. */
+  /** How many of those bytes stay in memory once the journal has them too. */
   readonly memoryBytes: number;
   /** How many votes the journal has been given, which numbers them. */
   voteCount: number;
@@ -23,7 +23,10 @@ export interface VoteLog {
   runs: VoteRun[];
 }
 
-/** The vote for place `index` has this `number`, and those for the following places the following ones; all in one ballot. */
+/**
+ * A run of votes in one ballot. The vote for place `index` has this `number`, and the following places have consecutive
+ * numbers.
+ */
 export interface VoteRun {
   readonly index: number;
   readonly number: number;

@@ -8,7 +8,7 @@ import { copyOf, getOwn, sizeOf } from './value.js';
 
 /** Something that a host, or the node itself, wants of a register. */
 export interface Change {
-  /** By what the host knows it; 0 when nobody waits, or does no more. */
+  /** The id that the host gave it; 0 if no caller is waiting. */
   id: number;
   /** `spread` changes nothing, but has what there is accepted by all. */
   readonly kind: 'change' | 'read' | 'delete' | 'spread';
@@ -22,7 +22,7 @@ export interface Change {
 
 /** What came of a change. */
 export interface Result {
-  /** Of the register behind it. */
+  /** The register's value after the change. */
   readonly value: unknown;
   readonly failure: RegisterFailure | 'superseded' | null;
   /** What the change function threw. */

@@ -1,13 +1,15 @@
 import type { NodeId } from '../../../base/core/node-id.js';
 
-/**
- * Tells a change that is asked for again from a new one, on whichever node: after an unknown outcome, say. It is then made
- * once at most.
- */
+/** Identifies a change, so that a retry on any node, for example after an unknown outcome, is applied at most once. */
 export interface Once {
-  /** Whoever asks, one change of a register at a time: a name as node ids are. */
+  /**
+   * The name of the client, with the same rules as node ids. A client may have only one change per register in
+   * progress.
+   */
   readonly client: string;
-  /** From 1, and higher for each new change that the client makes to the register; the same when it asks again. */
+  /**
+   * Starts at 1 and increases with each new change that the client makes to the register. A retry uses the same number.
+   */
   readonly sequence: number;
 }
 
@@ -22,7 +24,7 @@ export type RegisterCommand =
       readonly key: string;
       readonly name: string;
       readonly argument: unknown;
-      /** `null` for a change that nobody will ask for again. */
+      /** `null` for a change that will not be retried. */
       readonly once: Once | null;
     }
   /** The value of a register. */
@@ -32,7 +34,7 @@ export type RegisterCommand =
 
 /**
  * Why a command had no effect and will have none.
- * - `rejected`: the change function threw, or returned what is no plain data;
+ * - `rejected`: the change function threw, or returned a value that is not plain data;
  * - `too-large`: the value would be larger than `maxValueBytes`, or than a member takes;
  * - `overloaded`: `maxPendingChanges` wait already;
  * - `full`: there are `maxRegisters` already;

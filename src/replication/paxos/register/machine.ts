@@ -16,11 +16,11 @@ const RULES: TurnRules<Context, RegisterMessage, RegisterCommand> = {
 };
 
 /**
- * One node of a set of registers as a {@link Machine}: "CASPaxos: Replicated State Machines without logs" by Rystsov. Each
- * register, named by a key, is agreed on for itself; each node proposes and accepts. There is no leader to wait for, and no
- * log to drop.
+ * One node of a set of registers as a {@link Machine}: "CASPaxos: Replicated State Machines without logs" by Rystsov.
+ * Each register, named by a key, is agreed on independently; each node proposes and accepts. There is no leader to wait
+ * for, and no log to drop.
  *
- * It does no I/O. Use a `RegisterNode` to run one, and this to simulate, check or embed one.
+ * It does no I/O. Use a `RegisterNode` to run it; use the machine directly to simulate, check or embed the protocol.
  */
 export class RegisterMachine implements Machine<
   RegisterMessage,
@@ -49,13 +49,13 @@ export class RegisterMachine implements Machine<
     return earliest;
   }
 
-  /** Takes one input in. */
+  /** Processes one input. */
   step(input: Input<RegisterMessage, RegisterCommand>, now: number): void {
     this.#stepped = true;
     takeIn(this.#registers, RULES, input, now);
   }
 
-  /** What to do since the last take. */
+  /** Returns the effects produced since the last call. */
   take(): Effects<RegisterMessage, RegisterOutput, RegisterRecord> {
     if (!this.#stepped) return NOTHING;
     this.#stepped = false;

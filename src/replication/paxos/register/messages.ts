@@ -7,9 +7,9 @@ export interface Accepted {
   /** Plain data; `null` stands for a register that is not there. */
   readonly value: unknown;
   /**
-   * For each proposer the round of its last changes that are part of the value. By it a proposer whose question was lost or
-   * refused sees whether its changes took effect all the same. And for each `client NAME` the sequence of its last change,
-   * with a minus where that failed.
+   * For each proposer, the round of its last changes that are included in the value. A proposer whose request was lost
+   * or refused uses it to see whether its changes still took effect. For each `client NAME`, the sequence number of its
+   * last change, negative if that change failed.
    */
   readonly applied: Readonly<Record<string, number>>;
 }
@@ -69,11 +69,14 @@ export type ItemsMessage = {
   readonly [Type in ItemType]: { readonly type: Type; readonly items: readonly RegisterItems[Type][] };
 }[ItemType];
 
-/** I lost my journal, or never had one: accept nothing below this ballot, and tell me what you have. */
+/**
+ * Sent by a node with an empty journal: asks the receiver to accept nothing below this ballot, and to send its
+ * registers.
+ */
 export interface Recover {
   readonly type: 'recover';
   readonly ballot: Ballot;
-  /** The key behind which to go on; empty for the beginning. */
+  /** The key after which to continue; empty for the beginning. */
   readonly after: string;
 }
 
@@ -88,7 +91,7 @@ export interface Registers {
   /** Whether the sender takes part; one that does not has lost its journal too, or never had one. */
   readonly admitted: boolean;
   readonly registers: readonly (Accepted & { readonly key: string })[];
-  /** The key behind which to go on; `null` when that was all. */
+  /** The key after which to continue; `null` after the last part. */
   readonly next: string | null;
 }
 

@@ -20,9 +20,9 @@ import { getOwn, sizeOf } from './value.js';
 
 /** What is asked of the others before a node takes part. */
 export interface Recovery {
-  /** Below it all is closed. */
+  /** The others accept nothing below this ballot. */
   readonly ballot: Ballot;
-  /** Who has not told everything, with the key behind which to go on. */
+  /** The members that have not sent all their registers yet, each with the key after which to continue. */
   readonly waiting: Record<NodeId, string>;
   /** Who else did not take part when this was begun. */
   readonly blank: readonly NodeId[];

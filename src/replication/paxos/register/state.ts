@@ -51,11 +51,13 @@ export interface UnstoredTurn {
 
 /** The state of a {@link RegisterMachine}. Plain data. */
 export interface RegisterState {
-  /** By key. Look it up as an own property: a register may be named as what all objects have. */
+  /**
+   * The registers by key. Look keys up as own properties: a key may have the name of a property of `Object.prototype`.
+   */
   registers: Record<string, Register>;
   /** How many registers there are: counting them takes time. */
   registerCount: number;
-  /** What is promised for registers that are not there: whatever those that were forgotten had promised. */
+  /** The promise for registers that do not exist. It covers the promises of all forgotten registers. */
   floor: Ballot | null;
   /** The highest ballot that was used or seen here, for whatever register. */
   highest: Ballot | null;
@@ -126,8 +128,8 @@ function higher<T extends Ballot | null>(a: Ballot | null, b: T): T {
 }
 
 /**
- * Folds one record of the journal in. A record that is older than what the state has changes nothing, so that a checkpoint
- * may be newer than the records behind it.
+ * Replays one journal record into the state. A record that is older than the state changes nothing, so a checkpoint may
+ * be newer than the records that follow it.
  */
 export function replayRegister(state: RegisterState, record: RegisterRecord): void {
   switch (record.type) {

@@ -15,8 +15,8 @@ import type { PaxosState } from './state.js';
  * Simple" (Lamport 2001), section 2. The three roles are in `proposer.ts`, `acceptor.ts` and `learner.ts`; `rules.ts` is
  * where they meet. Quorums are those of Flexible Paxos.
  *
- * It does no I/O. Use a `PaxosNode` to run one, and this to simulate, check or embed one. For more than one value a
- * replicated log is the better choice: here each costs two phases.
+ * It does no I/O. Use a `PaxosNode` to run it; use the machine directly to simulate, check or embed the protocol. For
+ * more than one value a replicated log is the better choice: here each costs two phases.
  */
 export class PaxosMachine implements Machine<PaxosMessage, PaxosCommand, PaxosOutput, PaxosRecord, PaxosState> {
   readonly #paxos: Paxos;
@@ -32,7 +32,7 @@ export class PaxosMachine implements Machine<PaxosMessage, PaxosCommand, PaxosOu
     return Math.min(attempt, inquiry);
   }
 
-  /** Takes one input in. */
+  /** Processes one input. */
   step(input: Input<PaxosMessage, PaxosCommand>, now: number): void {
     const paxos = this.#paxos;
     paxos.now = now;
@@ -44,7 +44,7 @@ export class PaxosMachine implements Machine<PaxosMessage, PaxosCommand, PaxosOu
     proceed(paxos);
   }
 
-  /** What to do since the last take. */
+  /** Returns the effects produced since the last call. */
   take(): Effects<PaxosMessage, PaxosOutput, PaxosRecord> {
     return takeEffects(this.#paxos);
   }
@@ -56,8 +56,8 @@ export class PaxosMachine implements Machine<PaxosMessage, PaxosCommand, PaxosOu
 }
 
 /**
- * A machine for a state: from {@link initialPaxosState}, brought up to date by {@link replayPaxos}; or the state of another
- * machine, which then goes on here. The machine changes it.
+ * Creates a machine from a state. The state comes from {@link initialPaxosState}, brought up to date by
+ * {@link replayPaxos}, or from another machine that this one replaces. The machine mutates the state.
  *
  * @throws InvalidOptionError naming the option, the value and what is allowed
  * @throws DisjointQuorumsError when a quorum of phase 1 and one of phase 2 have no common member

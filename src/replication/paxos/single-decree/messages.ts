@@ -46,7 +46,7 @@ export interface Inquiry {
   readonly identity: string;
 }
 
-/** Nothing is known to be chosen; and this is the journal by which the other node is known here. */
+/** Says that the sender knows no chosen value, and which journal identity it has recorded for the receiver. */
 export interface InquiryReply {
   readonly type: 'inquiryReply';
   /** The identity that was told. */
@@ -58,7 +58,7 @@ export interface InquiryReply {
 /** What nodes of one decree send each other. */
 export type PaxosMessage = Prepare | PromiseReply | Accept | Accepted | Refused | Chosen | Inquiry | InquiryReply;
 
-/** What the host asks for: that this value be chosen. Answered by {@link PaxosOutput}, with whatever value is. */
+/** Asks that this value be chosen. A {@link PaxosOutput} reports the chosen value, which may be another one. */
 export interface PaxosCommand {
   readonly type: 'propose';
   readonly value: Uint8Array;

@@ -51,7 +51,7 @@ export function initialPaxosState({ id, seed = 0 }: Pick<PaxosOptions, 'id' | 's
   };
 }
 
-/** Folds one record of the journal in, in place. */
+/** Replays one journal record into the state, in place. */
 export function replayPaxos(state: PaxosState, record: PaxosRecord): void {
   switch (record.type) {
     case 'promised':
