@@ -5,7 +5,7 @@ import { checkFunction } from '../../base/core/options.js';
 import { reporter, type Report, type ReportOptions } from '../../base/core/report.js';
 import type { CoordinationStore } from './store.js';
 
-/** Options of {@link createStore}, which all stores have: who hears of failures in the background. */
+/** Options of {@link createStore}, shared by all stores. They set where background failures are reported. */
 export interface StoreOptions extends ReportOptions {
   /** Uniform in [0, 1): for the jitter of pauses. @defaultValue `Math.random` */
   readonly random?: (() => number) | undefined;

@@ -33,7 +33,7 @@ import { retryWatch } from './waits.js';
 import { eventsOf } from './watches.js';
 
 /**
- * Makes a store of an engine: checks what callers give, keeps sessions alive, and lets watches go on after gaps.
+ * Creates a store from an engine. The store validates arguments, renews sessions, and resumes watches after gaps.
  *
  * @throws InvalidOptionError
  */

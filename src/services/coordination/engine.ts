@@ -3,7 +3,7 @@ import type { Entry } from './entry.js';
 import type { Enqueued, Guard, Listing, StoreCapabilities } from './store.js';
 import type { ChangesAfter, StoreChange } from './watches.js';
 
-/** On what a write depends, and what its key is bound to. */
+/** The conditions under which a write is applied. */
 export interface WriteConditions {
   /** Writes only if the key has this revision; `0n`: only if there is no such key. */
   readonly ifRevision?: bigint | undefined;
@@ -13,20 +13,20 @@ export interface WriteConditions {
 
 /** Conditions of a `put`. */
 export interface PutConditions extends WriteConditions {
-  /** The id of the session that the key lives with; without one the key stays. */
+  /** The id of a session. The key is deleted when that session ends. Without a session the key stays. */
   readonly session?: string | undefined;
 }
 
 /** A session at an engine. */
 export interface EngineSession {
   readonly id: string;
-  /** How long it lives after its opening and after each renewal, as the engine granted it. */
+  /** The TTL that the engine granted, in milliseconds. It counts from the opening and from each renewal. */
   readonly ttlMs: number;
-  /** Resolves with false when the engine has ended it. Rejects when there was no answer. */
+  /** Renews the session. Resolves with `false` if the engine has ended it. Rejects if there was no answer. */
   renew(signal: AbortSignal): Promise<boolean>;
   /**
-   * For engines that count a renewal only some time after they have answered it: when the last one was sent that they have certainly
-   * counted, by the engine's `clock`.
+   * Returns the send time, by the engine's `clock`, of the latest renewal that has certainly taken effect. For engines
+   * that apply a renewal only some time after answering it.
    *
    * @defaultValue the last one that was answered
    */
@@ -36,15 +36,20 @@ export interface EngineSession {
 }
 
 /**
- * What `createStore` makes a store of. An engine gets checked arguments only, and answers each call once or rejects, with the codes of a
- * `CoordinationStore`. The conformance kit `storeCases` of `quorate/testing` tests it.
+ * The backend from which `createStore` builds a store. An engine receives only validated arguments. Each call resolves
+ * once, or rejects with an error code of `CoordinationStore`. Test an engine with the conformance kit `storeCases` of
+ * `quorate/testing`.
  */
 export interface StoreEngine {
-  /** Such as `etcd`: for messages. */
+  /** The engine's name for messages, such as `etcd`. */
   readonly name: string;
-  /** Which of the clusters with this engine it is, as soon as the engine has said so. @defaultValue unknown */
+  /** Identifies the cluster, once the engine has reported its identity. @defaultValue unknown */
   readonly cluster?: string | undefined;
-  /** As of `CoordinationStore`. @defaultValue `true`: it has connected before it is made a store */
+  /**
+   * See `hasAnswered` of `CoordinationStore`.
+   *
+   * @defaultValue `true`: the engine connected before the store was created
+   */
   readonly hasAnswered?: boolean;
   /** Whether its data is in this process alone: then its watches do not keep the process alive. @defaultValue `false` */
   readonly isInProcess?: boolean;
@@ -54,16 +59,16 @@ export interface StoreEngine {
   readonly minTtlMs?: number;
   /** Opens a session that lives for this long after each renewal. */
   openSession(ttlMs: number, signal?: AbortSignal): Promise<EngineSession>;
-  /** What is stored under a key; `null` for nothing. */
+  /** Reads the entry of a key. Resolves with `null` if the key does not exist. */
   get(key: string, signal?: AbortSignal): Promise<Entry | null>;
   /** Stores a value, and resolves with its revision. */
   put(key: string, value: string | Uint8Array, conditions: PutConditions, signal?: AbortSignal): Promise<bigint>;
-  /** Resolves with false when there was no such key, whatever `ifRevision` is. */
+  /** Deletes a key. Resolves with `false` if the key did not exist, whatever `ifRevision` is. */
   delete(key: string, conditions: WriteConditions, signal?: AbortSignal): Promise<boolean>;
   /**
-   * All entries whose keys begin with a text, in the order of their keys.
+   * Lists all entries under a prefix, sorted by key.
    *
-   * @param limit - how many entries are needed, the first ones by key: further ones are only cut off
+   * @param limit - how many of the first entries are needed; the store drops any extra ones
    */
   list(prefix: string, signal?: AbortSignal, limit?: number): Promise<Listing>;
   /**
@@ -72,10 +77,10 @@ export interface StoreEngine {
    * @defaultValue `Tasks` lists keys to count them
    */
   count?(prefix: string, signal?: AbortSignal): Promise<number>;
-  /** As of `CoordinationStore`. @defaultValue looks for it in the whole listing */
+  /** See `previous` of `CoordinationStore`. @defaultValue looks for it in the whole listing */
   previous?(prefix: string, revision: bigint, signal?: AbortSignal): Promise<Entry | null>;
   /**
-   * As of `CoordinationStore`, for engines that need one request for it: locks are faster then.
+   * See `enqueue` of `CoordinationStore`. Implement it if the engine can do it in one request: that makes locks faster.
    *
    * @defaultValue `put`, then `previous`
    */
@@ -87,11 +92,12 @@ export interface StoreEngine {
     signal?: AbortSignal,
   ): Promise<Enqueued>;
   /**
-   * Tells each change of the keys under a prefix, in order, and resolves once none can be missed. Engines whose `caps` say `push`
-   * have it, or `changesAfter`.
+   * Reports each change under a prefix, in order. Resolves once no change can be missed. An engine with `caps.watch` of
+   * `push` implements this method or `changesAfter`.
    *
-   * @param gap - to be called when changes may have been missed: then there is a new subscription
-   * @param options - `signal` gives up subscribing; `report` takes an outage that the engine bridges by itself
+   * @param gap - call it when changes may have been missed; the store then subscribes again
+   * @param options - `signal` cancels the attempt to subscribe; call `report` for an outage from which the engine
+   * recovers by itself
    * @returns a function that ends it
    */
   subscribe?(
@@ -101,16 +107,16 @@ export interface StoreEngine {
     options?: { readonly signal: AbortSignal; readonly report: (error: unknown) => void },
   ): Promise<() => void>;
   /**
-   * Waits for changes of the keys under a prefix after a revision: in place of `subscribe`, for engines that remember them. May answer
-   * without any after a while.
+   * Waits for changes under a prefix after a revision. An alternative to `subscribe` for engines that keep a history.
+   * May resolve with no changes after a while.
    */
   changesAfter?(prefix: string, revision: bigint, signal?: AbortSignal): Promise<ChangesAfter>;
   /** Waits until something under a prefix may have changed since a listing. Engines whose `caps` say `poll` have it. */
   changed?(prefix: string, listing: Listing, signal: AbortSignal): Promise<void>;
   /**
-   * Waits until a key is gone, for engines where that costs less than to follow all keys that begin with it.
+   * Waits until a key is gone. For engines where this is cheaper than watching the key as a prefix.
    *
-   * @defaultValue follows them
+   * @defaultValue watches the key as a prefix
    */
   untilGone?(key: string, signal: AbortSignal): Promise<void>;
   /** Ends the connection, and rejects calls under way with code `closed`. Called once. */

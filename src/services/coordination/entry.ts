@@ -1,4 +1,6 @@
-/** A key with its value, as a store had it. `JSON.stringify` writes key, text and revision, which becomes a text. */
+/**
+ * A key with its value and revision. `JSON.stringify` writes `key`, `text` and `revision`, the revision as a string.
+ */
 export interface Entry {
   readonly key: string;
   /** The revision of the last write of this key. */
@@ -34,7 +36,7 @@ export class StoredEntry implements Entry {
     return typeof this.#value === 'string' ? encoder.encode(this.#value) : new Uint8Array(this.#value);
   }
 
-  /** JSON has no type for revisions. */
+  /** Returns the entry with its revision as a string, since JSON has no `bigint`. */
   toJSON(): { readonly key: string; readonly text: string; readonly revision: string } {
     return { key: this.key, text: this.text, revision: String(this.revision) };
   }

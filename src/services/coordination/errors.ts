@@ -3,7 +3,7 @@ import { isQuorateError, QuorateError, type QuorateErrorOptions } from '../../ba
 import type { WriteConditions } from './engine.js';
 import type { Guard } from './store.js';
 
-/** A session ended before its owner ended it. Code `session-lost`: what was held by it may belong to others by now. */
+/** A session ended before its owner closed it. Code `session-lost`. Other processes may now hold its locks. */
 export class SessionLostError extends QuorateError {
   static override get name(): string {
     return 'SessionLostError';

@@ -17,8 +17,8 @@ export interface MemoryStoreOptions extends StoreOptions {
 }
 
 /**
- * A store in the memory of this process, for tests: all that use it share the object. Nothing survives the process, and no other
- * process sees it.
+ * Creates an in-memory store for tests. Pass the same object to all code that should share it. Its data ends with the
+ * process, and other processes cannot see it.
  */
 export function memoryStore(options: MemoryStoreOptions = {}): CoordinationStore {
   const { clock } = checkOptionKeys('memoryStore', checkOptions('options', options), `clock ${STORE_KEYS}`);

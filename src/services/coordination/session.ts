@@ -10,32 +10,37 @@ import { asUpkeep } from './engine-calls.js';
 import type { EngineSession } from './engine.js';
 import { SessionLostError } from './errors.js';
 
-/** Options of `openSession`. Renewals that keep failing and the loss are reported, by default as the store does. */
+/**
+ * Options of `openSession`. Renewals that keep failing and the loss are reported, by default in the same way as the
+ * store's errors.
+ */
 export interface SessionOptions extends CallOptions, ReportOptions {
   /**
-   * How long the session lives after its owner was last heard, in milliseconds; 1000 to 86,400,000. Longer survives longer pauses of the
-   * owner, shorter frees its locks sooner.
+   * How long the session lives after its last renewal, in milliseconds; 1000 to 86,400,000. A longer TTL survives
+   * longer pauses of the owner. A shorter one frees its locks sooner.
    *
-   * @defaultValue 15,000: pauses of processes are shorter, and people wait for that long
+   * @defaultValue 15,000: longer than usual process pauses, and still an acceptable wait
    */
   readonly ttlMs?: number;
 }
 
 /**
- * Says to a store that its owner is alive: keys that were put with it live as long. It is renewed by itself.
+ * Tells a store that its owner is alive. Keys written with the session are deleted when it ends. The session is renewed
+ * automatically.
  */
 export interface Session extends AsyncDisposable {
-  /** How the engine calls it. */
+  /** The engine's id for the session. */
   readonly id: string;
   /**
-   * Until when it certainly lives, by the clock of the store: counted from before the last renewal was sent. Nothing tells an owner that
-   * is cut off, so nothing else is safe to go by.
+   * The time, by the store's clock, until which the session is certainly alive. It counts from just before the last
+   * renewal was sent. Rely only on this time: an owner that is cut off gets no notice of the loss.
    */
   readonly validUntil: number;
   /** Aborts with a {@link SessionLostError} when the session is lost, or with a `ClosedError` when it is closed. */
   readonly signal: AbortSignal;
   /**
-   * Looks at the clock: a process that was paused notices here, and perhaps later by the signal.
+   * Throws unless the session is still valid. It checks the clock, so after a pause of the process it can detect the
+   * loss before `signal` aborts.
    *
    * @throws SessionLostError; ClosedError
    */

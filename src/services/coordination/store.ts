@@ -7,8 +7,8 @@ import type { Session, SessionOptions } from './session.js';
 /** What an engine promises, and what it cannot. */
 export interface StoreCapabilities {
   /**
-   * Who ends the session of an owner that is silent. `server`: the engine, some time after the session's TTL. `connection`: the engine,
-   * when the connection ends, which can take long after a cut.
+   * What ends the session of an unresponsive owner. `server`: the engine ends it some time after its TTL. `connection`:
+   * the engine ends it when the connection closes, which can be long after a network failure.
    */
   readonly expiry: 'server' | 'connection';
   /**
@@ -25,7 +25,7 @@ export interface StoreCapabilities {
    * tell an old owner from the new one.
    */
   readonly fencing: 'native' | 'none';
-  /** Whether a read shows all that was acknowledged anywhere before. */
+  /** Whether a read sees every write that was acknowledged before it, to any client. */
   readonly linearizable: boolean;
   /** Whether writes can depend on a lock: see `guard` of {@link PutOptions}. */
   readonly guards: boolean;
@@ -86,7 +86,10 @@ export interface ListOptions extends CallOptions {
 /** Options of {@link CoordinationStore.enqueue}. */
 export type EnqueueOptions = Pick<PutOptions, 'session' | 'signal'>;
 
-/** Options of {@link CoordinationStore.watch}. An outage that lasts is reported, by default as the store does. */
+/**
+ * Options of {@link CoordinationStore.watch}. An outage that lasts is reported, by default in the same way as the
+ * store's errors.
+ */
 export interface WatchOptions extends CallOptions, ReportOptions {}
 
 /** A place in a queue. */
@@ -105,7 +108,7 @@ export interface Listing {
   readonly revision: bigint;
 }
 
-/** What a watch tells. */
+/** An event of a watch. */
 export type WatchEvent =
   /** All that is there: the first event, and again when the engine cannot tell what has changed since. */
   | ({ readonly type: 'resync' } & Listing)
@@ -113,7 +116,8 @@ export type WatchEvent =
   | { readonly type: 'delete'; readonly key: string; readonly revision: bigint };
 
 /**
- * Keys and values that several processes share, on any engine: what locks, elections, registries and settings stand on.
+ * A key-value store that several processes share, on any engine. Locks, elections, registries and settings are built on
+ * it.
  *
  * Each write of a store has a higher revision than those before, whatever the key. All calls reject with an error whose `outcome`
  * says whether a write may have happened. The codes that all engines have: `conflict` (another revision than `ifRevision`),
@@ -123,43 +127,46 @@ export type WatchEvent =
 export interface CoordinationStore extends AsyncDisposable {
   /** The name of the engine, such as `etcd`. */
   readonly engine: string;
-  /** Which of the clusters with this engine it is, as soon as the engine has said so; most say nothing. */
+  /** Identifies the cluster, once the engine has reported its identity. Most engines report none. */
   readonly cluster?: string | undefined;
   /**
-   * `false` until the engine has answered for the first time. So long the address may be wrong, and locks fail instead of waiting for the
-   * end of an outage.
+   * `false` until the engine has answered for the first time. Until then the address may be wrong, so locks fail
+   * instead of waiting for an outage to end.
    */
   readonly hasAnswered?: boolean;
   /** What the engine promises. */
   readonly caps: StoreCapabilities;
-  /** Times sessions and pauses. */
+  /** The clock for sessions and pauses. */
   readonly clock: Clock;
   /** Opens a session: keys that are put with it are deleted when it ends, also when this process dies. */
   openSession(options?: SessionOptions): Promise<Session>;
-  /** What is stored under a key; `null` for nothing. */
+  /** Reads the entry of a key. Resolves with `null` if the key does not exist. */
   get(key: string, options?: CallOptions): Promise<Entry | null>;
   /** Stores a value, and resolves with its revision. */
   put(key: string, value: string | Uint8Array, options?: PutOptions): Promise<bigint>;
   /** Deletes a key, and says whether it was there. */
   delete(key: string, options?: WriteOptions): Promise<boolean>;
-  /** All entries whose keys begin with this text, or the first of them. */
+  /** Lists the entries under a prefix: all of them, or the first `limit`. */
   list(prefix: string, options?: ListOptions): Promise<Listing>;
-  /** The entry under a prefix that was written last before this revision: who stands before in a queue. `null` for the first one. */
+  /**
+   * Returns the entry under a prefix that was written last before `revision`: the predecessor in a queue. Returns
+   * `null` if there is none.
+   */
   previous(prefix: string, revision: bigint, options?: CallOptions): Promise<Entry | null>;
   /**
-   * Takes the last place in a queue: creates the key `prefix + name`, and says what was written last before under the prefix. On most
-   * engines that is one request. Rejects with `conflict` if the key exists.
+   * Joins the end of a queue: creates the key `prefix + name`, and returns its revision and its predecessor under the
+   * prefix. On most engines that is one request. Rejects with `conflict` if the key exists.
    */
   enqueue(prefix: string, name: string, value: string | Uint8Array, options?: EnqueueOptions): Promise<Enqueued>;
   /**
-   * Follows the keys that begin with a text: begins with `resync`, and goes on with each change, in order. Lasts until the signal
-   * aborts or the store closes, and rejects then. When the engine does not answer it waits, and goes on. The process stays
-   * alive while the next event is awaited.
+   * Watches the keys under a prefix. Yields a `resync` event first, then each change in order. Waits through outages of
+   * the engine. Rejects when the signal aborts or the store closes. The process stays alive while the next event is
+   * awaited.
    */
   watch(prefix: string, options?: WatchOptions): AsyncIterable<WatchEvent>;
   /**
-   * Waits until a key is gone, or finds that it is not there. When the engine does not answer it goes on waiting. Costs less than to watch
-   * the key: other keys may begin with it.
+   * Resolves once a key does not exist. Waits through outages of the engine. Cheaper than `watch`, which also follows
+   * all keys that have this key as a prefix.
    */
   untilGone(key: string, options?: CallOptions): Promise<void>;
   /** Ends the sessions that were opened here, and all calls. Closing twice is harmless. */

@@ -18,8 +18,8 @@ import type { CoordinationStore } from './store.js';
 /** Options of calls that wait for others. */
 export interface LockOptions extends CallOptions {
   /**
-   * How long to wait for other processes and for a store that is away, in milliseconds. With 0 a lock is taken if it is free, however long
-   * the store takes to say so.
+   * How long to wait for other processes or for an unavailable store, in milliseconds. With 0, a free lock is still
+   * taken, however long the store takes to answer.
    *
    * @defaultValue `Infinity`
    */

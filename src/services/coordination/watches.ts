@@ -5,14 +5,14 @@ import type { StoreEngine } from './engine.js';
 import type { CoordinationStore, Listing, WatchEvent } from './store.js';
 import { pauseAfter, retryWatch } from './waits.js';
 
-/** A single change, as an engine tells it. */
+/** A single change, as an engine reports it. */
 export type StoreChange = Exclude<WatchEvent, { readonly type: 'resync' }>;
 
 /** What happened after a revision. */
 export interface ChangesAfter {
   /** In order; `null` when the engine has forgotten some of them. */
   readonly changes: readonly StoreChange[] | null;
-  /** All up to here is in the answer. */
+  /** The answer includes all changes up to this revision. */
   readonly revision: bigint;
 }
 

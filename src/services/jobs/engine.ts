@@ -6,13 +6,18 @@ import type { DriverQuery } from '../../io/sql/query.js';
 /** Where a job stands. `waiting` includes jobs that are delayed, behind their key, or waiting for a retry or for children. */
 export type JobState = 'waiting' | 'running' | 'done' | 'dead';
 
-/** At most `limit` starts at once, and as many in each `windowMs` from then on: GCRA, as `RateLimiter` counts. */
+/**
+ * A rate limit: a burst of at most `limit` starts, then `limit` starts per `windowMs`. Uses GCRA, like `RateLimiter`.
+ */
 export interface JobRate {
   readonly limit: number;
   readonly windowMs: number;
 }
 
-/** What holds across all workers of a queue. Each attempt counts as a start. Rates with different `windowMs` count apart. */
+/**
+ * Limits that apply across all workers of a queue. Each attempt counts as a start. Rates with different `windowMs` are
+ * counted separately.
+ */
 export interface JobLimits {
   /** How many jobs run at once. @defaultValue any number */
   readonly concurrency?: number;
@@ -42,11 +47,12 @@ export interface NewJob extends JobFields {
   /** It is due after this time, but not before `runAt`. */
   readonly delayMs: number;
   readonly runAt: number;
-  /** How many unfinished jobs its queue may have with it. */
+  /** The most unfinished jobs that the queue may have, including this one. */
   readonly maxJobs: number;
   /**
-   * Jobs that are added before it, and only with it. Their ids are new. It is due when each has finished or was removed, and has no delay of
-   * its own. `group` is new too: it tells this job from a later one with its id.
+   * Child jobs, added before this job and only together with it. Their ids are new. This job has no delay of its own,
+   * and is due when every child has finished or was removed. `group` is new too: it distinguishes this job from a later
+   * one with the same id.
    */
   readonly children: { readonly group: string; readonly jobs: readonly NewJob[] } | null;
 }
@@ -54,9 +60,9 @@ export interface NewJob extends JobFields {
 /** A job as an engine has it. */
 export interface StoredJob extends JobFields {
   readonly state: JobState;
-  /** The claims that count. */
+  /** The number of claims that count as attempts. */
   readonly attempts: number;
-  /** All claims. */
+  /** The number of all claims, counted or not. */
   readonly token: number;
   /** How many it was added with. */
   readonly children: number;
@@ -74,7 +80,10 @@ export interface StoredJob extends JobFields {
 export interface Claim {
   /** New for each claim. Settlements name it. */
   readonly id: string;
-  /** The answer to this claim may have been lost. If jobs are running under it, the answer is these alone, with a new lease and counted once. */
+  /**
+   * Whether this repeats a claim whose answer may have been lost. If jobs are running under that claim, the engine
+   * returns only those, with a new lease, and does not count them again.
+   */
   readonly isRepeat: boolean;
   readonly maxJobs: number;
   readonly ttlMs: number;
@@ -85,11 +94,14 @@ export interface Claim {
 export interface Claimed {
   /** As they are after the claim. `wasLost`: the lease of its last attempt ran out. */
   readonly jobs: readonly (StoredJob & { readonly wasLost: boolean })[];
-  /** When time alone may let another claim get a job: a delay, a lease or a rate. It may be too early. 0: now. `null`: never. */
+  /**
+   * The time until a delay, lease or rate may make another job claimable, in milliseconds. The estimate may be too
+   * early. 0 means now, and `null` means never.
+   */
   readonly nextInMs: number | null;
 }
 
-/** What a worker says of a job. Texts that are left out stay as they are. */
+/** A worker's report on a job. Omitted strings keep their stored values. */
 export type Settlement = {
   readonly id: string;
   /** The id of the claim that gave it the job. */
@@ -113,9 +125,9 @@ export interface ChildOutcome {
 
 /** How many jobs a queue has. */
 export interface JobCounts extends Readonly<Record<JobState, number>> {
-  /** How many of the waiting ones wait for a time, as the next of their key or without one. */
+  /** How many waiting jobs are waiting for a time. Counts only jobs that have no key or are next for their key. */
   readonly delayed: number;
-  /** For how long the oldest job could have started, were there a worker and room; 0 for none. */
+  /** How long the oldest job that is ready to start has been ready, in milliseconds; 0 if there is none. */
   readonly oldestMs: number;
   readonly isPaused: boolean;
 }
@@ -207,9 +219,12 @@ export interface JobEngine {
   counts(queue: string, options?: CallOptions): Promise<JobCounts>;
   /** The names of the first 1,000 queues, sorted: at least those that have jobs or schedules, or are paused. */
   queues(options?: CallOptions): Promise<readonly string[]>;
-  /** Whether claims give nothing. */
+  /** Pauses or resumes a queue. Claims on a paused queue return no jobs. */
   setPaused(queue: string, isPaused: boolean, options?: CallOptions): Promise<void>;
-  /** Makes dead jobs wait again with no attempts, last of their key in the order of `ids`. Says of each whether it was dead. */
+  /**
+   * Requeues dead jobs with their attempts reset. They go last for their key, in the order of `ids`. Returns for each
+   * id whether the job was dead.
+   */
   retry(queue: string, ids: readonly string[], options?: CallOptions): Promise<readonly boolean[]>;
   /** Removes jobs in any state, but not their children. Says of each whether it was there. */
   remove(queue: string, ids: readonly string[], options?: CallOptions): Promise<readonly boolean[]>;

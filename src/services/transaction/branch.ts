@@ -1,35 +1,46 @@
 import type { Query } from '../../io/sql/query.js';
 import type { BranchFence } from './fence.js';
 
-/** Which part of which transaction is worked at. Pass the names to the other side: with a `BranchFence` it does each operation once. */
+/**
+ * Identifies a branch of a transaction. Pass both names to the service that you call: with a `BranchFence`, that
+ * service does each operation once.
+ */
 export interface BranchContext {
   /** The id of the transaction. */
   readonly transaction: string;
   /** The branch: unique within the transaction, and the same when its work is repeated. */
   readonly branch: string;
-  /** Aborted when the coordinator stops, and the work is repeated later, perhaps by another process; and when the transaction aborts. */
+  /**
+   * Aborts when the transaction aborts, or when the coordinator stops. After a stop the work is repeated later, perhaps
+   * by another process.
+   */
   readonly signal: AbortSignal;
 }
 
 /**
- * One part of a transaction that spans several services or databases. What it offers says how it takes part: a step of a saga has `cancel`, which
- * undoes it; a reservation has `confirm` and `cancel`. Each function may be called again after a crash or a lost answer, and must then do no more
- * than the first time.
+ * One part of a transaction that spans several services or databases. A saga step has `cancel`, which undoes it. A
+ * reservation has `confirm` and `cancel`. Each function must be idempotent: it may be called again after a crash or a
+ * lost answer.
  *
  * @typeParam Result - what `run` resolves with: plain data, since it is stored
  */
 export interface Branch<Result> {
   /** Does the work, or reserves what it needs. If it throws, the transaction may go on without it or abort. */
   run(context: BranchContext): Result | Promise<Result>;
-  /** Makes it final, once all have decided to commit. Called until it succeeds. */
+  /** Makes the work final after the decision to commit. Retried until it succeeds. */
   confirm?(context: BranchContext): unknown;
-  /** Takes it back, once it was decided to abort; also when it is unknown whether `run` took effect. Called until it succeeds. */
+  /**
+   * Undoes the work after the decision to abort. Also called when it is unknown whether `run` took effect. Retried
+   * until it succeeds.
+   */
   cancel?(context: BranchContext): unknown;
 }
 
 /** A branch that keeps the result of `run` itself, and gives it again when `run` is repeated. */
 export interface RecallingBranch<Result> extends Branch<Result> {
-  /** Resolves with the result in a list if `run` took effect; otherwise with `null`, and then it never will. */
+  /**
+   * Resolves with `[result]` if `run` took effect. Otherwise resolves with `null`, and `run` can no longer take effect.
+   */
   recall(context: BranchContext): Promise<readonly [Result] | null>;
 }
 

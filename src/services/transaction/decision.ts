@@ -2,7 +2,10 @@ import { InvalidOptionError } from '../../base/core/errors.js';
 import { BEGIN } from './records.js';
 import type { TransactionHistory, TransactionState } from './store/store.js';
 
-/** Where the coordinator keeps its decisions, such as its `TransactionStore`. Pass on all that its `get` gives: the steps tell which branches failed. */
+/**
+ * Where the coordinator keeps its decisions, such as its `TransactionStore`. If you wrap that store, return the whole
+ * result of its `get`: the steps show which branches failed.
+ */
 export interface DecisionStore {
   /** Resolves with `null` for a transaction that it does not know: it was aborted, or has ended everywhere. */
   get(transaction: string): Promise<{ readonly state: TransactionState } | null>;

@@ -20,8 +20,9 @@ export interface FencedOperation {
 }
 
 /**
- * What a {@link BranchFence} found. `first`: do the work now. `repeated`: it was done. `empty`: it undoes something that was not done, and now never
- * will be. `late`: it was undone before it came. Only `first` asks for work; the others are answered as if it were done.
+ * The verdict of a {@link BranchFence} on an operation. `first`: do the work now. `repeated`: the work was already
+ * done. `empty`: the operation undoes work that was never done, and that work is now blocked. `late`: the operation
+ * arrived after its undo. Do the work only for `first`; answer the others as successes.
  */
 export type FenceVerdict = 'first' | 'repeated' | 'empty' | 'late';
 
@@ -99,8 +100,9 @@ export class BranchFence {
   }
 
   /**
-   * Does the work of an operation in a transaction, together with the row that says so; again when the connection ended before the answer to
-   * COMMIT. So the work happens once, or it throws and nothing happened.
+   * Runs the work of an operation in a transaction, together with the row that records the operation. Retries if the
+   * connection ends before COMMIT is answered. So either the work happens once, or the call throws and nothing
+   * happened.
    *
    * @param work - gets a function that runs statements. What it returns is stored, as JSON, for calls that are repeated
    * @throws what `work` throws

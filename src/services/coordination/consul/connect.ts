@@ -15,18 +15,23 @@ export interface ConsulOptions extends ServerStoreOptions {
   readonly endpoints?: string | readonly string[];
   /** The ACL token. @defaultValue none */
   readonly token?: string;
-  /** What all keys in Consul begin with. Stores with different prefixes have nothing in common. @defaultValue `''` */
+  /** The prefix of all keys in Consul. Stores with different prefixes share no data. @defaultValue `''` */
   readonly prefix?: string;
   /**
-   * Whether the prefix is stored as keys are, `shop.example/` as `shop.2eexample/`. With `false` it is stored as it reads, so that a policy
-   * for it matches. All processes of a store must agree.
+   * Whether the prefix is encoded like keys, so that `shop.example/` becomes `shop.2eexample/`. With `false` it is
+   * stored unchanged, so that an ACL policy for the prefix matches. All processes of a store must use the same value.
    *
-   * @defaultValue `true`, unless only the other way has the rights: then it warns
+   * @defaultValue `true`, unless only the other form of the prefix is permitted: then the store uses that form and
+   * warns
    */
   readonly encodePrefix?: boolean;
   /** The shortest `ttlMs` that may be asked for, in milliseconds. A TTL below `session_ttl_min` of the servers is raised. @defaultValue 10,000, as that of Consul */
   readonly minTtlMs?: number;
-  /** What sends requests. Not together with certificates in `tls`. @defaultValue `fetch` of the platform */
+  /**
+   * The function that sends requests. Cannot be combined with certificates in `tls`.
+   *
+   * @defaultValue `fetch` of the platform
+   */
   readonly fetch?: Fetch;
 }
 

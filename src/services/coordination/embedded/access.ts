@@ -81,7 +81,7 @@ export function accessOf(store: CoordinationStore): StoreAccess {
 const STATUS_WITHIN_MS = 10_000;
 
 /**
- * How an embedded store is, as its leader sees it.
+ * Returns the status of an embedded store, as its leader sees it.
  *
  * @throws QuorateError with code `not-supported` for another store; the last error when no leader answers for 10 s
  */

@@ -23,7 +23,7 @@ import { checkMaxBytes, shareOf, type StoreLimits } from './room.js';
 import { StoreService, type StoreContents, type StoreStatus } from './service.js';
 import { storeState } from './state.js';
 
-/** A replica of a store, whose functions are for this package alone. */
+/** A replica of a store. Its functions are internal to this package. */
 type StoreReplica<Node extends ReplicaNode = Replica['node']> = Replica<typeof storeState, Node>;
 
 /**
@@ -39,13 +39,13 @@ export type WithoutState<Options> = Omit<
 /** Options of {@link openStoreReplica}: those of `openReplica`, without a state. */
 export type StoreReplicaOptions = WithoutState<ReplicaOptions<typeof storeState>> & StoreLimits;
 
-/** A member of a cluster that keeps a store: the store as its process sees it, and the member. */
+/** A member of a replicated store. Offers the store's methods and access to the cluster member. */
 export interface StoreMember<Node extends ReplicaNode = Replica['node']>
   extends
     CoordinationStore,
     ClusterCalls,
     Pick<StoreReplica<Node>, 'node' | 'transport' | 'journal' | 'status' | 'ready' | 'serve'> {
-  /** What this member has of the store, without asking others. */
+  /** Describes this member's local copy of the store, without contacting other members. */
   contents(): StoreContents;
 }
 
@@ -60,7 +60,8 @@ const REVOKE_WITHIN_MS = 1000;
 
 /**
  * Opens a member that keeps a replicated store, on a transport and a journal of yours. With Node.js `openStore` of
- * `quorate/coordination/node` opens those, too. Closing it ends its sessions, and hands over first if it leads.
+ * `quorate/coordination/node` opens those, too. Closing the member ends its sessions. A leader hands over leadership
+ * before it closes.
  *
  * @throws whatever `openReplica` throws
  */

@@ -11,11 +11,12 @@ import { MAX_BYTES } from './write.js';
 /** The limit of a store. */
 export interface StoreLimits {
   /**
-   * How many bytes keys and values may take, counting 100 more for each key; at most 2 GiB. Beyond it, writes that add bytes reject with
-   * `store-full`. The limit of the member that leads holds, so give all members the same. Allow four times as much heap: a member also
-   * keeps former values for watches, and a second copy of the data while it receives a snapshot.
+   * How many bytes keys and values may take, counting 100 more for each key; at most 2 GiB. Beyond it, writes that add
+   * bytes reject with `store-full`. The leader's limit applies, so give all members the same value. Allow four times as
+   * much heap: a member also keeps former values for watches, and a second copy of the data while it receives a
+   * snapshot.
    *
-   * @defaultValue with `openStore` a quarter of what the heap of Node.js has for data; otherwise 2 GiB
+   * @defaultValue with `openStore` a quarter of the Node.js heap space for data; otherwise 2 GiB
    */
   readonly maxBytes?: number;
 }

@@ -24,23 +24,23 @@ export type StoreRequest =
   | { readonly left: readonly string[] }
   | 'status';
 
-/** How a store is, as its leader sees it. */
+/** The status of a store, as its leader sees it. */
 export interface StoreStatus {
   readonly leader: NodeId;
   /** The revision of the last write. */
   readonly revision: number;
   readonly keys: number;
   readonly leases: number;
-  /** What keys and values take. */
+  /** The size of all keys and values, in bytes. */
   readonly bytes: number;
   /** The limit of `bytes`: the option `maxBytes` of the member that answers. Left out by members of former versions. */
   readonly maxBytes?: number;
   readonly members: readonly MemberStatus[];
-  /** What keeps members from their work, in words. */
+  /** Descriptions of the problems that keep members from working. */
   readonly problems: readonly string[];
 }
 
-/** What a member has of a store, and does for it. */
+/** Statistics of one member's local copy of a store. */
 export interface StoreContents extends Pick<StoreStatus, 'revision' | 'keys' | 'leases' | 'bytes' | 'maxBytes'> {
   /** Keys that end with their lease: locks that are held or waited for, leaders, registered services. */
   readonly leasedKeys: number;

@@ -13,7 +13,10 @@ import { rowsInPages } from './pages.js';
 import { rangeOf } from './rows.js';
 import type { Comparison, Operation } from './transaction.js';
 
-/** A condition of a {@link StoreTransaction}: the key has this revision, `0n` for none, or this value. */
+/**
+ * A condition of a {@link StoreTransaction}: the key has this revision or this value. Revision `0n` means that the key
+ * does not exist.
+ */
 export type StoreCondition =
   { readonly key: string; readonly revision: bigint } | { readonly key: string; readonly value: string | Uint8Array };
 
@@ -23,23 +26,26 @@ export type StoreStep =
   | { readonly delete: string }
   | { readonly get: string };
 
-/** Steps that happen together, or others. */
+/** An atomic transaction: runs the steps of `then` if all conditions hold, and those of `else` otherwise. */
 export interface StoreTransaction {
   /** All must hold. @defaultValue none */
   readonly if?: readonly StoreCondition[];
-  /** What is done if they do; each key is written once. */
+  /** The steps to run if all conditions hold. Each key may be written only once. */
   readonly then: readonly StoreStep[];
   /** What is done otherwise. @defaultValue nothing */
   readonly else?: readonly StoreStep[];
 }
 
-/** What came of a {@link StoreTransaction}. */
+/** The result of a {@link StoreTransaction}. */
 export interface TransactionOutcome {
   /** Whether the conditions held. */
   readonly succeeded: boolean;
-  /** The last revision of the store: that of the steps, if they wrote something. */
+  /** The store's latest revision. If the steps wrote something, this is the revision of their writes. */
   readonly revision: bigint;
-  /** What each step found: `get` what is there, `put` and `delete` what was there before; `null` for nothing. */
+  /**
+   * One entry per step: the current entry for `get`, the previous entry for `put` and `delete`, or `null` if the key
+   * did not exist.
+   */
   readonly entries: readonly (Entry | null)[];
 }
 
@@ -92,7 +98,7 @@ function toOperation(store: CoordinationStore, step: StoreStep): Operation {
 }
 
 /**
- * What an embedded store had under a prefix at an earlier revision.
+ * Lists the entries that an embedded store had under a prefix at an earlier revision.
  *
  * @throws QuorateError with code `not-supported` for another store, `compacted` for a revision that is forgotten, `future-revision`
  */

@@ -24,8 +24,9 @@ const MAX_BODY_BYTES = 2 * MAX_REQUEST_BYTES;
 const MAX_WATCH_REQUESTS = 1000;
 
 /**
- * Answers etcd's JSON gateway (`/v3/kv`, `/v3/lease`, `/v3/watch`) from an embedded store, so that programs in other languages use it. It
- * refuses pages of other sites. Without a `token` it answers every other program: let it listen on loopback then.
+ * Answers etcd's JSON gateway (`/v3/kv`, `/v3/lease`, `/v3/watch`) from an embedded store, so that programs in other
+ * languages use it. It refuses cross-site requests from browsers. Without a `token` any other client has access, so
+ * listen only on loopback in that case.
  *
  * @param store - of `openStore`, `connectStore`, `openStoreReplica` or `openStoreClient`
  * @throws InvalidOptionError

@@ -6,15 +6,15 @@ import { Tokens, type Token } from '../../../traffic/http/tokens.js';
 /** Options of `etcdGateway`. */
 export interface GatewayOptions {
   /**
-   * The host names of this server besides `localhost`, without ports. Requests for other names are refused, so that no page of another
-   * site can read along. Addresses are always fine.
+   * The host names of this server besides `localhost`, without ports. Requests for other names are refused, so that
+   * pages of other sites cannot read the data. IP addresses are always accepted.
    *
    * @defaultValue none for browsers; other clients may use any name
    */
   readonly hosts?: Iterable<string> | undefined;
   /**
-   * Opens the gateway only to those who send it in the header `Authorization`, with or without `Bearer` before it: at least 16 random
-   * characters, or a record of such texts by name. `/health` and `/version` need none.
+   * The secret that clients must send in the `Authorization` header, with or without `Bearer`. Give at least 16 random
+   * characters, or a record of such secrets by name. `/health` and `/version` need no token.
    *
    * @defaultValue none: all programs that can connect may read and write
    */

@@ -25,7 +25,11 @@ export interface EtcdServerOptions extends GatewayOptions, ReportOptions {
   readonly listen: HostPort;
   /** Its certificate and key; with `ca`, clients need a certificate too. @defaultValue none: plain text */
   readonly tls?: GrpcTlsOptions | undefined;
-  /** The name of which `cluster_id` in the answers is a hash. Give all members the same. @defaultValue `'quorate'` */
+  /**
+   * The cluster name. `cluster_id` in responses is a hash of it. Give all members the same name.
+   *
+   * @defaultValue `'quorate'`
+   */
   readonly cluster?: string | undefined;
 }
 
@@ -35,7 +39,7 @@ export interface EtcdServer extends AsyncDisposable {
   readonly port: number;
   /** The same as `host:port`. */
   readonly address: string;
-  /** Uses other certificates for the connections to come. @throws InvalidOptionError */
+  /** Replaces the certificates for new connections. @throws InvalidOptionError */
   setTls(tls: GrpcTlsOptions): void;
   /** Ends all streams with `UNAVAILABLE`, and gives other calls 3 s. Close the store afterwards. Closing twice is harmless. */
   close(): Promise<void>;

@@ -17,9 +17,13 @@ export interface EtcdOptions extends ServerStoreOptions {
   /** The user, where etcd has authentication. @defaultValue none */
   readonly username?: string;
   readonly password?: string;
-  /** What all keys in etcd begin with. Stores with different prefixes have nothing in common. @defaultValue `''` */
+  /** The prefix of all keys in etcd. Stores with different prefixes share no data. @defaultValue `''` */
   readonly prefix?: string;
-  /** What sends requests. Not together with certificates in `tls`. @defaultValue `fetch` of the platform */
+  /**
+   * The function that sends requests. Cannot be combined with certificates in `tls`.
+   *
+   * @defaultValue `fetch` of the platform
+   */
   readonly fetch?: Fetch;
 }
 

@@ -36,11 +36,15 @@ export interface NatsOptions extends ServerStoreOptions {
   readonly nkey?: string | Uint8Array;
   /** The bucket, which is created when it is missing: letters, digits, `-` and `_`. @defaultValue `'quorate'` */
   readonly bucket?: string;
-  /** How many servers keep a bucket that is created: 3 survive the loss of one. One that exists keeps its number. @defaultValue 1 */
+  /**
+   * The number of replicas of a new bucket; 3 survive the loss of one server. An existing bucket keeps its number.
+   *
+   * @defaultValue 1
+   */
   readonly replicas?: number;
   /**
-   * The pause between two looks for changes while something is watched, in milliseconds: clients tell each other at once, but not of sessions that
-   * ended by themselves.
+   * The polling interval while something is watched, in milliseconds. Clients notify each other of changes at once, but
+   * expired sessions are found only by polling.
    *
    * @defaultValue 1000
    */
@@ -53,8 +57,8 @@ export const ACCESS_KEYS = 'servers username password token credentials nkey';
 /**
  * Opens a store in a bucket of NATS 2.9 or newer.
  *
- * Sessions live for 1, 2, 5, 10, 15, 20 or 30 seconds, and so on up to a day: the next longer one. A write cannot depend on a lock, so send the
- * token of the lock along with what you write elsewhere.
+ * A session's TTL is rounded up to 1, 2, 5, 10, 15, 20 or 30 seconds, and so on up to a day. Writes cannot be guarded
+ * by a lock, so send the lock's token with your writes to other systems.
  *
  * @throws InvalidOptionError
  * @throws QuorateError with code `unavailable`, `timeout`, `unauthorized`, `wrong-server` or `missing-package`; `not-supported` for a

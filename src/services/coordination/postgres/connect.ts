@@ -15,9 +15,9 @@ import type { Pool, PostgresQuery } from './statements.js';
 export interface PostgresOptions extends ServerStoreOptions {
   /** Where the database is, such as `postgres://user:password@host:5432/database`. Of several hosts, with commas between them, the primary is used. */
   readonly url?: string;
-  /** What `postgresDatabase` makes of a pool of your own. Changes are then noticed only by asking: see `pollMs`. */
+  /** Your own pool, wrapped by `postgresDatabase`. Changes are then detected only by polling: see `pollMs`. */
   readonly database?: Database;
-  /** Asks a pool of your own. Changes are then noticed only by asking: see `pollMs`. */
+  /** A function that runs statements on your own pool. Changes are then detected only by polling: see `pollMs`. */
   readonly query?: PostgresQuery;
   /**
    * The schema of the tables, which are created when they are missing: letters, digits and `_`. Stores in different schemas have nothing in
@@ -27,21 +27,27 @@ export interface PostgresOptions extends ServerStoreOptions {
    */
   readonly schema?: string;
   /**
-   * The pause between two looks for changes while something is watched, in milliseconds: watches and locks are told of changes by the server at
-   * once, and when that fails after this time.
+   * The polling interval while something is watched, in milliseconds. The server notifies watches and locks of changes
+   * at once; polling is the fallback.
    *
    * @defaultValue 1000
    */
   readonly pollMs?: number;
-  /** How many connections a url may take, at least 2. One is told of changes; of three or more, one renews sessions. @defaultValue 4 */
+  /**
+   * The most connections to open with `url`; at least 2. One listens for changes. With three or more, another one
+   * renews sessions.
+   *
+   * @defaultValue 4
+   */
   readonly maxConnections?: number;
 }
 
 /**
  * Opens a store in a database of PostgreSQL 13 or newer.
  *
- * Writes of all clients wait for each other, each until it is on the server's disk, whatever `synchronous_commit` is. Sessions end by the server's clock. Where a standby may take
- * over, replicate synchronously: revisions that it does not have yet would be given twice.
+ * Writes of all clients run one at a time, and each waits for the server's disk, whatever `synchronous_commit` is.
+ * Sessions end by the server's clock. Where a standby may take over, replicate synchronously: otherwise the standby
+ * would issue the revisions that it missed a second time.
  *
  * @throws InvalidOptionError
  * @throws QuorateError with code `unavailable`, `timeout`, `unauthorized`, `wrong-server`, `unknown-format` or `missing-package`

@@ -12,10 +12,10 @@ const REVISION = /^\d{1,24}$/;
 const givenUp = new WeakMap<CoordinationStore, Set<string>>();
 
 /**
- * Lets processes wait for each other: when so many have come, all of them go on, and the next ones form the next round. So one barrier is
- * enough for those who begin together and end together: they wait twice.
+ * Makes processes wait for each other. Once `parties` processes have arrived, all of them continue, and later arrivals
+ * form the next round. To start together and finish together, wait twice on the same barrier.
  *
- * All are woken at once, since all may go on.
+ * All waiting processes are woken at once.
  */
 export class Barrier {
   readonly #store: CoordinationStore;
@@ -37,9 +37,9 @@ export class Barrier {
   }
 
   /**
-   * Waits until all have come. Processes that died or gave up do not count, once the store knows of it.
+   * Waits until all parties have arrived. A process that died or gave up stops counting once the store notices.
    *
-   * @throws TimeoutError with outcome `failed` when `timeoutMs` are over
+   * @throws TimeoutError with outcome `failed` after `timeoutMs`
    * @throws SessionLostError when this process was cut off for too long: the others may have gone on without it
    */
   wait(options: LockOptions = {}): Promise<void> {

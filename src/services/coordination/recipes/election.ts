@@ -11,8 +11,9 @@ import { QueueLock } from './queue-lock.js';
 import { checkOwnerOptions, Queue, type Holder, type OwnerOptions } from './queue.js';
 
 /**
- * Lets processes choose one of them to lead. When the leader resigns, dies or is cut off, the next one that has campaigned leads. A former
- * leader may not know yet: send the `token` of its grant along with what it decides, and let a `Fence` check it there.
+ * Elects one leader among processes. When the leader resigns, dies or is cut off, the next candidate takes over. A
+ * former leader may not know yet that it was replaced: send the grant's `token` with each write, and check it with a
+ * `Fence` at the resource.
  *
  * One object is one candidate.
  */
@@ -35,10 +36,11 @@ export class Election {
   }
 
   /**
-   * Waits until this process leads, also while the store is away. It does as long as the signal of the grant has not aborted.
+   * Waits until this process is the leader, even through outages of the store. The process leads until the grant's
+   * signal aborts.
    *
-   * @throws TimeoutError with outcome `failed` when `timeoutMs` are over; ClosedError after `resign`
-   * @throws QuorateError for what waiting does not mend: a wrong password, a store that is full or has never answered
+   * @throws TimeoutError with outcome `failed` after `timeoutMs`; ClosedError after `resign`
+   * @throws QuorateError when waiting cannot help: the password is wrong, or the store is full or has never answered
    */
   async campaign({ signal: given, ...options }: LockOptions = {}): Promise<Grant> {
     const { signal: resigned } = this.#resignation;
@@ -49,7 +51,10 @@ export class Election {
     return grant;
   }
 
-  /** Gives up the leadership, whose signal aborts at once, or a campaign that is under way. Resolves once others can lead. */
+  /**
+   * Gives up the leadership, or cancels a running campaign. The grant's signal aborts at once. Resolves once another
+   * process can lead.
+   */
   async resign(): Promise<void> {
     this.#resignation.abort(new ClosedError('the campaign'));
     this.#resignation = new AbortController();
@@ -57,8 +62,8 @@ export class Election {
   }
 
   /**
-   * Tells who leads: at once, and after each change; `null` for none. A leader of a short time may be left out. Lasts until the signal aborts
-   * or the store closes, and rejects then.
+   * Yields the current leader, then each new one; `null` when there is no leader. A short-lived leader may be skipped.
+   * Rejects when the signal aborts or the store closes.
    */
   async *observe(options: CallOptions = {}): AsyncGenerator<Holder | null, never, undefined> {
     const signal = signalOf('observe', options);

@@ -1,7 +1,7 @@
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import { checkOptions } from '../../../base/core/options.js';
 
-/** What a request says of the lock that it was made under: a `Grant`, or what was sent of it. */
+/** The fencing data that a request carries: a `Grant`, or its JSON form. */
 export interface Fenced {
   /** The engine that gave the token. */
   readonly engine: string;
@@ -13,12 +13,12 @@ export interface Fenced {
   readonly isShared?: boolean;
 }
 
-/** What a {@link Fence} has seen, as JSON can hold it. */
+/** The highest tokens that a {@link Fence} has seen, in a form that can be stored as JSON. */
 export interface FenceState {
   readonly engine: string;
-  /** Which cluster of that engine; missing while no token has said so. */
+  /** Identifies the engine's cluster. Absent until a token names one. */
   readonly cluster?: string;
-  /** The highest token of a lock that was held alone. */
+  /** The highest token of an exclusive lock. */
   readonly exclusive: string;
   /** The highest token of all. */
   readonly highest: string;
@@ -28,10 +28,11 @@ export interface FenceState {
 const TOKEN = /^\d{1,24}$/;
 
 /**
- * The check that a resource makes, so that a former owner of its lock, which was paused or cut off and does not know, changes nothing:
- * it refuses tokens that are lower than one that it has seen. Check reads, too, if something is written that depends on them.
+ * Protects a resource from a former lock owner that was paused or cut off and does not know that it lost the lock. The
+ * fence refuses a token that is lower than one it has already seen. Check reads too, if a write depends on them.
  *
- * It is a plain object in memory: store its `state` together with the data, and make the next one of that. One resource has one fence.
+ * A fence lives only in memory. Store its `state` with the data, and pass that state to the next fence's constructor.
+ * Use one fence per resource.
  */
 export class Fence {
   #engine: string | null = null;
@@ -52,7 +53,7 @@ export class Fence {
     this.#highest = checkToken('stored.highest', highest);
   }
 
-  /** What it has seen; `null` before the first token. */
+  /** The highest tokens seen so far; `null` before the first token. */
   get state(): FenceState | null {
     if (this.#engine === null) return null;
     const cluster = this.#cluster === undefined ? {} : { cluster: this.#cluster };
@@ -60,10 +61,10 @@ export class Fence {
   }
 
   /**
-   * To be called before each read and write, with nothing awaited in between.
+   * Checks a request's token. Call it before each read and write, with no `await` between the check and the access.
    *
-   * @throws QuorateError with code `stale-token`: the lock has another owner by now; `foreign-token`: the token is from another engine or
-   * cluster than those before, so that nothing tells which one is newer
+   * @throws QuorateError with code `stale-token`: the lock has another owner by now; `foreign-token`: the token is from
+   * another engine or cluster than earlier tokens, so they cannot be compared
    * @throws InvalidOptionError
    */
   check(request: Fenced): void {

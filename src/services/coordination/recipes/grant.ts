@@ -10,37 +10,41 @@ import type { Fenced } from './fence.js';
 import { holdingsOf } from './shared-session.js';
 
 /**
- * A lock that is held, or an office: until it is released or lost. `JSON.stringify` writes what a `Fence` checks of it: `engine`, `cluster`, `token` (as
- * a text) and `isShared`.
+ * A held lock or leadership, valid until it is released or lost. `JSON.stringify` writes the fields that a `Fence`
+ * checks: `engine`, `cluster`, `token` (as a string) and `isShared`.
  */
 export interface Grant extends Guard, AsyncDisposable {
-  /** What stands for the lock in the store. */
+  /** The key that represents the lock in the store. */
   readonly key: string;
   /**
-   * Higher than that of each earlier owner: a fencing token. Send it along with each write to the outside, so that the target can refuse what
-   * a former owner sends late.
+   * A fencing token, higher than that of every earlier owner. Send it with each write to another system, so that the
+   * system can refuse late writes from a former owner.
    */
   readonly token: bigint;
-  /** The engine that gave the token: those of two engines cannot be compared. */
+  /** The engine that issued the token. Tokens of different engines cannot be compared. */
   readonly engine: string;
-  /** Which cluster of that engine, if it has said so: those of two clusters cannot be compared either. */
+  /** Identifies the engine's cluster, if known. Tokens of different clusters cannot be compared. */
   readonly cluster?: string | undefined;
   /** Whether others may hold it at the same time, as readers do. */
   readonly isShared: boolean;
   /**
-   * Until when it is certainly held, by the clock of the store, if `caps.keepsTtl` is not `false` and the servers keep their data. Moves on
-   * while its owner is alive.
+   * The time, by the store's clock, until which the lock is certainly held. It advances while the owner is alive. The
+   * guarantee applies if `caps.keepsTtl` is not `false` and the servers keep their data.
    */
   readonly validUntil: number;
-  /** Aborts when the lock is lost before its release: stop what depends on it. That of an `Election` aborts when the leader resigns, too. */
+  /**
+   * Aborts if the lock is lost before it is released: stop the work that needs the lock. For an `Election` it also
+   * aborts when the leader resigns.
+   */
   readonly signal: AbortSignal;
   /**
-   * Looks at the clock: a process that was paused notices here, and perhaps later by the signal.
+   * Throws unless the lock is still held. It checks the clock, so after a pause of the process it can detect the loss
+   * before `signal` aborts.
    *
    * @throws SessionLostError when it is lost; ClosedError when it was released
    */
   requireHeld(): void;
-  /** Gives it back, and resolves once others can have it. Releasing twice is harmless. */
+  /** Releases the lock, and resolves once others can take it. Releasing twice is harmless. */
   release(): Promise<void>;
 }
 

@@ -13,7 +13,8 @@ import { signalOf } from '../waits.js';
 /** Options of {@link IdBlocks}. */
 export interface IdBlocksOptions extends LogOptions {
   /**
-   * How many numbers a block has; 1 to 1,000,000,000. More need the store less often, and leave larger gaps when a process ends.
+   * How many numbers a block has; 1 to 1,000,000,000. Larger blocks need fewer requests, but leave larger gaps when a
+   * process ends.
    *
    * @defaultValue 1000
    */
@@ -21,14 +22,16 @@ export interface IdBlocksOptions extends LogOptions {
   /** The first number of all. @defaultValue 1 */
   readonly first?: number;
   /**
-   * Whether numbers count from `first` on an engine that may lose acknowledged writes, such as Redis: there they can be given twice.
+   * Whether numbers count from `first` on an engine that may lose acknowledged writes, such as Redis: numbers can then
+   * be issued twice.
    *
-   * @defaultValue `false`: it warns, and a new counter follows the microseconds since 1970, so that it is ahead again after a loss
+   * @defaultValue `false`: on such an engine it warns and starts a new counter from the microseconds since 1970, which
+   * keeps the counter ahead of lost numbers
    */
   readonly unsafe?: boolean;
 }
 
-/** Numbers that belong to one process: from `first` to `last`, with both. */
+/** A range of numbers reserved for one process: from `first` to `last`, inclusive. */
 export interface IdBlock {
   readonly first: number;
   readonly last: number;
@@ -38,8 +41,9 @@ export interface IdBlock {
 const OF_THE_CLOCK = 1e15;
 
 /**
- * Numbers that are given once, whatever process asks. Each process takes a block of them at a time, so most calls of `next` need no request.
- * They rise in each process, not across processes, and some are never given. After a restore of an embedded store they go on with 15 digits.
+ * Issues numbers that are unique across processes. Each process reserves a block at a time, so most calls of `next`
+ * need no request. Numbers increase within a process, but not across processes, and there can be gaps. After an
+ * embedded store is restored, numbers continue with 15 digits.
  */
 export class IdBlocks {
   readonly #store: CoordinationStore;

@@ -21,12 +21,12 @@ export class HeldLocks implements AsyncDisposable {
     this.signal = lost.signal;
   }
 
-  /** As of `Grant`, for all of them. */
+  /** Throws unless all locks are still held. See `requireHeld` of `Grant`. */
   requireHeld(): void {
     for (const grant of this.grants) grant.requireHeld();
   }
 
-  /** Gives all of them back. */
+  /** Releases all the locks. */
   async release(): Promise<void> {
     this.#unlink();
     await Promise.all(this.grants.map((grant) => grant.release()));
@@ -39,9 +39,10 @@ export class HeldLocks implements AsyncDisposable {
 }
 
 /**
- * Waits for several locks of one store. All who use this take them in the same order, so that none of them has what another one waits for.
+ * Acquires several locks of one store. All callers take the locks in the same order, so they cannot deadlock each
+ * other.
  *
- * @throws TimeoutError with outcome `failed` when `timeoutMs` are over: then none is held
+ * @throws TimeoutError with outcome `failed` after `timeoutMs`: then none is held
  * @throws InvalidOptionError for a lock that is given twice
  */
 export function lockAll(locks: Iterable<QueueLock>, options: LockOptions = {}): Promise<HeldLocks> {

@@ -9,8 +9,9 @@ import { checkOwnerOptions, Queue, type Holder, type OwnerOptions } from './queu
 export type MutexOptions = OwnerOptions;
 
 /**
- * A lock that one process holds at a time. Processes get it in the order in which they asked, and take turns if each has several waiters. An owner that dies loses it after `ttlMs`;
- * one that pauses or is cut off loses it, too, and goes on: send `token` along with what it writes, and let a `Fence` check it there.
+ * A lock that one process holds at a time. Processes get it in the order in which they asked, and take turns if each
+ * has several waiters. An owner that dies loses the lock after `ttlMs`. So does an owner that is paused or cut off, but
+ * that owner may keep running: send `token` with each write, and check it with a `Fence` at the resource.
  *
  * It is not reentrant: an owner that asks again waits for itself.
  */
@@ -27,7 +28,9 @@ export class Mutex extends QueueLock {
     this.#queue = queue;
   }
 
-  /** Who holds it, for people: that may have changed when the answer arrives. `null` when it is free. */
+  /**
+   * Returns the current holder, or `null` if the lock is free. For display only: the answer may already be out of date.
+   */
   async holder(options?: CallOptions): Promise<Holder | null> {
     return this.#queue.first(signalOf('holder', options));
   }

@@ -35,8 +35,9 @@ const IN_LINE = 'wait-';
 /**
  * Gives each process a small number of its own, the lowest that is free: for Snowflake ids, shards or ports.
  *
- * A process that was paused may have lost its number: call `requireHeld()` before each id. The next owner may have it a moment later, so ids
- * with a time in them are unique only if the clocks differ by less than that moment; `ttlMs` after a crash.
+ * A process that was paused may have lost its number: call `requireHeld()` before each id. Another process may get the
+ * number soon afterwards. Ids that contain a time are unique only if the clocks differ by less than the gap between the
+ * two owners. After a crash, that gap is `ttlMs`.
  */
 export class NodeNumbers {
   readonly #store: CoordinationStore;
@@ -63,8 +64,8 @@ export class NodeNumbers {
   }
 
   /**
-   * Takes the lowest number that is free, and that no process before it is about to take. A few requests, also when many processes ask at
-   * once; one or two of them list the numbers that are taken.
+   * Takes the lowest free number that no earlier process is about to take. Costs a few requests, even when many
+   * processes ask at once; one or two of these requests list the taken numbers.
    *
    * @throws OverloadedError when all are taken
    * @throws QuorateError with code `unavailable` when the engine cannot be reached

@@ -13,8 +13,8 @@ export interface QueueLockOptions extends PlaceKind {
 }
 
 /**
- * A lock on a queue: a place is the lock when no rival stands before it. Each of those who wait follows a single key, so that a lock that is
- * released wakes one process.
+ * A lock with a queue of waiters. A waiter holds the lock when no conflicting waiter is ahead of it. Each waiter
+ * watches a single key, so a release wakes one process.
  *
  * @hideconstructor
  */
@@ -29,21 +29,21 @@ export class QueueLock {
     this.#rivals = queue.prefix + rivals;
   }
 
-  /** What the keys of all who hold it or wait for it begin with. */
+  /** The key prefix of the lock's holders and waiters. */
   get prefix(): string {
     return this.#queue.prefix;
   }
 
-  /** Where it is. */
+  /** The store that keeps the lock. */
   get store(): CoordinationStore {
     return this.#queue.store;
   }
 
   /**
-   * Waits for the lock, also while the store is away.
+   * Waits for the lock, even through outages of the store.
    *
-   * @throws TimeoutError with outcome `failed` when `timeoutMs` are over
-   * @throws QuorateError for what waiting does not mend: a wrong password, a store that is full or has never answered
+   * @throws TimeoutError with outcome `failed` after `timeoutMs`
+   * @throws QuorateError when waiting cannot help: the password is wrong, or the store is full or has never answered
    */
   lock(options: LockOptions = {}): Promise<Grant> {
     return withLockOptions(
@@ -55,7 +55,7 @@ export class QueueLock {
     );
   }
 
-  /** Takes the lock if it is free; otherwise resolves with null. Throws when the store is away. */
+  /** Takes the lock if it is free; otherwise resolves with `null`. Throws if the store is unavailable. */
   async tryLock(options?: CallOptions): Promise<Grant | null> {
     const take = async (turn: Turn): Promise<Grant | null> => {
       if ((await this.#rivalBefore(turn)) === null) return turn.place;
@@ -65,7 +65,10 @@ export class QueueLock {
     return this.#queue.join(take, signalOf('tryLock', options), this.#kind);
   }
 
-  /** Waits for the lock, does something under it, and releases it. Look at the signal of the grant: it may be lost meanwhile. */
+  /**
+   * Waits for the lock, runs `action`, and releases the lock. The lock can be lost meanwhile, so watch the grant's
+   * signal.
+   */
   async run<Result>(action: (grant: Grant) => Result | Promise<Result>, options?: LockOptions): Promise<Result> {
     return runUnder(this.store.clock, await this.lock(options), action);
   }

@@ -14,22 +14,24 @@ import { takePlace, type QueuePlace } from './queue-place.js';
 import { awaitSession, sharedSession } from './shared-session.js';
 
 /**
- * Options of locks, elections and all else that processes wait for in a queue. A lost lock is reported, by default as
- * the store does.
+ * Options of locks, elections and other primitives with a queue of waiters. A lost lock is reported, by default in the
+ * same way as the store's errors.
  */
 export interface OwnerOptions extends ReportOptions {
   /**
-   * How long the lock outlives an owner that is silent, in milliseconds: how long others wait after a crash.
+   * How long the lock stays held after its owner stops responding, in milliseconds. Others wait this long after a
+   * crash.
    *
-   * @defaultValue 15,000: pauses of processes are shorter, and people wait for that long
+   * @defaultValue 15,000: longer than usual process pauses, and still an acceptable wait
    */
   readonly ttlMs?: number;
-  /** Who asks, for people who look at the store. @defaultValue `''` */
+  /** A label for this process, shown to people who inspect the store. @defaultValue `''` */
   readonly owner?: string;
   /**
-   * Whether it works on an engine that gives no fencing tokens, and so may have two owners after a failover: for locks that only save work.
+   * Allows an engine without fencing tokens, where a lock can have two owners after a failover. Use it only for locks
+   * that merely avoid duplicate work.
    *
-   * @defaultValue `false`: it refuses
+   * @defaultValue `false`: such an engine is refused
    */
   readonly unsafe?: boolean;
 }
@@ -41,7 +43,7 @@ export function checkOwnerOptions(call: string, options: OwnerOptions = {}): Own
 
 /** Who has a lock, or leads. */
 export interface Holder extends Guard {
-  /** How it calls itself: its option `owner`. */
+  /** The holder's `owner` option. */
   readonly owner: string;
 }
 

@@ -7,8 +7,8 @@ const READERS = 'readers/';
 const WRITERS = 'writers/';
 
 /**
- * A lock that many readers hold together, or one writer alone. Those who wait get it in the order in which they asked, so that readers who
- * come later do not keep a writer waiting. When a writer is done, all readers behind it are woken at once, since all may go on.
+ * A lock that many readers hold together, or one writer alone. Waiters get it in the order in which they asked, so
+ * later readers cannot starve a writer. When a writer releases it, all readers next in line are woken at once.
  *
  * Use a `Mutex` unless reads take long: it costs less.
  */

@@ -74,7 +74,7 @@ export class Registration implements AsyncDisposable {
     }
   }
 
-  /** What others are told. */
+  /** The instance as other processes see it. */
   get instance(): RegisteredInstance {
     return this.#instance;
   }
@@ -85,8 +85,9 @@ export class Registration implements AsyncDisposable {
   }
 
   /**
-   * Changes what others are told, and resolves once the store has it: after an outage, if there is one. The change is made also when the
-   * signal ends the waiting. Each field that is given is replaced, `metadata` as a whole. `isDraining: false` undoes a drain.
+   * Changes the registered instance, and resolves once the store has the change, waiting through any outage. Aborting
+   * the signal ends the wait but does not cancel the change. Each given field is replaced, `metadata` as a whole.
+   * `isDraining: false` undoes a drain.
    *
    * @throws InvalidOptionError; QuorateError with code `too-large`; ClosedError
    */

@@ -17,10 +17,10 @@ import { stoppable } from './stoppable.js';
 
 /**
  * Options of a {@link Registry}. Lost registrations, failed attempts to register again and long outages of watches are
- * reported, by default as the store does.
+ * reported, by default in the same way as the store's errors.
  */
 export interface RegistryOptions extends ReportOptions {
-  /** How long others find an instance whose process died, in milliseconds. @defaultValue 15,000, as of locks */
+  /** How long others find an instance whose process died, in milliseconds. @defaultValue 15,000, as for locks */
   readonly ttlMs?: number;
 }
 
@@ -55,7 +55,7 @@ export class Registry implements ServiceRegistry {
   }
 
   /**
-   * Registers an instance of a service, and resolves once others can find it. While the store is away it waits.
+   * Registers an instance of a service, and resolves once others can find it. Waits through outages of the store.
    *
    * @param options - the signal ends only the attempt to register
    * @throws InvalidOptionError
@@ -78,8 +78,8 @@ export class Registry implements ServiceRegistry {
   }
 
   /**
-   * The instances of a service as a source for `followEndpoints` of `quorate/balancer/layers`. Those that drain have weight 0. The last list
-   * stays while the store is away, and servers that live stay after it.
+   * The instances of a service as a source for `followEndpoints` of `quorate/balancer/layers`. Draining instances have
+   * weight 0. The last list stays in use during an outage of the store, and live servers stay listed after the outage.
    *
    * @throws InvalidOptionError
    */

@@ -11,10 +11,10 @@ import { checkOwnerOptions, Queue, type OwnerOptions, type Turn } from './queue.
 const SHARED = { isShared: true };
 
 /**
- * Permits that several processes share: at most so many hold one at a time. Those who wait get one in the order in which they asked.
+ * Limits how many processes hold a permit at the same time. Waiters get permits in the order in which they asked.
  *
- * It limits load. The tokens of its grants have no order in which a resource could tell former owners from others: where one too many does
- * harm, use a `Mutex` for each permit.
+ * Use it to limit load. Its tokens cannot fence off former owners. If one extra holder would do harm, use a `Mutex` for
+ * each permit.
  */
 export class Semaphore {
   readonly #store: CoordinationStore;
@@ -39,10 +39,10 @@ export class Semaphore {
   }
 
   /**
-   * Waits for a permit, also while the store is away.
+   * Waits for a permit, even through outages of the store.
    *
-   * @throws TimeoutError with outcome `failed` when `timeoutMs` are over
-   * @throws QuorateError for what waiting does not mend: a wrong password, a store that is full or has never answered
+   * @throws TimeoutError with outcome `failed` after `timeoutMs`
+   * @throws QuorateError when waiting cannot help: the password is wrong, or the store is full or has never answered
    */
   acquire(options: LockOptions = {}): Promise<Grant> {
     const what = `a permit of ${this.#permits.prefix}`;

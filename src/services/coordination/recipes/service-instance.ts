@@ -20,7 +20,7 @@ export interface ServiceInstance {
 
 /** An instance as the registry has it. */
 export interface RegisteredInstance extends ServiceInstance {
-  /** Whether it finishes what it has, and wants nothing new. */
+  /** Whether the instance is finishing its current work and wants no new requests. */
   readonly isDraining: boolean;
 }
 
@@ -83,12 +83,13 @@ export interface ServiceRegistry {
 
 /** An instance in a {@link ServiceRegistry}. Disposing of it deregisters it. */
 export interface ServiceRegistration extends AsyncDisposable {
-  /** What others are told. */
+  /** The instance as other processes see it. */
   readonly instance: RegisteredInstance;
   /** Whether others can find it now, as far as this process knows. */
   readonly isRegistered: boolean;
   /**
-   * Changes what others are told. Each field that is given is replaced, `metadata` as a whole. `isDraining: false` undoes a drain.
+   * Changes the registered instance. Each field that is given is replaced, `metadata` as a whole. `isDraining: false`
+   * undoes a drain.
    *
    * @throws InvalidOptionError; QuorateError with code `too-large`; ClosedError
    */

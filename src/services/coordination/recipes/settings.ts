@@ -16,7 +16,7 @@ import { stoppable } from './stoppable.js';
 
 /** Settings as they were at one time. */
 export interface SettingsVersion<Value> {
-  /** Counts the changes: 0 are those that a program begins with. */
+  /** The number of changes so far. Version 0 is the option `initial`. */
   readonly version: number;
   readonly value: Value;
   /** When they were set, in milliseconds since 1970, by the clock of the process that set them. */
@@ -25,7 +25,7 @@ export interface SettingsVersion<Value> {
   readonly note: string;
 }
 
-/** A place of this process alone, such as a file. */
+/** Local storage for this process's copy of the settings, such as a file. */
 export interface SettingsCache {
   /** What was saved last; `null` for nothing. */
   load(): string | null | Promise<string | null>;
@@ -35,20 +35,25 @@ export interface SettingsCache {
 
 /**
  * Options of {@link Settings}. Settings that `check` refuses, a cache that fails and long outages of watches are
- * reported, by default as the store does.
+ * reported, by default in the same way as the store's errors.
  */
 export interface SettingsOptions<Value> extends ReportOptions {
-  /** What holds until settings are set. */
+  /** The value to use until settings are first set. */
   readonly initial: Value;
   /**
-   * Returns settings that are good, and throws for others: before they are stored, and when they arrive. A schema's `parse` is such a function.
+   * Validates settings: returns them if they are valid, and throws otherwise. Runs before settings are stored and when
+   * they are received. A schema's `parse` fits here.
    *
-   * @defaultValue takes all
+   * @defaultValue accepts any value
    */
   readonly check?: (value: unknown) => Value;
   /** How many former versions are kept; 0 to 1000. @defaultValue 20 */
   readonly historyLimit?: number;
-  /** Where this process keeps the last settings that it saw, so that it can start while the store is away. @defaultValue none */
+  /**
+   * Where this process keeps the last settings that it saw, so that it can start while the store is unavailable.
+   *
+   * @defaultValue none
+   */
   readonly cache?: SettingsCache;
   /** How long to wait for the store before the cache is asked, in milliseconds. @defaultValue 2000 */
   readonly cacheAfterMs?: number;
@@ -56,9 +61,9 @@ export interface SettingsOptions<Value> extends ReportOptions {
 
 /** Options of {@link Settings.set}. */
 export interface SetOptions extends CallOptions {
-  /** Sets them only if this is the version that holds. @defaultValue sets them in any case */
+  /** Sets the settings only if this is the current version. @defaultValue sets them in any case */
   readonly ifVersion?: number;
-  /** Why, for people. @defaultValue `''` */
+  /** The reason for the change, for people to read. @defaultValue `''` */
   readonly note?: string;
 }
 
@@ -96,7 +101,7 @@ export class Settings<Value> {
   }
 
   /**
-   * The settings that hold now.
+   * Returns the current settings.
    *
    * @throws what `check` throws; QuorateError with code `unavailable` or `timeout` when neither the store nor the cache has an answer
    */
@@ -141,7 +146,7 @@ export class Settings<Value> {
   /**
    * Replaces the settings of all processes, and resolves with the new version.
    *
-   * @throws what `check` throws; QuorateError with code `conflict` when `ifVersion` holds no longer
+   * @throws what `check` throws; QuorateError with code `conflict` when `ifVersion` is not the current version
    */
   async set(value: Value, options: SetOptions = {}): Promise<SettingsVersion<Value>> {
     const { signal } = checkOptionKeys('set', checkOptions('options', options), SET_KEYS);
@@ -185,7 +190,7 @@ export class Settings<Value> {
     }
   }
 
-  /** The versions that are kept, with the one that holds: newest first, and as they were stored. */
+  /** Returns the kept versions as they were stored, newest first, including the current one. */
   async history(options?: CallOptions): Promise<readonly SettingsVersion<unknown>[]> {
     const { entries } = await this.#store.list(this.#prefix, { signal: signalOf('history', options) });
     const versions = new Map(entries.map((entry) => [entry.key, parseVersion(entry)]));
@@ -196,7 +201,7 @@ export class Settings<Value> {
   }
 
   /**
-   * Sets what an earlier version had, as a new version. Version 0 is the option `initial`.
+   * Restores the value of an earlier version, as a new version. Version 0 is the option `initial`.
    *
    * @throws QuorateError with code `not-found` for a version that is not kept; what {@link Settings.set} throws
    */
@@ -216,8 +221,8 @@ export class Settings<Value> {
   }
 
   /**
-   * The settings that hold, and then each change. Changes that `check` refuses are left out, so that one mistake does not stop all processes.
-   * Begins with the cache while the store is away.
+   * Yields the current settings, then each change. Changes that `check` refuses are skipped, so that one mistake does
+   * not stop all processes. Starts from the cache if the store is unavailable.
    *
    * @throws what `check` throws for the first settings: the process has none to go on with
    */

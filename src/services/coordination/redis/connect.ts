@@ -10,15 +10,15 @@ import { RedisEngine } from './engine.js';
 /** Options of {@link connectRedis}. */
 export interface RedisOptions extends RedisAccess, ServerStoreOptions {
   /**
-   * What the names of all keys in Redis begin with. Stores with different ones have nothing in common. In a cluster a hash tag is
-   * appended, unless it has one.
+   * The prefix of all keys in Redis. Stores with different prefixes share no data. In a cluster a hash tag is appended,
+   * unless the prefix has one.
    *
    * @defaultValue `'quorate:'`
    */
   readonly keyPrefix?: string;
   /**
-   * The pause between two looks for changes while something is watched, in milliseconds: watches and locks are told of changes by the server at
-   * once, and when that fails after this time.
+   * The polling interval while something is watched, in milliseconds. The server notifies watches and locks of changes
+   * at once; polling is the fallback.
    *
    * @defaultValue 1000
    */
@@ -28,8 +28,9 @@ export interface RedisOptions extends RedisAccess, ServerStoreOptions {
 /**
  * Opens a store in Redis 7.0 or newer.
  *
- * For locks that only save work: a failover loses what the replica did not have yet, and then a lock has two owners that nothing tells apart.
- * So a `Mutex` needs `unsafe: true`. Set `maxmemory-policy noeviction`, since a server that is full throws away locks otherwise.
+ * Use it only for locks that merely avoid duplicate work. A failover loses writes that the replica has not received,
+ * and a lock can then have two owners that cannot be told apart. So a `Mutex` needs `unsafe: true`. Set
+ * `maxmemory-policy noeviction`, since a server that is full throws away locks otherwise.
  *
  * @throws InvalidOptionError
  * @throws QuorateError with code `unavailable`, `timeout`, `unauthorized`, `wrong-server` or `missing-package`

@@ -17,7 +17,7 @@ export interface SqlStoreOptions extends StoreOptions {
   readonly database: Database;
   /** How the names of the tables begin: up to 47 letters, digits and `_`, perhaps after a schema and a dot. @defaultValue `'quorate_store'` */
   readonly prefix?: string;
-  /** The pause between two looks for changes by other processes while something is watched, in milliseconds. @defaultValue 250 */
+  /** How often to poll for changes by other processes while something is watched, in milliseconds. @defaultValue 250 */
   readonly pollMs?: number;
   /** How long a call may take, in milliseconds. @defaultValue 5000 */
   readonly callTimeoutMs?: number;
@@ -34,8 +34,8 @@ export interface SqlStore extends CoordinationStore {
 }
 
 /**
- * A store in PostgreSQL 13, MariaDB 10.6, MySQL 8 or SQLite 3.35, or newer ones. Writes of all clients take turns, and sessions end by the
- * clock of the database. This makes no request.
+ * A store in PostgreSQL 13, MariaDB 10.6, MySQL 8 or SQLite 3.35, or newer ones. Writes of all clients take turns, and
+ * sessions end by the clock of the database. Creating the store sends no request.
  *
  * @throws InvalidOptionError
  */

@@ -12,11 +12,11 @@ import { ENTRY_BYTES, Write } from './write.js';
 /** The limit of an embedded engine. */
 export interface JobsLimits {
   /**
-   * How many bytes all jobs may take, also finished ones: the length of their texts, and about 300 for each. At most 2 GiB. Beyond it `add`
-   * rejects with `queue-full`, and workers go on. The limit of the member that leads holds, so give all members the same. Allow four times
-   * as much heap: a member has a second copy of the data while it receives a snapshot.
+   * How many bytes all jobs may take, also finished ones: the length of their texts, and about 300 for each. At most 2
+   * GiB. Beyond it `add` rejects with `queue-full`, and workers go on. The leader's limit applies, so give all members
+   * the same value. Allow four times as much heap: a member has a second copy of the data while it receives a snapshot.
    *
-   * @defaultValue with `openJobs` a quarter of what the heap of Node.js has for data; otherwise 2 GiB
+   * @defaultValue with `openJobs` a quarter of the Node.js heap space for data; otherwise 2 GiB
    */
   readonly maxBytes?: number;
 }

@@ -28,7 +28,8 @@ export interface AtOptions extends LogOptions {
   /** The table of the fence. @defaultValue `'quorate_fence'` */
   readonly table?: string;
   /**
-   * Whether `install` refuses a table that an undo might not restore exactly, and `run` a table that has become one or cannot be installed again. Otherwise both warn.
+   * Whether to refuse tables that an undo might not restore exactly. If `true`, `install` refuses such a table, and
+   * `run` refuses a table that has become one or cannot be installed again. If `false`, both only warn.
    *
    * @defaultValue `false`
    */
@@ -36,8 +37,9 @@ export interface AtOptions extends LogOptions {
 }
 
 /**
- * Branches whose work is committed at once, and undone by itself when the transaction aborts (known as AT, automatic transactions). Triggers record
- * what rows were before and after; no undo steps are needed. Until the transaction ends, others can read these rows, and cannot change them.
+ * Branches that commit their work at once, and undo it automatically if the transaction aborts (known as AT, automatic
+ * transactions). Triggers record each row before and after a change, so you write no undo steps. Until the transaction
+ * ends, others can read these rows but cannot change them.
  *
  * For PostgreSQL, MariaDB, MySQL and SQLite. Only changes of installed tables are undone.
  */
@@ -82,8 +84,9 @@ export class AtBranches {
   }
 
   /**
-   * Has changes of a table recorded, by triggers and tables beside it; also those of tables that its foreign keys cascade to. Call it again after
-   * you change its columns. Branches may be open, and a table that is up to date is not locked.
+   * Installs triggers and helper tables that record the changes of a table, and of the tables that its foreign keys
+   * cascade to. Call it again after you change the table's columns. You can call it while branches are open. It does
+   * not lock a table that is up to date.
    *
    * @param table - as SQL writes it: `accounts`, `shop."Order lines"`
    * @throws InvalidOptionError when its changes cannot be undone, such as without a primary key

@@ -21,22 +21,22 @@ import { RepeatedCalls, type ReportProblem } from './repeated-calls.js';
 import { Resource, type StuckTransaction } from './resource.js';
 import { checkSettlement, type Settlement } from './settlements.js';
 
-/** What a {@link CommitNode} tells, with the arguments of its listeners. */
+/** The events of a {@link CommitNode}, with the arguments of their listeners. */
 export interface CommitNodeEvents {
   /**
-   * A participant of a transaction that this node coordinates did not do what was decided. People must put that
-   * right. Without a listener, `onError` or `log` gets it.
+   * A participant of a transaction that this node coordinates did not do what was decided. An operator must repair the
+   * data. Without a listener, `onError` or `log` gets it.
    */
   heuristic: [report: HeuristicReport];
   /** The participant here threw, or the log of decisions fails. Without a listener, `onError` or `log` gets it. */
   problem: [problem: CommitProblem];
-  /** Its journal failed. Open it again. Without a listener or `onError` the error is uncaught. */
+  /** The node's journal failed. Reopen the node. Without a listener or `onError` the error is uncaught. */
   failed: [error: unknown];
 }
 
-/** What can be seen of a {@link CommitNode} now. */
+/** The current status of a {@link CommitNode}. */
 export interface CommitNodeStatus extends Omit<NodeStatus, 'admitted'>, CommitStatus {
-  /** What the participant here fails to commit or abort. It is told again until it succeeds. */
+  /** Transactions that the local participant fails to commit or abort. The node retries until it succeeds. */
   readonly stuck: readonly StuckTransaction[];
   /** Calls that wait for a decision. */
   readonly pendingCalls: number;
@@ -63,7 +63,7 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
   #stopping = false;
 
   /**
-   * Brings the state back from the journal and from the participant, and takes part.
+   * Opens a node: recovers its state from the journal and the participant, and joins the group.
    *
    * @throws InvalidOptionError naming the option, the value and what is allowed
    * @throws MalformedError when another protocol wrote the group of the journal
@@ -119,8 +119,9 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
   }
 
   /**
-   * Commits a transaction, of which the participants have done their work, and resolves with the decision once that is durable:
-   * `committed` when all voted yes, else `aborted`. The participants carry it out then, whatever fails.
+   * Commits a transaction whose participants have done their work. Resolves with the decision once it is durable:
+   * `committed` if all voted yes, otherwise `aborted`. The participants then carry out the decision, even after
+   * failures.
    *
    * @param transaction - its name, the same on all participants, and never used again
    * @param participants - the nodes that take part
@@ -148,9 +149,10 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
   }
 
   /**
-   * Ends the part of a transaction that this node has, though the decision is not known here: for operators, when locks cannot wait for a coordinator
-   * that is gone. **It can break the transaction**: other participants may end it in the other way. Ask them first: one that has committed or aborted
-   * knows the decision. What was done is written down (see {@link settlements}), and reported as `heuristic` if the decision turns out to be another.
+   * Commits or aborts this node's part of a transaction by hand, without knowing the decision. For operators, when the
+   * coordinator is gone and the locks cannot wait. **This can break atomicity**: other participants may end the
+   * transaction the other way. Ask them first: one that has committed or aborted knows the decision. The action is
+   * recorded (see {@link settlements}), and reported as `heuristic` if the real decision differs.
    *
    * @param reason - who does it and why, in at most 1000 characters
    * @throws QuorateError with code `not-in-doubt`, or `settled` when it was ended by hand in the other way
@@ -167,12 +169,12 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
     await whileHeld(this.#options.clock, settling);
   }
 
-  /** What operators ended by hand here, the first one first: the last thousand. */
+  /** Returns the last thousand transactions that operators settled by hand on this node, oldest first. */
   settlements(): readonly Settlement[] {
     return this.#journal.settlements.all;
   }
 
-  /** What can be seen of the node now. */
+  /** Returns the node's current status. */
   status(): CommitNodeStatus {
     const { transport, protocol } = this.#options;
     return {
@@ -184,7 +186,7 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
     };
   }
 
-  /** Closes it in good order: takes no more calls, and lets those end that are open, which is within `callTimeoutMs`. */
+  /** Closes the node gracefully: refuses new calls, and waits for open calls, which end within `callTimeoutMs`. */
   async stop(): Promise<void> {
     this.#stopping = true;
     if (this.#driver.over === null) await whileHeld(this.#options.clock, this.#calls.drained());
@@ -252,5 +254,5 @@ function pendingError(transaction: string): QuorateError {
   return new QuorateError('commit-pending', message);
 }
 
-/** What `Emitter` has besides. */
+/** The methods inherited from `Emitter`. */
 export interface CommitNode extends NodeEmitter {}

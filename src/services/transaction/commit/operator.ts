@@ -12,7 +12,7 @@ import type { CommitDecision } from './participant.js';
 import type { WaitingTransaction } from './protocol.js';
 import type { Settlement } from './settlements.js';
 
-/** What an operator sees of a `CommitNode` from elsewhere. */
+/** The status of a `CommitNode`, as a remote operator sees it. */
 export interface CommitNodeReport extends Pick<CommitNodeStatus, 'inDoubt' | 'stuck'> {
   readonly waiting: readonly WaitingTransaction[];
   readonly settlements: readonly Settlement[];
@@ -70,7 +70,7 @@ export class CommitOperator implements AsyncDisposable {
   }
 
   /**
-   * What waits at a node, and what was settled there by hand, the last one first: 500 of each.
+   * Returns a node's waiting transactions and its manual settlements, newest first: at most 500 of each.
    *
    * @throws as {@link Requests.request}
    */
@@ -90,7 +90,7 @@ export class CommitOperator implements AsyncDisposable {
     return retryTemporary({ ...BACK_OFF, clock }, () => this.#requests.request(node, body), mayRetry);
   }
 
-  /** Gives the channel free. The transport stays open. */
+  /** Releases the channel. The transport stays open. */
   close(): Promise<void> {
     return this.#requests.close();
   }

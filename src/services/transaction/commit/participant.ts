@@ -2,8 +2,8 @@
 export type CommitDecision = 'committed' | 'aborted';
 
 /**
- * What a participant answers to `prepare`. `yes`: it can commit, and can abort, whatever happens to it. `no`: it cannot commit, so
- * the transaction aborts. `read-only`: it has changed nothing, has let its locks go, and does not want to know how it ends.
+ * A participant's answer to `prepare`. `yes`: it can still commit or abort, even after a crash. `no`: it cannot commit,
+ * so the transaction aborts. `read-only`: it changed nothing, has released its locks, and does not need the decision.
  */
 export type Vote = 'yes' | 'no' | 'read-only';
 
@@ -14,8 +14,8 @@ export type Vote = 'yes' | 'no' | 'read-only';
 export type HeuristicOutcome = CommitDecision | 'mixed';
 
 /**
- * A resource that takes part in transactions: a database, a queue, a set of files. A transaction has the same name on all of
- * them. How its work gets there is up to the program; what was not prepared before a restart must be gone after it.
+ * A resource that takes part in transactions: a database, a queue, a set of files. A transaction has the same name on
+ * all of them. Your program delivers the work to the resource. A restart must discard all work that was not prepared.
  *
  * Each function may be called again for the same transaction, also after it succeeded, and must then do nothing. The calls for one
  * transaction come one after the other.
@@ -27,8 +27,8 @@ export interface Participant {
    */
   prepare(transaction: string): Vote | Promise<Vote>;
   /**
-   * Commits a transaction that was prepared. One that it does not know was committed before: that is a success. What it throws is
-   * no answer: the call is repeated until it succeeds.
+   * Commits a prepared transaction. Treat an unknown transaction as already committed, and succeed. If this method
+   * throws, it is retried until it succeeds.
    *
    * @returns what became of the work, if that was decided by other means; else nothing
    */
@@ -36,8 +36,8 @@ export interface Participant {
   /** Aborts a transaction, prepared or not, also one that it does not know. Otherwise as `commit`. */
   abort(transaction: string): Ending | Promise<Ending>;
   /**
-   * The transactions that are prepared and have not ended, asked once when the node opens. Those for which it never voted are
-   * aborted then. Leave it out if nothing stays prepared when the process ends.
+   * Lists the transactions that are prepared and have not ended. Called once when the node opens; the node then aborts
+   * those for which it never voted. Omit this method if nothing stays prepared when the process ends.
    */
   prepared?(): Iterable<string> | Promise<Iterable<string>>;
 }

@@ -2,7 +2,7 @@ import type { Machine } from '../../../base/core/machine.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import type { CommitDecision, HeuristicOutcome, Vote } from './participant.js';
 
-/** What a `CommitNode` asks of its machine, and answers to its outputs. */
+/** The input from a `CommitNode` to its protocol machine: requests, and answers to the machine's outputs. */
 export type CommitCommand =
   /**
    * A program wants a transaction committed. The answer is `decided` or `refused`, also for one that is under way or over. The
@@ -24,7 +24,7 @@ export type CommitCommand =
   /** The participant here had this transaction prepared when the node opened. Comes before all other inputs. */
   | { readonly type: 'found'; readonly transaction: string };
 
-/** What the machine of a commit protocol wants of its `CommitNode`. */
+/** A request from a protocol machine to its `CommitNode`. */
 export type CommitOutput =
   /** The participant here is to prepare and vote. */
   | { readonly type: 'prepare'; readonly transaction: string }
@@ -41,7 +41,7 @@ export type CommitOutput =
   /** A participant did not do what was decided. */
   | { readonly type: 'heuristic'; readonly report: HeuristicReport };
 
-/** A participant whose work ended otherwise than the transaction: people must put that right. */
+/** Reports a participant whose outcome differs from the transaction's decision. An operator must repair the data. */
 export interface HeuristicReport {
   readonly transaction: string;
   readonly participant: NodeId;
@@ -51,9 +51,9 @@ export interface HeuristicReport {
   readonly outcome: HeuristicOutcome;
 }
 
-/** Something that a `CommitNode` asks for again and again, since it fails. */
+/** A failing operation that a `CommitNode` keeps retrying. */
 export interface CommitProblem {
-  /** `null` when it concerns all. */
+  /** The affected transaction; `null` if all are affected. */
   readonly transaction: string | null;
   /** What fails, and why. */
   readonly message: string;
@@ -65,14 +65,17 @@ export interface CommitStatus {
   readonly coordinating: number;
   /** The transactions that are prepared here and whose decision is not known here: they keep their locks. */
   readonly inDoubt: readonly string[];
-  /** For whom this node waits. Protocols of your own may leave it out. */
+  /** The transactions that wait for other nodes. Custom protocols may omit this field. */
   readonly waiting?: readonly WaitingTransaction[];
 }
 
 /** A transaction that cannot go on at a node before others answer. */
 export interface WaitingTransaction {
   readonly transaction: string;
-  /** `coordinator`: for votes, or until others have ended it. `participant`: it is in doubt, and keeps its locks. */
+  /**
+   * `coordinator`: the node waits for votes, or for others to finish the transaction. `participant`: the node waits for
+   * the decision, and keeps its locks.
+   */
   readonly role: 'coordinator' | 'participant';
   readonly waitsFor: readonly NodeId[];
 }
@@ -91,15 +94,15 @@ export interface CommitProtocol<Message, Write, State> {
   initialState(id: NodeId): State;
   /** Folds a record of the journal into a state. */
   replay(state: State, record: Write): void;
-  /** A machine that goes on from a state, and changes it. */
+  /** Creates a machine that resumes from `state` and changes it in place. */
   create(id: NodeId, state: State): Machine<Message, CommitCommand, CommitOutput, Write, State>;
-  /** The message that a value from outside is, as a copy; `undefined` if it is not a message. */
+  /** Parses an untrusted value into a new message. Returns `undefined` if it is not a valid message. */
   parseMessage(value: unknown): Message | undefined;
-  /** The record that a value from a journal is; `undefined` when it is none. */
+  /** Parses a value from a journal. Returns `undefined` if it is not a valid record. */
   parseRecord(value: unknown): Write | undefined;
-  /** Records that lead to what of the state must be durable: they replace the journal from time to time. */
+  /** Returns records that rebuild the durable part of the state. They replace the journal from time to time. */
   recordsOf(state: State): Iterable<Write>;
-  /** What can be seen of a state. */
+  /** Summarizes a state as a status. */
   status(state: State): CommitStatus;
   /** Where decisions are recorded, if the machine puts out `record`. */
   readonly decisions?: DecisionLog;
@@ -114,18 +117,18 @@ export interface DecisionRecord {
   /** Tells this attempt from others for the same transaction. */
   readonly attempt: number;
   readonly decision: CommitDecision;
-  /** Who must hear of it. */
+  /** The nodes that must receive the decision. */
   readonly participants: readonly NodeId[];
 }
 
 /**
- * Where coordinators record decisions, so that each can go on in place of another: the first record of a transaction counts. Made by
- * `replicatedDecisions`, or your own on a database that all coordinators reach.
+ * A shared log of decisions that lets one coordinator take over from another. The first record of a transaction wins.
+ * Use `replicatedDecisions`, or implement it on a database that all coordinators can reach.
  */
 export interface DecisionLog {
   /** Records a decision unless there is one for this transaction, and resolves with the one that counts. May be repeated. */
   record(decision: DecisionRecord): Promise<DecisionRecord>;
-  /** All participants have committed. It stays known for a while, for programs that ask again. */
+  /** Called once all participants have committed. The decision stays known for a while, for programs that ask again. */
   forget(transaction: string): Promise<void>;
   /** The transactions that were committed, but perhaps not by all participants yet. */
   unfinished(): Promise<readonly DecisionRecord[]>;

@@ -33,7 +33,7 @@ export class DecisionTable implements StateMachine<DecisionAnswer> {
     return [...this.#unfinished.values()];
   }
 
-  /** Applies commands in order; those of a version to come change nothing. */
+  /** Applies commands in order. Commands from a newer version change nothing. */
   apply(commands: readonly CommittedCommand[]): readonly DecisionAnswer[] {
     return commands.map(({ data }) => {
       const command = parseKind(codec.decode(data), COMMANDS);
@@ -93,8 +93,8 @@ function* encoded(records: readonly DecisionRecord[], over: number): Generator<U
 }
 
 /**
- * Decisions on a replicated log, such as a `RaftNode`: they are there while a majority of its members is, and any member can go on
- * with the transactions of another.
+ * Keeps decisions on a replicated log, such as a `RaftNode`. They are available while a majority of the members is up,
+ * and any member can take over the transactions of another.
  *
  * @param log - a member of the log, whose state machine is `table`. It must forward proposals to the leader (`forwardProposals`): otherwise only the
  *   leader decides

@@ -4,7 +4,7 @@ import type { CommitDecision, Ending, HeuristicOutcome, Participant, Vote } from
 import { problemOf, type Answer, type RepeatedCalls, type ReportProblem } from './repeated-calls.js';
 import type { Settlement } from './settlements.js';
 
-/** A transaction that a participant does not commit or abort, though it was told to: it is told again and again. */
+/** A transaction that a participant keeps failing to commit or abort. The node keeps retrying. */
 export interface StuckTransaction {
   readonly transaction: string;
   /** What was decided. */

@@ -3,7 +3,7 @@ import { parseKind, type Kinds, type Parse } from '../../../replication/consensu
 import { decision, oneOf, transaction } from './names.js';
 import type { CommitDecision } from './participant.js';
 
-/** How an operator ended the part of a transaction that a node has, before the decision was known there: a record for audits. */
+/** An audit record of a transaction that an operator ended by hand on a node, before that node knew the decision. */
 export interface Settlement {
   readonly transaction: string;
   /** What the participant was told by hand. */
@@ -12,7 +12,10 @@ export interface Settlement {
   readonly reason: string;
   /** When, in milliseconds since 1970, by the clock of the node. */
   readonly at: number;
-  /** What was decided about the transaction; `null` until this node hears of it. If it is not the same, people must put the data right. */
+  /**
+   * The real decision; `null` until this node learns it. If it differs from `settled`, an operator must repair the
+   * data.
+   */
   readonly decided: CommitDecision | null;
 }
 

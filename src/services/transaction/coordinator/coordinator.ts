@@ -17,13 +17,13 @@ import { Run, type RunEnd } from './run.js';
 import type { AnySaga, Saga } from './saga.js';
 import { Waiters } from './waiters.js';
 
-/** What a {@link Coordinator} is at. */
+/** The current status of a {@link Coordinator}. */
 export interface CoordinatorStatus {
   /** Transactions that run here. */
   readonly running: number;
   /** Calls that wait for the end of a transaction. */
   readonly waiting: number;
-  /** Names of transactions that are due, and that no process goes on with: this one lacks them. */
+  /** Names of due transactions that no process is running, and for which this process has no definition. */
   readonly missing: readonly string[];
   /** Why the store did not answer when it was last asked for work; `null` if it did. */
   readonly storeProblem: string | null;
@@ -48,7 +48,7 @@ const HOUSEKEEPING_MS = 60_000;
 const CLEANED_AT_ONCE = 1000;
 
 /**
- * Opens a coordinator: it runs transactions, and goes on with those that a process left when it died.
+ * Opens a coordinator, which runs transactions and resumes those left by a process that died.
  *
  * @throws InvalidOptionError
  */
@@ -216,13 +216,16 @@ export class Coordinator implements AsyncDisposable {
     });
   }
 
-  /** What it is at. */
+  /** Returns the coordinator's current status. */
   status(): CoordinatorStatus {
     const [running, waiting] = [this.#runs.size, this.#waiters.size];
     return { running, waiting, missing: this.#missing, storeProblem: this.#storeProblem };
   }
 
-  /** Tells steps to give up, and leaves all transactions to other coordinators, or to the next one of this process. Undoes nothing. */
+  /**
+   * Aborts the signals of running steps, and leaves all transactions to other coordinators or to the next one in this
+   * process. Undoes nothing.
+   */
   async close(): Promise<void> {
     if (!this.#isClosing) {
       this.#isClosing = true;

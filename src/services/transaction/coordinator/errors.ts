@@ -6,8 +6,9 @@ import type { Effect } from './step.js';
 import type { Thrown } from './thrown.js';
 
 /**
- * A step throws it to say that it cannot succeed: it is not repeated, and its transaction aborts. It also says that the step had no effect, so that
- * there is nothing to undo; unless `outcome` is `unknown`. A job that throws it is dead at once. Code `final`.
+ * Throw this from a step that cannot succeed. The step is not retried, and its transaction aborts. The step counts as
+ * having had no effect and is not undone, unless `outcome` is `unknown`. A job that throws this error is dead at once.
+ * Code `final`.
  */
 export class FinalError extends QuorateError {
   static override get name(): string {

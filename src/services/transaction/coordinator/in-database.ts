@@ -22,7 +22,8 @@ export interface DatabaseWork<Result> {
   /** Undoes it. Not called if `run` did nothing. */
   readonly cancel?: (query: Query) => unknown;
   /**
-   * Calls `cancel` also when there is no trace of `run`: for work outside of the database, which stays when the transaction of `run` is rolled back.
+   * Calls `cancel` even if the database has no record of `run`. Use it for effects outside the database, which remain
+   * when the transaction of `run` is rolled back.
    *
    * @defaultValue `false`
    */

@@ -13,8 +13,8 @@ import { storedError } from './errors.js';
 import type { StoredResult } from './results.js';
 
 /**
- * What an operator sees of the transactions in a store, and can do about them. Works from any process that reaches the store; coordinators carry it
- * out.
+ * Lets an operator inspect, retry, abort and settle the transactions in a store. Works from any process that reaches
+ * the store; the coordinators carry out the requests.
  */
 export class TransactionOperator {
   readonly #store: TransactionStore;
@@ -51,7 +51,7 @@ export class TransactionOperator {
   /**
    * Aborts a transaction: its steps are undone.
    *
-   * @param reason - what those who wait for it are told
+   * @param reason - reported to callers that wait for the transaction
    * @throws QuorateError with code `unknown-transaction`, or `decided` when another end was decided before
    */
   async abort(id: string, reason = 'an operator aborted it'): Promise<void> {
@@ -65,7 +65,8 @@ export class TransactionOperator {
   }
 
   /**
-   * Ends a transaction as it was decided, without further attempts: you have done by hand what it could not.
+   * Marks a decided transaction as ended, without further attempts. Call it after you have done the remaining work by
+   * hand.
    *
    * @throws QuorateError with code `unknown-transaction`, or `undecided`
    */

@@ -9,7 +9,7 @@ import type { AnySaga } from './saga.js';
 
 /** Options of `openCoordinator`. `onError` gets errors of the store, and errors with code `needs-attention`. */
 export interface CoordinatorOptions extends ReportOptions {
-  /** Where transactions are kept. Coordinators that share it go on with those of one that died. */
+  /** Where transactions are kept. Coordinators that share a store take over the transactions of one that died. */
   readonly store: TransactionStore;
   /** What this process can run. It leaves other transactions to others. */
   readonly transactions: readonly AnySaga[];
@@ -17,7 +17,11 @@ export interface CoordinatorOptions extends ReportOptions {
   readonly maxRunning?: number;
   /** How many calls wait for the end of transactions at most. @defaultValue 10,000 */
   readonly maxWaiting?: number;
-  /** After how long others go on with the transactions of a process that died. @defaultValue 10,000 */
+  /**
+   * How long until other coordinators take over the transactions of a process that died, in milliseconds.
+   *
+   * @defaultValue 10,000
+   */
   readonly leaseMs?: number;
   /** How often it looks for transactions that are due, and for the end of those that others run. @defaultValue 1000 */
   readonly pollMs?: number;
@@ -32,7 +36,7 @@ export interface CoordinatorOptions extends ReportOptions {
   readonly onProblem?: (problem: { readonly id: string | null; readonly message: string }) => void;
   /** @defaultValue `systemClock` */
   readonly clock?: Clock;
-  /** Spreads attempts, and names the coordinator. @defaultValue the platform's */
+  /** The source of randomness for retry jitter and for the coordinator's name. @defaultValue the platform's */
   readonly random?: () => number;
 }
 

@@ -15,14 +15,19 @@ export interface StepContext extends BranchContext {
 /** Options of a step. */
 export interface StepOptions {
   /**
-   * From this step on the transaction goes forward: once it is done, nothing is undone, and the steps after it are repeated until they succeed.
+   * Marks the point of no return. Once this step has succeeded, nothing is undone, and later steps are retried until
+   * they succeed.
    *
    * @defaultValue `false`
    */
   readonly pivot?: boolean;
   /** How often it is tried before the transaction aborts. @defaultValue without a limit: until the time limit of the transaction */
   readonly maxAttempts?: number;
-  /** Recognises further errors after which the step is not repeated, such as a status of HTTP. @defaultValue none */
+  /**
+   * Returns `true` for additional errors that must not be retried, such as certain HTTP statuses.
+   *
+   * @defaultValue none
+   */
   readonly isFinal?: (error: unknown) => boolean;
 }
 
@@ -54,19 +59,27 @@ export interface Step {
 export interface SagaOptions {
   /** After how many milliseconds it aborts, counted from its beginning. @defaultValue none */
   readonly timeoutMs?: number;
-  /** The longest pause before the first repetition of a step; it doubles each time. @defaultValue 100 */
+  /**
+   * The longest pause before the first retry of a step, in milliseconds. It doubles with each retry.
+   *
+   * @defaultValue 100
+   */
   readonly firstPauseMs?: number;
   /** The longest pause. @defaultValue 60,000 */
   readonly maxPauseMs?: number;
-  /** After how many attempts in a row it is shown as needing attention. It is repeated all the same. @defaultValue 10 */
+  /**
+   * After how many failed attempts in a row the transaction is marked as needing attention. Retries continue.
+   *
+   * @defaultValue 10
+   */
   readonly attentionAfter?: number;
 }
 
 /** Options of {@link saga} for the errors of its steps. */
 export interface SagaErrorOptions {
   /**
-   * Your classes of errors that the function tests with `instanceof`. A process that resumes a transaction needs them to make a stored error
-   * again.
+   * The error classes that your saga tests with `instanceof`. A process that resumes a transaction needs them to
+   * rebuild stored errors.
    *
    * @defaultValue none
    */
@@ -86,10 +99,11 @@ export interface Saga<Input = unknown, Result = unknown> {
 export type AnySaga = Saga<any, any>;
 
 /**
- * Defines a transaction as a function of steps. If the function throws, all steps are undone in reverse order. After a crash it runs again with the
- * stored results of its steps, so it must do the same each time: keep whatever waits, changes something, or differs from run to run inside of steps.
+ * Defines a transaction as a function of steps. If the function throws, all steps are undone in reverse order. After a
+ * crash it runs again with the stored results of its steps, so it must be deterministic: put all waiting, side effects
+ * and values that vary between runs inside steps.
  *
- * @param name - under which transactions are stored: it must stay
+ * @param name - the name under which transactions are stored; do not change it
  * @throws InvalidOptionError
  */
 export function saga<Input, Result>(

@@ -9,7 +9,7 @@ import { BranchFence } from '../fence.js';
 import { endBranch, workOn, type BranchNames } from '../finish.js';
 import { HeldTransaction } from './transaction.js';
 
-/** Options of {@link HeldBranches}. `onError` hears of a branch that ends without a decision, or fails to end. */
+/** Options of {@link HeldBranches}. `onError` is called for a branch that ends without a decision, or fails to end. */
 export interface HeldOptions extends ReportOptions {
   /** Where the coordinator keeps its decisions. */
   readonly store: DecisionStore;
@@ -33,9 +33,9 @@ export interface HeldOptions extends ReportOptions {
 /**
  * Branches that keep an ordinary transaction open until the decision (known as LCN). They need no settings and no undo, and cost one forced write.
  *
- * **They do not promise that all branches end alike.** A transaction that is open is lost when its connection, its process or the database ends.
- * If that happens after the decision to commit, other branches may be committed, and `confirm` of this one throws `branch-lost`. Use `XaBranches`
- * where that must not happen.
+ * **They do not guarantee atomicity.** A transaction that is open is lost when its connection, its process or the
+ * database ends. If that happens after the decision to commit, other branches may be committed, and `confirm` of this
+ * one throws `branch-lost`. Use `XaBranches` where that must not happen.
  */
 export class HeldBranches {
   readonly #fence: BranchFence;

@@ -9,12 +9,12 @@ import type { FailingMessage } from './message.js';
 /** What happens when messages fail. */
 export interface FailureOptions {
   /**
-   * How long a message waits after each failure, in milliseconds; after further ones, the last pause again.
+   * The pause after each failure of a message, in milliseconds. The last pause repeats for further failures.
    *
-   * @defaultValue half to all of a time that doubles from 1 s to 10 minutes
+   * @defaultValue doubles from 1 s to 10 minutes, with jitter between 50 % and 100 %
    */
   readonly pausesMs?: Pauses;
-  /** From which failure of a message on `onAlarm` is called. @defaultValue 10: after about 6 minutes */
+  /** How many times a message must fail before `onAlarm` is called. @defaultValue 10: after about 6 minutes */
   readonly alarmAfter?: number;
   /**
    * Called for a message that fails too often. It is tried again all the same, until you decide otherwise.
@@ -60,7 +60,7 @@ export const [SECOND, MINUTE, HOUR] = [1000, 60_000, 3_600_000];
 /** How long to wait after the first failure, after the second one and so on, in milliseconds. */
 export type Pauses = readonly number[];
 
-/** Pauses that others publish for notifications, to begin with. */
+/** Retry schedules that other services publish for their notifications. Use them as a starting point. */
 export const publishedPauses = {
   /** 15 pauses in a day, those of WeChat Pay. */
   weChatPay: [

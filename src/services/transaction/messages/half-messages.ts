@@ -12,11 +12,14 @@ import { randomId, type FailingMessage } from './message.js';
 import { Outbox, type OutboxMessage } from './outbox.js';
 import { Relay, RELAY_KEYS, type RelayOptions } from './relay.js';
 
-/** Options of {@link HalfMessages}. `onError` gets why `send` left a message to the check; `check` uses it too. */
+/**
+ * Options of {@link HalfMessages}. `onError` gets the errors that made `send` leave a message for `check` to settle,
+ * and the errors of `check`.
+ */
 export interface HalfMessagesOptions extends ReportOptions {
   /**
-   * Names the database in which the local transactions run: 1 to 20 letters, digits and _. Each such database needs a name of its own, since
-   * checks look for the transactions of a name in one place alone.
+   * Names the database in which the local transactions run: 1 to 20 letters, digits and _. Each such database needs a
+   * name of its own, since a check looks for a producer's transactions in only one database.
    */
   readonly producer: string;
   /** Sends the messages. Its database may be another one than that of the local transactions. */
@@ -135,8 +138,9 @@ export class HalfMessages {
   }
 
   /**
-   * Settles, from now on, messages whose processes died: asks the database of their transactions, and makes sure that those that have not committed
-   * never do. Some process with this `producer` must do this.
+   * Starts settling, in the background, the messages of processes that died. It asks the database whether each local
+   * transaction committed, and prevents the others from ever committing. At least one process with this `producer` must
+   * call it.
    *
    * @throws InvalidOptionError
    */
@@ -171,7 +175,10 @@ export class HalfMessages {
     return this.#table.count();
   }
 
-  /** Messages whose checks failed and are repeated, the next first: look why, or call `submit` or `discard`. */
+  /**
+   * Lists messages whose checks failed and will be retried, the next due first. Fix the cause, or call `submit` or
+   * `discard`.
+   */
   failing(options: { readonly limit?: number } = {}): Promise<readonly FailingMessage[]> {
     return this.#table.failing(options);
   }

@@ -6,7 +6,7 @@ import { checkName, tableOf } from '../../../io/sql/table.js';
 import { BranchFence, type FencedOperation } from '../fence.js';
 import { traced } from './message.js';
 
-/** What an {@link Inbox} knows messages by. Each name has at most 128 characters. */
+/** Identifies a message to an {@link Inbox}. Each name has at most 128 characters. */
 export interface ReceivedMessage {
   /** Who handles the message: each consumer handles it once. */
   readonly consumer: string;

@@ -62,7 +62,8 @@ export interface TracedMessage extends TracedWork {
   /** The table of the outbox, or the consumer of the inbox. */
   readonly name: string;
   /**
-   * The place of the message in a trace (W3C Trace Context), as the step before left it. What the subscriber of `start` sets goes on to the next step.
+   * The message's W3C Trace Context from the previous step. A value set by the subscriber of `start` is passed to the
+   * next step.
    *
    * @defaultValue none
    */

@@ -39,7 +39,7 @@ export interface Notice<Body = unknown> extends Required<NewNotice<Body>> {
   readonly headers: Readonly<Record<string, string>>;
 }
 
-/** How a notice fares. `failed`: its last attempt was in vain; `retry` begins from the first. */
+/** The delivery status of a notice. `failed`: its last attempt failed; `retry` starts again from the first attempt. */
 export interface NoticeStatus {
   readonly id: string;
   readonly about: string;
@@ -72,8 +72,8 @@ const THREE_DAYS: Pauses = [
 ];
 
 /**
- * Tells others, such as the servers of customers, what happened: again and again until they have received it, with growing pauses, for days. Notices do
- * not wait for each other, so a later one may arrive first.
+ * Delivers notices, such as webhooks to customers' servers. Retries with growing pauses, for days, until a notice is
+ * received. Notices do not wait for each other, so a later one may arrive first.
  */
 export class Notifications {
   readonly #table: MessageTable;
@@ -145,17 +145,20 @@ export class Notifications {
     return new Relay(this.#table, work, options);
   }
 
-  /** All notices about something, the first one first: what a receiver can ask for that was away, or is in doubt. */
+  /**
+   * Lists the notices about one subject, oldest first. Use it to let a receiver catch up on notices that it may have
+   * missed.
+   */
   async about(about: string, options: { readonly limit?: number } = {}): Promise<readonly NoticeStatus[]> {
     return (await this.#table.ofKey(about, limitOf('about', options))).map(toStatus);
   }
 
-  /** Notices that failed: first those that are sent again, the next first; then those whose last attempt was in vain. */
+  /** Lists failed notices: first those that will be retried, the next due first; then those with no attempts left. */
   failing(options: { readonly limit?: number } = {}): Promise<readonly FailingMessage[]> {
     return this.#table.failing(options);
   }
 
-  /** Sends a notice that failed now, and again with all pauses. @returns whether there is one with this id */
+  /** Resends a failed notice now, and restarts its schedule of pauses. @returns whether there is one with this id */
   retry(id: string): Promise<boolean> {
     return this.#table.retry(id);
   }

@@ -93,7 +93,8 @@ export class Outbox {
   }
 
   /**
-   * Adds a message in a transaction. Change what the message is about first: then messages of a key have the order of the changes.
+   * Adds a message in a transaction. Update the rows that the message is about first, so that the messages of a key
+   * have the same order as the updates.
    *
    * @param query - runs a statement in that transaction
    * @returns the id of the message
@@ -153,7 +154,7 @@ export class Outbox {
     return this.#table.failing(options);
   }
 
-  /** Sends a message again now that failed. @returns whether there is one with this id */
+  /** Resends a failed message now. @returns whether there is one with this id */
   retry(id: string): Promise<boolean> {
     return this.#table.retry(id);
   }

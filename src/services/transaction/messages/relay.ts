@@ -18,8 +18,8 @@ import { RangeLeases, rangeOf } from './range-leases.js';
 import type { Rivals } from './target.js';
 
 /**
- * Options of what sends messages in the background. `onError` gets errors of the database, and without `onAlarm` those
- * of messages too. The relay goes on after each.
+ * Options of a background relay. `onError` gets database errors, and also failures of messages if there is no
+ * `onAlarm`. The relay continues after each error.
  */
 export interface RelayOptions extends ReportOptions {
   /** How many messages are sent at the same time, at most. Those that have failed before get at most half of it. @defaultValue 16; 256 for `toStream` and `toRabbitMq` */
@@ -114,7 +114,7 @@ export class Relay implements AsyncDisposable {
     this.#end = this.#run();
   }
 
-  /** Looks for messages now: for when you learn by other ways that there are some, such as LISTEN of PostgreSQL. */
+  /** Checks for messages now. Call it when you learn of new messages another way, such as PostgreSQL's LISTEN. */
   readonly wake = (): void => this.#pause.wake();
 
   /** Resolves when no message is left that this relay could send now. Those that failed, and wait to be sent again, do not count. */

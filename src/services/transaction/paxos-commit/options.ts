@@ -11,8 +11,8 @@ export interface PaxosCommitOptions {
    */
   readonly acceptors: readonly NodeId[];
   /**
-   * After how long without an answer a message is repeated, or a leader tries a higher ballot. Each time may be twice as long as
-   * the one before, up to 16 times this.
+   * How long to wait for an answer before a message is resent or a leader tries a higher ballot, in milliseconds. The
+   * wait may double each time, up to 16 times this value.
    * @defaultValue 250: far more than two round trips and two writes take in one place
    */
   readonly retryMs?: number;
@@ -22,8 +22,8 @@ export interface PaxosCommitOptions {
    */
   readonly prepareTimeoutMs?: number;
   /**
-   * After how long without word of the leader another node takes over. Each waits up to twice as long, at random, so that one is
-   * the first.
+   * How long the leader may be silent before another node takes over, in milliseconds. Each node waits a random time of
+   * up to twice this value, so that one goes first.
    * @defaultValue 2000: eight times `retryMs`, in which a leader that is alive is heard
    */
   readonly leaderTimeoutMs?: number;

@@ -58,13 +58,13 @@ export interface Transaction {
 export interface PaxosCommitState {
   /** By name. */
   readonly transactions: Record<string, Transaction>;
-  /** How many those are: counting them takes time. */
+  /** The number of entries in `transactions`, cached because counting is slow. */
   openCount: number;
-  /** Transactions that this node was asked to commit, and that are committed and over: the latest, and some before. */
+  /** The most recent transactions that this node was asked to commit, and that were committed and have ended. */
   remembered: Remembered<true>;
   /** When something is due for a transaction. */
   readonly timers: Record<string, number>;
-  /** Nothing is due before. */
+  /** The earliest time at which a timer can be due. */
   wakeAt: number;
   /** Nodes that are out of reach, as far as the transport knows. */
   away: readonly NodeId[];
@@ -73,7 +73,7 @@ export interface PaxosCommitState {
   storedCount: number;
   /** Messages of this node to itself that wait for the disk. */
   readonly toSelf: { readonly message: PaxosCommitMessage; readonly after: number }[];
-  /** Draws who takes over first. */
+  /** The random state that decides which node takes over first. */
   readonly random: RandomState;
 }
 

@@ -42,7 +42,10 @@ export interface RabbitMqTarget<Body = unknown> extends AsyncDisposable {
    * @throws QuorateError with code `not-found` if no queue takes it, `not-received`, `unavailable` or `timeout`; what `connect` throws
    */
   (message: Message<Body>, options?: CallOptions): Promise<void>;
-  /** Closes it for good. Needed only if your own function calls it: a relay that got it directly disconnects it at its end. */
+  /**
+   * Closes the target permanently. Needed only if you call the target from your own send function: a relay that was
+   * given the target directly disconnects it when the relay closes.
+   */
   close(): Promise<void>;
 }
 

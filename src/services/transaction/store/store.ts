@@ -9,20 +9,23 @@ import { checkName } from '../../../io/sql/table.js';
  */
 export type TransactionState = 'open' | 'committing' | 'aborting' | 'committed' | 'aborted';
 
-/** A transaction as a store keeps it. Texts are up to those who write them, such as JSON. */
+/** A transaction as a store keeps it. The writer chooses the format of its strings, such as JSON. */
 export interface TransactionRecord {
   readonly id: string;
-  /** What the transaction is an instance of: who claims transactions asks for names. */
+  /** The name of the transaction's definition. Coordinators claim transactions by name. */
   readonly name: string;
   readonly state: TransactionState;
   /** Grows with each claim. Changes that name an older one are refused. */
   readonly token: number;
-  /** Who works at it, or was the last when `dueInMs` is past; `null` when it waits for its time. */
+  /**
+   * The owner of the claim, or the last owner if `dueInMs` has passed. `null` while the transaction waits to become
+   * due.
+   */
   readonly owner: string | null;
   readonly input: string;
   /** What it ended with. */
   readonly output: string | null;
-  /** How often in a row it was tried in vain. */
+  /** The number of failed attempts in a row. */
   readonly attempts: number;
   /** Why it needs attention; `null` if it does not. */
   readonly problem: string | null;
@@ -43,7 +46,7 @@ export interface TransactionHistory extends TransactionRecord {
   readonly steps: readonly StepRecord[];
 }
 
-/** What a transaction begins as. */
+/** The initial fields of a transaction. */
 export interface NewTransaction {
   /** At most 128 characters, as `name`, `owner` and the names of steps. */
   readonly id: string;
@@ -51,7 +54,7 @@ export interface NewTransaction {
   readonly input: string;
   /** @defaultValue `'open'` */
   readonly state?: TransactionState;
-  /** Who works at it from the beginning. @defaultValue `null`: it waits to be claimed */
+  /** The owner that holds the claim from the start. @defaultValue `null`: it waits to be claimed */
   readonly owner?: string | null;
   /** After how long others may claim it. */
   readonly dueInMs: number;
@@ -72,7 +75,7 @@ export interface TransactionChange {
 
 /** What {@link TransactionStore.claim} looks for. */
 export interface ClaimOptions {
-  /** Who claims: unique for each process and each of its starts. */
+  /** The owner of the claim. Must be unique for each start of each process. */
   readonly owner: string;
   readonly names: readonly string[];
   /** How long the claim holds unless it is renewed. */
@@ -89,7 +92,7 @@ export interface TransactionCount {
   readonly stuck: number;
   /** The age of the oldest. */
   readonly oldestMs: number;
-  /** For how long the one that waits longest could have been claimed; 0 if none can. */
+  /** How long the most overdue transaction has been claimable, in milliseconds; 0 if none is claimable. */
   readonly overdueMs: number;
 }
 
@@ -102,8 +105,8 @@ export interface ListOptions {
 }
 
 /**
- * Where transactions are kept that go on after a crash. A process claims those that are due, for a time that it renews. When it dies, others claim
- * them. All times are durations by the clock of the store, so clocks of processes may differ.
+ * Durable storage for transactions. A process claims due transactions under a lease that it renews. If the process
+ * dies, others claim them. All times are durations by the store's clock, so the clocks of processes may differ.
  *
  * A call that rejects may have taken effect: each can be repeated.
  */
@@ -114,7 +117,7 @@ export interface TransactionStore {
   get(id: string): Promise<TransactionHistory | null>;
   /** Claims transactions that are due, the longest due first. */
   claim(options: ClaimOptions): Promise<readonly TransactionHistory[]>;
-  /** Lets claims of this owner hold for so long from now. Those that others have by now stay theirs. */
+  /** Extends this owner's claims to `leaseMs` from now. Claims that other owners have taken are not changed. */
   renew(owner: string, ids: readonly string[], leaseMs: number): Promise<void>;
   /**
    * Changes a transaction. Resolves with `false`, and changes nothing, when the token is old or another end was decided: the first decision wins.

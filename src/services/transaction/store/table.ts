@@ -34,7 +34,11 @@ import {
 
 /** Options of {@link TransactionTable}. */
 export interface TransactionTableOptions {
-  /** The table of transactions; that of their steps has `_steps` behind it. @defaultValue `'quorate_transactions'` */
+  /**
+   * The table of transactions. The table of their steps has the same name with the suffix `_steps`.
+   *
+   * @defaultValue `'quorate_transactions'`
+   */
   readonly table?: string;
 }
 

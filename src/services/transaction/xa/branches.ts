@@ -17,8 +17,9 @@ import { postgresXa } from './postgres.js';
 /** Options of {@link XaBranches}. */
 export interface XaOptions {
   /**
-   * What no other coordinator is called: a UUID that you make once, and store beside its decisions. Recovery rolls back the branches of a
-   * coordinator that does not know them, so two with one name would undo each other's.
+   * A unique name for this coordinator: generate a UUID once, and store it with the coordinator's decisions. Recovery
+   * rolls back branches that their coordinator does not know, so two coordinators with the same name would roll back
+   * each other's branches.
    */
   readonly coordinator: string;
   /** How long the work waits for rows that other transactions have changed. MariaDB and MySQL count whole seconds. @defaultValue 3000 */
@@ -76,10 +77,10 @@ export interface SettledBranch {
 const BY_HAND = 'by hand';
 
 /**
- * Branches by two-phase commit in a database (XA). Their work ends prepared: after that the database can commit it whatever happens, and keeps
- * its locks until then. For PostgreSQL, MariaDB and MySQL.
+ * Branches that use a database's two-phase commit (XA). Each branch ends its work in the prepared state: the database
+ * can then commit it even after a crash, and keeps its locks until the decision. For PostgreSQL, MariaDB and MySQL.
  *
- * Others may see one branch committed and the other one not yet. If they must not, they lock the rows that they read.
+ * Readers may see one branch committed before another. To prevent that, readers must lock the rows that they read.
  */
 export class XaBranches {
   readonly #fence: BranchFence;
@@ -177,9 +178,10 @@ export class XaBranches {
   }
 
   /**
-   * Ends a prepared branch by hand, also one of another coordinator: when that will not come back, and the locks cannot wait. **It breaks the transaction
-   * if its other branches end in the other way**: look at the store of the coordinator and at the other databases first. If the coordinator comes back
-   * and has decided otherwise, it shows the transaction as needing attention.
+   * Ends a prepared branch by hand, even one of another coordinator. Use it when the coordinator will not come back and
+   * the locks cannot wait. **It breaks the transaction if its other branches end in the other way**: look at the store
+   * of the coordinator and at the other databases first. If the coordinator comes back and has decided otherwise, it
+   * shows the transaction as needing attention.
    *
    * @param branch - one of {@link prepared}
    * @param reason - who does it and why: kept in the table of the fence, see {@link settled}

@@ -5,7 +5,7 @@ import type { BranchBounds } from './kept-connections.js';
 /** A setting of PostgreSQL that is `on` in a transaction that will be prepared. */
 export const IN_XA = 'quorate.xa';
 
-/** What a prepared branch is found by. */
+/** Identifies a prepared branch. */
 export interface BranchId {
   readonly coordinator: string;
   readonly transaction: string;

@@ -7,8 +7,8 @@ import { parseObject } from '../json.js';
 const STATES: readonly TaskState[] = ['waiting', 'running', 'split', 'done', 'failed'];
 
 /**
- * `waiting`: for its time, or for a worker. `running`: a worker has it. `split`: it waits for its parts. `done`: it has a result. `failed`: it was
- * given up, and waits for people.
+ * The state of a task. `waiting`: not yet due, or waiting for a worker. `running`: a worker has it. `split`: waiting
+ * for its parts. `done`: it has a result. `failed`: it was given up, and needs an operator.
  */
 export type TaskState = 'waiting' | 'running' | 'split' | 'done' | 'failed';
 

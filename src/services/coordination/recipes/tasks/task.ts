@@ -12,31 +12,32 @@ import type { TaskRecord } from './record.js';
 import { partId, type TaskRules } from './rules.js';
 import type { StoredTask, TaskTable } from './table.js';
 
-/** A task that a worker has. `JSON.stringify` writes what a `Fence` checks of it: `engine` and `token`. */
+/** A task that a worker has. `JSON.stringify` writes the fields that a `Fence` checks: `engine` and `token`. */
 export interface Task<Input = unknown, Result = unknown> {
   readonly id: string;
   readonly input: Input;
-  /** How often it was begun, with this time: 1 at first. */
+  /** The number of this attempt, from 1. */
   readonly attempt: number;
   /**
-   * Higher than at each earlier attempt: a fencing token. Send it along with each write to the outside, so that the target can refuse what a
-   * former worker sends late.
+   * A fencing token, higher than that of every earlier attempt. Send it with each write to another system, so that the
+   * system can refuse late writes from a former worker.
    */
   readonly token: bigint;
-  /** Aborts when another worker may have the task, and when this one is to stop. */
+  /** Aborts when another worker may have taken the task, or when this worker must stop. */
   readonly signal: AbortSignal;
   /** What the last {@link Task.checkpoint} stored, also of an earlier attempt; `undefined` for nothing. */
   readonly lastCheckpoint: unknown;
   /**
-   * Stores how far it is: where the next attempt goes on if this one ends early.
+   * Saves progress. If this attempt ends early, the next attempt can resume from the saved value.
    *
    * @throws InvalidOptionError for what JSON cannot hold
    * @throws QuorateError with code `not-held` or `session-lost` when another worker may have it: stop then
    */
   checkpoint(value: unknown): Promise<void>;
   /**
-   * Adds parts that any worker can do, at most 10,000; return after it. Once all are over the task is run again, and {@link Task.gather} has
-   * their results. It needs no worker meanwhile.
+   * Splits the task into at most 10,000 parts that any worker can run. Return from the handler after this call. When
+   * all parts have ended, the task runs again and {@link Task.gather} returns their results. The task occupies no
+   * worker meanwhile.
    *
    * @throws QuorateError with code `already-split` the second time; `not-held` when another worker may have the task
    */

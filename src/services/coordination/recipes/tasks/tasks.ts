@@ -18,13 +18,26 @@ import { TaskWorker } from './worker.js';
 
 /** Options of {@link Tasks}. */
 export interface TasksOptions extends LogOptions {
-  /** How long a worker keeps its tasks while it is silent, in milliseconds: others have them after twice that time. @defaultValue 15,000 */
+  /**
+   * How long an unresponsive worker keeps its tasks, in milliseconds. Other workers take them over after twice that
+   * time.
+   *
+   * @defaultValue 15,000
+   */
   readonly ttlMs?: number;
-  /** How often a task is begun before it is given up; also when its worker dies each time. @defaultValue 5 */
+  /** How many attempts a task gets before it is given up. Attempts whose worker died count too. @defaultValue 5 */
   readonly maxAttempts?: number;
-  /** The longest first pause, in milliseconds; it doubles each time, up to an hour. @defaultValue 1000 */
+  /**
+   * The longest pause before the first retry, in milliseconds. It doubles with each retry, up to an hour.
+   *
+   * @defaultValue 1000
+   */
   readonly retryMs?: number;
-  /** How long tasks are kept that are done, in milliseconds: as long, adding one again does nothing. @defaultValue 3,600,000: an hour */
+  /**
+   * How long finished tasks are kept, in milliseconds. During that time, adding the same id again does nothing.
+   *
+   * @defaultValue 3,600,000: an hour
+   */
   readonly keepMs?: number;
   /** How long tasks are kept that were given up, in milliseconds. @defaultValue 2,592,000,000: 30 days */
   readonly keepFailedMs?: number;
@@ -33,13 +46,13 @@ export interface TasksOptions extends LogOptions {
   /**
    * Gets the error of each attempt that fails, with its task; and, without a task, the worker's trouble with the store.
    *
-   * @defaultValue `log` gets them; without it, they are reported as the store does
+   * @defaultValue `log` gets them; without it, they are reported in the same way as the store's errors
    */
   readonly onError?: ((error: unknown, task?: TaskFailure) => void) | undefined;
   /**
-   * Whether it works on an engine that gives no fencing tokens, and so may run a task twice at once after a failover.
+   * Allows an engine without fencing tokens, where a task may run twice at the same time after a failover.
    *
-   * @defaultValue `false`: it refuses
+   * @defaultValue `false`: such an engine is refused
    */
   readonly unsafe?: boolean;
   /** Uniform in [0, 1). @defaultValue `Math.random` */
@@ -78,8 +91,9 @@ export interface TaskStatus {
 }
 
 /**
- * A queue of tasks that outlives its processes. Tasks begin in the order in which they were due. Each task is run at least once: again when it fails, or when its worker dies or is cut off; then
- * from its last checkpoint. Two workers can be at the same task for a moment, so send its `token` along with what must happen once.
+ * A durable task queue. Tasks start in the order in which they became due. Each task runs at least once. It runs again,
+ * from its last checkpoint, if it fails or its worker dies or is cut off. Two workers can briefly run the same task, so
+ * send the task's `token` with each effect that must happen only once.
  */
 export class Tasks<Input = unknown, Result = unknown> {
   readonly #store: CoordinationStore;
@@ -123,7 +137,8 @@ export class Tasks<Input = unknown, Result = unknown> {
   }
 
   /**
-   * Adds a task, and says whether it is new: with an id of yours, adding it again does nothing. While the store is away it waits.
+   * Adds a task, and returns whether it is new. Adding the same id again does nothing. Waits through outages of the
+   * store.
    *
    * @throws InvalidOptionError; OverloadedError beyond `maxTasks`; QuorateError with code `too-large`
    */
@@ -168,7 +183,7 @@ export class Tasks<Input = unknown, Result = unknown> {
     await whileHeld(this.#store.clock, worker.run());
   }
 
-  /** What is known of a task; `null` when there is none, or no longer. */
+  /** Returns the status of a task; `null` if it does not exist or is no longer kept. */
   async get(id: string, options?: CallOptions): Promise<TaskStatus | null> {
     const task = await this.#table.read(id, signalOf('get', options));
     return task === null ? null : toStatus(task.record);
@@ -182,7 +197,7 @@ export class Tasks<Input = unknown, Result = unknown> {
     return tasks.filter((task) => task?.state === 'failed') as readonly TaskStatus[];
   }
 
-  /** Runs a task again that was given up, from its last checkpoint; says whether it was. */
+  /** Runs a task that was given up again, from its last checkpoint. Returns whether the task had been given up. */
   async retry(id: string, options: CallOptions = {}): Promise<boolean> {
     const signal = signalOf('retry', options) ?? new AbortController().signal;
     const task = await this.#table.read(id, signal);

@@ -3,7 +3,7 @@ import { majoritySize } from '../../../../base/quorum/majority.js';
 import { resolveRoundOptions, type RoundOptions } from '../looping-machine.js';
 import { MAX_PARTICIPANTS } from '../names.js';
 
-/** How many participants must help towards each decision. */
+/** How many participants are needed to commit, and how many to abort. */
 export interface CommitQuorums {
   readonly commit: number;
   readonly abort: number;
@@ -13,12 +13,13 @@ export interface CommitQuorums {
 export interface ThreePhaseOptions {
   /** How long a node may be silent before others act. @defaultValue 5000 */
   readonly prepareTimeoutMs?: number;
-  /** After how long something that was not answered is repeated. @defaultValue 500 */
+  /** How long to wait for an answer before resending, in milliseconds. @defaultValue 500 */
   readonly retryMs?: number;
   /** How many transactions a node may coordinate at once, and in how many it may take part. @defaultValue 10000 */
   readonly maxTransactions?: number;
   /**
-   * How many of so many participants must help towards a commit, and how many towards an abort: together more than there are.
+   * Returns the commit quorum and the abort quorum for a number of participants. Their sum must be greater than that
+   * number.
    * @defaultValue a majority for each
    */
   readonly quorums?: (participants: number) => CommitQuorums;

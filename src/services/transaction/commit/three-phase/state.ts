@@ -61,7 +61,7 @@ export interface ThreePhaseState {
   readonly id: NodeId;
   readonly coordinated: Record<string, Coordinated>;
   readonly joined: Record<string, Joined>;
-  /** The transactions that were committed here and are over: the latest, and some before. Absent until the first. */
+  /** The most recent transactions that were committed here and have ended. Absent until the first one. */
   remembered?: Remembered<true>;
   readonly timers: { round: number };
 }

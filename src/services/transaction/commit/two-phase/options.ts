@@ -12,7 +12,8 @@ export interface TwoPhaseOptions {
    */
   readonly prepareTimeoutMs?: number;
   /**
-   * After how long something that was not answered is repeated, and how long a participant waits before it asks for the decision.
+   * How long to wait for an answer before resending, in milliseconds. A participant also waits this long before it asks
+   * for the decision.
    * @defaultValue 500
    */
   readonly retryMs?: number;
@@ -29,7 +30,7 @@ export interface TwoPhaseOptions {
    */
   readonly decisions?: DecisionLog;
   /**
-   * The nodes that have a decision log, all of them: whom a participant asks when the coordinator does not answer.
+   * All nodes that have a decision log. A participant asks them when its coordinator does not answer.
    * @defaultValue none
    */
   readonly coordinators?: readonly NodeId[];

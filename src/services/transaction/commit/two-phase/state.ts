@@ -40,7 +40,7 @@ export interface TwoPhaseState {
   readonly coordinated: Record<string, Coordinated>;
   /** By transaction. */
   readonly joined: Record<string, Joined>;
-  /** The attempts of transactions that were committed and are over: the latest, and some before. */
+  /** The attempt numbers of the most recent transactions that were committed and have ended. */
   remembered: Remembered<number>;
   /** Whether the participant here has ever voted read-only. */
   votesReadOnly: boolean;
