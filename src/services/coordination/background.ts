@@ -7,7 +7,7 @@ import type { CoordinationStore } from './store.js';
 
 /** Options of {@link createStore}, shared by all stores. They set where background failures are reported. */
 export interface StoreOptions extends ReportOptions {
-  /** Uniform in [0, 1): for the jitter of pauses. @defaultValue `Math.random` */
+  /** Returns a uniform random number in [0, 1), for the jitter of pauses. @defaultValue `Math.random` */
   readonly random?: (() => number) | undefined;
 }
 

@@ -51,7 +51,11 @@ export interface StoreEngine {
    * @defaultValue `true`: the engine connected before the store was created
    */
   readonly hasAnswered?: boolean;
-  /** Whether its data is in this process alone: then its watches do not keep the process alive. @defaultValue `false` */
+  /**
+   * Whether the data lives only in this process. If so, watches do not keep the process alive.
+   *
+   * @defaultValue `false`
+   */
   readonly isInProcess?: boolean;
   readonly caps: StoreCapabilities;
   readonly clock: Clock;

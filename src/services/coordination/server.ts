@@ -14,7 +14,11 @@ export interface ServerStoreOptions extends StoreOptions {
   readonly callTimeoutMs?: number;
   /** @defaultValue `systemClock` */
   readonly clock?: Clock;
-  /** Encrypts the connections: `true` trusts the authorities of the platform. @defaultValue as the address says */
+  /**
+   * Encrypts the connections. `true` trusts the platform's certificate authorities.
+   *
+   * @defaultValue as the address says
+   */
   readonly tls?: boolean | EngineTlsOptions;
 }
 

@@ -4,7 +4,7 @@ import type { CallOptions } from '../../io/requests/call-options.js';
 import type { Entry } from './entry.js';
 import type { Session, SessionOptions } from './session.js';
 
-/** What an engine promises, and what it cannot. */
+/** The guarantees and features of an engine. */
 export interface StoreCapabilities {
   /**
    * What ends the session of an unresponsive owner. `server`: the engine ends it some time after its TTL. `connection`:
@@ -21,8 +21,8 @@ export interface StoreCapabilities {
   /** `push`: watches get each change. `poll`: they compare listings, so several changes of a key may arrive as one. */
   readonly watch: 'push' | 'poll';
   /**
-   * Whether revisions are fencing tokens. `none`: after a failover of the engine they may be lower than before, so that a resource cannot
-   * tell an old owner from the new one.
+   * Whether revisions are fencing tokens. `none`: revisions can go backwards after a failover of the engine, so a
+   * resource cannot tell an old owner from the new one.
    */
   readonly fencing: 'native' | 'none';
   /** Whether a read sees every write that was acknowledged before it, to any client. */
@@ -96,7 +96,7 @@ export interface WatchOptions extends CallOptions, ReportOptions {}
 export interface Enqueued {
   /** The revision of the new key. */
   readonly revision: bigint;
-  /** The entry that was the last one before; `null` for the first place. */
+  /** The predecessor in the queue; `null` for the first place. */
   readonly previous: Entry | null;
 }
 
@@ -119,10 +119,10 @@ export type WatchEvent =
  * A key-value store that several processes share, on any engine. Locks, elections, registries and settings are built on
  * it.
  *
- * Each write of a store has a higher revision than those before, whatever the key. All calls reject with an error whose `outcome`
- * says whether a write may have happened. The codes that all engines have: `conflict` (another revision than `ifRevision`),
- * `not-held` (the lock of `guard` is lost), `session-lost`, `too-large`, `invalid-key`, `unavailable` and `timeout` (no
- * answer), `unauthorized`, `wrong-server` (what answers is not this engine), `closed`.
+ * Each write of a store has a higher revision than those before, whatever the key. All calls reject with an error whose
+ * `outcome` says whether a write may have happened. Codes common to all engines: `conflict` (another revision than
+ * `ifRevision`), `not-held` (the lock of `guard` is lost), `session-lost`, `too-large`, `invalid-key`, `unavailable`
+ * and `timeout` (no answer), `unauthorized`, `wrong-server` (the server is not of this engine), `closed`.
  */
 export interface CoordinationStore extends AsyncDisposable {
   /** The name of the engine, such as `etcd`. */

@@ -10,7 +10,12 @@ import { parseInput, type Meta } from './values.js';
 
 /** Options of a job. */
 export interface JobOptions {
-  /** While the queue keeps a job with this id, another one is dropped. Up to 255 bytes. @defaultValue a new one */
+  /**
+   * The job's id, up to 255 bytes. While the queue keeps a job with this id, adding another one with the same id does
+   * nothing.
+   *
+   * @defaultValue a new one
+   */
   readonly id?: string | undefined;
   /** Jobs of one key run in the order in which they were added, one at a time. Up to 255 bytes. @defaultValue none */
   readonly key?: string | undefined;
@@ -20,7 +25,12 @@ export interface JobOptions {
   readonly delayMs?: number | undefined;
   /** When it may start, by the clock of the engine: a `Date`, or milliseconds since the Unix epoch. @defaultValue at once */
   readonly runAt?: Date | number | undefined;
-  /** Jobs that must finish before it starts, from `child` of any queue. They are added with it, up to 999 in all. @defaultValue none */
+  /**
+   * Jobs that must finish before this job starts. Create them with `child` of any queue. They are added together with
+   * this job, up to 999 in all.
+   *
+   * @defaultValue none
+   */
   readonly children?: Iterable<JobDraft> | undefined;
 }
 

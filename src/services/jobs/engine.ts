@@ -3,7 +3,10 @@ import { QuorateError } from '../../base/core/errors.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
 import type { DriverQuery } from '../../io/sql/query.js';
 
-/** Where a job stands. `waiting` includes jobs that are delayed, behind their key, or waiting for a retry or for children. */
+/**
+ * The state of a job. `waiting` includes jobs that are delayed, behind an earlier job of their key, or waiting for a
+ * retry or for children.
+ */
 export type JobState = 'waiting' | 'running' | 'done' | 'dead';
 
 /**
@@ -38,13 +41,13 @@ export interface JobFields {
   /** From -1000 to 1000. Higher goes first. */
   readonly priority: number;
   readonly input: string;
-  /** For the layer above, such as a trace. Often empty. */
+  /** Metadata of the layer above the engine, such as a trace. Often empty. */
   readonly meta: string;
 }
 
 /** A job to add. */
 export interface NewJob extends JobFields {
-  /** It is due after this time, but not before `runAt`. */
+  /** The job is due after this many milliseconds, but not before `runAt`. */
   readonly delayMs: number;
   readonly runAt: number;
   /** The most unfinished jobs that the queue may have, including this one. */
@@ -72,7 +75,7 @@ export interface StoredJob extends JobFields {
   readonly finishedAt: number | null;
   readonly progress: string | null;
   readonly checkpoint: string | null;
-  /** What the last `done`, `retry` or `dead` said. */
+  /** The outcome stored by the last `done`, `retry` or `dead` settlement. */
   readonly outcome: string | null;
 }
 
@@ -109,7 +112,7 @@ export type Settlement = {
   readonly progress?: string;
   readonly checkpoint?: string;
   readonly outcome?: string;
-  /** The handler had no fair chance, so the claim is taken off `attempts`. */
+  /** Whether to subtract this claim from `attempts`, because the handler had no fair chance to finish. */
   readonly isUncounted?: boolean;
 } & (
   | { readonly type: 'renew'; readonly ttlMs: number }
@@ -154,9 +157,9 @@ export interface ScheduleChange {
   readonly jobs: readonly NewJob[];
 }
 
-/** What an engine promises, and what it cannot. */
+/** The guarantees and features of an engine. */
 export interface JobCapabilities {
-  /** Whether `watch` tells of changes by other processes. Otherwise workers poll. */
+  /** Whether `watch` reports changes by other processes. Otherwise workers poll. */
   readonly wakes: boolean;
   /** Whether `add` takes `query`. */
   readonly transactions: boolean;
@@ -165,20 +168,23 @@ export interface JobCapabilities {
 }
 
 /**
- * Where queues are kept. Retries, time limits, schedules and results are written once, above it. `jobEngineCases` of `quorate/testing`
- * checks an implementation.
+ * The storage backend for queues. Retries, time limits, schedules and results are implemented above it. Test an
+ * implementation with `jobEngineCases` of `quorate/testing`.
  *
- * - Each call is atomic and durable, and may be repeated after an error. Errors that may pass have the code `unavailable` or `timeout`.
+ * - Each call is atomic and durable, and may be repeated after an error. Temporary errors have the code `unavailable`
+ *   or `timeout`.
  * - Times are whole milliseconds since the Unix epoch, by the clock of the engine.
  * - Texts are opaque, well-formed and without NUL. Ids and keys have up to 255 bytes, and others up to 1 MiB.
- * - A call has up to 1,000 jobs or ids and about 4 MiB, and only `add` may have an id twice. An answer ends with the item that passes 2 MiB.
+ * - A call has up to 1,000 jobs or ids and about 4 MiB, and only `add` may have an id twice. An answer ends with the
+ *   item that takes it over 2 MiB.
  */
 export interface JobEngine {
   /** Such as `postgres`. */
   readonly name: string;
   readonly caps: JobCapabilities;
   /**
-   * Adds jobs in order, and says of each whether it is new: one whose id the queue has, in any state, is dropped.
+   * Adds jobs in order, and returns for each whether it is new. A job is dropped if the queue already has its id, in
+   * any state.
    *
    * @param options - `query` is the user's transaction, which the jobs become a part of. With `givesWay`, an engine that would wait long for
    *   an id of another transaction may throw `conflict`, and then adds none
@@ -195,12 +201,14 @@ export interface JobEngine {
    * Of the jobs of a key that have not started, only the one that was added first can start, and only while fewer than `keyConcurrency` have
    * started and not finished. So a delay or a retry holds up its key, and a dead job does not. The cost must not grow with the backlog.
    *
-   * A job that an earlier claim put off by another rate waits at most `windowMs / limit` of this one.
+   * If an earlier claim postponed a job under a different rate, the job waits at most `windowMs / limit` of the current
+   * rate.
    */
   claim(queue: string, claim: Claim, options?: CallOptions): Promise<Claimed>;
   /**
-   * Applies each settlement whose job is running under its claim, also after the lease ran out. Says of each whether it holds. A repeated
-   * `retry`, `done` or `dead` changes nothing, and holds until the job is claimed, retried or removed.
+   * Applies each settlement whose job is still running under its claim, even if the lease has expired. Returns for each
+   * whether it was accepted. A repeated `retry`, `done` or `dead` changes nothing, and counts as accepted until the job
+   * is claimed, retried or removed.
    */
   settle(queue: string, settlements: readonly Settlement[], options?: CallOptions): Promise<readonly boolean[]>;
   /** A job; `null` if there is none. */
@@ -213,9 +221,12 @@ export interface JobEngine {
     page: { readonly state: JobState; readonly after: string | null; readonly limit: number },
     options?: CallOptions,
   ): Promise<JobPage<StoredJob>>;
-  /** How the children of a job that has started ended last, in the order in which they were given, from the index `from`. */
+  /**
+   * Returns the latest outcome of each child of a started job, in the order in which the children were given, from the
+   * index `from`.
+   */
   childOutcomes(queue: string, id: string, from: number, options?: CallOptions): Promise<readonly ChildOutcome[]>;
-  /** All 0 for a queue that was never used. */
+  /** Counts the jobs of a queue. All counts are 0 for a queue that was never used. */
   counts(queue: string, options?: CallOptions): Promise<JobCounts>;
   /** The names of the first 1,000 queues, sorted: at least those that have jobs or schedules, or are paused. */
   queues(options?: CallOptions): Promise<readonly string[]>;
@@ -240,14 +251,19 @@ export interface JobEngine {
     name: string | null,
     options?: CallOptions,
   ): Promise<{ readonly now: number; readonly schedules: readonly StoredSchedule[] }>;
-  /** Says whether the schedule was as expected. Otherwise nothing changes. @throws QuorateError with code `queue-full` */
+  /**
+   * Applies the change if the stored schedule is as expected, and returns whether it was.
+   *
+   * @throws QuorateError with code `queue-full`
+   */
   changeSchedule(queue: string, change: ScheduleChange, options?: CallOptions): Promise<boolean>;
   /**
-   * Calls `wake` after a change that may let a claim get a job or shorten `nextInMs` (`ready`), or that finished or removed a job
-   * (`finished`). Also whenever it may have missed one, as when it begins. It may call too often.
+   * Calls `wake` after a relevant change. Topic `ready`: a job may have become claimable, or `nextInMs` may have become
+   * shorter. Topic `finished`: a job finished or was removed. Also calls `wake` whenever it may have missed a change,
+   * such as at the start. Extra calls are allowed.
    */
   watch(queue: string, topic: 'ready' | 'finished', wake: () => void): Cancel;
-  /** Closes what it opened. Later calls reject with code `closed`. Twice is harmless. */
+  /** Closes what it opened. Later calls reject with code `closed`. Closing twice is harmless. */
   close(): Promise<void>;
 }
 

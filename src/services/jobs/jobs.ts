@@ -29,7 +29,7 @@ export class Jobs implements AsyncDisposable {
   }
 
   /**
-   * A queue whose inputs a schema checks. It needs no creating: this makes no request.
+   * Returns a queue whose inputs are validated by a schema. Queues need not be created, so this sends no request.
    *
    * @param name - up to 64 letters, digits and `_.-`
    * @throws InvalidOptionError
@@ -50,7 +50,9 @@ export class Jobs implements AsyncDisposable {
     return this.#link.call(options?.signal, (signal) => this.engine.queues({ signal }));
   }
 
-  /** Stops schedules, drains workers, sends the jobs that were added, and closes the engine. Twice is harmless. */
+  /**
+   * Stops schedules, drains workers, sends the jobs that were added, and closes the engine. Closing twice is harmless.
+   */
   close(): Promise<void> {
     return this.#link.close(() => this.#adder.flushed());
   }

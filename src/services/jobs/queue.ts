@@ -24,10 +24,13 @@ export interface SendOptions extends CallOptions {
   readonly query?: DriverQuery;
 }
 
-/** What `add` says of a job. */
+/** The result of `add` for one job. */
 export interface AddedJob {
   readonly id: string;
-  /** `false` if the queue had a job with the given id, which stays as it is. Also if this call added it, and its first answer was lost. */
+  /**
+   * `false` if the queue already had a job with the given id; that job is unchanged. Also `false` if this call added
+   * the job but had to retry because the answer was lost.
+   */
   readonly isNew: boolean;
 }
 
@@ -42,9 +45,10 @@ export interface ListJobsOptions extends CallOptions {
 const STATES: readonly unknown[] = ['waiting', 'running', 'done', 'dead'] satisfies JobState[];
 
 /**
- * A named queue of jobs. Made by {@link Jobs.queue}. Each job runs at least once, and its end is stored once.
+ * A named queue of jobs. Made by {@link Jobs.queue}. Each job runs at least once, and its outcome is stored once.
  *
- * Calls are repeated while the engine is away, and then reject with `timeout`. After `Jobs.close` they reject with `closed`.
+ * Calls are retried while the engine is unavailable, and reject with `timeout` if the outage lasts too long. After
+ * `Jobs.close` they reject with `closed`.
  *
  * @typeParam Input - what `add` takes
  * @typeParam Result - what handlers return
@@ -65,8 +69,8 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
   }
 
   /**
-   * Adds a job, and resolves when it is stored. Calls of one `Jobs` keep their order in each key, also if you do not await them. To repeat a
-   * call whose outcome is `unknown`, give the job an `id`.
+   * Adds a job, and resolves when it is stored. Jobs with the same key that are added through one `Jobs` keep the order
+   * of the calls, even if you do not await them. To repeat a call whose outcome is `unknown`, give the job an `id`.
    *
    * @throws QuorateError with code `invalid-input`, `not-encodable`, `too-large` or `queue-full`; InvalidOptionError, OverloadedError
    */
@@ -77,8 +81,9 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
   }
 
   /**
-   * Adds jobs in order. If one is wrong, none is added. Up to 1,000 jobs or 4 MiB are stored in one step. If a later step fails, the error
-   * says how many were added, and its outcome is `unknown`. Await a call of several steps, or later calls may overtake it.
+   * Adds jobs in order. If one is invalid, none is added. Up to 1,000 jobs or 4 MiB are stored in one step. If a later
+   * step fails, the error says how many were added, and its outcome is `unknown`. Await a call that needs several
+   * steps, or later calls may overtake it.
    *
    * @throws as {@link Queue.add}
    */
@@ -163,7 +168,9 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
     return this.#call('counts', options, (engine, signal) => engine.counts(this.name, { signal }));
   }
 
-  /** Lets no worker start a job, until {@link Queue.resume}. Running jobs finish, and jobs can still be added. */
+  /**
+   * Stops all workers from starting jobs, until {@link Queue.resume}. Running jobs finish, and jobs can still be added.
+   */
   pause(options?: CallOptions): Promise<void> {
     return this.#call('pause', options, (engine, signal) => engine.setPaused(this.name, true, { signal }));
   }
@@ -174,8 +181,8 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
   }
 
   /**
-   * Lets dead jobs run again, with all their attempts. Says how many were dead. They go to the end of their key in the order of `ids`, so
-   * reverse those of {@link Queue.list}, which come newest first.
+   * Requeues dead jobs with their attempts reset, and returns how many were dead. They go last for their key, in the
+   * order of `ids`. Reverse the ids from {@link Queue.list}, which lists the newest first.
    */
   retry(ids: string | Iterable<string>, options?: CallOptions): Promise<number> {
     return this.#change('retry', ids, options);
@@ -187,8 +194,9 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
   }
 
   /**
-   * Stores a schedule that adds one job for each slot, with the id `name@<ISO time>`. Call it in each replica at each start: the same
-   * definition changes nothing, and an outdated one gives a warning. This process takes part, and stays alive, until the result or `Jobs` closes.
+   * Stores a schedule that adds one job for each slot (each time it is due), with the id `name@<ISO time>`. Call it in
+   * every replica at every start: an identical definition changes nothing, and an outdated one causes a warning. This
+   * process helps to run the schedule, and stays alive, until you close the result or `Jobs`.
    *
    * @param name - up to 64 letters, digits and `_.-`
    * @throws InvalidOptionError; QuorateError with code `invalid-input`, `not-encodable` or `too-large`

@@ -9,23 +9,40 @@ export interface Retention {
   readonly maxCount?: number;
 }
 
-/** Options of {@link Jobs.queue}. Give the same ones in each process: a worker goes by those of its own. */
+/**
+ * Options of {@link Jobs.queue}. Use the same options in every process: each worker follows the options of its own
+ * process.
+ */
 export interface QueueOptions<Schema extends StandardSchema = StandardSchema> {
-  /** A schema of zod, valibot or their kin. It checks each input as JSON gives it back: at `add`, and before the handler. @defaultValue none */
+  /**
+   * A Standard Schema, such as one from zod or valibot. It validates each input after a JSON round trip: in `add`, and
+   * again before the handler.
+   *
+   * @defaultValue none
+   */
   readonly input?: Schema;
-  /** How often a job is started before it is dead. A crash of its worker counts. @defaultValue 5 */
+  /** How many attempts a job gets before it is dead. An attempt whose worker crashed counts too. @defaultValue 5 */
   readonly maxAttempts?: number;
-  /** The pause before the second attempt is half to all of this, in milliseconds. Each further one doubles. @defaultValue 1000 */
+  /**
+   * The pause before the second attempt, in milliseconds, with jitter between 50 % and 100 %. It doubles for each
+   * further attempt.
+   *
+   * @defaultValue 1000
+   */
   readonly backoffMs?: number;
-  /** The longest such pause. @defaultValue 600000 */
+  /** The longest pause between attempts, in milliseconds. @defaultValue 600000 */
   readonly maxBackoffMs?: number;
   /** How long an attempt may take, in milliseconds. Then its signal aborts, and it has failed. @defaultValue 3600000 */
   readonly timeoutMs?: number;
-  /** What holds across all workers. @defaultValue one job of a key at a time */
+  /** Limits that apply across all workers. @defaultValue one job of a key at a time */
   readonly limits?: JobLimits;
   /** How many unfinished jobs it may have. `add` refuses more with `queue-full`. @defaultValue 1000000 */
   readonly maxJobs?: number;
-  /** Workers remove finished jobs beyond these. @defaultValue 10,000 done jobs for a day, and 10,000 dead ones for 30 days */
+  /**
+   * How long finished jobs are kept. Workers remove the jobs beyond these limits.
+   *
+   * @defaultValue 10,000 done jobs for a day, and 10,000 dead ones for 30 days
+   */
   readonly keep?: { readonly done?: Retention; readonly dead?: Retention };
 }
 

@@ -10,26 +10,32 @@ export interface Job<Input = unknown> {
   readonly queue: string;
   /** The same in each attempt: use it to make the work safe to repeat. */
   readonly id: string;
-  /** As the schema of the queue gives it. */
+  /** The job's input, as parsed by the queue's schema. */
   readonly input: Input;
   readonly key: string | null;
-  /** How often it was started, with this time: 1 at first. */
+  /** The number of this attempt, from 1. */
   readonly attempt: number;
-  /** Higher than at each earlier start of this job. Send it with writes to the outside, so that those of a former worker can be refused. */
+  /**
+   * A fencing token, higher than at every earlier start of this job. Send it with writes to other systems, so that they
+   * can refuse writes from a former worker.
+   */
   readonly token: number;
-  /** For a job of a schedule, the time that it stands for, in milliseconds since the Unix epoch. */
+  /** For a scheduled job, the time for which it was scheduled, in milliseconds since the Unix epoch. */
   readonly slot: number | undefined;
   /**
    * Aborts when the handler must stop. The `code` of its reason is `timeout`, `lease-lost` (another worker may have the job, or it was removed)
    * or `closed` (the worker stops). From then on the attempt cannot succeed, whatever the handler returns.
    */
   readonly signal: AbortSignal;
-  /** What the last {@link Job.checkpoint} stored, also in an earlier attempt. */
+  /** The value saved by the last {@link Job.checkpoint}, in this or an earlier attempt. */
   readonly lastCheckpoint: unknown;
-  /** Shows how far it is, in `get` and on the inspection page. It is stored in the background, and may have 4 KiB. */
+  /**
+   * Reports progress, which `get` and the inspection page show. The value is stored in the background, and may take up
+   * to 4 KiB.
+   */
   progress(value: unknown): void;
   /**
-   * Stores where the next attempt goes on if this one ends early.
+   * Saves progress. If this attempt ends early, the next attempt can resume from the saved value.
    *
    * @throws QuorateError with code `lease-lost`, `not-encodable` or `too-large`
    */

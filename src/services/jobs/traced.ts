@@ -8,7 +8,8 @@ export interface TracedAdd extends TracedWork {
   readonly queue: string;
   readonly ids: readonly string[];
   /**
-   * The place of the call in a trace (W3C Trace Context), which is stored with the jobs and their children. For the subscriber of `start` to set.
+   * The call's W3C Trace Context, to be set by the subscriber of `start`. It is stored with the jobs and their
+   * children.
    *
    * @defaultValue none
    */

@@ -7,7 +7,7 @@ import { MAX_BATCH, MAX_CALL_BYTES, type JobState, type StoredJob } from './engi
 /** Why an attempt failed. */
 export interface JobError {
   readonly name: string;
-  /** With those of its causes. */
+  /** The error's message, followed by the messages of its causes. */
   readonly message: string;
   readonly code?: string;
   readonly stack?: string;

@@ -38,7 +38,8 @@ export interface WorkerOptions extends LogOptions {
   /** How many jobs this worker runs at once. @defaultValue 1 */
   readonly concurrency?: number;
   /**
-   * The lease, in milliseconds: how long a job stays with a worker that died. It is renewed while the handler runs, however long.
+   * The lease, in milliseconds: how long a job stays with a worker that died. The lease is renewed for as long as the
+   * handler runs.
    *
    * @defaultValue 15000
    */
@@ -49,7 +50,7 @@ export interface WorkerOptions extends LogOptions {
   readonly onError?: ((error: unknown, job?: FailedJob) => void) | undefined;
 }
 
-/** What a worker is doing, and counts since it began. */
+/** A worker's current activity, and its counters since it started. */
 export interface WorkerStatus {
   readonly state: 'working' | 'draining' | 'closed';
   /** Handlers that have not returned. */
@@ -58,7 +59,7 @@ export interface WorkerStatus {
   /** Attempts that failed and are repeated. */
   readonly retried: number;
   readonly dead: number;
-  /** Attempts whose end was refused, since another worker had the job or it was removed. */
+  /** Attempts whose outcome was refused, because another worker had the job or the job was removed. */
   readonly lost: number;
 }
 
@@ -137,8 +138,8 @@ export class Worker implements AsyncDisposable {
   }
 
   /**
-   * Takes no more jobs, and waits up to `drainMs` for those that run. The rest are aborted and handed back, which costs them no attempt.
-   * Twice is harmless.
+   * Takes no more jobs, and waits up to `drainMs` for those that run. The rest are aborted and handed back, which costs
+   * them no attempt. Closing twice is harmless.
    */
   close(): Promise<void> {
     return (this.#closing ??= this.#close());

@@ -31,9 +31,9 @@ interface Term {
 }
 
 /**
- * Elects a leader on a Lease object of Kubernetes, by the rules of client-go: programs in Go can be candidates for the same Lease. A former
- * leader may not know yet: send the `token` of its grant along with what it decides, and let a `Fence` check it there. It needs the verbs
- * `get`, `create` and `update` on `leases`.
+ * Elects a leader on a Lease object of Kubernetes, by the rules of client-go: programs in Go can be candidates for the
+ * same Lease. A former leader may not know yet that it was replaced: send the grant's `token` with each write, and
+ * check it with a `Fence` at the resource. It needs the verbs `get`, `create` and `update` on `leases`.
  *
  * One object is one candidate.
  */
@@ -62,7 +62,8 @@ export class LeaseElection implements AsyncDisposable {
    * over, and campaigns again.
    *
    * @returns resolves after `close`, when the work has stopped and the Lease is released
-   * @throws the reason of the signal, at the same point; KubernetesError as {@link campaign}
+   * @throws the signal's reason, also once the work has stopped and the Lease is released; KubernetesError as
+   * {@link campaign}
    */
   async run(work: (grant: Grant) => unknown, options?: CallOptions): Promise<void> {
     checkFunction('work', work);
@@ -81,19 +82,20 @@ export class LeaseElection implements AsyncDisposable {
   }
 
   /**
-   * Waits until this process leads, also while the API server is away. It leads as long as the signal of the grant has not aborted.
-   * Stop the work before you release the grant or resign.
+   * Waits until this process is the leader, even through outages of the API server. The process leads until the grant's
+   * signal aborts. Stop the work before you release the grant or resign.
    *
-   * @throws TimeoutError with outcome `failed` when `timeoutMs` are over; ClosedError after `resign` or `close`
-   * @throws KubernetesError for what waiting does not mend, such as a missing right or namespace
+   * @throws TimeoutError with outcome `failed` after `timeoutMs`; ClosedError after `resign` or `close`
+   * @throws KubernetesError when waiting cannot help, such as with a missing permission or namespace
    */
   campaign(options: LockOptions = {}): Promise<Grant> {
     return this.#campaign(options, Promise.resolve());
   }
 
   /**
-   * Gives up the leadership, whose signal aborts at once, or a campaign that is under way. Resolves once others can lead. `run` campaigns
-   * again afterwards. Its work must not await this call, which waits for that work.
+   * Gives up the leadership, or cancels a running campaign. The grant's signal aborts at once. Resolves once another
+   * process can lead. `run` campaigns again afterwards. Do not await this call inside the work of `run`: the call waits
+   * for that work to end.
    *
    * @throws TimeoutError if the work of `run` has not stopped after `ttlMs`; the Lease is renewed until it does
    */
@@ -101,15 +103,15 @@ export class LeaseElection implements AsyncDisposable {
     return this.#stepDown(new ClosedError('the campaign'));
   }
 
-  /** Who leads: that may have changed when the answer arrives. `null` for none. */
+  /** Returns the current leader, or `null` if there is none. The answer may already be out of date. */
   async leader(options?: CallOptions): Promise<LeaseHolder | null> {
     const reading = this.#remote.read(signalOf('leader', options));
     return (await whileHeld(this.#remote.settings.clock, reading)).holder;
   }
 
   /**
-   * Tells who leads: at once, and after each change; `null` for none. It polls, so a leader of a short time may be left out. Lasts until
-   * the signal aborts or the election closes, and rejects then. It needs only the verb `get`.
+   * Yields the current leader, then each new one; `null` when there is no leader. It polls, so a short-lived leader may
+   * be skipped. Rejects when the signal aborts or the election closes. Needs only the verb `get`.
    */
   async *observe(options?: CallOptions): AsyncGenerator<LeaseHolder | null, never, undefined> {
     const signals = [signalOf('observe', options), this.#closing.signal];

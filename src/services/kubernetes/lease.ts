@@ -20,7 +20,7 @@ export interface Lease {
 
 /** Who holds a Lease. */
 export interface LeaseHolder {
-  /** Its option `owner`; of a Go program, usually the name of its pod. */
+  /** The holder's `owner` option. For a Go program, usually the name of its pod. */
   readonly owner: string;
   /** The `holderIdentity` of the Lease: the owner and a random part. */
   readonly identity: string;

@@ -9,8 +9,9 @@ import { checkLeaseOptions, type LeaseOptions } from './options.js';
 import { RemoteLease } from './remote-lease.js';
 
 /**
- * A lock on a Lease object of Kubernetes, which one call holds at a time. A holder that is paused or cut off loses it: send `token` along
- * with what it writes, and let a `Fence` check it there. It needs the verbs `get`, `create` and `update` on `leases`.
+ * A lock on a Lease object of Kubernetes, which one call holds at a time. A holder that is paused or cut off loses it:
+ * send `token` with each write, and check it with a `Fence` at the resource. It needs the verbs `get`, `create` and
+ * `update` on `leases`.
  *
  * Waiting processes poll, so a handover takes seconds and follows no order. For short or busy locks use the `Mutex` of
  * `quorate/coordination`. It is not reentrant: a holder that asks again waits for itself.
@@ -29,17 +30,18 @@ export class LeaseMutex {
   }
 
   /**
-   * Waits for the lock, also while the API server is away. Calls on one object wait in order, and only the first polls.
+   * Waits for the lock, even through outages of the API server. Calls on one object wait in order, and only the first
+   * polls.
    *
-   * @throws TimeoutError with outcome `failed` when `timeoutMs` are over
-   * @throws KubernetesError for what waiting does not mend, such as a missing right or namespace
+   * @throws TimeoutError with outcome `failed` after `timeoutMs`
+   * @throws KubernetesError when waiting cannot help, such as with a missing permission or namespace
    */
   lock(options: LockOptions = {}): Promise<Grant> {
     return this.#contender.acquire('lock', options);
   }
 
   /**
-   * Takes the lock if it is free; otherwise resolves with `null`. Throws when the API server is away.
+   * Takes the lock if it is free; otherwise resolves with `null`. Throws if the API server is unavailable.
    *
    * The lock of a holder that crashed is free only after this object has seen it unchanged for its whole duration, so a first call never
    * gets it. A program that tries only once should call `lock` with a `timeoutMs` of twice `ttlMs`.
@@ -48,12 +50,17 @@ export class LeaseMutex {
     return this.#contender.tryAcquire(signalOf('tryLock', options));
   }
 
-  /** Waits for the lock, does something under it, and releases it. Look at the signal of the grant: it may be lost meanwhile. */
+  /**
+   * Waits for the lock, runs `action`, and releases the lock. The lock can be lost meanwhile, so watch the grant's
+   * signal.
+   */
   async run<Result>(action: (grant: Grant) => Result | Promise<Result>, options?: LockOptions): Promise<Result> {
     return runUnder(this.#remote.settings.clock, await this.lock(options), action);
   }
 
-  /** Who holds it, for people: that may have changed when the answer arrives. `null` when it is free. */
+  /**
+   * Returns the current holder, or `null` if the lock is free. For display only: the answer may already be out of date.
+   */
   async holder(options?: CallOptions): Promise<LeaseHolder | null> {
     const reading = this.#remote.read(signalOf('holder', options));
     return (await whileHeld(this.#remote.settings.clock, reading)).holder;

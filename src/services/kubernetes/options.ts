@@ -37,7 +37,7 @@ export interface LeaseOptions extends ReportOptions {
    * @defaultValue a fifth of `renewDeadlineMs`
    */
   readonly retryPeriodMs?: number | undefined;
-  /** Uniform in [0, 1): for the jitter of pauses. @defaultValue `Math.random` */
+  /** Returns a uniform random number in [0, 1), for the jitter of pauses. @defaultValue `Math.random` */
   readonly random?: (() => number) | undefined;
 }
 

@@ -13,15 +13,19 @@ interface LinkedEngine {
   close(): Promise<void>;
 }
 
-/** How an engine of jobs or streams is called. */
+/** Options for calls to a job engine or a stream engine. */
 export interface LinkOptions extends ReportOptions {
   /** How long a call is repeated while the engine does not answer, in milliseconds. @defaultValue 30000 */
   readonly timeoutMs?: number;
-  /** How often those who wait ask an engine that cannot wake them, in milliseconds. @defaultValue 250, and 5000 for one that can */
+  /**
+   * The polling interval while waiting for the engine, in milliseconds.
+   *
+   * @defaultValue 250; 5000 for an engine that sends notifications
+   */
   readonly pollMs?: number;
   /** @defaultValue `systemClock` */
   readonly clock?: Clock;
-  /** Spreads retries, and makes ids. @defaultValue the platform's */
+  /** The source of randomness for retry jitter and ids. @defaultValue the platform's */
   readonly random?: () => number;
 }
 

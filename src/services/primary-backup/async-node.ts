@@ -24,11 +24,11 @@ export type AsyncPrimaryBackupNodeOptions<Result = unknown> = Omit<
   'acks' | 'forwardProposals'
 >;
 
-/** What an {@link AsyncPrimaryBackupNode} tells, with the arguments of its listeners. */
+/** The events of an {@link AsyncPrimaryBackupNode}, with the arguments of their listeners. */
 export interface AsyncPrimaryBackupEvents extends PrimaryBackupEvents {
   /**
-   * This member was the primary, and its successor lacked these entries. The state machine is taken back to before them right after this.
-   * Without a listener it is reported, with the code `writes-lost`.
+   * This member was the primary, and its successor lacks these entries. Right after this event, the state machine is
+   * rolled back to before them. Without a listener, the loss is reported with the code `writes-lost`.
    */
   lost: [range: LostRange];
 }
@@ -68,7 +68,7 @@ export class AsyncPrimaryBackupNode<Result = unknown>
   #isClosed = false;
 
   /**
-   * Opens a member, as `PrimaryBackupNode.open` does. Keeps a snapshot of the state machine as it is given, to go back to.
+   * Opens a member, as `PrimaryBackupNode.open` does. Keeps a snapshot of the initial state machine, for rollbacks.
    *
    * @throws what `PrimaryBackupNode.open` throws
    */
@@ -147,7 +147,7 @@ export class AsyncPrimaryBackupNode<Result = unknown>
   }
 
   /**
-   * Resolves when this member knows a primary, has what that has committed, and has nothing that was lost.
+   * Resolves once this member knows a primary, has all entries that the primary committed, and holds no lost entries.
    *
    * @throws `not-ready`, which says why not; `closed`
    */
@@ -183,7 +183,7 @@ export class AsyncPrimaryBackupNode<Result = unknown>
   }
 
   /**
-   * Applies a command, and resolves with its result once the disk here has it; on the primary.
+   * Applies a command, and resolves with its result once it is on the local disk. Call it on the primary.
    *
    * @throws what `propose` of a `RaftNode` throws; `overloaded` also when backups lack `maxUncommittedBytes`
    */
@@ -205,7 +205,10 @@ export class AsyncPrimaryBackupNode<Result = unknown>
     return this.#call(options, (node) => node.promote(options));
   }
 
-  /** Hands over to a backup that is in sync, once it has the whole log; on the primary. Loses nothing. Resolves with who leads then. */
+  /**
+   * Hands over to an in-sync backup once that backup has the whole log, so nothing is lost. Call it on the primary.
+   * Resolves with the new leader.
+   */
   async transferLeadership(to: NodeId | null = null, options?: CallOptions): Promise<NodeId> {
     return this.#call(options, (node) => node.transferLeadership(to, options));
   }
@@ -221,8 +224,8 @@ export class AsyncPrimaryBackupNode<Result = unknown>
   }
 
   /**
-   * How far this member is, for session tokens: `new SessionReplica(node.positions())`. A session that saw what a failover lost gets the
-   * error `session-lost`.
+   * This member's log positions, for session tokens: `new SessionReplica(node.positions())`. A session that saw writes
+   * lost in a failover gets the error `session-lost`.
    *
    * @param shard - names the log, where sessions use several
    */
@@ -230,13 +233,13 @@ export class AsyncPrimaryBackupNode<Result = unknown>
     return this.#position.of(shard);
   }
 
-  /** Where this member stands. On the primary, what is applied beyond `commitIndex` is what a failover could lose. */
+  /** Returns this member's status. On the primary, a failover could lose the entries applied beyond `commitIndex`. */
   status(): PrimaryBackupStatus {
     const [status, failed] = [this.#node.status(), this.#failed];
     return failed === null ? status : { ...status, failed, problems: [failureProblem(status.id, failed)] };
   }
 
-  /** Closes it in good order: a primary hands over first, so that nothing is lost. */
+  /** Closes the node gracefully: a primary hands over first, so that nothing is lost. */
   async stop(): Promise<void> {
     await this.#rewinding;
     await this.#node.stop();

@@ -21,8 +21,8 @@ export class PrimaryBackupMachine extends LeaderLogMachine<
 }
 
 /**
- * A machine for a state: from {@link initialState}, brought up to date by `replay`; or the state of another machine, which then goes on
- * here. The machine changes it.
+ * Creates a machine from a state, and changes that state in place. Pass a state from {@link initialState}, brought up
+ * to date by `replay`, or the state of another machine to continue from.
  *
  * @throws InvalidOptionError naming the option, the value and what is allowed
  */

@@ -74,13 +74,13 @@ export interface LostRange {
  *
  * - `store`: the store did not answer;
  * - `noRecord`: the store has no record, though the cluster has run;
- * - `notInSync`: the record does not count its copy;
- * - `oldCopy`: its log ends before what the record knows;
- * - `behind`: others that count have more;
+ * - `notInSync`: the server is not in the record's in-sync set;
+ * - `oldCopy`: its log ends before the position in the record;
+ * - `behind`: other in-sync members have more entries;
  * - `tooFew`: too few others answer;
  * - `primaryAlive`: the primary answers;
- * - `busy`: it gets a snapshot, its disk hangs, or another call promotes it;
- * - `notVoter`: it is a learner, or no member;
+ * - `busy`: it is receiving a snapshot, its disk hangs, or another call promotes it;
+ * - `notVoter`: it is a learner, or not a member;
  * - `overtaken`: another server was quicker.
  */
 export type Obstacle =
@@ -103,7 +103,10 @@ const KINDS: Kinds<FailoverMessage> = {
   leaving: {},
 };
 
-/** The message that a value from outside is, made anew so that nothing else comes along; `undefined` when it is none. */
+/**
+ * Parses an untrusted value into a new message, dropping unknown fields. Returns `undefined` if it is not a valid
+ * message.
+ */
 export function parseMessage(value: unknown): PrimaryBackupMessage | undefined {
   return parseLogMessage<FailoverMessage>(value, KINDS);
 }

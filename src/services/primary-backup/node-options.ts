@@ -23,7 +23,10 @@ export interface PrimaryBackupNodeOptions<Result = unknown>
   extends Omit<PrimaryBackupOptions, 'id' | 'trailingEntries'>, LeaderLogNodeOptions<Result> {
   /** Keeps the epoch and the in-sync set. It must be linearizable, give fencing tokens, and not run on these members. You close it. */
   readonly store: CoordinationStore;
-  /** The key of the record in the store: the same on all members, and another for each cluster. */
+  /**
+   * The key of the cluster's record in the store. Use the same key on all members, and a different key for each
+   * cluster.
+   */
   readonly key: string;
   /**
    * How long a request to the store may take.

@@ -30,24 +30,24 @@ import { RecordAccess } from './node-store.js';
 import { leastCopies } from './options.js';
 import { initialState, type PrimaryBackupRole, type PrimaryBackupState } from './state.js';
 
-/** What a {@link PrimaryBackupNode} tells, with the arguments of its listeners. */
+/** The events of a {@link PrimaryBackupNode}, with the arguments of their listeners. */
 export interface PrimaryBackupEvents extends LeaderLogEvents<PrimaryBackupRole> {
-  /** The store has another in-sync set. A backup learns of it within an election timeout. */
+  /** The in-sync set in the store has changed. A backup learns of the change within an election timeout. */
   inSync: [members: readonly NodeId[]];
   /**
-   * This member has become the primary, and its epoch begins behind the entry `after`. Nothing later was acknowledged before, except in
-   * asynchronous mode or by `force`: then that is lost.
+   * This member has become the primary. Its epoch starts after the entry `after`. No later entry had been acknowledged,
+   * except in asynchronous mode or with `force`; such entries are lost.
    */
   promoted: [change: { readonly epoch: number; readonly after: { readonly epoch: number; readonly index: number } }];
 }
 
-/** Where a {@link PrimaryBackupNode} stands. `leader` is the primary, and `term` the epoch. */
+/** The status of a {@link PrimaryBackupNode}. `leader` is the primary, and `term` is the epoch. */
 export interface PrimaryBackupStatus extends LeaderLogStatus<PrimaryBackupRole> {
-  /** The members whose copies count, as this one last saw them in the store. With only one, nobody can take over. */
+  /** The in-sync set, as this member last saw it in the store. If it has only one member, no backup can take over. */
   readonly inSync: readonly NodeId[];
-  /** How many of them have each committed command; 0 before the record was read. */
+  /** How many in-sync members have each committed command; 0 until the record has been read. */
   readonly copies: number;
-  /** How many of them may fail, whichever they are, so that the others still take commands. */
+  /** How many in-sync members may fail, in any combination, while the others still accept commands. */
   readonly mayFail: number;
 }
 
@@ -84,8 +84,8 @@ export class PrimaryBackupNode<Result = unknown> extends LeaderLogNode<Result, P
   #proposalsAsBackup = 0;
 
   /**
-   * Brings the state back from the journal, restores the state machine, and takes part. A server whose journal is blank becomes a founding
-   * member when `members` says so.
+   * Opens a member: recovers its state from the journal, restores the state machine, and joins the cluster. A server
+   * with a blank journal becomes a founding member if `members` says so.
    *
    * @throws InvalidOptionError naming the option, the value and what is allowed
    * @throws QuorateError with code `no-fencing` when the store may lose writes, `journal-inconsistent` when the journal lacks entries,
@@ -125,8 +125,8 @@ export class PrimaryBackupNode<Result = unknown> extends LeaderLogNode<Result, P
   }
 
   /**
-   * Makes this backup the primary, when the former one is gone. While that is alive, call `transferLeadership` on it. Resolves with the
-   * epoch, once this member takes commands.
+   * Makes this backup the primary after the former primary is gone. If the primary is alive, call `transferLeadership`
+   * on it instead. Resolves with the epoch once this member accepts commands.
    *
    * @throws `not-promoted`, whose message says why and what to do; its outcome is `unknown` if the store did not answer
    * @throws What `read` throws, if the member was promoted and cannot commit
@@ -155,8 +155,8 @@ export class PrimaryBackupNode<Result = unknown> extends LeaderLogNode<Result, P
   }
 
   /**
-   * Changes who the members are, as on a `RaftNode`; on the primary. Resolves when the store has new voters in the in-sync set, and former
-   * ones no more. Learners get the log, and never count.
+   * Changes the members, as on a `RaftNode`. Call it on the primary. Resolves once the in-sync set in the store
+   * includes the new voters and excludes the removed ones. Learners receive the log but never count as copies.
    *
    * @throws `no-live-majority` when too few voters would be left for `acks` or `minInSync`, and what a `RaftNode` throws
    */
@@ -174,8 +174,8 @@ export class PrimaryBackupNode<Result = unknown> extends LeaderLogNode<Result, P
   }
 
   /**
-   * Hands over to a backup that is in sync, as on a `RaftNode`. For one that answers and is not in sync yet it waits first, at most
-   * `maxLagMs` and an election timeout.
+   * Hands over to an in-sync backup, as on a `RaftNode`. If the backup answers but is not in sync yet, waits for it
+   * first, for at most `maxLagMs` plus an election timeout.
    *
    * @throws `no-successor` also when that backup has not caught up by then
    */
@@ -187,8 +187,9 @@ export class PrimaryBackupNode<Result = unknown> extends LeaderLogNode<Result, P
   }
 
   /**
-   * Closes it in good order, so that nobody waits for a timeout: a backup leaves the in-sync set, and a primary hands over. If no backup is
-   * in sync yet, the primary first waits for one as {@link transferLeadership} does, and takes commands meanwhile.
+   * Closes the node gracefully, so that no member waits for a timeout: a backup leaves the in-sync set, and a primary
+   * hands over. If no backup is in sync yet, the primary first waits for one as {@link transferLeadership} does, and
+   * takes commands meanwhile.
    */
   override async stop(): Promise<void> {
     if (this.#lateSuccessors(this.status(), null).length > 0) await this.#awaitSuccessor(null);
@@ -229,7 +230,7 @@ export class PrimaryBackupNode<Result = unknown> extends LeaderLogNode<Result, P
   }
 
   /**
-   * How far this member is, for reads from backups with session tokens: `new SessionReplica(node.positions())`.
+   * This member's log positions, for reads from backups with session tokens: `new SessionReplica(node.positions())`.
    *
    * @param shard - names the log, where sessions use several
    */
@@ -251,7 +252,7 @@ export class PrimaryBackupNode<Result = unknown> extends LeaderLogNode<Result, P
     return mustRewind || (role !== 'leader' && applying > commitIndex);
   }
 
-  /** Where this member stands, as of now. */
+  /** Returns this member's current status. */
   override status(): PrimaryBackupStatus {
     const { inSync = [], copies = 0 } = this.#state.store.record ?? {};
     const toGoOn = Math.min(leastCopies(this.#settings.tuning), copies);

@@ -3,7 +3,7 @@ import { MAX_MEMBERS } from '../../io/driver/members.js';
 import { resolveLeaderLogOptions, type LeaderLogOptions } from '../../replication/consensus/leader-log/options.js';
 import { ELECTION_TIMEOUT_MS } from '../../replication/log/log-options.js';
 
-/** Options of a {@link PrimaryBackupMachine}. Give all members the same; those of the primary count. */
+/** Options of a {@link PrimaryBackupMachine}. Give all members the same options; the primary's options apply. */
 export interface PrimaryBackupOptions extends Omit<LeaderLogOptions, 'checkQuorum' | 'leaseReads' | 'maxClockDrift'> {
   /**
    * Which backups must have a command before it is acknowledged.
@@ -16,12 +16,14 @@ export interface PrimaryBackupOptions extends Omit<LeaderLogOptions, 'checkQuoru
    */
   readonly acks?: 'all' | number;
   /**
-   * How small the in-sync set may get, the primary included. With 2 a primary stops when its last backup does. Not with a number in `acks`.
+   * The minimum size of the in-sync set, including the primary. With 2, the primary stops accepting commands when its
+   * last backup fails. Cannot be combined with a number in `acks`.
    * @defaultValue 1: the primary goes on alone, and nobody can take over until a backup has caught up
    */
   readonly minInSync?: number;
   /**
-   * How long a backup may lag or be silent before it is taken out of the in-sync set. So long commands wait for it. At least four heartbeats.
+   * How long a backup may lag or be silent before it is removed from the in-sync set, in milliseconds. Commands wait
+   * for the backup until then. At least four heartbeats.
    * @defaultValue `electionTimeoutMs`
    */
   readonly maxLagMs?: number;

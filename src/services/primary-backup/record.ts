@@ -11,12 +11,13 @@ const FORMAT = 1;
 /**
  * What the store keeps of a cluster, under one key. Each write compares the revision.
  *
- * It always holds that `copies` members of `inSync` have each committed entry. So any `inSync.length - copies + 1` of them have all.
+ * Invariant: each committed entry is on `copies` members of `inSync`. So any `inSync.length - copies + 1` of them
+ * together have all committed entries.
  */
 export interface EpochRecord {
   /** The last epoch that was given out. */
   readonly epoch: number;
-  /** To whom. */
+  /** The member that got this epoch. */
   readonly primary: NodeId;
   /** The members whose copies count, the primary among them; ascending. Only these can be promoted. */
   readonly inSync: readonly NodeId[];

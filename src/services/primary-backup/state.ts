@@ -7,17 +7,23 @@ import type { EpochRecord } from './record.js';
 /** The primary is the `leader`, and backups are `follower`s. A `candidate` has got an epoch from the store, and fences the others. */
 export type PrimaryBackupRole = 'follower' | 'candidate' | 'leader';
 
-/** Everything that a server knows: plain data. `currentTerm` is the epoch. Nothing is stored of what it adds to the log's state. */
+/**
+ * The whole state of a server, as plain data. `currentTerm` is the epoch. The fields that it adds to the log's state
+ * are not persisted.
+ */
 export interface PrimaryBackupState extends LeaderLogState {
   role: PrimaryBackupRole;
   store: StoreView;
-  /** On the way to becoming the primary. */
+  /** The current attempt to become the primary, if any. */
   promotion: Promotion | null;
   /** Whether it has just let a backup with a longer log go first. */
   hasDeferred: boolean;
-  /** On the primary. */
+  /** The state that only the primary keeps. */
   office: Office | null;
-  /** Asynchronous mode: up to where this server has acknowledged as the primary, until it is known how much of that stays. */
+  /**
+   * In asynchronous mode: the last entry that this server acknowledged as the primary. Kept until the server knows
+   * which of those entries survive.
+   */
   acknowledged: { readonly term: number; index: number } | null;
   /** Whether the state machine has applied entries that are lost. */
   mustRewind: boolean;
@@ -41,9 +47,9 @@ export interface StoreView {
 
 /** One attempt to become the primary. */
 export interface Promotion {
-  /** The primary is silent, it hands over, `promote` was called, or that with `force`. */
+  /** What started the attempt: a silent primary, a handover, a call of `promote`, or `promote` with `force`. */
   readonly cause: 'timeout' | 'handover' | 'call' | 'force';
-  /** Of the call; 0 for none. */
+  /** The id of the `promote` call; 0 if there is none. */
   callId: number;
   /** It reads the record, asks the others, writes the next epoch into the record, and fences the others. */
   step: 'read' | 'poll' | 'claim' | 'fence';
@@ -59,7 +65,10 @@ export interface Promotion {
 export interface Office {
   /** Its record, as the store has confirmed it. */
   record: EpochRecord;
-  /** The record that is to follow. Entries wait for both, from before it is written until it is known which of them holds. */
+  /**
+   * The record that will replace `record`. Entries must satisfy both records, from before the write until the primary
+   * knows which one the store has.
+   */
   next: EpochRecord | null;
   /** Whether a write of `next` got no answer, so that it may still take place. */
   isUnsure: boolean;
@@ -72,12 +81,12 @@ export interface Office {
 
 /** How far a backup is behind, in time. */
 export interface Lag {
-  /** Where the primary's log ended at the time `since`. The backup has not said yet that it has so much. */
+  /** The end of the primary's log at the time `since`. The backup has not yet confirmed this index. */
   index: number;
   since: number;
-  /** Whether it reached the mark before this one quickly. */
+  /** Whether the backup reached the previous `index` quickly. */
   isClose: boolean;
-  /** Until when it counts as gone, whatever it says. */
+  /** The time until which the backup counts as gone, even if it answers. */
   goneUntil: number;
 }
 

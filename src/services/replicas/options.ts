@@ -44,7 +44,11 @@ export interface ReplicaRouterOptions<Name extends string = string> extends Repo
   readonly pollTimeoutMs?: number;
   /** A replica that lags by more milliseconds serves only reads whose `maxAgeMs` allows it. @defaultValue 5000 */
   readonly maxLagMs?: number;
-  /** How many milliseconds a read waits for a replica that is nearly there, before it goes to the primary. @defaultValue 20 */
+  /**
+   * How long a read waits for a replica that has almost caught up before it goes to the primary, in milliseconds.
+   *
+   * @defaultValue 20
+   */
   readonly waitMs?: number;
   /** How many reads that found no replica may run on the primary at once. Others wait. @defaultValue 5: half of a usual pool */
   readonly maxFallbacks?: number;
@@ -60,7 +64,7 @@ export interface ReplicaRouterOptions<Name extends string = string> extends Repo
 
 /** Options of a write. */
 export interface RouteOptions {
-  /** The call sees all that this session has written and read, and adds to it. @defaultValue none */
+  /** The call sees everything that this session has written and read, and advances the session. @defaultValue none */
   readonly session?: Session | undefined;
   /** How many milliseconds the call waits for a server. @defaultValue that of the router */
   readonly timeoutMs?: number | undefined;
@@ -70,7 +74,10 @@ export interface RouteOptions {
 
 /** Options of a read. Without `session` and `maxAgeMs` it goes to the primary. */
 export interface ReadRouteOptions extends RouteOptions {
-  /** The read sees all that was committed more than so many milliseconds before the call. Below twice `pollMs`, reads often wait. */
+  /**
+   * The allowed staleness, in milliseconds: the read sees everything that was committed more than this long before the
+   * call. Below twice `pollMs`, reads often wait.
+   */
   readonly maxAgeMs?: number | undefined;
 }
 

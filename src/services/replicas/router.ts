@@ -17,25 +17,26 @@ import { describeServers, type ReplicaRouterStatus } from './status.js';
 const MAX_ATTEMPTS = 3;
 
 /**
- * Sends writes to the primary of a database, and reads that opt in to its replicas. It follows failovers, and never makes one.
+ * Sends writes to the primary of a database, and reads that opt in to its replicas. It follows failovers, but never
+ * starts one.
  *
- * Calls reject with what their work throws, or before it runs with these codes: `no-primary`, `replica-behind` (no replica is fit, and
- * the primary has no room), `session-lost` (a failover may have lost what the session saw), `wrong-cluster`, `malformed`, `overloaded`,
- * `closed`.
+ * Calls reject with what their work throws, or before it runs with these codes: `no-primary`, `replica-behind` (no
+ * replica can serve the read, and the primary is at `maxFallbacks`), `session-lost` (a failover may have lost what the
+ * session saw), `wrong-cluster`, `malformed`, `overloaded`, `closed`.
  *
  * @typeParam Name - the names of the servers
  */
 export interface ReplicaRouter<Name extends string = string> extends AsyncDisposable {
   /**
-   * The session of a token from a cookie or from metadata, which may be percent-encoded. Without a token it is a new one. Send its
-   * `token` back after the calls.
+   * Restores a session from a token, such as one from a cookie or metadata. The token may be percent-encoded. Without a
+   * token, creates a new session. Send the session's `token` back to the client after the calls.
    *
    * @throws MalformedError if it is not a token, or is longer than 4096 characters
    */
   session(token?: string | null): Session;
   /**
-   * Runs `work` on one connection of a replica that has what the options ask for, or else of the primary. The router adds no query.
-   * `work` runs up to three times if servers fail under it.
+   * Runs `work` on one connection of a replica that satisfies the options, or else of the primary. The router adds no
+   * query. `work` runs up to three times if servers fail while it runs.
    *
    * @throws QuorateError with code `read-only` if `work` writes on a replica
    */
@@ -44,8 +45,9 @@ export interface ReplicaRouter<Name extends string = string> extends AsyncDispos
     options?: ReadRouteOptions,
   ): Promise<Result>;
   /**
-   * Runs `work` in a transaction on the primary, as `Database.transaction` does; again if the server fails before the commit. With a
-   * session, one shared query follows the commit. If that fails, the write still succeeds and the session still reads it.
+   * Runs `work` in a transaction on the primary, as `Database.transaction` does. Retries if the server fails before the
+   * commit. With a session, one shared query follows the commit. If that fails, the write still succeeds and the
+   * session still reads it.
    */
   write<Result>(
     work: (query: Query, server: Name) => Result | Promise<Result>,

@@ -7,7 +7,10 @@ export interface RoutedServerStatus {
   readonly name: string;
   /** `replica`: it answers, and follows the primary. `unused`: see `problem`. */
   readonly role: 'primary' | 'replica' | 'unused';
-  /** Of a replica: by how many milliseconds it is behind the last poll of the primary, at most. Otherwise `null`. */
+  /**
+   * For a replica, an upper bound on how far it is behind the last poll of the primary, in milliseconds. Otherwise
+   * `null`.
+   */
   readonly lagMs: number | null;
   /** What is wrong with it, if anything. */
   readonly problem: string | null;

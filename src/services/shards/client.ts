@@ -20,10 +20,10 @@ import type { ShardOwner, Shards } from './shards.js';
 export interface ShardClientOptions {
   /** Reaches the owners, each by its `id` and `address`. It stays open when the client closes. */
   readonly transport: Transport;
-  /** Around each call with all its attempts, the first outermost. @defaultValue none */
+  /** Middleware that wraps each call, including all its attempts. The first one is outermost. @defaultValue none */
   readonly middleware?: Iterable<Middleware<OutgoingCall>>;
   /**
-   * How long a call may take, with the wait for an owner, in milliseconds, unless it or its method says otherwise.
+   * How long a call may take, in milliseconds, including the wait for an owner. A call or its method can override it.
    *
    * @defaultValue 30000: twice the default of `ttlMs`, so that a call outlasts the crash of an owner
    */
@@ -87,7 +87,7 @@ export class ShardClient implements AsyncDisposable {
   /** Only the store says who gets a call. @internal */
   serverLeaves(): void {}
 
-  /** Ends the client, and the calls that wait for an owner. The shards stay open. Twice is harmless. */
+  /** Ends the client, and the calls that wait for an owner. The shards stay open. Closing twice is harmless. */
   async close(): Promise<void> {
     this.#closing.abort(new ClosedError('the client of the shards'));
     await this.#statuses.return?.();
@@ -171,9 +171,9 @@ function mayRepeat(error: unknown, isRepeatable: boolean): boolean {
 }
 
 /**
- * A client of services that were made by {@link implementSharded}. It sends each call straight to the owner of its key, waits while there
- * is none, and sends it again when a former owner refuses it. A call that a move or a crash cuts has the outcome `unknown`, and is
- * repeated only if its method is `idempotent`.
+ * A client of services that were made by {@link implementSharded}. It sends each call straight to the owner of its key,
+ * waits while there is none, and sends it again when a former owner refuses it. A call that is interrupted by a move or
+ * a crash has the outcome `unknown`, and is repeated only if its method is `idempotent`.
  *
  * @throws InvalidOptionError
  */

@@ -16,7 +16,8 @@ export interface OwnedShard extends Guard {
   /** Aborts when another process may own the shard: work must stop at once. `releasing` aborts before it. */
   readonly signal: AbortSignal;
   /**
-   * Looks at the clock: a process that was paused notices here, and perhaps later by the signal.
+   * Throws unless this process still owns the shard. It checks the clock, so after a pause of the process it can detect
+   * the loss before `signal` aborts.
    *
    * @throws the reason of `signal`
    */

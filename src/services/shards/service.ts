@@ -7,7 +7,7 @@ import { checkLabel } from '../link/texts.js';
 import type { OwnedShard } from './holding.js';
 import { Shards } from './shards.js';
 
-/** What a call is for. */
+/** The shard and context of a call to a sharded service. */
 export interface KeyedCall {
   readonly key: string;
   /** The shard of the key. It is the same object until the shard moves, so a `WeakMap` can keep state by it. */

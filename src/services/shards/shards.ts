@@ -21,7 +21,9 @@ import { Waiters } from './waiters.js';
 export interface ShardsOptions extends ReportOptions, CallOptions {
   /** Processes with the same name share the shards. */
   readonly name: string;
-  /** How many shards there are, up to 1,024. It cannot change. Ten for each process that you expect spread well. */
+  /**
+   * The number of shards, up to 1,024. It cannot be changed later. About ten per expected process gives an even spread.
+   */
   readonly count: number;
   /**
    * Does the work of a shard. It should return soon after `releasing` aborts. If it returns earlier, the shard stays here. If it throws,
@@ -75,8 +77,9 @@ const OPEN_WITHIN_MS = 30_000;
 const REST_MS = 100;
 
 /**
- * Spreads a fixed number of shards evenly over the processes that are alive. A shard has at most one owner, and the old one stops before
- * the new one starts. Resolves before this process has any. Keeps the process alive until it is closed.
+ * Spreads a fixed number of shards evenly over the processes that are alive. A shard has at most one owner, and the old
+ * one stops before the new one starts. Resolves without waiting for this process to get shards. Keeps the process alive
+ * until it is closed.
  *
  * @throws QuorateError with code `layout-differs` or `no-fencing`; TimeoutError; InvalidOptionError
  */
@@ -110,7 +113,10 @@ export function labelOf(store: CoordinationStore): string {
   return random === undefined ? systemLabel().slice(0, 20) : Math.floor(random() * 2 ** 52).toString(36);
 }
 
-/** A set of shards as one process sees it: who has them, and those that it has itself. Made by {@link openShards}. */
+/**
+ * One process's view of a set of shards: who owns each shard, and which ones it owns itself. Made by
+ * {@link openShards}.
+ */
 export class Shards implements AsyncDisposable {
   /** What others see as the owner. */
   readonly id: string;
@@ -193,7 +199,12 @@ export class Shards implements AsyncDisposable {
     };
   }
 
-  /** The status now, and after each change. A slow reader skips some. Ends when this is closed. @throws the reason of the signal */
+  /**
+   * Yields the current status, then the status after each change. A slow reader skips some. Ends when this object is
+   * closed.
+   *
+   * @throws the reason of the signal
+   */
   watch(options?: CallOptions): AsyncIterableIterator<ShardsStatus> {
     const stop = (): void => void this.#feeds.delete(feed);
     const feed: Feed<ShardsStatus> = new Feed({
@@ -206,7 +217,7 @@ export class Shards implements AsyncDisposable {
     return feed;
   }
 
-  /** Hands all shards over, each when its work has ended or after `drainMs`. Twice is harmless. */
+  /** Hands all shards over, each when its work has ended or after `drainMs`. Closing twice is harmless. */
   async close(): Promise<void> {
     this.#closing.abort(new ClosedError(`the shards ${this.#rules.name}`));
     await this.#term?.leave();

@@ -17,7 +17,10 @@ import { toPosition, type Position } from './position.js';
 
 /** What `append` resolves with. */
 export interface AppendResult<Known = Position> {
-  /** After its records, in the partitions that got them. `null` with `query`: a record gets its place at the commit. */
+  /**
+   * The position after the appended records, in the partitions that got them. `null` with `query`, since records get
+   * their offsets at the commit.
+   */
   readonly position: Known;
   /** The version of its last record; `null` unless the stream is versioned. */
   readonly version: number | null;

@@ -16,7 +16,10 @@ export interface StreamLayout {
 
 /** How much a stream keeps; `null` for no limit. An engine may keep more for a while, and never keeps less. */
 export interface StreamRetention {
-  /** In `recordBytes`. Each partition has an equal share. A versioned stream refuses appends beyond it, and others drop their oldest records. */
+  /**
+   * The size limit, measured by `recordBytes`. Each partition has an equal share. Beyond it, a versioned stream refuses
+   * appends, and other streams drop their oldest records.
+   */
   readonly maxBytes: number | null;
   readonly maxAgeMs: number | null;
 }
@@ -25,9 +28,9 @@ export interface StreamRetention {
 export interface StreamInfo extends StreamLayout, StreamRetention {
   /** Up to 128 letters, digits and `_.-`. Upper and lower case differ. */
   readonly name: string;
-  /** Tells it from an earlier stream with its name: up to 64 letters, digits and `_-`. */
+  /** Distinguishes this stream from an earlier one with the same name: up to 64 letters, digits and `_-`. */
   readonly id: string;
-  /** The offsets that restores have left out, in their order. No count includes them. */
+  /** The offset ranges that were skipped by restores, in order. No count includes them. */
   readonly gaps?: readonly { readonly partition: number; readonly from: number; readonly to: number }[];
 }
 
@@ -64,12 +67,12 @@ export interface Append {
   readonly expected: number | null;
 }
 
-/** What came of an {@link Append}. */
+/** The result of an {@link Append}. */
 export type Appended =
   | {
       /** How many records were new. */
       readonly added: number;
-      /** An offset above each of its records, at most the `end` of the partition. `null` only with `query`. */
+      /** An offset after all appended records, at most the `end` of the partition. `null` only with `query`. */
       readonly next: number | null;
       /** The version of its last record, also if that was there before; `null` unless the stream is versioned. */
       readonly version: number | null;
@@ -81,22 +84,22 @@ export type Appended =
 export interface Bounds {
   /** Records below it were trimmed. At first 0 or more. */
   readonly start: number;
-  /** Above all records, and at most the offset of the next one. Reading from `start` reaches it. */
+  /** An offset after all records, and at most the offset of the next record. Reading from `start` reaches it. */
   readonly end: number;
 }
 
 /** A part of a partition. */
 export interface RecordPage {
   readonly records: readonly StoredRecord[];
-  /** Where to go on. Above `from`, unless there is nothing to read. */
+  /** The offset to read from next. Greater than `from`, unless there is nothing to read. */
   readonly next: number;
   /** As in {@link Bounds}. */
   readonly end: number;
 }
 
-/** What an engine promises, and what it cannot. */
+/** The guarantees and features of an engine. */
 export interface StreamCapabilities {
-  /** Whether `watch` tells of appends by other processes. Otherwise readers poll. */
+  /** Whether `watch` reports appends by other processes. Otherwise readers poll. */
   readonly wakes: boolean;
   /** Whether streams can be versioned. */
   readonly versions: boolean;
@@ -117,15 +120,15 @@ export interface InTransaction extends CallOptions {
 }
 
 /**
- * Where streams are kept. Batching, following, retries, dead letters and aggregates are written once, above it. `streamEngineCases` of
- * `quorate/testing` checks an implementation.
+ * The storage backend for streams. Batching, following, retries, dead letters and aggregates are implemented above it.
+ * Test an implementation with `streamEngineCases` of `quorate/testing`.
  *
- * - Each call is durable, may be repeated after an error, and sees all that was acknowledged before. Errors that may pass have the code
- *   `unavailable` or `timeout`.
+ * - Each call is durable, may be repeated after an error, and sees all that was acknowledged before. Temporary errors
+ *   have the code `unavailable` or `timeout`.
  * - A call with a stream whose `id` the engine does not have throws `streamDeleted`. The retention in its argument may be out of date.
  * - Times are whole milliseconds since the Unix epoch, by the clock of the engine.
- * - A record has up to 528 KiB by `recordBytes`. An `Append` has 1 to 1,000 records and up to 768 KiB, a call up to 1,000 records and
- *   4 MiB. An answer has up to 1,000 records, and ends with the one that passes 1 MiB.
+ * - A record has up to 528 KiB by `recordBytes`. An `Append` has 1 to 1,000 records and up to 768 KiB, a call up to
+ *   1,000 records and 4 MiB. An answer has up to 1,000 records, and ends with the record that takes it over 1 MiB.
  */
 export interface StreamEngine {
   /** Such as `postgres`. */
@@ -137,8 +140,8 @@ export interface StreamEngine {
   /** How many offsets count as one in the lag and the size of a stream, for an engine that leaves wide gaps. @defaultValue 1 */
   strideOf?(stream: StreamInfo): number;
   /**
-   * The stream with this name, which is created as defined unless it is there. Then its limits are set to those that the definition has,
-   * except for `maxAgeMs` of a versioned stream. The caller compares the layouts.
+   * Opens the stream with this name, creating it from the definition if it is missing. Then sets the limits that the
+   * definition gives, except `maxAgeMs` of a versioned stream. The caller compares the layouts.
    *
    * @throws QuorateError with code `stream-full` beyond 1,000 streams, or a higher limit of the engine
    */
@@ -146,8 +149,8 @@ export interface StreamEngine {
   /** The first 1,000 streams by name. */
   list(options?: CallOptions): Promise<readonly StreamInfo[]>;
   /**
-   * Does the appends in order, and says what came of each. After an error any of them may have happened, but no record without the
-   * earlier ones of its key and partition in this call.
+   * Performs the appends in order, and returns the result of each. After an error, any of them may have been applied.
+   * But a record is never stored without the earlier records of this call that have its key and partition.
    *
    * A record whose id the partition knows is dropped, also within one call. An append of only such records succeeds whatever `expected` is.
    */
@@ -161,7 +164,10 @@ export interface StreamEngine {
   read(stream: StreamInfo, partition: number, from: number, options?: CallOptions): Promise<RecordPage>;
   /** By partition. `bytes` is about the sum of `recordBytes`; `null` if the engine does not know it. */
   bounds(stream: StreamInfo, options?: CallOptions): Promise<readonly (Bounds & { readonly bytes: number | null })[]>;
-  /** An offset from `start` to `end`, from which the first record is the first one of this time or later. */
+  /**
+   * Returns an offset between `start` and `end`. Reading from it gives first the earliest record appended at or after
+   * the given time.
+   */
   offsetAt(stream: StreamInfo, partition: number, time: number, options?: CallOptions): Promise<number>;
   /**
    * The records of a key in a versioned stream after a version, and the version that the key has. The cost must not grow with other keys.
@@ -180,11 +186,14 @@ export interface StreamEngine {
   trim(stream: StreamInfo, partition: number, before: number, options?: CallOptions): Promise<void>;
   /** Removes some records that are beyond the limits, unless the server does that itself. Says whether more are left. */
   sweep(stream: StreamInfo, options?: CallOptions): Promise<boolean>;
-  /** Deletes a stream with its records. One that is gone already is no error. */
+  /** Deletes a stream with its records. A stream that is already gone is not an error. */
   delete(stream: StreamInfo, options?: CallOptions): Promise<void>;
-  /** Calls `wake` after an append: with its partition, or with `null` for any. Also whenever it may have missed one, as when it begins. */
+  /**
+   * Calls `wake` after an append, with the partition, or with `null` for any partition. Also calls `wake` whenever it
+   * may have missed an append, such as at the start.
+   */
   watch(stream: StreamInfo, wake: (partition: number | null) => void): Cancel;
-  /** Closes what it opened. Later calls reject with code `closed`. Twice is harmless. */
+  /** Closes what it opened. Later calls reject with code `closed`. Closing twice is harmless. */
   close(): Promise<void>;
 }
 
@@ -193,22 +202,25 @@ export interface Assignment {
   readonly partition: number;
   /** Higher than that of each earlier owner. */
   readonly token: bigint;
-  /** Where the group goes on; `null` if it has no position yet. */
+  /** The offset at which the group continues; `null` if it has no position yet. */
   readonly offset: number | null;
-  /** As it was given with the last commit; `false` before the first. */
+  /** The `isCopy` argument of the last commit; `false` before the first. */
   readonly isCopy: boolean;
-  /** As it was given with `offset`: a later record that is finished, as are all before it but the `open` ones. If an engine drops it, they are repeated. */
+  /**
+   * The `passed` argument of the last commit: a finished record beyond `offset`. All records before it are finished
+   * too, except the `open` ones. If an engine drops this field, those records are handled again.
+   */
   readonly passed?: { readonly offset: number; readonly id: string; readonly open: readonly number[] } | undefined;
-  /** The last seek of this partition, for those who keep positions elsewhere. `offset` has it already. */
+  /** The last seek of this partition, for consumers that keep positions elsewhere. `offset` already reflects it. */
   readonly seek: { readonly id: string; readonly offset: number } | null;
   /** Aborts when work must wind down: the partition moves, or the group was paused or told to seek. */
   readonly releasing: AbortSignal;
   /** Aborts, after `releasing`, when another member may have the partition. */
   readonly signal: AbortSignal;
-  /** Looks at the clock. @throws the reason of `signal` */
+  /** Throws unless this member still has the partition, judging by the clock. @throws the reason of `signal` */
   requireValid(): void;
   /**
-   * Stores where the group goes on. Waits through an outage. One call at a time.
+   * Stores the offset at which the group continues. Waits through an outage. Make one call at a time.
    *
    * @param isCopy - whether the true position is in the handler's database; by default it is not
    * @throws QuorateError with code `not-held` once a later owner has begun; the reason of `signal`
@@ -225,11 +237,17 @@ export interface GroupMember {
   readonly ttlMs: number;
   /** How long a partition that moves waits for `run`. */
   readonly drainMs: number;
-  /** With `from: 'end'`, the ends when it joins. An engine that can keeps those of the first member, for partitions without a position. */
+  /**
+   * With `from: 'end'`, the end offsets at the time this member joins. If it can, an engine keeps the first member's
+   * offsets for partitions that have no position.
+   */
   readonly starts?: ReadonlyMap<number, number> | undefined;
   /** Gets failures in the background. */
   readonly report: (error: unknown) => void;
-  /** Works until `releasing` aborts. If it ends while the member has the partition, it is called again: after a report and a pause if it threw. */
+  /**
+   * Works on a partition until `releasing` aborts. If it ends while the member still has the partition, it is called
+   * again. If it threw, the error is reported and there is a pause first.
+   */
   readonly run: (assignment: Assignment) => Promise<void>;
 }
 
@@ -242,9 +260,15 @@ export interface StoredGroup {
   readonly partitions: readonly { readonly offset: number | null; readonly owner: string | null }[];
 }
 
-/** Who works on which partition, and how far they are. `storeGroups` makes one of any `CoordinationStore`. */
+/**
+ * The backend for consumer groups: assigns partitions to members, and stores their offsets. `storeGroups` builds one on
+ * any `CoordinationStore`.
+ */
 export interface GroupEngine {
-  /** Takes a share of the partitions until the result is closed. Resolves before it has any. */
+  /**
+   * Joins the group, and takes a share of the partitions until the result is closed. Resolves without waiting for
+   * partitions.
+   */
   join(
     stream: StreamInfo,
     group: string,
@@ -258,9 +282,12 @@ export interface GroupEngine {
   list(stream: StreamInfo, options?: CallOptions): Promise<readonly string[]>;
   /** A group that was never used has no members and no offsets. */
   get(stream: StreamInfo, group: string, options?: CallOptions): Promise<StoredGroup>;
-  /** Whether members leave their partitions alone. */
+  /** Pauses or resumes a group. Members of a paused group work on no partitions. */
   setPaused(stream: StreamInfo, group: string, isPaused: boolean, options?: CallOptions): Promise<void>;
-  /** Sets the offsets of some partitions. Commits of assignments from before do not undo it. A repeat has the same `id`. */
+  /**
+   * Sets the offsets of some partitions. Commits of earlier assignments do not undo the seek. A retried call has the
+   * same `id`.
+   */
   seek(
     stream: StreamInfo,
     group: string,
@@ -281,7 +308,7 @@ export const MAX_PAGE_BYTES = 1024 ** 2;
 /** For how long an engine that deduplicates knows an id at least, in milliseconds. */
 export const KNOWN_MS = 120_000;
 
-/** What a record counts for in limits: its texts, and a little for the engine. */
+/** The size of a record for limits: its strings, plus a small overhead for the engine. */
 export function recordBytes({ id, key, data, headers }: NewRecord): number {
   let bytes = 32 + byteLength(id) + byteLength(key ?? '') + byteLength(data);
   for (const name in headers) bytes += 8 + name.length + byteLength(headers[name]!);
@@ -302,36 +329,36 @@ export function countBetween(
   return Math.ceil(offsets / (engine.strideOf?.(stream) ?? 1));
 }
 
-/** What engines throw for a stream that they do not have under its id. */
+/** Creates the error that an engine throws when it has no stream with this id. */
 export function streamDeleted({ name }: StreamInfo): QuorateError {
   const message = `the stream ${name} was deleted, or its server lost it; the next call creates a new one`;
   return new QuorateError('stream-deleted', message);
 }
 
-/** What engines throw for a read below `start`. */
+/** Creates the error that an engine throws for a read below `start`. */
 export function trimmed({ name }: StreamInfo, partition: number, from: number, start: number): QuorateError {
   const what = `partition ${partition} of the stream ${name} begins at offset ${start}`;
   const remedy = "go on from 'start', and raise maxBytes or maxAgeMs";
   return new QuorateError('trimmed', `${what}, so the records from ${from} were removed unread; ${remedy}`);
 }
 
-/** What engines refuse an append with whose key has another version. */
+/** Creates the error for an append whose key does not have the expected version. */
 export function versionConflict({ name }: StreamInfo, key: string, expected: number, version: number): QuorateError {
   const what = `the key ${JSON.stringify(key)} of the stream ${name} has version ${version}`;
   return new QuorateError('conflict', `${what}, and ${expected} was expected; read it again before you append`);
 }
 
-/** What engines refuse a key with that was erased. */
+/** Creates the error for a key that was erased. */
 export function keyErased({ name }: StreamInfo, key: string): QuorateError {
   return new QuorateError('erased', `the key ${JSON.stringify(key)} of the stream ${name} was erased; use another key`);
 }
 
-/** What engines refuse with at a limit. @param limit - with the remedy */
+/** Creates the error for a limit that was reached. @param limit - describes the limit and the remedy */
 export function streamFull({ name }: { readonly name: string }, limit: string): QuorateError {
   return new QuorateError('stream-full', `there is no room for the stream ${name}: ${limit}`);
 }
 
-/** What engines throw for the removal of a group that has members. */
+/** Creates the error that an engine throws when asked to remove a group that has members. */
 export function groupInUse({ name }: StreamInfo, group: string): QuorateError {
   return new QuorateError('conflict', `the group ${group} of the stream ${name} has consumers; close them first`);
 }

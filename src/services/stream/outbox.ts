@@ -4,8 +4,9 @@ import { partsOf } from './events/checks.js';
 import type { Stream } from './stream.js';
 
 /**
- * Lets an outbox feed a stream: `outbox.relay(toStream(stream))`. Each message becomes a record with its id, its key, its body as data,
- * and its trace. The stream drops a message that is sent again, as far as its engine knows ids. Close the relay before the stream.
+ * Lets an outbox feed a stream: `outbox.relay(toStream(stream))`. Each message becomes a record with its id, its key,
+ * its body as data, and its trace. The stream drops a resent message if its engine still remembers the id. Close the
+ * relay before the stream.
  *
  * @throws InvalidOptionError
  */

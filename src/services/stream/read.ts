@@ -14,7 +14,7 @@ import { Trail } from './trail.js';
 export interface ReadOptions extends CallOptions {
   /** @defaultValue `'start'` */
   readonly from?: From | undefined;
-  /** Reads only this one. @defaultValue all, in turns: records are in order within each */
+  /** Reads only this partition. @defaultValue all, in turns: records are in order within each */
   readonly partition?: number;
   /** Whether it waits for new records, also through outages. Otherwise it ends with those that were there at its start. @defaultValue `false` */
   readonly follow?: boolean;

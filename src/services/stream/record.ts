@@ -12,7 +12,12 @@ export interface RecordDraft<Data = unknown> {
   readonly data: Data;
   /** Records with one key are in one partition, and are handled in order. Up to 255 bytes. @defaultValue none */
   readonly key?: string | null | undefined;
-  /** Give one if your program may append the record again: a known id is dropped. Up to 255 bytes. @defaultValue a new one */
+  /**
+   * The record's id, up to 255 bytes. Give one if your program may append the record again: a record with a known id is
+   * dropped.
+   *
+   * @defaultValue a new one
+   */
   readonly id?: string | undefined;
   /** Up to 32 texts, of 8 KiB together. Names have letters, digits and `_.-`. @defaultValue none */
   readonly headers?: Readonly<Record<string, string>> | undefined;
@@ -31,7 +36,7 @@ export interface StreamRecord<Data = unknown> {
   readonly partition: number;
   /** Grows within its partition, perhaps with gaps. */
   readonly offset: number;
-  /** Where to go on after it. From `read`, it covers all partitions of that read. */
+  /** The position from which to continue after this record. From `read`, it covers all partitions of that read. */
   readonly position: Position;
 }
 

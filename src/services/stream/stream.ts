@@ -34,11 +34,11 @@ export interface ReadKeyOptions extends CallOptions {
   readonly afterVersion?: number;
 }
 
-/** What a stream has. */
+/** The status of a stream. */
 export interface StreamStatus extends StreamInfo {
   /** By partition. `bytes` is `null` where the engine does not know it. */
   readonly bounds: readonly (Bounds & { readonly bytes: number | null })[];
-  /** After all records. */
+  /** The position after all records. */
   readonly end: Position;
 }
 
@@ -54,7 +54,7 @@ export interface StreamParts {
  * A durable log, divided into partitions by key. Made by `Streams.stream`. Each call waits through an outage for up to `timeoutMs`.
  *
  * @typeParam Input - the data that is appended
- * @typeParam Data - what its schema makes of it
+ * @typeParam Data - the data as parsed by the stream's schema
  */
 export class Stream<Input = unknown, Data = Input> {
   readonly name: string;
@@ -178,7 +178,7 @@ export class Stream<Input = unknown, Data = Input> {
     });
   }
 
-  /** Removes the records before a place, read or not. Not for a versioned stream. */
+  /** Removes the records before `before`, whether or not they were read. Not for a versioned stream. */
   async trim(before: From, options?: CallOptions): Promise<void> {
     const log = this.#log;
     checkFrom('before', before);

@@ -19,15 +19,29 @@ import { Stream } from './stream.js';
 /** Options of {@link Streams}. Consumers report to `onError` and `log` unless they have their own. */
 export type StreamsOptions = LinkOptions;
 
-/** Options of {@link Streams.stream}. What is left out is as it is stored. */
+/** Options of {@link Streams.stream}. Omitted options keep their stored values. */
 export interface StreamOptions<Schema extends StandardSchema = StandardSchema> {
-  /** How many processes of a group can share the work, up to 256. It cannot change. @defaultValue 1 for a new stream */
+  /**
+   * The number of partitions, up to 256: at most this many processes of a group can share the work. It cannot be
+   * changed later.
+   *
+   * @defaultValue 1 for a new stream
+   */
   readonly partitions?: number;
   /** Counts the records of each key, for `expected`, `readKey`, `erase` and aggregates. It cannot change. @defaultValue `false` for a new stream */
   readonly versioned?: boolean;
-  /** Beyond it the oldest records go, read or not. A versioned stream refuses appends instead. @defaultValue `Infinity` for a new stream */
+  /**
+   * The size limit, in bytes. Beyond it the oldest records are removed, even if unread. A versioned stream refuses
+   * appends instead.
+   *
+   * @defaultValue `Infinity` for a new stream
+   */
   readonly maxBytes?: number;
-  /** Older records go, read or not. Not for a versioned stream. @defaultValue `Infinity` for a new stream */
+  /**
+   * The age limit, in milliseconds. Older records are removed, even if unread. Not for a versioned stream.
+   *
+   * @defaultValue `Infinity` for a new stream
+   */
   readonly maxAgeMs?: number;
   /** Checks the data when it is appended and when it is read. @defaultValue none */
   readonly schema?: Schema;
@@ -77,7 +91,10 @@ export class Streams implements AsyncDisposable {
     return this.#link.call(signalOf('streams', options), (signal) => this.engine.list({ signal }));
   }
 
-  /** Drains consumers, sends the records that were appended, ends readers, and closes the engine. Twice is harmless. */
+  /**
+   * Drains consumers, sends the records that were appended, ends readers, and closes the engine. Closing twice is
+   * harmless.
+   */
   close(): Promise<void> {
     return this.#link.close(async () => void (await Promise.all(this.#unsent)));
   }

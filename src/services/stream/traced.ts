@@ -7,8 +7,8 @@ export interface TracedAppend extends TracedWork {
   readonly stream: string;
   readonly ids: readonly string[];
   /**
-   * The place of the call in a trace (W3C Trace Context). It becomes the header `traceparent` of the records that have none. For the
-   * subscriber of `start` to set.
+   * The call's W3C Trace Context, to be set by the subscriber of `start`. It becomes the `traceparent` header of each
+   * record that has none.
    *
    * @defaultValue none
    */

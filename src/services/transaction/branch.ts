@@ -36,7 +36,7 @@ export interface Branch<Result> {
   cancel?(context: BranchContext): unknown;
 }
 
-/** A branch that keeps the result of `run` itself, and gives it again when `run` is repeated. */
+/** A branch that stores the result of `run` itself, and returns that result when `run` is repeated. */
 export interface RecallingBranch<Result> extends Branch<Result> {
   /**
    * Resolves with `[result]` if `run` took effect. Otherwise resolves with `null`, and `run` can no longer take effect.
@@ -44,7 +44,10 @@ export interface RecallingBranch<Result> extends Branch<Result> {
   recall(context: BranchContext): Promise<readonly [Result] | null>;
 }
 
-/** Does the work of a branch by statements in its transaction. It may be called again after a deadlock, so it should do nothing else. */
+/**
+ * Does the work of a branch with statements in its transaction. It may be called again after a deadlock, so it should
+ * have no other side effects.
+ */
 export type BranchWork<Result> = (query: Query, context: BranchContext) => Result | Promise<Result>;
 
 /**

@@ -7,7 +7,9 @@ import { changedRows, type DriverQuery, type Query } from '../../io/sql/query.js
 import { statement, type Statement } from '../../io/sql/statement.js';
 import { checkName, SqlTable, tableOf } from '../../io/sql/table.js';
 
-/** What is done at most once: an operation of a branch of a transaction. Each name has at most 128 characters. */
+/**
+ * Identifies an operation of a branch, which the fence lets happen at most once. Each name has at most 128 characters.
+ */
 export interface FencedOperation {
   /** The id of the transaction that spans several services. */
   readonly transaction: string;
@@ -153,7 +155,7 @@ export class BranchFence {
   }
 
   /**
-   * Asks in a transaction of your own whether to do the work of an operation. Roll back if the work fails.
+   * Checks, inside your own transaction, whether to do the work of an operation. Roll back if the work fails.
    *
    * @param query - runs a statement in that transaction
    * @throws InvalidOptionError for names that are empty or too long
@@ -209,7 +211,8 @@ export class BranchFence {
   }
 
   /**
-   * Finds out whether an operation was done, and prevents it if it was not: it will be `late`. For recovery, when the answer was lost.
+   * Finds out whether an operation was done. If not, blocks it, so that it gets the verdict `late`. Use it for recovery
+   * after a lost answer.
    *
    * @throws as {@link Database.transaction}
    */

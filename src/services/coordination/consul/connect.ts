@@ -21,11 +21,15 @@ export interface ConsulOptions extends ServerStoreOptions {
    * Whether the prefix is encoded like keys, so that `shop.example/` becomes `shop.2eexample/`. With `false` it is
    * stored unchanged, so that an ACL policy for the prefix matches. All processes of a store must use the same value.
    *
-   * @defaultValue `true`, unless only the other form of the prefix is permitted: then the store uses that form and
+   * @defaultValue `true`, unless the token has more rights on the unencoded prefix: then the store uses that prefix and
    * warns
    */
   readonly encodePrefix?: boolean;
-  /** The shortest `ttlMs` that may be asked for, in milliseconds. A TTL below `session_ttl_min` of the servers is raised. @defaultValue 10,000, as that of Consul */
+  /**
+   * The smallest allowed `ttlMs`, in milliseconds. A TTL below the servers' `session_ttl_min` is raised.
+   *
+   * @defaultValue 10,000, as in Consul
+   */
   readonly minTtlMs?: number;
   /**
    * The function that sends requests. Cannot be combined with certificates in `tls`.

@@ -59,9 +59,9 @@ export const GROUP = 'store';
 const REVOKE_WITHIN_MS = 1000;
 
 /**
- * Opens a member that keeps a replicated store, on a transport and a journal of yours. With Node.js `openStore` of
- * `quorate/coordination/node` opens those, too. Closing the member ends its sessions. A leader hands over leadership
- * before it closes.
+ * Opens a member that keeps a replicated store, on your own transport and journal. In Node.js, `openStore` of
+ * `quorate/coordination/node` also opens those for you. Closing the member ends its sessions. A leader hands over
+ * leadership before it closes.
  *
  * @throws whatever `openReplica` throws
  */

@@ -32,7 +32,7 @@ export interface StoreTransaction {
   readonly if?: readonly StoreCondition[];
   /** The steps to run if all conditions hold. Each key may be written only once. */
   readonly then: readonly StoreStep[];
-  /** What is done otherwise. @defaultValue nothing */
+  /** The steps to run if a condition fails. @defaultValue nothing */
   readonly else?: readonly StoreStep[];
 }
 

@@ -28,7 +28,7 @@ export interface NatsOptions extends ServerStoreOptions {
   readonly user?: string;
   /** @deprecated use `password` */
   readonly pass?: string;
-  /** In place of user and password. @defaultValue none */
+  /** A token, in place of username and password. @defaultValue none */
   readonly token?: string;
   /** In place of user and password: the contents of a `.creds` file. @defaultValue none */
   readonly credentials?: string | Uint8Array;

@@ -19,8 +19,8 @@ import { defaultMaxBytes } from './heap.js';
 export type OpenStoreOptions = WithoutState<MemberOptions<typeof storeState>> & StoreLimits;
 
 /**
- * Opens a member that keeps a replicated store: listens on TCP, keeps its journal in files, and serves clients. With itself as the only
- * member it works alone, for development.
+ * Opens a member that keeps a replicated store: listens on TCP, keeps its journal in files, and serves clients. It can
+ * also run as the only member, for development.
  *
  * @throws whatever `openMember` of `quorate/state/node` throws
  */

@@ -25,7 +25,7 @@ export class Barrier {
   readonly #gate: string;
 
   /**
-   * @param parties - how many wait for each other: the same number in all processes
+   * @param parties - how many processes must arrive; use the same number in all processes
    * @throws InvalidOptionError
    * @throws QuorateError with code `no-fencing` on an engine without tokens
    */

@@ -19,7 +19,7 @@ export interface IdBlocksOptions extends LogOptions {
    * @defaultValue 1000
    */
   readonly size?: number;
-  /** The first number of all. @defaultValue 1 */
+  /** The first number to issue. @defaultValue 1 */
   readonly first?: number;
   /**
    * Whether numbers count from `first` on an engine that may lose acknowledged writes, such as Redis: numbers can then
@@ -78,7 +78,7 @@ export class IdBlocks {
   /**
    * The next number.
    *
-   * @throws what {@link IdBlocks.take} throws, when the block is used up
+   * @throws whatever {@link IdBlocks.take} throws, when a new block is needed
    */
   async next(options?: CallOptions): Promise<number> {
     const signal = signalOf('next', options);
@@ -105,7 +105,7 @@ export class IdBlocks {
    *
    * @throws QuorateError with code `unavailable` or `timeout` when the engine does not answer: call it again, no number is given twice
    * @throws QuorateError with code `went-back` when the store has lost numbers that it gave
-   * @throws OverloadedError at the end of all numbers
+   * @throws OverloadedError when all numbers are used up
    */
   async take(options?: CallOptions): Promise<IdBlock> {
     return whileHeld(this.#store.clock, this.#take({ signal: signalOf('take', options) }));

@@ -21,8 +21,8 @@ import {
 const usedKeys = /* @__PURE__ */ new WeakMap<Membership, Set<string>>();
 
 /**
- * A registry without a store: each member of a group of `quorate/membership` says in its metadata which services it offers. An instance is
- * there until its member leaves or counts as failed.
+ * A service registry that needs no store. Each member of a `quorate/membership` group lists its services in its
+ * metadata. An instance stays registered until its member leaves or is declared failed.
  *
  * Changes reach others by gossip, some time after the call has resolved, and two members may have different lists meanwhile. All instances
  * of one member share its 512 bytes of metadata. Where that is not enough, use a `Registry`.
@@ -76,7 +76,10 @@ export class MemberRegistry implements ServiceRegistry {
     return this.#follow(() => this.#instances(prefix, known), signalOf('watch', options));
   }
 
-  /** The instances of a service as servers for balancers, `balancedFetch` and `rpcClient`. Those that drain have weight 0. */
+  /**
+   * The instances of a service as servers for balancers, `balancedFetch` and `rpcClient`. Draining instances have
+   * weight 0.
+   */
   endpoints(service: string, options: CallOptions = {}): AsyncIterableIterator<readonly Endpoint[]> {
     const [prefix, known] = [prefixOf(service), new Instances()];
     const newest = (): Endpoint[] => this.#instances(prefix, known).map(toEndpoint);

@@ -41,7 +41,7 @@ export function checkOwnerOptions(call: string, options: OwnerOptions = {}): Own
   return checkOptionKeys(call, checkOptions('options', options), 'ttlMs owner unsafe onError log');
 }
 
-/** Who has a lock, or leads. */
+/** The holder of a lock, or the leader of an election. */
 export interface Holder extends Guard {
   /** The holder's `owner` option. */
   readonly owner: string;

@@ -28,8 +28,8 @@ interface RegistrationOptions {
 }
 
 /**
- * An instance in a registry, for as long as its process lives. It registers again by itself when its session was lost or its key
- * deleted, so others find it after each outage of the store.
+ * An instance's entry in a registry, kept for as long as its process lives. The instance registers again automatically
+ * if its session is lost or its key is deleted, so others find it after each outage of the store.
  */
 export class Registration implements AsyncDisposable {
   readonly #store: CoordinationStore;
@@ -104,8 +104,8 @@ export class Registration implements AsyncDisposable {
   }
 
   /**
-   * Tells others to send nothing new. Before a process ends: drain, wait until others know and requests under way are answered, then
-   * deregister.
+   * Asks other processes to send no new requests. To shut down: drain, wait until the others have noticed and open
+   * requests are answered, then deregister.
    */
   drain(options?: CallOptions): Promise<void> {
     return this.update({ isDraining: true }, options);

@@ -35,7 +35,10 @@ export interface RegistryEndpointsOptions extends CallOptions {
   readonly graceMs?: number;
 }
 
-/** Which processes offer a service, and where. An instance is there until its process ends. */
+/**
+ * A service registry: lists the processes that offer a service, with their addresses. An instance stays registered
+ * until its process ends.
+ */
 export class Registry implements ServiceRegistry {
   readonly #store: CoordinationStore;
   readonly #ttlMs: number;

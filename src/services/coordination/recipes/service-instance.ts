@@ -10,7 +10,7 @@ export interface ServiceInstance {
   readonly address: string;
   /** Its share of the requests relative to others, from 0. @defaultValue 1 */
   readonly weight?: number;
-  /** Where it is. @defaultValue unknown */
+  /** The zone in which the instance runs. @defaultValue unknown */
   readonly zone?: string;
   /** Which version of the program it runs. @defaultValue unknown */
   readonly version?: string;
@@ -77,7 +77,10 @@ export interface ServiceRegistry {
   list(service: string, options?: CallOptions): Promise<readonly RegisteredInstance[]>;
   /** Yields all instances of a service, and again after changes. Changes that arrive together give one list. */
   watch(service: string, options?: CallOptions): AsyncIterableIterator<readonly RegisteredInstance[]>;
-  /** The instances of a service as servers for balancers, `balancedFetch` and `rpcClient`. Those that drain have weight 0. */
+  /**
+   * The instances of a service as servers for balancers, `balancedFetch` and `rpcClient`. Draining instances have
+   * weight 0.
+   */
   endpoints(service: string, options?: CallOptions): AsyncIterableIterator<readonly Endpoint[]>;
 }
 
@@ -94,7 +97,7 @@ export interface ServiceRegistration extends AsyncDisposable {
    * @throws InvalidOptionError; QuorateError with code `too-large`; ClosedError
    */
   update(changes: Partial<RegisteredInstance>, options?: CallOptions): Promise<void>;
-  /** Tells others to send nothing new. @throws ClosedError */
+  /** Asks other processes to send no new requests. @throws ClosedError */
   drain(options?: CallOptions): Promise<void>;
   /** Takes it out of the registry. Calling it twice is harmless. */
   deregister(): Promise<void>;

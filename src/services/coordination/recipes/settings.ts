@@ -21,7 +21,7 @@ export interface SettingsVersion<Value> {
   readonly value: Value;
   /** When they were set, in milliseconds since 1970, by the clock of the process that set them. */
   readonly changedAt: number;
-  /** Why they were changed, for people. */
+  /** The reason for the change, for people to read. */
   readonly note: string;
 }
 
@@ -70,7 +70,8 @@ export interface SetOptions extends CallOptions {
 const SET_KEYS = 'ifVersion note signal';
 
 /**
- * Settings that all processes share, and that change in all of them at once. They are one value: what belongs together changes together.
+ * Settings that all processes share. They are stored as one value, so related fields always change together, and a
+ * change reaches all processes at once.
  */
 export class Settings<Value> {
   readonly #store: CoordinationStore;

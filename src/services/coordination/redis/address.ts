@@ -30,7 +30,7 @@ export interface RedisAccess {
   readonly password?: string;
   /** The name of the user at the sentinels. @defaultValue their default user */
   readonly sentinelUsername?: string;
-  /** The password at the sentinels. @defaultValue sentinels that ask for one get user and password of the primary */
+  /** The password at the sentinels. @defaultValue the primary's username and password, if a sentinel asks for one */
   readonly sentinelPassword?: string;
 }
 

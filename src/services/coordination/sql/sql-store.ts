@@ -11,11 +11,15 @@ import { SqlStoreEngine } from './engine.js';
 /** Options of {@link sqlStore}. */
 export interface SqlStoreOptions extends StoreOptions {
   /**
-   * What `postgresDatabase`, `mysqlDatabase` or `sqliteDatabase` returns. Its pool stays open when the store is closed. Sessions are renewed
-   * through it, so your work must not hold all its connections.
+   * What `postgresDatabase`, `mysqlDatabase` or `sqliteDatabase` returns. Its pool stays open when the store is closed.
+   * Sessions are renewed through that pool, so always leave a connection free.
    */
   readonly database: Database;
-  /** How the names of the tables begin: up to 47 letters, digits and `_`, perhaps after a schema and a dot. @defaultValue `'quorate_store'` */
+  /**
+   * The prefix of the table names: up to 47 letters, digits and `_`, optionally preceded by a schema and a dot.
+   *
+   * @defaultValue `'quorate_store'`
+   */
   readonly prefix?: string;
   /** How often to poll for changes by other processes while something is watched, in milliseconds. @defaultValue 250 */
   readonly pollMs?: number;

@@ -11,7 +11,7 @@ import { Paths } from './paths.js';
 export interface ZooKeeperOptions extends ServerStoreOptions {
   /** The servers, with commas between them, such as `'10.0.0.1:2181,10.0.0.2:2181'`. @defaultValue `'127.0.0.1:2181'` */
   readonly servers?: string;
-  /** The node below which all is stored; created when it is missing. @defaultValue `'/quorate'` */
+  /** The root znode for all data. It is created if it is missing. @defaultValue `'/quorate'` */
   readonly root?: string;
   /** The user of the scheme `digest`: only this user may use what is stored. @defaultValue none: all may */
   readonly username?: string;

@@ -33,7 +33,8 @@ export interface ClientJobs<Cluster = ClusterCalls> extends Jobs {
 }
 
 /**
- * Opens a member that keeps queues, on a transport and a journal of yours. With Node.js `openJobs` of `quorate/jobs/node` opens those, too.
+ * Opens a member that keeps queues, on your own transport and journal. In Node.js, `openJobs` of `quorate/jobs/node`
+ * also opens those for you.
  *
  * @throws whatever `openReplica` throws
  */
@@ -44,7 +45,8 @@ export async function openJobsReplica(options: JobsReplicaOptions): Promise<Memb
 }
 
 /**
- * Opens a client of the members that keep queues, on a transport of yours. With Node.js `connectJobs` of `quorate/jobs/node` opens that, too.
+ * Opens a client of the members that keep queues, on your own transport. In Node.js, `connectJobs` of
+ * `quorate/jobs/node` also opens the transport for you.
  *
  * @throws whatever `openClient` throws
  */

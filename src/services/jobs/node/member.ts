@@ -27,8 +27,9 @@ export interface ConnectJobsOptions extends Omit<ConnectOptions, 'state'>, JobsO
 }
 
 /**
- * Opens queues that need no server: this process listens on TCP, keeps a journal in files, and serves clients. With itself as the only
- * member it works alone. Of three members any one may fail. With `stopOnSignals`, workers drain before the member stops.
+ * Opens queues that need no server: this process listens on TCP, keeps a journal in files, and serves clients. It can
+ * also run as the only member. A cluster of three members survives the loss of any one. With `stopOnSignals`, workers
+ * drain before the member stops.
  *
  * @throws whatever `openMember` of `quorate/state/node` throws
  */

@@ -12,21 +12,22 @@ import { RedisJobEngine } from './engine.js';
 /** Options of {@link connectRedisJobs}. */
 export interface RedisJobsOptions extends RedisAccess, JobsOptions {
   /**
-   * What the names of the keys in Redis begin with. Queues with different ones have nothing in common. In a cluster a hash tag is appended,
-   * unless it has one.
+   * The prefix of all keys in Redis. Queues with different prefixes share no data. In a cluster a hash tag is appended,
+   * unless the prefix has one.
    *
    * @defaultValue `'quorate:'`
    */
   readonly prefix?: string;
-  /** Encrypts the connections: `true` trusts the authorities of the platform. @defaultValue as the url says */
+  /** Encrypts the connections. `true` trusts the platform's certificate authorities. @defaultValue as the url says */
   readonly tls?: boolean | EngineTlsOptions;
 }
 
 /**
  * Opens the queues in Redis 7.0 or newer: one server, Sentinel or Cluster.
  *
- * A failover loses what the replica did not have yet, so added jobs can vanish and finished ones can run again. Set `appendonly yes`,
- * `appendfsync always` and `maxmemory-policy noeviction`. It warns of a server that keeps no log or evicts keys.
+ * A failover loses writes that the replica has not received, so added jobs can vanish and finished ones can run again.
+ * Set `appendonly yes`, `appendfsync always` and `maxmemory-policy noeviction`. It warns of a server that keeps no log
+ * or evicts keys.
  *
  * @throws InvalidOptionError
  * @throws QuorateError with code `unavailable`, `timeout`, `unauthorized`, `wrong-server` or `missing-package`

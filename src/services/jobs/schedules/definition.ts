@@ -12,17 +12,28 @@ export interface ScheduleRules<Input = unknown> {
   /** What each run gets, as JSON. In a queue it may have about 1,300 bytes. @defaultValue none */
   readonly input?: Input;
   /**
-   * Which slots run of those that passed while no replica ran, or that are more than 30 seconds late: none, the last one, or the last
-   * `maxBacklog`. The others are counted and reported.
+   * What to do with missed slots: those that passed while no replica ran, or that are more than 30 seconds late. `skip`
+   * runs none, `latest` runs the last one, and `all` runs the last `maxBacklog`. Slots that do not run are counted and
+   * reported.
    *
    * @defaultValue `'latest'`
    */
   readonly missed?: 'skip' | 'latest' | 'all';
-  /** What becomes of a slot while an earlier run has not finished: it is skipped, runs after it, or runs beside it. @defaultValue `'wait'` */
+  /**
+   * What to do with a slot while an earlier run is unfinished. `skip` drops it, `wait` runs it afterwards, and `allow`
+   * runs both at once.
+   *
+   * @defaultValue `'wait'`
+   */
   readonly overlap?: 'skip' | 'wait' | 'allow';
   /** How many runs may pile up by `missed: 'all'` or `overlap: 'wait'`, up to 1,000. @defaultValue 100 */
   readonly maxBacklog?: number;
-  /** A definition never replaces one with a higher version, and always one with a lower version. @defaultValue 0 */
+  /**
+   * The definition's version. It always replaces a stored definition with a lower version, and never one with a higher
+   * version.
+   *
+   * @defaultValue 0
+   */
   readonly version?: number;
 }
 
@@ -37,7 +48,10 @@ export type ScheduleDefinition<Input = unknown> = ScheduleRules<Input> &
         readonly everyMs?: undefined;
       }
     | {
-        /** At least 10. Slots are its multiples since the Unix epoch, so the first one may come sooner. */
+        /**
+         * The interval in milliseconds; at least 10. Slots are multiples of it since the Unix epoch, so the first one
+         * may come sooner than a full interval.
+         */
         readonly everyMs: number;
         readonly cron?: undefined;
         readonly zone?: undefined;

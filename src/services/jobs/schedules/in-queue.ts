@@ -15,10 +15,10 @@ import { MAX_REPLACED, redefine } from './plan.js';
 import type { Open, ScheduleRecord } from './record.js';
 import { isoOf } from './timing.js';
 
-/** The part that this process takes in a schedule. It keeps the process alive. */
+/** This process's participation in a schedule. It keeps the process alive. */
 export interface Schedule extends AsyncDisposable {
   readonly name: string;
-  /** Stops it in this process. The schedule stays stored, and other replicas go on. Twice is harmless. */
+  /** Stops it in this process. The schedule stays stored, and other replicas go on. Closing twice is harmless. */
   close(): Promise<void>;
 }
 

@@ -35,7 +35,8 @@ const OPEN_MS = 30_000;
  * Runs a handler for each slot of a schedule, in one of the replicas that have opened it. A slot runs again only if its replica stops or
  * loses its lock before the handler returns. A handler that throws is reported and not repeated: for retries, use `Queue.schedule`.
  *
- * A store has no clock, so the replica whose clock is first starts a slot. The process stays alive until `close`.
+ * A store has no clock, so the replica whose clock reaches a slot first starts the run. The process stays alive until
+ * `close`.
  *
  * @param name - up to 64 letters, digits and `_.-`
  * @throws InvalidOptionError, TimeoutError; QuorateError with code `no-fencing`, `not-encodable` or `too-large`

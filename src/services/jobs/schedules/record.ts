@@ -25,13 +25,16 @@ export interface ScheduleRecord {
 /** What is known of a schedule. Times are milliseconds since the Unix epoch. */
 export interface ScheduleInfo<Input = unknown> {
   readonly name: string;
-  /** With its defaults; `null` if the stored text cannot be read. */
+  /** The definition, with defaults filled in; `null` if the stored text cannot be read. */
   readonly definition: ScheduleDefinition<Input> | null;
   /** The next slot; `null` if there is none. */
   readonly next: number | null;
   /** The last slot that got a run. */
   readonly last: number | null;
-  /** How many slots got no run because they were too late. Of a cron expression, about 1,000 are counted for each outage. */
+  /**
+   * How many slots got no run because they were too late. For a cron expression, counting stops at about 1,000 per
+   * outage.
+   */
   readonly missed: number;
   /** How many slots got no run because earlier runs had not finished. */
   readonly skipped: number;

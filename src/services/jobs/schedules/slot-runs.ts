@@ -13,9 +13,9 @@ import { isoOf } from './timing.js';
 
 /** What the handler of {@link openSchedule} gets. */
 export interface SlotRun<Input = unknown> {
-  /** The time that it stands for, in milliseconds since the Unix epoch. */
+  /** The time for which this run was scheduled, in milliseconds since the Unix epoch. */
   readonly slot: number;
-  /** That of the stored definition. */
+  /** The input of the stored definition. */
   readonly input: Input;
   /** 1 at first, and higher after a replica died in this slot. The slot is given up after 5. */
   readonly attempt: number;
@@ -28,7 +28,7 @@ export interface SlotRun<Input = unknown> {
 /** Does the work of a slot. */
 export type SlotHandler<Input = unknown> = (run: SlotRun<Input>) => unknown;
 
-/** How slots run. Each has a `Mutex`, with `ttlMs`, `owner` and `unsafe`. */
+/** Options for running slots. Each run holds a `Mutex`, configured by `ttlMs`, `owner` and `unsafe`. */
 export interface SlotRunOptions extends OwnerOptions {
   /** How long a run may take, in milliseconds. Then its signal aborts, and it has failed. @defaultValue 3600000 */
   readonly timeoutMs?: number;

@@ -8,14 +8,15 @@ import { SqlJobs, type SqlJobsOptions } from './sql-jobs.js';
 export interface PostgresJobsOptions extends Omit<SqlJobsOptions, 'database'> {
   /** Where the database is, such as `postgres://user:password@host:5432/database`. Of several hosts, with commas between them, the primary is used. */
   readonly url: string;
-  /** Encrypts the connections: `true` trusts the authorities of the platform. @defaultValue as the url says */
+  /** Encrypts the connections. `true` trusts the platform's certificate authorities. @defaultValue as the url says */
   readonly tls?: boolean | EngineTlsOptions;
   /** How many connections run statements. One more listens while there are workers. @defaultValue 4 */
   readonly maxConnections?: number;
 }
 
 /**
- * Queues of jobs in PostgreSQL 13 or newer, with a pool of their own by the package `postgres`. Creates the tables if they are missing.
+ * Queues of jobs in PostgreSQL 13 or newer, with their own pool from the package `postgres`. Creates the tables if they
+ * are missing.
  *
  * @throws InvalidOptionError
  * @throws QuorateError with code `unavailable`, `timeout`, `unauthorized`, `wrong-server` or `missing-package`

@@ -14,7 +14,11 @@ export interface SqlJobsOptions extends JobsOptions {
    * through it, so handlers must not hold all its connections.
    */
   readonly database: Database;
-  /** How the names of the tables begin: up to 47 letters, digits and `_`, perhaps after a schema and a dot. @defaultValue `'quorate_jobs'` */
+  /**
+   * The prefix of the table names: up to 47 letters, digits and `_`, optionally preceded by a schema and a dot.
+   *
+   * @defaultValue `'quorate_jobs'`
+   */
   readonly prefix?: string;
 }
 
@@ -40,8 +44,8 @@ export class SqlJobs extends Jobs {
 }
 
 /**
- * Queues of jobs in PostgreSQL 13, MariaDB 10.6, MySQL 8 or SQLite 3.35, or newer ones. A job can be added inside your own transaction, with
- * the option `query` of `add`. This makes no request.
+ * Queues of jobs in PostgreSQL 13, MariaDB 10.6, MySQL 8 or SQLite 3.35, or newer ones. A job can be added inside your
+ * own transaction, with the option `query` of `add`. This call sends no request.
  *
  * @throws InvalidOptionError
  */

@@ -1,19 +1,20 @@
 /**
- * The files in which a member keeps its records: for this member alone, and as lasting as its journal. The member makes one call at a time,
- * except that `sync` runs beside the others. An error of `write`, `truncate`, `remove` or `sync` ends the member.
+ * The files in which a member keeps its records. They must belong to this member alone, and be as durable as its
+ * journal. The member makes one call at a time, except that `sync` may overlap other calls. An error from `write`,
+ * `truncate`, `remove` or `sync` stops the member.
  */
 export interface SegmentFiles {
   /** The size of each file in bytes, by name. */
   list(): Promise<ReadonlyMap<string, number>>;
-  /** So many bytes from a position on; fewer if the file ends before, and none if it is missing. */
+  /** Reads `length` bytes from `position`. Returns fewer at the end of the file, and none if the file is missing. */
   read(name: string, position: number, length: number): Promise<Uint8Array>;
   /** Writes at a position, and creates the file if it is missing. A crash may undo any of it until `sync`. */
   write(name: string, position: number, bytes: Uint8Array): Promise<void>;
   /** Gives a file a size, and creates it if it is missing. */
   truncate(name: string, size: number): Promise<void>;
-  /** A file that is missing is no error. */
+  /** Removes a file. A missing file is not an error. */
   remove(name: string): Promise<void>;
-  /** Resolves when the contents of these files are durable, and also which files there are. */
+  /** Resolves once the contents of these files, and the list of files, are durable. */
   sync(names: readonly string[]): Promise<void>;
   /** The last call of a member. @defaultValue nothing is open */
   close?(): Promise<void>;

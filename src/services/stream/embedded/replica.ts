@@ -28,7 +28,7 @@ import { StreamsService } from './service.js';
 /** The group of the streams, so that another state can use the same transport and journal. */
 export const GROUP = 'streams';
 
-/** Limits of the members that keep streams. Those of the leader count, so give all members the same. */
+/** Limits of the members that keep streams. The leader's limits apply, so give all members the same values. */
 export interface StreamsLimits {
   /** How many keys all versioned streams may have together, up to 2^26. A key takes 50 to 100 bytes of memory. @defaultValue 1,000,000 */
   readonly maxKeys?: number;
@@ -62,8 +62,8 @@ export interface ClientStreams<Cluster = ClusterCalls> extends Streams {
 }
 
 /**
- * Opens a member that keeps streams, on a transport, a journal and files of yours. With Node.js `openStreams` of `quorate/stream/node` opens
- * those, too.
+ * Opens a member that keeps streams, on your own transport, journal and files. In Node.js, `openStreams` of
+ * `quorate/stream/node` also opens those for you.
  *
  * @throws QuorateError with code `journal-missing-file` when the only member lacks a file; whatever `openReplica` throws
  */
@@ -81,8 +81,8 @@ export async function openStreamsReplica(options: StreamsReplicaOptions): Promis
 }
 
 /**
- * Opens a client of the members that keep streams, on a transport of yours. With Node.js `connectStreams` of `quorate/stream/node` opens that,
- * too.
+ * Opens a client of the members that keep streams, on your own transport. In Node.js, `connectStreams` of
+ * `quorate/stream/node` also opens the transport for you.
  *
  * @throws whatever `openClient` throws
  */

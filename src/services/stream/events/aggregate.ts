@@ -22,7 +22,7 @@ import { Snapshots, type SnapshotOptions } from './snapshots.js';
  * Options of {@link Aggregate}.
  *
  * @typeParam Written - the events as they are appended
- * @typeParam Event - what the schema of the stream makes of them
+ * @typeParam Event - the events as parsed by the stream's schema
  */
 export interface AggregateOptions<State, Command, Written, Event = Written> {
   /** Makes the state of a key without events, a new object each time. */
@@ -33,9 +33,9 @@ export interface AggregateOptions<State, Command, Written, Event = Written> {
     : never;
   /** The state after an event. It may change `state` and return it, and must depend on nothing but its arguments. */
   readonly evolve: (state: State, event: Event) => State;
-  /** How often a command is decided at most while other processes write to its key. @defaultValue 20 */
+  /** How many times a command is tried when it conflicts with writes of other processes to its key. @defaultValue 20 */
   readonly maxAttempts?: number;
-  /** About how much memory the snapshots of the keys that were used last may take, in bytes. @defaultValue 16 MiB */
+  /** The approximate memory limit for cached snapshots of recently used keys, in bytes. @defaultValue 16 MiB */
   readonly cacheBytes?: number;
   /** Stores snapshots, so that a new process need not read all events of a key. @defaultValue only in memory */
   readonly snapshots?: SnapshotOptions | undefined;
@@ -51,19 +51,25 @@ export interface ExecuteOptions extends CallOptions {
 
 /** One key of an aggregate. */
 export interface AggregateState<State, Known = Position> {
-  /** A copy, which is yours. */
+  /** A copy of the state, which you may change. */
   readonly state: State;
   /** How many events it has. */
   readonly version: number;
-  /** After its last event: for `waitFor` of a projection. It fits in a header or a cookie. `null` with `query`. */
+  /**
+   * The position after the key's last event, for `waitFor` of a projection. It fits in a header or a cookie. `null`
+   * with `query`.
+   */
   readonly position: Known;
 }
 
-/** What came of a command. */
+/** The result of a command. */
 export interface CommandResult<State, Event, Known = Position> extends AggregateState<State, Known> {
-  /** Those that it caused, as readers get them. */
+  /** The events that the command caused, as readers get them. */
   readonly events: readonly Event[];
-  /** Whether its `id` was known. Then `events` are those of the first time, and `state` is that of now. */
+  /**
+   * Whether the command's `id` was already known. If so, `events` are those of the first execution, and `state` is the
+   * current state.
+   */
   readonly isRepeat: boolean;
 }
 
@@ -83,7 +89,7 @@ const BACK_OFF = { backoffMs: 5, maxBackoffMs: 500 };
  * processes may run commands for a key. Each call reads the stream, so none acts on an old state.
  *
  * @typeParam Written - the events as they are appended
- * @typeParam Event - what the schema of the stream makes of them
+ * @typeParam Event - the events as parsed by the stream's schema
  */
 export class Aggregate<State, Command, Written, Event = Written> {
   readonly #stream: Stream<Written, Event>;

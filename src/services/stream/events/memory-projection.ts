@@ -49,7 +49,10 @@ export async function openMemoryProjection<State, Written, Event>(
   }
 }
 
-/** A state that follows a stream. It skips no record: after one that it cannot take it reports the error, and all its calls throw it. */
+/**
+ * A state that follows a stream. It never skips a record: if a record cannot be applied, the projection reports the
+ * error and stops, and all its calls throw that error.
+ */
 export class MemoryProjection<State> implements AsyncDisposable {
   readonly #log: Log;
   readonly #opened: Opened;
@@ -97,7 +100,7 @@ export class MemoryProjection<State> implements AsyncDisposable {
     return this.#until('untilCaughtUp', 'end', options, Infinity);
   }
 
-  /** Stops following. Twice is harmless. */
+  /** Stops following. Closing twice is harmless. */
   close(): Promise<void> {
     this.#stopped.abort(new ClosedError('the projection'));
     return this.#following;

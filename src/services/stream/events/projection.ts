@@ -33,9 +33,9 @@ export interface ProjectInOptions extends ProjectOptions {
 
 /** One process that works on one version of a projection. It keeps the process alive until it is closed. */
 export interface Projector extends AsyncDisposable {
-  /** For `status`. Close the projector, not this. */
+  /** The underlying consumer, for `status`. Close the projector rather than this consumer. */
   readonly consumer: Consumer;
-  /** As `close` of a consumer. Twice is harmless. */
+  /** As `close` of a consumer. Closing twice is harmless. */
   close(): Promise<void>;
 }
 
@@ -48,11 +48,12 @@ export interface ProjectionStatus {
 }
 
 /**
- * A read model that outlives its processes, such as a table. Each of its versions is a consumer group, so a new one is built from the start
- * of the stream while the old one serves. Processes that only read make one too, to find the version to read.
+ * A read model that outlives its processes, such as a table. Each of its versions is a consumer group, so a new one is
+ * built from the start of the stream while the old one serves. Processes that only read also create a `Projection`, to
+ * find out which version to read.
  *
  * @typeParam Written - the events as they are appended
- * @typeParam Event - what the schema of the stream makes of them
+ * @typeParam Event - the events as parsed by the stream's schema
  */
 export class Projection<Written = unknown, Event = Written> {
   readonly name: string;
@@ -61,7 +62,7 @@ export class Projection<Written = unknown, Event = Written> {
   readonly #versions: Versions;
 
   /**
-   * This makes no request.
+   * Creates the object without sending a request.
    *
    * @param name - up to 40 letters, digits and `_-`
    * @throws InvalidOptionError
@@ -126,7 +127,10 @@ export class Projection<Written = unknown, Event = Written> {
     return { consumer, close, [Symbol.asyncDispose]: close };
   }
 
-  /** The version to read: the highest that has caught up once, however it lags now. `null` while there is none. One request. */
+  /**
+   * Returns the version to read: the highest that has caught up at least once, even if it lags now. `null` if there is
+   * none. Costs one request.
+   */
   async current(options?: CallOptions): Promise<number | null> {
     return currentOf(await this.#marks(signalOf('current', options)));
   }
@@ -176,8 +180,8 @@ export class Projection<Written = unknown, Event = Written> {
   }
 
   /**
-   * Ends a version for good, and deletes its group. Then delete what it wrote. If it is the current one, readers go back to the one before.
-   * Twice is harmless.
+   * Ends a version for good, and deletes its group. Then delete what it wrote. If it is the current one, readers go
+   * back to the one before. Dropping twice is harmless.
    *
    * @throws QuorateError with code `conflict` while it runs in some process
    */

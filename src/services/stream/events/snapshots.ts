@@ -8,13 +8,16 @@ import type { CoordinationStore } from '../../coordination/store.js';
 import type { Log } from '../log.js';
 import { toStateText } from './state-text.js';
 
-/** Where processes share snapshots. It may lose or evict them. Each method may return a promise. A `Map` is one. */
+/**
+ * A store in which processes share snapshots. It may lose or evict them. Each method may return a promise. A `Map`
+ * satisfies this interface.
+ */
 export interface SnapshotStore {
   /** The text that was set, or nothing. */
   get(key: string, options?: CallOptions): string | null | undefined | PromiseLike<string | null | undefined>;
   /** Replaces a text. */
   set(key: string, text: string, options?: CallOptions): unknown;
-  /** Removes a text. A missing one is no error. */
+  /** Removes a text. A missing key is not an error. */
   delete(key: string, options?: CallOptions): unknown;
 }
 

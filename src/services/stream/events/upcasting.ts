@@ -10,8 +10,8 @@ export interface VersionedEvent {
 }
 
 /**
- * For each type of event, the functions from its version 1 to 2, from 2 to 3 and so on. They must be pure. An event whose type has some
- * must declare its `schemaVersion`, so that no writer can forget it.
+ * For each type of event, the functions from its version 1 to 2, from 2 to 3 and so on. They must be pure. An event
+ * whose type has upcasters must declare its `schemaVersion`, so that no writer can forget it.
  */
 export type Upcasters<Event extends VersionedEvent> = {
   readonly [One in Event as One['type']]: One extends { readonly schemaVersion: number }

@@ -18,7 +18,7 @@ import { handleInTransactions } from './in-transactions.js';
 import { PartitionRun, type Source } from './partition-run.js';
 import { rulesOf, type ConsumeOptions, type FailedRecord } from './rules.js';
 
-/** What a consumer is doing, and counts since it began. */
+/** A consumer's current activity, and its counters since it started. */
 export interface ConsumerStatus {
   readonly stream: string;
   readonly group: string;
@@ -29,14 +29,14 @@ export interface ConsumerStatus {
   /** Attempts that failed and are repeated. */
   readonly retried: number;
   readonly dead: number;
-  /** Those that this process works on. */
+  /** The partitions that this process works on. */
   readonly partitions: readonly {
     readonly partition: number;
-    /** All before it is handled; `null` while that is being read. */
+    /** All records before this offset are handled. `null` while the offset is being loaded. */
     readonly offset: number | null;
-    /** How far it is behind the end that it saw last, counted as the lag of its group. */
+    /** How far the consumer is behind the last end offset that it saw, counted in the same way as the group's lag. */
     readonly lag: number;
-    /** For how long it has had records and finished none, in milliseconds. */
+    /** How long the partition has had pending records without finishing any, in milliseconds. */
     readonly stalledMs: number;
   }[];
   /** Why it cannot join its group, or work on a partition. */
@@ -97,8 +97,8 @@ export class Consumer implements AsyncDisposable {
   }
 
   /**
-   * Hands the dead letters of the group to this handler again, and resolves when each has ended. Those that fail again are dead letters again.
-   * Later records of their keys were handled before them.
+   * Passes the group's dead letters to this handler again, and resolves when all have ended. Records that fail again
+   * become dead letters again. Replay is out of order: later records of the same keys were already handled.
    *
    * @returns how many there were
    */
@@ -110,7 +110,10 @@ export class Consumer implements AsyncDisposable {
     return replay;
   }
 
-  /** Reads no more, waits up to `drainMs` for handlers, stores the positions and hands the partitions over. Twice is harmless. */
+  /**
+   * Reads no more, waits up to `drainMs` for handlers, stores the positions and hands the partitions over. Closing
+   * twice is harmless.
+   */
   async close(): Promise<void> {
     this.#closing.abort(new ClosedError('the consumer'));
     await Promise.all(this.#serving);

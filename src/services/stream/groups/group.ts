@@ -10,20 +10,20 @@ import { checkPosition, type Offsets, type Position } from '../position.js';
 import type { StreamParts } from '../stream.js';
 import { toDeadLetter, type DeadLetter } from './dead-letters.js';
 
-/** How far a group is. */
+/** The progress of a consumer group. */
 export interface GroupStatus {
   readonly stream: string;
   readonly group: string;
   readonly isPaused: boolean;
   /** The ids of its consumers. */
   readonly members: readonly string[];
-  /** The sum of all partitions. */
+  /** The total lag of all partitions. */
   readonly lag: number;
   /** How many dead letters it has. */
   readonly dead: number;
   readonly partitions: readonly {
     readonly partition: number;
-    /** Where it goes on; `null` before its first consumer. */
+    /** The offset at which the group continues; `null` if it has no position yet. */
     readonly offset: number | null;
     readonly end: number;
     /** How many records it is behind. Erased ones and other gaps between offsets may count. */
@@ -92,7 +92,10 @@ export class Group<Data = unknown> {
     return this.#until('waitFor', checkPosition('position', position), options, this.#log.link.timeoutMs);
   }
 
-  /** Has its consumers in all processes finish what they have begun, and take no more. It does not wait for them. */
+  /**
+   * Pauses the group: its consumers in all processes finish the records that they have begun, and take no more. Does
+   * not wait for them.
+   */
   async pause(options?: CallOptions): Promise<void> {
     await this.#call('pause', options, (info, signal) => this.#groups.setPaused(info, this.name, true, { signal }));
   }
@@ -142,7 +145,8 @@ export class Group<Data = unknown> {
   }
 
   /**
-   * Forgets the group and its dead letters. Positions in a `database` of yours stay: delete them with what the handler wrote.
+   * Forgets the group and its dead letters. Positions stored in your own `database` remain: delete them together with
+   * the handler's data.
    *
    * @throws QuorateError with code `conflict` while it has consumers
    */

@@ -11,11 +11,16 @@ import { PositionTable } from './position-table.js';
 
 /** What a handler gets beside its record. */
 export interface Delivery {
-  /** From 1. It counts in one process: the next owner of the partition begins again. */
+  /**
+   * The number of this attempt, from 1. It is counted per process: the next owner of the partition starts at 1 again.
+   */
   readonly attempt: number;
   /** Aborts when another process may have the partition, and after `timeoutMs` or `drainMs`. */
   readonly signal: AbortSignal;
-  /** Of the partition's owner, and higher than that of each earlier one: for what must refuse an old owner. */
+  /**
+   * The fencing token of the partition's owner, higher than that of every earlier owner. Send it to systems that must
+   * refuse a former owner.
+   */
   readonly token: bigint;
 }
 
@@ -39,11 +44,16 @@ export interface FailedRecord {
 
 /** Options of `consume`. */
 export interface ConsumeOptions extends LogOptions {
-  /** Where a new group begins. One that has a position goes on there. @defaultValue `'start'` */
+  /** Where a new group starts. A group that has a position continues from there. @defaultValue `'start'` */
   readonly from?: From;
   /** How many keys this process handles at once. Records without a key count as one key in each partition. @defaultValue 16 */
   readonly concurrency?: number;
-  /** After so many failures a record becomes a dead letter, and its key goes on. `Infinity` leaves no gap. @defaultValue 10 */
+  /**
+   * How many times a record may fail before it becomes a dead letter and the next record of its key proceeds. With
+   * `Infinity`, no record is skipped.
+   *
+   * @defaultValue 10
+   */
   readonly maxAttempts?: number;
   /** The first pause between attempts, in milliseconds. It doubles. @defaultValue 1000 */
   readonly backoffMs?: number;
@@ -51,7 +61,12 @@ export interface ConsumeOptions extends LogOptions {
   readonly maxBackoffMs?: number;
   /** How long an attempt may take, in milliseconds. Then its signal aborts, and it counts as failed. @defaultValue `Infinity` */
   readonly timeoutMs?: number;
-  /** What happens when retention has removed records unread. Both report it. `stop`: the partition waits for `seek`. @defaultValue `'stop'` */
+  /**
+   * What to do when retention has removed unread records. `stop`: the partition waits for `seek`. `skip`: it continues
+   * after the gap. Both report the loss.
+   *
+   * @defaultValue `'stop'`
+   */
   readonly whenTrimmed?: 'stop' | 'skip';
   /** How long partitions stay with a process that died, in milliseconds. @defaultValue 15000 */
   readonly ttlMs?: number;
@@ -63,7 +78,10 @@ export interface ConsumeOptions extends LogOptions {
   readonly onError?: ((error: unknown, record?: FailedRecord) => void) | undefined;
 }
 
-/** Options of `consume` for exactly once. `concurrency` counts partitions then, each with a connection, and is 4 by default. */
+/**
+ * Options of `consume` for exactly-once handling. Here `concurrency` counts partitions, each of which uses a
+ * connection, and defaults to 4.
+ */
 export interface ConsumeInOptions extends ConsumeOptions {
   /** Where the handler writes. It may be another database than that of the stream. */
   readonly database: Database;

@@ -1,6 +1,6 @@
 /* eslint-disable @typescript-eslint/no-explicit-any -- the types of kafkajs ask for `Buffer`, and have an overload for each event */
 
-/** What quorate calls of a Kafka client. `new Kafka({ brokers })` of kafkajs 2.2 is one. */
+/** The part of a Kafka client that quorate uses. `new Kafka({ brokers })` of kafkajs 2.2 satisfies it. */
 export interface KafkaClient {
   /** For offsets and metadata. */
   admin(): KafkaAdmin;
@@ -87,7 +87,7 @@ export interface KafkaMessage {
 
 /** A consumer of a {@link KafkaClient}. */
 export interface KafkaConsumer extends KafkaConnection {
-  /** Hears of joins, rebalances, batches and crashes. */
+  /** Listens to joins, rebalances, batches and crashes. */
   readonly on: (event: any, listener: (event: { payload: any }) => void) => unknown;
   /** Names its one topic. */
   readonly subscribe: (options: { topics: string[]; fromBeginning: boolean }) => Promise<void>;

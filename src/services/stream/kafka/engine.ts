@@ -21,10 +21,10 @@ export interface KafkaStreamsOptions extends StreamsOptions {
 }
 
 /**
- * Streams that are topics of Kafka, with Kafka's own consumer groups. This makes no request. `close` disconnects all that it has made of the
- * client; until then the connections keep the process alive.
+ * Streams that are topics of Kafka, with Kafka's own consumer groups. This call sends no request. `close` disconnects
+ * everything that was created from the client; until then the connections keep the process alive.
  *
- * Kafka has no versions and does not drop a known id, and its tools set the retention.
+ * Streams on Kafka cannot be versioned and do not deduplicate by id. Set retention with Kafka's own tools.
  *
  * @throws InvalidOptionError
  */

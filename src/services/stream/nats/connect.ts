@@ -17,13 +17,18 @@ export interface NatsStreamsOptions
       'servers' | 'username' | 'password' | 'token' | 'credentials' | 'nkey' | 'tls' | 'callTimeoutMs'
     > {
   /**
-   * What the names of subjects, streams and buckets in NATS begin with: up to 32 letters, digits, `-` and `_`. Streams with different ones
-   * have nothing in common.
+   * The prefix of the names of subjects, streams and buckets in NATS: up to 32 letters, digits, `-` and `_`. Streams
+   * with different prefixes share no data.
    *
    * @defaultValue `'quorate'`
    */
   readonly prefix?: string;
-  /** How many servers keep a stream that is created, and the groups: 3 survive the loss of one. What exists keeps its number. @defaultValue 1 */
+  /**
+   * The number of replicas of new streams and of the groups; 3 survive the loss of one server. Existing ones keep their
+   * number.
+   *
+   * @defaultValue 1
+   */
   readonly replicas?: number;
 }
 

@@ -30,8 +30,9 @@ export interface ConnectStreamsOptions extends Omit<ConnectOptions, 'state'>, St
 }
 
 /**
- * Opens streams that need no server: this process listens on TCP, keeps a journal and the records in a directory, and serves clients. With
- * itself as the only member it works alone. Of three members any one may fail. With `stopOnSignals`, consumers drain before the member stops.
+ * Opens streams that need no server: this process listens on TCP, keeps a journal and the records in a directory, and
+ * serves clients. It can also run as the only member. A cluster of three members survives the loss of any one. With
+ * `stopOnSignals`, consumers drain before the member stops.
  *
  * @throws QuorateError with code `journal-missing-file` when the only member lacks a file; whatever `openMember` of `quorate/state/node` throws
  */

@@ -13,13 +13,13 @@ import { RedisStreamEngine } from './engine.js';
 /** Options of {@link connectRedisStreams}. */
 export interface RedisStreamsOptions extends RedisAccess, StreamsOptions {
   /**
-   * What the names of the keys in Redis begin with. Streams with different ones have nothing in common. In a cluster a hash tag is appended,
-   * unless it has one.
+   * The prefix of all keys in Redis. Streams with different prefixes share no data. In a cluster a hash tag is
+   * appended, unless the prefix has one.
    *
    * @defaultValue `'quorate:'`
    */
   readonly prefix?: string;
-  /** Encrypts the connections: `true` trusts the authorities of the platform. @defaultValue as the url says */
+  /** Encrypts the connections. `true` trusts the platform's certificate authorities. @defaultValue as the url says */
   readonly tls?: boolean | EngineTlsOptions;
 }
 
@@ -29,8 +29,9 @@ const GROUPS_POLL_MS = 1000;
 /**
  * Opens the streams in Redis 7.0 or newer: one server, Sentinel or Cluster.
  *
- * A failover loses what the replica did not have yet, so appended records can vanish and others get their offsets. Set `appendonly yes`,
- * `appendfsync always` and `maxmemory-policy noeviction`. It warns of a server that keeps no log or evicts keys.
+ * A failover loses writes that the replica has not received, so appended records can vanish and others get their
+ * offsets. Set `appendonly yes`, `appendfsync always` and `maxmemory-policy noeviction`. It warns of a server that
+ * keeps no log or evicts keys.
  *
  * @throws InvalidOptionError
  * @throws QuorateError with code `unavailable`, `timeout`, `unauthorized`, `wrong-server` or `missing-package`

@@ -18,9 +18,18 @@ export interface SqlStreamsOptions extends StreamsOptions {
    * their leases through it, so handlers must not hold all its connections.
    */
   readonly database: Database;
-  /** How the names of the tables begin: up to 47 letters, digits and `_`, perhaps after a schema and a dot. @defaultValue `'quorate_stream'` */
+  /**
+   * The prefix of the table names: up to 47 letters, digits and `_`, optionally preceded by a schema and a dot.
+   *
+   * @defaultValue `'quorate_stream'`
+   */
   readonly prefix?: string;
-  /** Keeps the groups, and stays open. It should be in the same database, so that a restore takes both back. @defaultValue tables with `prefix` */
+  /**
+   * The store that keeps the consumer groups. It stays open when the streams close. Keep it in the same database, so
+   * that a restore rolls back groups and records together.
+   *
+   * @defaultValue tables with `prefix`
+   */
   readonly store?: CoordinationStore;
 }
 
@@ -55,8 +64,8 @@ function engineOf(connections: Connections, options: Omit<SqlStreamsOptions, 'da
 }
 
 /**
- * Streams in PostgreSQL 13, MariaDB 10.6, MySQL 8 or SQLite 3.35, or newer ones. Records can be appended inside your own transaction, with
- * the option `query` of `append`. This makes no request.
+ * Streams in PostgreSQL 13, MariaDB 10.6, MySQL 8 or SQLite 3.35, or newer ones. Records can be appended inside your
+ * own transaction, with the option `query` of `append`. This call sends no request.
  *
  * @throws InvalidOptionError
  */

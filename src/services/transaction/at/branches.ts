@@ -88,7 +88,7 @@ export class AtBranches {
    * cascade to. Call it again after you change the table's columns. You can call it while branches are open. It does
    * not lock a table that is up to date.
    *
-   * @param table - as SQL writes it: `accounts`, `shop."Order lines"`
+   * @param table - the name as written in SQL: `accounts`, `shop."Order lines"`
    * @throws InvalidOptionError when its changes cannot be undone, such as without a primary key
    * @throws QuorateError with code `table-in-use`: other transactions keep it locked, or its primary key has changed while branches are open
    * @throws QuorateError with code `no-permission`
@@ -111,9 +111,10 @@ export class AtBranches {
   /**
    * Makes a branch whose work is done by statements in this database.
    *
-   * `run` throws `branch-ended` when it comes after `cancel`, and `lock-timeout` when another transaction has changed a row and does not end; it tries
-   * as often as the `maxRetries` of the database says. `cancel` restores all rows exactly, or changes nothing: it throws `row-changed` when others
-   * changed a row in spite of the triggers, and `undo-refused` when a rule of the database forbids it.
+   * `run` throws `branch-ended` if it is called after `cancel`. It throws `lock-timeout` if another transaction has
+   * changed a row and is still open after the database's `maxRetries` retries. `cancel` restores all rows exactly, or
+   * changes nothing: it throws `row-changed` when others changed a row in spite of the triggers, and `undo-refused`
+   * when a rule of the database forbids it.
    */
   branch<Result>(work: BranchWork<Result>): Required<Branch<Result>> {
     checkFunction('work', work);

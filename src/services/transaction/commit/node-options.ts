@@ -21,7 +21,7 @@ export interface CommitNodeOptions extends NodeOptions, ReportOptions {
    */
   readonly protocol?: AnyCommitProtocol;
   /**
-   * Where the nodes are reached, by id; `null` when the transport knows it already. This node is one of them.
+   * Where the nodes are reached, by id; `null` if the transport already knows the address. This node is one of them.
    * @defaultValue the transport knows them all
    */
   readonly members?: Readonly<Record<NodeId, string | null>>;

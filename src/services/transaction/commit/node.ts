@@ -127,7 +127,7 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
    * @param participants - the nodes that take part
    * @throws InvalidOptionError
    * @throws QuorateError whose `outcome` tells whether the transaction may be committed yet. `failed`: `overloaded`,
-   * `commit-pending` for one that this node is asked to commit twice at the same time, `closed`; `unknown`: `timeout`, and `closed`
+   * `commit-pending` if this node is already committing this transaction, `closed`; `unknown`: `timeout`, and `closed`
    * and `node-failed` while it was under way
    */
   async commit(transaction: string, participants: Iterable<NodeId>, options?: CallOptions): Promise<CommitDecision> {
@@ -194,8 +194,8 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
   }
 
   /**
-   * Closes it at once; open calls reject with outcome `unknown`. Transport and journal stay open, and what is under way goes on
-   * when the node is opened again. Closing twice is harmless.
+   * Closes the node at once. Open calls reject with outcome `unknown`. The transport and journal stay open, and
+   * unfinished transactions resume when the node is reopened. Closing twice is harmless.
    */
   async close(): Promise<void> {
     this.#driver.close();

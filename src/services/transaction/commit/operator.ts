@@ -20,7 +20,7 @@ export interface CommitNodeReport extends Pick<CommitNodeStatus, 'inDoubt' | 'st
 
 /** Options of a {@link CommitOperator}. */
 export interface CommitOperatorOptions {
-  /** The option `group` of the nodes. @defaultValue `'two-phase-commit'`, as theirs for that protocol */
+  /** The option `group` of the nodes. @defaultValue `'two-phase-commit'`, the default group of that protocol */
   readonly group?: string;
   /** How long a node has to connect and to answer, in milliseconds. @defaultValue 5000 */
   readonly timeoutMs?: number;
@@ -54,7 +54,7 @@ export function serveOperators(node: CommitNode, options: ResolvedCommitNodeOpti
   });
 }
 
-/** Sees and settles transactions of `CommitNode`s from another process, over a transport that reaches them. */
+/** Inspects and settles the transactions of `CommitNode`s from another process, over a transport that reaches them. */
 export class CommitOperator implements AsyncDisposable {
   readonly #requests: Requests;
   readonly #clock: Clock;
@@ -70,7 +70,8 @@ export class CommitOperator implements AsyncDisposable {
   }
 
   /**
-   * Returns a node's waiting transactions and its manual settlements, newest first: at most 500 of each.
+   * Returns a node's waiting transactions, and its manual settlements with the newest first. Each list has at most 500
+   * items.
    *
    * @throws as {@link Requests.request}
    */

@@ -1,4 +1,4 @@
-/** How a transaction ends: in all participants alike. */
+/** How a transaction ends. All participants get the same decision. */
 export type CommitDecision = 'committed' | 'aborted';
 
 /**
@@ -8,7 +8,7 @@ export type CommitDecision = 'committed' | 'aborted';
 export type Vote = 'yes' | 'no' | 'read-only';
 
 /**
- * What became of the work of a participant that did not wait for the decision, such as a database in which an operator ended a
+ * The outcome at a participant that did not wait for the decision, such as a database in which an operator ended a
  * prepared transaction by hand.
  */
 export type HeuristicOutcome = CommitDecision | 'mixed';
@@ -22,8 +22,8 @@ export type HeuristicOutcome = CommitDecision | 'mixed';
  */
 export interface Participant {
   /**
-   * Makes the work of a transaction durable, so that it can be committed and aborted, and votes. Votes `no` for a transaction that
-   * it does not know. What it throws counts as `no`.
+   * Makes the work of a transaction durable, so that it can be committed and aborted, and votes. Votes `no` for a
+   * transaction that it does not know. A thrown error counts as `no`.
    */
   prepare(transaction: string): Vote | Promise<Vote>;
   /**
@@ -33,7 +33,10 @@ export interface Participant {
    * @returns what became of the work, if that was decided by other means; else nothing
    */
   commit(transaction: string): Ending | Promise<Ending>;
-  /** Aborts a transaction, prepared or not, also one that it does not know. Otherwise as `commit`. */
+  /**
+   * Aborts a transaction, whether it is prepared, unprepared or unknown. Retries and the return value are as for
+   * `commit`.
+   */
   abort(transaction: string): Ending | Promise<Ending>;
   /**
    * Lists the transactions that are prepared and have not ended. Called once when the node opens; the node then aborts

@@ -11,7 +11,10 @@ export type CommitCommand =
   | {
       readonly type: 'commit';
       readonly transaction: string;
-      /** A random number, which tells this attempt from others for the same transaction, also before a restart. */
+      /**
+       * A random number that distinguishes this attempt from other attempts at the same transaction, even across
+       * restarts.
+       */
       readonly attempt: number;
       readonly participants: readonly NodeId[];
     }
@@ -61,7 +64,7 @@ export interface CommitProblem {
 
 /** What a protocol knows of the transactions on a node. */
 export interface CommitStatus {
-  /** How many transactions this node coordinates that are not over everywhere. */
+  /** How many transactions this node coordinates that have not yet ended on all participants. */
   readonly coordinating: number;
   /** The transactions that are prepared here and whose decision is not known here: they keep their locks. */
   readonly inDoubt: readonly string[];
@@ -69,7 +72,7 @@ export interface CommitStatus {
   readonly waiting?: readonly WaitingTransaction[];
 }
 
-/** A transaction that cannot go on at a node before others answer. */
+/** A transaction that is blocked on a node until other nodes answer. */
 export interface WaitingTransaction {
   readonly transaction: string;
   /**
@@ -104,7 +107,7 @@ export interface CommitProtocol<Message, Write, State> {
   recordsOf(state: State): Iterable<Write>;
   /** Summarizes a state as a status. */
   status(state: State): CommitStatus;
-  /** Where decisions are recorded, if the machine puts out `record`. */
+  /** Where decisions are recorded, if the machine emits `record` outputs. */
   readonly decisions?: DecisionLog;
 }
 
@@ -114,7 +117,7 @@ export type AnyCommitProtocol = CommitProtocol<unknown, unknown, unknown>;
 /** How a transaction ends, as a {@link DecisionLog} keeps it. */
 export interface DecisionRecord {
   readonly transaction: string;
-  /** Tells this attempt from others for the same transaction. */
+  /** Distinguishes this attempt from other attempts at the same transaction. */
   readonly attempt: number;
   readonly decision: CommitDecision;
   /** The nodes that must receive the decision. */
@@ -126,7 +129,10 @@ export interface DecisionRecord {
  * Use `replicatedDecisions`, or implement it on a database that all coordinators can reach.
  */
 export interface DecisionLog {
-  /** Records a decision unless there is one for this transaction, and resolves with the one that counts. May be repeated. */
+  /**
+   * Records a decision unless the transaction already has one, and resolves with the winning decision. May be called
+   * again.
+   */
   record(decision: DecisionRecord): Promise<DecisionRecord>;
   /** Called once all participants have committed. The decision stays known for a while, for programs that ask again. */
   forget(transaction: string): Promise<void>;

@@ -13,7 +13,7 @@ const REMEMBERED = 100_000;
 type Command =
   (DecisionRecord & { readonly type: 'record' }) | { readonly type: 'forget'; readonly transaction: string };
 
-/** What a {@link DecisionTable} answers to a command: the decision that counts, if it is asked for one. */
+/** The answer of a {@link DecisionTable} to a command: the winning decision, if the command asks for one. */
 export type DecisionAnswer = DecisionRecord | null;
 
 const codec = messagePackCodec();

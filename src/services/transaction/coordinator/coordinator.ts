@@ -25,7 +25,7 @@ export interface CoordinatorStatus {
   readonly waiting: number;
   /** Names of due transactions that no process is running, and for which this process has no definition. */
   readonly missing: readonly string[];
-  /** Why the store did not answer when it was last asked for work; `null` if it did. */
+  /** The error from the last time the store was polled for work; `null` if that poll succeeded. */
   readonly storeProblem: string | null;
 }
 
@@ -100,7 +100,7 @@ export class Coordinator implements AsyncDisposable {
    * @param id - at most 128 characters, such as the number of an order
    * @returns what its function returned
    * @throws TransactionAbortedError when it was aborted and undone
-   * @throws QuorateError with code `needs-attention` and outcome `unknown`, when it does not come to an end by itself
+   * @throws QuorateError with code `needs-attention` and outcome `unknown`, when it cannot finish without an operator
    * @throws as {@link start}
    */
   run<Result>(definition: Saga<undefined, Result>, id: string): Promise<Result>;
@@ -134,7 +134,7 @@ export class Coordinator implements AsyncDisposable {
   }
 
   /**
-   * Begins a transaction. When the promise resolves, it is stored, and goes on even if this process ends.
+   * Starts a transaction. Once the promise resolves, the transaction is stored and continues even if this process ends.
    *
    * @throws QuorateError with code `id-reused` when there is another transaction with this id
    * @throws ClosedError; InvalidOptionError; as the store

@@ -15,7 +15,7 @@ import { checkResult } from './results.js';
 
 /** What a branch does in a database. Each function runs in a transaction of its own. */
 export interface DatabaseWork<Result> {
-  /** Does the work, or reserves what it needs. */
+  /** Does the work, or reserves the resources that the work needs. */
   readonly run: (query: Query) => Result | Promise<Result>;
   /** Makes it final. */
   readonly confirm?: (query: Query) => unknown;

@@ -42,7 +42,7 @@ export class TransactionOperator {
     );
   }
 
-  /** Lets a transaction that waits for its next attempt go on at once. @throws as {@link abort} */
+  /** Starts the next attempt of a waiting transaction at once. @throws as {@link abort} */
   async retry(id: string): Promise<void> {
     const isWaiting = ({ owner, dueInMs }: TransactionRecord): boolean => owner === null && dueInMs !== null;
     await this.#change(id, (record) => (isWaiting(record) ? { dueInMs: 0, attempts: 0 } : null));

@@ -11,9 +11,9 @@ import type { AnySaga } from './saga.js';
 export interface CoordinatorOptions extends ReportOptions {
   /** Where transactions are kept. Coordinators that share a store take over the transactions of one that died. */
   readonly store: TransactionStore;
-  /** What this process can run. It leaves other transactions to others. */
+  /** The sagas that this process can run. It leaves other transactions to other coordinators. */
   readonly transactions: readonly AnySaga[];
-  /** How many run at once; the others wait in the store. @defaultValue 1000 */
+  /** How many transactions run at once; the others wait in the store. @defaultValue 1000 */
   readonly maxRunning?: number;
   /** How many calls wait for the end of transactions at most. @defaultValue 10,000 */
   readonly maxWaiting?: number;
@@ -23,13 +23,18 @@ export interface CoordinatorOptions extends ReportOptions {
    * @defaultValue 10,000
    */
   readonly leaseMs?: number;
-  /** How often it looks for transactions that are due, and for the end of those that others run. @defaultValue 1000 */
+  /**
+   * How often to poll for due transactions, and for the end of transactions that other coordinators run, in
+   * milliseconds.
+   *
+   * @defaultValue 1000
+   */
   readonly pollMs?: number;
   /** How long transactions are kept after their end, and with them their ids and results. @defaultValue 7 days */
   readonly keepMs?: number;
   /**
-   * Called in place of `onError` when a transaction needs attention, cannot be stored or loses its claim. `id` is `null` when the store
-   * does not answer, or transactions wait that no process runs.
+   * Called in place of `onError` when a transaction needs attention, cannot be stored or loses its claim. `id` is
+   * `null` when the store does not answer, or when transactions are waiting that no process runs.
    *
    * @defaultValue `onError` or `log` gets the problem
    */

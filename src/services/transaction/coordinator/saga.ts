@@ -6,8 +6,8 @@ import type { Branch, BranchContext } from '../branch.js';
 /** What the function of a step gets. */
 export interface StepContext extends BranchContext {
   /**
-   * Send it along as idempotency key: it is the same when the step is repeated. An undo has a key of its own; `transaction` and `branch` say what it
-   * undoes.
+   * An idempotency key to send with requests: it stays the same when the step is retried. An undo has its own key; its
+   * `transaction` and `branch` identify the step that it undoes.
    */
   readonly key: string;
 }
@@ -21,7 +21,11 @@ export interface StepOptions {
    * @defaultValue `false`
    */
   readonly pivot?: boolean;
-  /** How often it is tried before the transaction aborts. @defaultValue without a limit: until the time limit of the transaction */
+  /**
+   * How many attempts the step gets before the transaction aborts.
+   *
+   * @defaultValue without a limit: until the time limit of the transaction
+   */
   readonly maxAttempts?: number;
   /**
    * Returns `true` for additional errors that must not be retried, such as certain HTTP statuses.
@@ -43,8 +47,8 @@ export interface FunctionStepOptions<Result> extends StepOptions {
 }
 
 /**
- * Does a step of a transaction, and stores its result: a transaction that is resumed gets the result, and does not run the step again. Results are
- * plain data, of at most a million characters of JSON.
+ * Runs a step of a transaction and stores its result. A resumed transaction gets the stored result and does not run the
+ * step again. Results are plain data, of at most a million characters of JSON.
  */
 export interface Step {
   <Result>(
@@ -57,7 +61,7 @@ export interface Step {
 
 /** Options of {@link saga}. */
 export interface SagaOptions {
-  /** After how many milliseconds it aborts, counted from its beginning. @defaultValue none */
+  /** The time limit of the transaction from its start, in milliseconds. It aborts after that. @defaultValue none */
   readonly timeoutMs?: number;
   /**
    * The longest pause before the first retry of a step, in milliseconds. It doubles with each retry.

@@ -20,7 +20,7 @@ export interface HeldOptions extends ReportOptions {
    * @defaultValue 8000
    */
   readonly askAfterMs?: number;
-  /** How long it waits at most while nothing is decided; then it rolls back. @defaultValue 60,000 */
+  /** How long a branch waits for a decision before it rolls back, in milliseconds. @defaultValue 60,000 */
   readonly maxHoldMs?: number;
   /** How many branches may be open at the same time. Each has a connection, so leave some of the pool to others. @defaultValue 5 */
   readonly maxOpen?: number;
@@ -84,7 +84,8 @@ export class HeldBranches {
   /**
    * Makes a branch whose work is done by statements in this database. Its `run`, `confirm` and `cancel` must be called in the same process.
    *
-   * `run` throws {@link OverloadedError} when `maxOpen` branches are open, `branch-ended` when it comes after `cancel`, and `lock-timeout`.
+   * `run` throws {@link OverloadedError} when `maxOpen` branches are open, `branch-ended` if it is called after
+   * `cancel`, and `lock-timeout`.
    */
   branch<Result>(work: BranchWork<Result>): Required<Branch<Result>> {
     checkFunction('work', work);

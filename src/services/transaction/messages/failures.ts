@@ -17,7 +17,7 @@ export interface FailureOptions {
   /** How many times a message must fail before `onAlarm` is called. @defaultValue 10: after about 6 minutes */
   readonly alarmAfter?: number;
   /**
-   * Called for a message that fails too often. It is tried again all the same, until you decide otherwise.
+   * Called for a message that fails too often. The message is still retried until you intervene.
    *
    * @defaultValue `onError` or `log` gets each failure
    */

@@ -26,7 +26,12 @@ export interface HalfMessagesOptions extends ReportOptions {
   readonly outbox: Outbox;
   /** In the database of the local transactions. */
   readonly fence: BranchFence;
-  /** How long a local transaction may take to begin, in milliseconds: after that time, a check ends it. @defaultValue 6000 */
+  /**
+   * How long a local transaction may take to begin, in milliseconds. After that time, a check can prevent it from
+   * committing.
+   *
+   * @defaultValue 6000
+   */
   readonly checkAfterMs?: number;
 }
 
@@ -36,9 +41,10 @@ type Names = Pick<StoredMessage, 'id' | 'key'>;
 export type CheckOptions = RelayOptions & FailureOptions;
 
 /**
- * Messages that are sent if, and only if, a local transaction commits in another database than that of the outbox. A message is stored before the
- * transaction, and released after it. If the process dies between them, a check asks the database of the transaction. Where both are in one database,
- * an {@link Outbox} alone does this with fewer writes.
+ * Messages that are sent if, and only if, a local transaction commits, where that transaction and the outbox are in
+ * different databases. A message is stored before the transaction and released after it. If the process dies in
+ * between, a check asks the transaction's database. With a single database, use an {@link Outbox} alone: it needs fewer
+ * writes.
  */
 export class HalfMessages {
   readonly #outbox: Outbox;
@@ -170,7 +176,10 @@ export class HalfMessages {
     await this.#settle(half);
   }
 
-  /** How many messages are neither released nor removed. If the oldest is older than `checkAfterMs` for long, no process runs `check`. */
+  /**
+   * Counts the messages that are neither released nor removed. If the oldest stays older than `checkAfterMs` for long,
+   * no process is running `check`.
+   */
   status(): Promise<MessageCount> {
     return this.#table.count();
   }

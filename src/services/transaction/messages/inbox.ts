@@ -71,7 +71,7 @@ export class Inbox {
   }
 
   /**
-   * Notes in a transaction of your own that a message is handled. Roll back if the work fails.
+   * Records, inside your own transaction, that a message is handled. Roll back if the work fails.
    *
    * @returns whether it is the first time; otherwise do nothing
    * @throws as {@link BranchFence.enter}

@@ -4,7 +4,7 @@ import { tracingChannel, type TracedWork } from '../../../io/requests/traced.js'
 
 /** A message as it is sent. */
 export interface Message<Body = unknown> {
-  /** Names this message alone, and stays the same when it is sent again: receivers use it to handle each message once. */
+  /** A unique id that stays the same when the message is resent. Receivers use it to handle each message once. */
   readonly id: string;
   /** Messages with the same key are sent in order. */
   readonly key: string;
@@ -30,7 +30,8 @@ export interface FailingMessage {
   /** When it is sent again, in milliseconds since 1970; `null` for never. */
   readonly nextAt: number | null;
   /**
-   * The whole body. One list has bodies of at most 4 million characters of JSON together, and always that of its first message.
+   * The whole body. A list includes at most 4 million characters of JSON across all bodies, but always includes the
+   * body of its first message.
    *
    * @defaultValue none: it did not fit into the list
    */

@@ -29,13 +29,16 @@ export interface NewNotice<Body = unknown> {
 
 /** A notice as it is sent. */
 export interface Notice<Body = unknown> extends Required<NewNotice<Body>> {
-  /** Grows with each notice: receivers can ignore one that is older than the last they had about the same thing. */
+  /**
+   * Increases with each notice. A receiver can ignore a notice that is older than the last one it got about the same
+   * subject.
+   */
   readonly sequence: number;
   /** 1 when it is sent for the first time. */
   readonly attempt: number;
   /** The body as JSON: what is signed. */
   readonly text: string;
-  /** Headers for HTTP: the type of the text, and id, time and signature as the specification Standard Webhooks has them. */
+  /** HTTP headers: the content type, and the id, timestamp and signature as specified by Standard Webhooks. */
   readonly headers: Readonly<Record<string, string>>;
 }
 

@@ -50,8 +50,9 @@ export type SendMessage<Body = unknown> = (
 export type OutboxRelayOptions = RelayOptions &
   FailureOptions & {
     /**
-     * Names where the messages go, in 1 to 80 ASCII characters. Relays with the same name share the messages, whatever their functions. A
-     * relay that finds one with another name takes no messages, and reports `relay-conflict`.
+     * A name for the destination of the messages: 1 to 80 ASCII characters. Relays with the same name share the
+     * messages, even if their send functions differ. A relay that finds another relay with a different name takes no
+     * messages, and reports `relay-conflict`.
      *
      * @defaultValue the stream of `toStream`, or the queue or exchange of `toRabbitMq`; none for your own function
      */
@@ -149,7 +150,7 @@ export class Outbox {
     return this.#table.count();
   }
 
-  /** Messages that failed and wait to be sent again, the next first, with their bodies. */
+  /** Lists failed messages that will be resent, with their bodies, the next due first. */
   failing(options: { readonly limit?: number } = {}): Promise<readonly FailingMessage[]> {
     return this.#table.failing(options);
   }

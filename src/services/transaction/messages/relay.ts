@@ -22,9 +22,18 @@ import type { Rivals } from './target.js';
  * `onAlarm`. The relay continues after each error.
  */
 export interface RelayOptions extends ReportOptions {
-  /** How many messages are sent at the same time, at most. Those that have failed before get at most half of it. @defaultValue 16; 256 for `toStream` and `toRabbitMq` */
+  /**
+   * How many messages are sent at the same time, at most. Messages that have failed before use at most half of these
+   * slots.
+   *
+   * @defaultValue 16; 256 for `toStream` and `toRabbitMq`
+   */
   readonly concurrency?: number;
-  /** How long one may take to send, in milliseconds. Then its signal aborts, and it counts as failed. @defaultValue 30,000 */
+  /**
+   * How long sending one message may take, in milliseconds. Then its signal aborts, and the attempt counts as failed.
+   *
+   * @defaultValue 30,000
+   */
   readonly timeoutMs?: number;
   /** How often it looks for messages that other processes added, and that are due again, in milliseconds. @defaultValue 1000 */
   readonly pollMs?: number;
@@ -126,7 +135,7 @@ export class Relay implements AsyncDisposable {
     });
   }
 
-  /** Sends no more, waits for what is under way, and lets other relays go on at once. */
+  /** Stops sending, waits for sends in progress, and lets other relays take over at once. */
   async close(): Promise<void> {
     this.#closing.abort();
     await this.#end;

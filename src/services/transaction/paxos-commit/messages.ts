@@ -96,7 +96,7 @@ export interface Forget extends OfTransaction {
 export type PaxosCommitMessage =
   Prepare | Voted | Begin | PromiseReply | Propose | AcceptedReply | Refused | End | Ended | Forget;
 
-/** What must be durable. */
+/** A journal record of Paxos Commit. */
 export type PaxosCommitRecord =
   /** The participant here is prepared. */
   | { readonly type: 'voted'; readonly transaction: string; readonly roles: Roles; readonly vote: Vote }

@@ -24,12 +24,12 @@ export interface PaxosCommitOptions {
   /**
    * How long the leader may be silent before another node takes over, in milliseconds. Each node waits a random time of
    * up to twice this value, so that one goes first.
-   * @defaultValue 2000: eight times `retryMs`, in which a leader that is alive is heard
+   * @defaultValue 2000: eight times `retryMs`, enough to hear from a live leader
    */
   readonly leaderTimeoutMs?: number;
   /**
-   * How many transactions a node may have open, as leader, participant or acceptor. Beyond that it refuses to begin further ones, and
-   * does not answer for those of others, which are then aborted unless enough other acceptors answer.
+   * How many transactions a node may have open, as leader, participant or acceptor. Beyond that it starts no new
+   * transactions, and does not answer for those of other nodes. These abort unless enough other acceptors answer.
    * @defaultValue 10000: each takes about a kilobyte
    */
   readonly maxTransactions?: number;

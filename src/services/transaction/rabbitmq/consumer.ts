@@ -61,9 +61,18 @@ export interface RabbitMqConsumerOptions extends LogOptions {
   readonly inbox: Inbox;
   /** Its name in the inbox. @defaultValue `queue` */
   readonly consumer?: string;
-  /** How many messages this process has at once, with those that wait for another attempt. Up to 65,535. @defaultValue 32 */
+  /**
+   * How many messages this process holds at once, including those that wait for a retry. Up to 65,535.
+   *
+   * @defaultValue 32
+   */
   readonly prefetch?: number;
-  /** After so many failures of the handler a message is rejected, and its key goes on. May be `Infinity`. @defaultValue 10 */
+  /**
+   * How many times the handler may fail before a message is rejected and the next message of its key proceeds. May be
+   * `Infinity`.
+   *
+   * @defaultValue 10
+   */
   readonly maxAttempts?: number;
   /** The first pause between attempts, in milliseconds. It doubles. @defaultValue 1000 */
   readonly backoffMs?: number;
@@ -79,7 +88,10 @@ export interface RabbitMqConsumerOptions extends LogOptions {
 
 /** Made by {@link consumeRabbitMq}. It goes on after each failure until it is closed, and keeps the process alive. */
 export interface RabbitMqConsumer extends AsyncDisposable {
-  /** Begins no more messages, waits up to `drainMs` for handlers, and disconnects. The rest goes back to the queue. Twice is harmless. */
+  /**
+   * Starts no more messages, waits up to `drainMs` for handlers, and disconnects. Unfinished messages return to the
+   * queue. Closing twice is harmless.
+   */
   close(): Promise<void>;
 }
 

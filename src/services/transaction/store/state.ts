@@ -43,7 +43,7 @@ const MAX_CLAIMED = 100;
 export const transactionState = /* @__PURE__ */ defineState(
   collections,
   {
-    /** Returns whether there was none with this id. */
+    /** Adds a transaction. Returns `false` if its id already exists. */
     create(state, transaction: NewTransaction): boolean {
       const { id, name, input, state: begun = 'open', owner = null, dueInMs } = transaction;
       if (state.rows.has(id)) return false;
@@ -64,7 +64,7 @@ export const transactionState = /* @__PURE__ */ defineState(
       }
       return claimed;
     },
-    /** Lets claims hold for longer. */
+    /** Extends an owner's claims. */
     renew(state, owner: string, ids: readonly string[], leaseMs: number): void {
       for (const id of ids) {
         const row = state.rows.get(id);
@@ -101,7 +101,7 @@ export const transactionState = /* @__PURE__ */ defineState(
     },
   },
   {
-    /** Returns those that there are. */
+    /** Returns the transactions with these ids that exist. */
     get: (state, ids: readonly string[]): TransactionHistory[] =>
       ids.filter((id) => state.rows.has(id)).map((id) => historyOf(state, id)),
     /** Counts those that have not ended, by name. */

@@ -4,8 +4,8 @@ import type { Query } from '../../../io/sql/query.js';
 import { checkName } from '../../../io/sql/table.js';
 
 /**
- * How far a transaction is. `open`: nothing is decided. `committing`, `aborting`: it was decided, and now only this end is possible. `committed`,
- * `aborted`: all is done.
+ * The state of a transaction. `open`: nothing is decided. `committing`, `aborting`: the decision is final and is being
+ * carried out. `committed`, `aborted`: all work is done.
  */
 export type TransactionState = 'open' | 'committing' | 'aborting' | 'committed' | 'aborted';
 
@@ -15,7 +15,7 @@ export interface TransactionRecord {
   /** The name of the transaction's definition. Coordinators claim transactions by name. */
   readonly name: string;
   readonly state: TransactionState;
-  /** Grows with each claim. Changes that name an older one are refused. */
+  /** Increases with each claim. An update with an older token is refused. */
   readonly token: number;
   /**
    * The owner of the claim, or the last owner if `dueInMs` has passed. `null` while the transaction waits to become
@@ -31,7 +31,10 @@ export interface TransactionRecord {
   readonly problem: string | null;
   /** How long ago it was created, by the clock of the store. */
   readonly ageMs: number;
-  /** When it can be claimed, from now, by the clock of the store; 0 or less: now. `null` when it has ended. */
+  /**
+   * The time until the transaction can be claimed, in milliseconds by the store's clock; 0 or less means now. `null`
+   * once it has ended.
+   */
   readonly dueInMs: number | null;
 }
 
@@ -56,7 +59,7 @@ export interface NewTransaction {
   readonly state?: TransactionState;
   /** The owner that holds the claim from the start. @defaultValue `null`: it waits to be claimed */
   readonly owner?: string | null;
-  /** After how long others may claim it. */
+  /** How long until other owners may claim the transaction, in milliseconds. */
   readonly dueInMs: number;
 }
 
@@ -67,7 +70,7 @@ export interface TransactionChange {
   readonly output?: string;
   readonly attempts?: number;
   readonly problem?: string | null;
-  /** Ends the claim: after so long it can be claimed again. */
+  /** Ends the claim. The transaction can be claimed again after this many milliseconds. */
   readonly dueInMs?: number;
   /** Adds results of steps. Those that are there stay as they are. */
   readonly steps?: readonly StepRecord[];
@@ -111,7 +114,10 @@ export interface ListOptions {
  * A call that rejects may have taken effect: each can be repeated.
  */
 export interface TransactionStore {
-  /** Adds a transaction. Resolves with `null`, or with the one that has this id already: then nothing was added. */
+  /**
+   * Adds a transaction and resolves with `null`. If the id already exists, adds nothing and resolves with the existing
+   * transaction.
+   */
   create(transaction: NewTransaction): Promise<TransactionRecord | null>;
   /** Resolves with `null` if there is none with this id. */
   get(id: string): Promise<TransactionHistory | null>;

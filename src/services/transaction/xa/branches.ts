@@ -25,8 +25,9 @@ export interface XaOptions {
   /** How long the work waits for rows that other transactions have changed. MariaDB and MySQL count whole seconds. @defaultValue 3000 */
   readonly lockTimeoutMs?: number;
   /**
-   * In MariaDB and MySQL: how many connections of the pool may wait with their prepared branches for the decision, each for at most 100 ms. Those of
-   * other branches are closed, which is slower. Keep it below the size of the pool.
+   * For MariaDB and MySQL: how many pool connections may stay with their prepared branches to wait for the decision,
+   * each for at most 100 ms. The connections of further branches are closed, which is slower. Keep this below the size
+   * of the pool.
    *
    * @defaultValue 4
    */
@@ -48,7 +49,7 @@ export interface XaRecoveryOptions {
   readonly store: DecisionStore;
   /** Younger branches are left to the coordinator, which may just be slow. @defaultValue 60,000 */
   readonly olderThanMs?: number;
-  /** Branches of other coordinators are reported when they are as old as this. @defaultValue 600,000 */
+  /** The age at which branches of other coordinators are reported, in milliseconds. @defaultValue 600,000 */
   readonly orphanAfterMs?: number;
 }
 
@@ -126,8 +127,8 @@ export class XaBranches {
   /**
    * Makes a branch whose work is done by statements in this database.
    *
-   * Its `run` throws `prepare-disabled` when PostgreSQL has no room for prepared transactions, `branch-prepared` when an earlier call did the
-   * work, `branch-ended` when it comes after `cancel`, and `lock-timeout`.
+   * Its `run` throws `prepare-disabled` when PostgreSQL has no room for prepared transactions, `branch-prepared` when
+   * an earlier call did the work, `branch-ended` if it is called after `cancel`, and `lock-timeout`.
    */
   branch<Result>(work: BranchWork<Result>): Required<Branch<Result>> {
     checkFunction('work', work);

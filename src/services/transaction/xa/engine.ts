@@ -14,7 +14,7 @@ export interface BranchId {
 
 /** A branch that waits in a database for the decision. It keeps its locks. */
 export interface PreparedBranch extends BranchId {
-  /** What the database calls it, as its statements take it. */
+  /** The database's name for the branch, in the form that SQL statements accept. */
   readonly name: string;
   /** How long ago it was prepared or began, by the clock of the database. */
   readonly ageMs: number;

@@ -7,7 +7,7 @@ import { unlessRefused } from '../../errors.js';
 import { isOver, isPartOf, type TaskRecord } from './record.js';
 import type { Reminder, StoredTask, TaskTable } from './table.js';
 
-/** Which attempt of which task has failed. */
+/** Identifies a failed attempt of a task. */
 export interface TaskFailure {
   readonly id: string;
   /** From 1. */

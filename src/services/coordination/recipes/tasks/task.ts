@@ -25,7 +25,9 @@ export interface Task<Input = unknown, Result = unknown> {
   readonly token: bigint;
   /** Aborts when another worker may have taken the task, or when this worker must stop. */
   readonly signal: AbortSignal;
-  /** What the last {@link Task.checkpoint} stored, also of an earlier attempt; `undefined` for nothing. */
+  /**
+   * The value saved by the last {@link Task.checkpoint}, in this or an earlier attempt; `undefined` if there is none.
+   */
   readonly lastCheckpoint: unknown;
   /**
    * Saves progress. If this attempt ends early, the next attempt can resume from the saved value.
@@ -42,7 +44,10 @@ export interface Task<Input = unknown, Result = unknown> {
    * @throws QuorateError with code `already-split` the second time; `not-held` when another worker may have the task
    */
   split(inputs: Iterable<Input>): Promise<void>;
-  /** The results of the parts, in their order; `null` before it was split. Those that were given up are `rejected`. */
+  /**
+   * Returns the results of the parts in order, or `null` if the task has not been split. Parts that were given up are
+   * `rejected`.
+   */
   gather(): Promise<readonly PromiseSettledResult<Result>[] | null>;
 }
 

@@ -41,10 +41,14 @@ export interface TasksOptions extends LogOptions {
   readonly keepMs?: number;
   /** How long tasks are kept that were given up, in milliseconds. @defaultValue 2,592,000,000: 30 days */
   readonly keepFailedMs?: number;
-  /** About how many tasks there may be, with those that are kept. @defaultValue 100,000 */
+  /**
+   * The approximate limit on the number of tasks, including finished tasks that are still kept.
+   *
+   * @defaultValue 100,000
+   */
   readonly maxTasks?: number;
   /**
-   * Gets the error of each attempt that fails, with its task; and, without a task, the worker's trouble with the store.
+   * Gets the error of each attempt that fails, with its task. Also gets the worker's store errors, without a task.
    *
    * @defaultValue `log` gets them; without it, they are reported in the same way as the store's errors
    */
@@ -189,7 +193,9 @@ export class Tasks<Input = unknown, Result = unknown> {
     return task === null ? null : toStatus(task.record);
   }
 
-  /** Tasks that were given up, the first 100 unless `limit` says more: look at them, then `retry` or `remove` them. */
+  /**
+   * Lists tasks that were given up: the first 100, unless you set `limit`. Inspect them, then `retry` or `remove` them.
+   */
   async failed(options: ListOptions = {}): Promise<readonly TaskStatus[]> {
     const { limit = 100, signal } = checkOptionKeys('failed', checkOptions('options', options), 'limit signal');
     const ids = await this.#table.markedFailed({ limit, signal });

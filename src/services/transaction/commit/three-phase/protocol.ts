@@ -42,9 +42,9 @@ const RECORDS: Kinds<ThreePhaseRecord> = {
 };
 
 /**
- * Three-phase commit with quorums: participants end a transaction without its coordinator while a majority of them is connected. It
- * costs a round trip and n forced writes more than two-phase commit, and aborts or blocks more often than decisions on a replicated
- * log do: it is here to learn from, and to compare with.
+ * Three-phase commit with quorums: participants end a transaction without its coordinator while a majority of them is
+ * connected. It costs one round trip and n forced writes more than two-phase commit. It also aborts or blocks more
+ * often than two-phase commit with decisions on a replicated log. Use it for learning and comparison.
  *
  * @throws InvalidOptionError naming the option, the value and what is allowed; also for quorums that do not overlap
  */

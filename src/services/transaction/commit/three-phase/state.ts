@@ -23,7 +23,7 @@ export type ThreePhaseMessage =
   | (Attempt & { readonly type: 'poll'; readonly participants: readonly NodeId[]; readonly standing: Standing })
   | (Attempt & { readonly type: 'standing'; readonly standing: Standing });
 
-/** What a participant of three-phase commit writes down. */
+/** A journal record of a participant in three-phase commit. */
 export type ThreePhaseRecord =
   | (Attempt & {
       readonly type: 'phase';

@@ -29,7 +29,7 @@ export type TwoPhaseMessage =
   /** These are over. */
   | { readonly type: 'settled'; readonly transactions: readonly string[] };
 
-/** What a node of two-phase commit writes down. */
+/** A journal record of a node in two-phase commit. */
 export type TwoPhaseRecord =
   /** A coordinator decides to commit. These participants must hear of it. */
   | (Attempt & { readonly type: 'decided'; readonly participants: readonly NodeId[] })

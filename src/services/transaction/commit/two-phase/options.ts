@@ -18,13 +18,13 @@ export interface TwoPhaseOptions {
    */
   readonly retryMs?: number;
   /**
-   * How many transactions a node may coordinate at once, and in how many it may take part. Beyond that it refuses further ones, and
-   * votes no.
+   * How many transactions a node may coordinate at once, and in how many it may take part. Beyond that it refuses new
+   * transactions, and votes no.
    * @defaultValue 10000
    */
   readonly maxTransactions?: number;
   /**
-   * Where this node records its decisions, so that another node with the same log can go on in its place. Each decision costs a
+   * Where this node records its decisions, so that another node with the same log can take over. Each decision costs a
    * round trip more.
    * @defaultValue the journal of the node: participants wait for it while it is down
    */
