@@ -17,13 +17,13 @@ export type LogMachineCommand<Entry> =
    * `lost`, with the same id.
    */
   | { readonly type: 'changeMembers'; readonly id: number; readonly change: MembershipChange }
-  /** Give a change up that still waits; one that has begun may take place all the same. Answered by `lost`. */
+  /** Cancel a waiting change of members; one that has begun may still complete. Answered by `lost`. */
   | { readonly type: 'cancelChange'; readonly id: number }
-  /** What a log begins with in which no command ever was, should this node be the first to lead; `null` for nothing. */
+  /** The command to propose first if this node leads a log that never had a command; `null` for none. */
   | { readonly type: 'firstCommand'; readonly data: Uint8Array | null }
   /** Lead without waiting for an election timeout, if this node is the only voter. Give it after the first wake and `firstCommand`. */
   | { readonly type: 'leadIfAlone' }
-  /** The entries of a message to another member may have so many bytes: what was dropped may have had more. */
+  /** Limit the bytes of entries in one message to a member; a dropped message may have been larger. */
   | { readonly type: 'limit'; readonly peer: NodeId; readonly maxBytes: number }
   /** Answers `apply`: the state machine has applied everything up to `index`. */
   | { readonly type: 'applied'; readonly index: number }
@@ -49,11 +49,11 @@ export type Refusal =
   | 'transferring'
   /** Another change of members is under way. */
   | 'changing'
-  /** The change would leave no voter, or more members than there may be, or it names one twice, or quorums would not meet. */
+  /** The change would leave no voter, too many members, a duplicate member, or quorums that do not intersect. */
   | 'invalidChange'
   /** There is no such voter to hand over to, or none that answers. */
   | 'noSuccessor'
-  /** Nobody is known to lead instead after an election timeout; the successor may, or may yet. A leader takes proposals again. */
+  /** No new leader is known after an election timeout, but the transfer may still succeed. Proposals resume. */
   | 'timeout';
 
 /**
@@ -65,7 +65,7 @@ export type Refusal =
 export type LogMachineOutput<Entry, Reason extends Refusal = Refusal> =
   /** A proposal, a read or another request was refused; `leader` is who leads as far as is known. */
   | { readonly type: 'refused'; readonly id: number; readonly reason: Reason; readonly leader: NodeId | null }
-  /** What was asked under this id may have happened, in part too, or may happen yet: it cannot be told here. */
+  /** The outcome of this request is unknown: it may have taken effect, fully or partly, or may still do so. */
   | { readonly type: 'lost'; readonly id: number }
   /** A change of members is committed, with its last step at `index`. */
   | { readonly type: 'membersChanged'; readonly id: number; readonly index: number }
@@ -73,7 +73,7 @@ export type LogMachineOutput<Entry, Reason extends Refusal = Refusal> =
   | { readonly type: 'readable'; readonly id: number; readonly index: number }
   /** Apply these committed entries, in order. Answer `applied`; the next come after that. */
   | { readonly type: 'apply'; readonly entries: readonly Entry[] }
-  /** An entry fits into no message to a member that lacks it: that gets a snapshot, once there is one that covers the entry. */
+  /** An entry is too large to send to a member. The member gets a snapshot once one covers the entry. */
   | { readonly type: 'tooLarge'; readonly peer: NodeId; readonly index: number }
   /** Take a snapshot of the state machine as it is: a member needs one. Answer `snapshot` or `snapshotNotTaken`. */
   | { readonly type: 'snapshotNeeded' }

@@ -4,15 +4,15 @@ import type { GroupEvent, MembershipMessage } from './messages.js';
 
 /** What the local host asks of a `MembershipMachine`. @group Machine */
 export type MembershipCommand =
-  /** Join the group that these belong to, and try them again whenever they are not there. Answered by `synced`, once one of them answers. */
+  /** Join through these seeds, and retry them whenever they are absent. Answered by `synced` once one answers. */
   | { readonly type: 'join'; readonly seeds: readonly NodeId[] }
-  /** Say this of itself from now on. */
+  /** Replace this member's metadata. */
   | { readonly type: 'describe'; readonly metadata: MemberMetadata }
   /** Tell all members something. Answered by an `event` here, too. */
   | ({ readonly type: 'tell' } & Pick<GroupEvent, 'name' | 'body' | 'relays'>)
-  /** Answer an event that asks. */
+  /** Answer a query. */
   | { readonly type: 'answer'; readonly event: GroupEvent; readonly body: Uint8Array }
-  /** Say in answers to pings that this member is there on a map of delays. */
+  /** Set the network coordinates that this member sends in answers to pings. */
   | { readonly type: 'locate'; readonly coordinate: readonly number[] | null }
   /** Say to all that this member leaves. Answered by `departed`, once enough were told. */
   | { readonly type: 'leave' };
@@ -31,7 +31,7 @@ export type MembershipOutput =
   | { readonly type: 'synced'; readonly peer: NodeId }
   /** Those that failed or left long ago are not remembered any longer. */
   | { readonly type: 'forgotten'; readonly member: Member }
-  /** Something that a member tells all, perhaps this one; each event comes once. */
+  /** A broadcast or query from a member, possibly this one. Each event is delivered once. */
   | { readonly type: 'event'; readonly event: GroupEvent; readonly isOwn: boolean }
   /** An answer to the event of this member with that time. It may come more than once. */
   | { readonly type: 'answer'; readonly time: number; readonly by: NodeId; readonly body: Uint8Array }
@@ -39,7 +39,7 @@ export type MembershipOutput =
   | ({ readonly type: 'answered' } & PingAnswered)
   /** The command `leave` is carried out. */
   | { readonly type: 'departed' }
-  /** There is no room for this one, because as many members are known as may be. */
+  /** A member was not added because `maxMembers` is reached. */
   | { readonly type: 'refused'; readonly name: NodeId; readonly limit: number };
 
 /** A member answered a ping of this one. */

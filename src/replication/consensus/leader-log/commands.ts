@@ -29,7 +29,7 @@ export type LeaderLogCommand =
    * with the same id.
    */
   | { readonly type: 'transfer'; readonly id: number; readonly to: NodeId | null }
-  /** Begin an empty log with these voters, as each of them does. The host answers for it that no journal of this server was lost. */
+  /** Begin an empty log with these voters, as each of them does. The host guarantees that this server never lost a journal. */
   | { readonly type: 'found'; readonly voters: readonly Member[] }
   /** Forget who leads, so that this server gives its vote before an election timeout has passed. */
   | { readonly type: 'forgetLeader' }
@@ -58,9 +58,9 @@ export type LeaderLogOutput<Role extends string = string> =
   | LogMachineOutput<Entry>
   /** A proposal is in the log: its payloads have `index` and the indexes that follow, in `term`. Not yet committed. */
   | { readonly type: 'accepted'; readonly id: number; readonly index: number; readonly term: number }
-  /** So much of what was refused as `overloaded` is done that proposals are taken again. */
+  /** Proposals are accepted again, after some were refused as `overloaded`. */
   | { readonly type: 'drained' }
-  /** Leadership went to the server that it was to go to. */
+  /** Leadership was transferred to the intended server. */
   | { readonly type: 'transferred'; readonly id: number; readonly leader: NodeId }
   /** A configuration has come into force, or is in force again: its members may have to be reached from here on. */
   | { readonly type: 'configuration'; readonly configuration: Configuration }

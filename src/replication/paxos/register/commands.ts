@@ -15,7 +15,7 @@ export interface Once {
 
 /** What the host of a {@link RegisterMachine} asks for: each is answered once by an output with its `id`, if it has one. */
 export type RegisterCommand =
-  /** What a message to another member carries may have so many bytes. */
+  /** Limit the bytes that one message to a member may carry. */
   | { readonly type: 'limit'; readonly peer: NodeId; readonly maxBytes: number }
   /** Change a register by one of the functions of `changes`. */
   | {
@@ -45,7 +45,7 @@ export type RegisterFailure = 'rejected' | 'too-large' | 'overloaded' | 'full' |
 
 /** What a {@link RegisterMachine} tells its host. */
 export type RegisterOutput =
-  /** It is done. `value` is what the register holds behind this change; `null` when it is not there. */
+  /** It is done. `value` is what the register holds after this change; `null` when it is not there. */
   | { readonly type: 'done'; readonly id: number; readonly value: unknown }
   /** It had no effect. `cause` is what a change function threw, or the limit of a member that the value does not fit. */
   | { readonly type: 'failed'; readonly id: number; readonly reason: RegisterFailure; readonly cause: string | null }
