@@ -2,15 +2,15 @@ import { MalformedError } from '../../base/core/errors.js';
 import type { Balancer, NodeState } from './balancer.js';
 import { checkBalancer, checkNode } from './checks.js';
 
-/** What an agent reported. What it did not mention is left out. */
+/** A parsed agent report. Fields that the agent did not mention are absent. */
 export interface AgentReport {
-  /** The part of the configured weight that it wants: 0.75 for `75%` and `weight:75%`. It can be above 1. */
+  /** The requested fraction of the configured weight: 0.75 for `75%` or `weight:75%`. It can be above 1. */
   readonly weight?: number;
-  /** The weight that it wants whatever is configured, from 0 to 256: for `weight:50`. */
+  /** The requested absolute weight, from 0 to 256: 50 for `weight:50`. It overrides the configured weight. */
   readonly absoluteWeight?: number;
-  /** How many requests it wants at a time. */
+  /** The maximum number of concurrent requests that the server asks for. */
   readonly maxInFlight?: number;
-  /** Whether its operator lets it have requests: false for `drain` and `maint`, true for `ready`. */
+  /** Whether the operator allows requests to the server: false for `drain` and `maint`, true for `ready`. */
   readonly admitted?: boolean;
   /** Set for `drain`: it keeps its sessions and wants no new ones. */
   readonly keepsSessions?: true;
@@ -89,12 +89,12 @@ const MAX_PART = 256;
 const MAX_REMOVED = 10_000;
 
 /**
- * Lets agents of servers set weights and drain them, as HAProxy's agent-check.
- * `75%` is that part of the configured weight. After `drain` a server keeps its sessions and gets no new ones; after
- * `maint` or `down` it gets nothing, until `ready` or `up`.
+ * Lets an agent on each server set its weight or drain it, like HAProxy's agent-check. `75%` is relative to the
+ * configured weight. After `drain`, a server keeps its sessions and gets no new ones. After `maint` or `down`, it gets
+ * no requests until `ready` or `up`.
  *
- * Give your list of servers to this object and not to the balancer, or the list overwrites what agents said:
- * `followEndpoints(agents, source)`, `replaceNodes`, `setAvailable`. Ask the agents yourself, every few seconds.
+ * Add servers to this object, not to the balancer, or the agents' settings are overwritten: use
+ * `followEndpoints(agents, source)`, `replaceNodes` or `setAvailable`. Poll the agents yourself every few seconds.
  */
 export class AgentWeights {
   readonly #balancer: Pick<Balancer, 'add' | 'setAvailable' | 'stateOf'> & Partial<Pick<Balancer, 'remove'>>;

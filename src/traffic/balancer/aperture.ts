@@ -15,11 +15,11 @@ export interface ApertureOptions {
 }
 
 /**
- * A part of a large fleet for one client, such that all clients together load all servers equally (the deterministic
- * aperture of Finagle). Instead of clients times servers there are about clients times `minNodes` connections.
+ * Selects one client's subset of a large fleet, so that all clients together load the servers equally (Finagle's
+ * deterministic aperture). This reduces the connections from clients × servers to about clients × `minNodes`.
  *
- * For any balancer with weights, and clients that make equally many requests. When a server or client comes or goes, some
- * connections change. O(servers log servers).
+ * It works with any weighted balancer, and assumes that all clients make equally many requests. When a server or client
+ * joins or leaves, some connections change. O(servers log servers).
  *
  * @param nodes - the same for all clients, in any order
  * @returns servers with weights above 0 and at most 1; see {@link replaceNodes}

@@ -2,8 +2,8 @@ import { QuorateError } from '../../base/core/errors.js';
 import type { WaitOptions } from '../resilience/policy.js';
 
 /**
- * Chooses the server of each request. Servers may come and go, and have weights. A balancer sends nothing, and has no clock
- * or timers.
+ * Picks a server for each request. Servers have weights, and can be added and removed at any time. A balancer sends
+ * nothing, and has no clock or timers.
  *
  * @typeParam Context - what a strategy must know of a request, such as the key that it hashes; `void` for most
  */
@@ -11,26 +11,26 @@ export interface Balancer<Context = void> {
   /** All servers, available or not, in the order in which they were added. O(servers). */
   readonly nodes: readonly string[];
   /**
-   * Why layers must not change the weights often: `ignored`, they have no effect; `whole`, they must be whole numbers;
-   * `placed`, they decide which keys a server has.
+   * Set if layers must not adjust the weights often. `ignored`: weights have no effect. `whole`: weights must be whole
+   * numbers. `placed`: weights decide which keys a server gets.
    *
    * @defaultValue undefined: weights may be any numbers and change at any time
    */
   readonly weighting?: 'ignored' | 'whole' | 'placed';
   /**
-   * Adds a server, or changes its weight. A new one is available. It counts from the next pick on.
+   * Adds a server, or changes its weight, with effect from the next pick. A new server starts as available.
    *
-   * @param weight - its share relative to others, from 0. With 0 it gets no new requests. @defaultValue 1
+   * @param weight - its share relative to others, from 0. With 0 it gets no new requests.
+   * @defaultValue 1
    * @throws InvalidOptionError
    */
   add(node: string, weight?: number): void;
   /**
-   * Removes a server. Its requests can finish, and count again if it is added before they do. Returns whether it was there.
+   * Removes a server, and returns whether it was there. Its open requests can finish, and count again if the server is
+   * added back before they do.
    */
   remove(node: string): boolean;
-  /**
-   * Says whether a server may get requests: false while it is down. It keeps its weight. Ignored for unknown servers.
-   */
+  /** Marks a server as available or down. It keeps its weight. Unknown servers are ignored. */
   setAvailable(node: string, available: boolean): void;
   /**
    * Chooses a server for a request. Only `pick` and `done` change what is chosen next.
@@ -38,11 +38,13 @@ export interface Balancer<Context = void> {
    * @throws NoNodeError when all servers are down or have weight 0
    */
   pick(context: Context): Lease;
-  /** Picks this server if it is available, also with weight 0: so a server that drains keeps its sessions. O(1). */
+  /**
+   * Picks the given server if it is available, even with weight 0, so that a draining server keeps its sessions. O(1).
+   */
   pickNode(node: string): Lease | undefined;
   /**
-   * The weight and availability that a server was given last; undefined when it is unknown. O(1). Optional: without it
-   * `replaceNodes` cannot restore weights after an error.
+   * The weight and availability last set for a server; undefined for an unknown server. O(1). Without this optional
+   * method, `replaceNodes` cannot restore weights after an error.
    */
   stateOf?(node: string): NodeState | undefined;
   /**
@@ -52,13 +54,13 @@ export interface Balancer<Context = void> {
   acquire?(context: Context, options?: WaitOptions): Promise<Lease>;
 }
 
-/** What a balancer was told about a server. */
+/** The weight and availability of a server in a balancer. */
 export interface NodeState {
   readonly weight: number;
   readonly available: boolean;
 }
 
-/** A server for one request. */
+/** The server picked for one request. Call `done` when the request ends. */
 export interface Lease {
   readonly node: string;
   /** Call it when the request is over, however it ended. Further calls do nothing. */
@@ -67,9 +69,17 @@ export interface Lease {
 
 /** How a request ended. */
 export interface RequestResult {
-  /** Whether the server is at fault. Without it a server that refuses at once looks quick. @defaultValue false */
+  /**
+   * Whether the server caused a failure. If you omit it, a server that fails at once looks fast.
+   *
+   * @defaultValue false
+   */
   readonly failed?: boolean;
-  /** Whether you gave up before there was an answer, so that it says little about the server. @defaultValue false */
+  /**
+   * Whether you cancelled the request before the answer came. Such a request says little about the server.
+   *
+   * @defaultValue false
+   */
   readonly aborted?: boolean;
 }
 
@@ -94,7 +104,7 @@ export class NoNodeError extends QuorateError {
   }
 }
 
-/** Servers, each with its weight unless that is 1: `['a', ['b', 2]]`. */
+/** A list of servers, each a name (weight 1) or a name with a weight: `['a', ['b', 2]]`. */
 export type Nodes = Iterable<string | readonly [node: string, weight: number]>;
 
 /** A lease whose end is heard of, once, after the balancer that gave it. */

@@ -16,7 +16,7 @@ export interface ConsistentHashingOptions<Context> {
    */
   readonly key: (context: Context) => Key | undefined;
   /**
-   * Makes the algorithm that places keys.
+   * Creates the hashing algorithm that maps keys to servers.
    *
    * @defaultValue `(nodes) => new HashRing(nodes)`: O(1), any weights, and only keys of a changed server move
    */
@@ -28,7 +28,7 @@ export interface ConsistentHashingOptions<Context> {
    */
   readonly maxInFlight?: number;
   /**
-   * Chooses for requests without a key. Give it without servers: it gets those of this balancer.
+   * Picks the server for requests without a key. Pass an empty balancer; the servers are added to it for you.
    *
    * @defaultValue a `RoundRobin`, as in HAProxy
    */
@@ -36,15 +36,16 @@ export interface ConsistentHashingOptions<Context> {
 }
 
 /**
- * Picks the same server for the same key, by any consistent hash of `quorate/hashing`: for caches and sessions.
+ * Picks the same server for the same key, using any consistent hash of `quorate/hashing`. Use it for caches and
+ * sessions.
  *
- * When the server of a key is down, full or has weight 0, the key goes to the next server that it prefers, and returns
- * later. Other keys stay. When all available servers are full `pick` throws an `OverloadedError`.
+ * While a key's server is down, full or has weight 0, the key goes to its next preferred server. Other keys do not
+ * move. If all available servers are full, `pick` throws an `OverloadedError`.
  *
- * It does not even out load: a popular key is on one server, up to `maxInFlight`. `BoundedLoads` of `quorate/hashing`
- * limits servers to a share instead.
+ * It does not even out load: a popular key stays on one server, up to `maxInFlight`. To cap each server's share, use
+ * `BoundedLoads` of `quorate/hashing`.
  *
- * A lookup of the hash; more while servers are down.
+ * A pick costs one hash lookup, or more while servers are down.
  *
  * @typeParam Context - what the key is taken from
  */
@@ -115,7 +116,7 @@ export class ConsistentHashing<Context> extends UncountedMembers<Context> {
   }
 
   /**
-   * The node of the key, or the first that the key prefers and that can be picked; that of the fallback without a key.
+   * Picks the key's most preferred server that can take a request. Without a key, the `fallback` picks.
    *
    * @throws NoNodeError, OverloadedError when all nodes that are available have `maxInFlight` requests
    */

@@ -6,10 +6,10 @@ import { UncountedMembers, type UncountedMember } from './members.js';
 /** Options of {@link EarliestDeadlineFirst}. */
 export interface EarliestDeadlineFirstOptions {
   /**
-   * Draws where in the sequence to begin, from 0 to below 1. Use it when many clients make few requests each, or all begin
-   * with the heaviest server.
+   * Picks a random start in the sequence; must return a number in [0, 1). Set it when many clients make few requests
+   * each, or they all start with the heaviest server.
    *
-   * @defaultValue none: at the beginning
+   * @defaultValue none: starts at the beginning
    */
   readonly random?: () => number;
 }
@@ -20,15 +20,15 @@ const UNIT = 232_792_560;
 const HORIZON = 65_536;
 
 /**
- * Weighted round robin, as in Envoy and gRPC: a server is due again 1 / weight after its last pick, and the one that is due
- * first is picked. 5/1/1 gives `aaaabca`; equal weights take turns.
+ * Weighted round robin, as in Envoy and gRPC: a server is due again 1 / weight after its last pick, and the earliest
+ * due is picked. Weights 5/1/1 give `aaaabca`; equal weights take turns.
  *
- * For all kinds of weights, many servers, and weights that change often. Shares are exact, also while servers are idle. It
- * does not look at load: `PowerOfTwoChoices`, `LeastConnections`.
+ * It suits any weights, many servers, and frequent weight changes. Shares follow the weights even while servers are
+ * idle. It ignores load; to consider load, use `PowerOfTwoChoices` or `LeastConnections`.
  *
- * O(log servers); O(servers) at the first pick after a change. A new server first waits 1 / weight. A new weight counts at
- * once. Shares are exact for whole weights up to 22, and to one in 500 million for others, while weights are within a
- * factor of 512 of each other.
+ * O(log servers); O(servers) for the first pick after a change. A new server first waits 1 / weight. A new weight
+ * applies at once. Shares are exact for whole weights up to 22. For other weights within a factor of 512 of each other,
+ * they are accurate to one in 500 million.
  */
 export class EarliestDeadlineFirst extends UncountedMembers {
   readonly #start: number;

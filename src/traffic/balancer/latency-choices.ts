@@ -16,21 +16,22 @@ const ON_TRIAL = 1e300;
 /** For how many times `decayMs` costs grow until they are set back, so that these are never reached. */
 const LONGEST = 300;
 
-/** Options of the strategies that learn from latencies. */
+/** Options of the strategies that pick by latency. */
 export interface LatencyOptions {
   /** Uniform in [0, 1). @defaultValue `Math.random` */
   readonly random?: () => number;
   /** Monotonic milliseconds. @defaultValue `performance.now` */
   readonly now?: () => number;
   /**
-   * In how many milliseconds the cost of a server without requests falls to 1 / e, so that a slow one is tried again.
+   * How fast an unused server's cost decays, so that a slow server is tried again: the milliseconds in which the cost
+   * falls to 1 / e.
    *
    * @defaultValue 10000, as in Finagle: a server that took 100 times as long as others is tried again after 46 s
    */
   readonly decayMs?: number;
   /**
-   * A failed request counts as one that took at least so long, in milliseconds. It must be more than good servers take, or
-   * one that fails at once is preferred.
+   * The minimum latency recorded for a failed request, in milliseconds. Keep it above the latency of healthy servers,
+   * or a server that fails at once is preferred.
    *
    * @defaultValue 10000: few requests take longer
    */
@@ -83,7 +84,7 @@ function timedLease(member: LatencyMember, learner: Learner): Lease {
   return { node: member.node, done };
 }
 
-/** What strategies share that choose, of two nodes, the one with the lower latency times requests. */
+/** The base of strategies that compare two servers by latency times requests. */
 export abstract class LatencyChoices<M extends LatencyMember> extends TwoChoices<M> implements Learner {
   /** @internal */
   readonly now: () => number;

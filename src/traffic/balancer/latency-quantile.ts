@@ -17,17 +17,17 @@ class QuantileMember extends LatencyMember implements QuantileEstimate {
 }
 
 /**
- * Draws two servers and picks the one with the lower cost: a quantile of its latency times its requests in flight and one
- * more, by its weight. A slow server is tried again when its cost has fallen (`decayMs`).
+ * Draws two servers at random and picks the one with the lower cost: latency quantile × (requests in flight + 1) /
+ * weight. A slow server is tried again once its cost has decayed (`decayMs`).
  *
- * For servers that differ in their slowest requests, such as one that pauses now and then, which an average hides. To leave
- * a server after a single slow answer use `PeakEwma`. Not for a few requests a minute.
+ * Use it when servers differ in tail latency, for example because one pauses now and then, which an average hides. To
+ * avoid a server after a single slow answer, use `PeakEwma`. It needs more than a few requests a minute.
  *
- * The estimate remembers 20 / (1 - `quantile`) requests, or those within about `decayMs`, and is about a tenth off. It
- * follows a rise to ten times within 60 requests, a fall to a tenth within 1000 (Robbins & Monro 1951; Ma, Muthukrishnan &
+ * The estimate covers 20 / (1 - `quantile`) requests, or those within about `decayMs`, and is off by about 10 %. It
+ * follows a tenfold rise within 60 requests, and a tenfold fall within 1000 (Robbins & Monro 1951; Ma, Muthukrishnan &
  * Sandler 2013).
  *
- * A new server is tried first, with a single request. O(1); reads the clock at each pick and at each end.
+ * A new server is tried first, with a single request. O(1); reads the clock at the start and end of each request.
  */
 export class LatencyQuantile extends LatencyChoices<QuantileMember> {
   readonly #quantile: number;

@@ -7,16 +7,16 @@ class QueuedMember extends PlacedMember {
 }
 
 /**
- * Picks the server with the fewest requests in flight relative to its weight, as `leastconn` of HAProxy. Idle servers come
- * first, whatever their weight. Of equal servers it takes the one that waited longest.
+ * Picks the server with the fewest requests in flight relative to its weight, like `leastconn` in HAProxy. Idle servers
+ * come first, whatever their weight. Ties go to the server that has waited longest.
  *
- * For one balancer that sees all requests, and requests that take long or unequally long. With many clients use
- * `LeastOutstanding`; to have shares by weight also while servers are idle, `NginxLeastConnections`.
+ * Use it when one balancer sees all requests, and requests are long or vary in duration. With many clients, use
+ * `LeastOutstanding`. If idle servers should get shares by weight, use `NginxLeastConnections`.
  *
- * A new server gets all requests until it has as many as the others;
- * `SlowStart` prevents that. So does one that fails quickly; `OutlierEjection` takes it out.
+ * A new server gets all requests until it has as many as the others; add `SlowStart` to prevent that. A server that
+ * fails quickly also attracts requests; add `OutlierEjection` to take it out.
  *
- * O(log servers); O(servers) at the first pick after a change.
+ * O(log servers); O(servers) for the first pick after a change.
  */
 export class LeastConnections extends Members<QueuedMember> {
   #turn = 0;

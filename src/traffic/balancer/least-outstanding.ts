@@ -15,14 +15,14 @@ export interface LeastOutstandingOptions {
 }
 
 /**
- * Picks the server that has the fewest requests of this client relative to its weight; idle servers come first. Of equal
- * servers it takes the next one after the last pick, beginning with a random one.
+ * Picks the server with the fewest open requests from this client, relative to its weight. Idle servers come first.
+ * Tied servers take turns, starting with a random one.
  *
- * For several clients that send to the servers directly, and requests that take unequally long: they pile up on a slow
- * server, which then gets fewer. Idle servers get equal shares, whatever their weight. A server that fails quickly attracts
- * requests: add `OutlierEjection`.
+ * Use it when several clients call the servers directly and requests vary in duration: requests pile up on a slow
+ * server, which then gets fewer. Idle servers get equal shares, whatever their weight. A server that fails quickly
+ * attracts requests, so add `OutlierEjection`.
  *
- * O(log servers); O(servers) at the first pick after a change.
+ * O(log servers); O(servers) for the first pick after a change.
  */
 export class LeastOutstanding extends Members<PlacedMember> {
   readonly #random: () => number;

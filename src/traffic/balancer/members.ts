@@ -28,9 +28,8 @@ export abstract class Member {
 }
 
 /**
- * What all strategies share: the nodes, and which of them can be picked. That list is made at the first pick after a change,
- * so that many changes cost no more than one, and calls that say what is already so cost nothing: tables are built for
- * changes, not for each health check.
+ * The base of all strategies: it tracks the servers and which of them can be picked. That list is rebuilt at the first
+ * pick after a change, so many changes cost no more than one. Calls that change nothing cause no rebuild.
  */
 export abstract class Members<M extends Member, Context = void> implements Balancer<Context> {
   readonly #members = new Map<string, M>();
@@ -42,7 +41,7 @@ export abstract class Members<M extends Member, Context = void> implements Balan
   /** Grows whenever a node comes or goes. @internal */
   revision = 0;
 
-  /** Chooses a node for a request. @throws NoNodeError when no node is available that has a weight */
+  /** Picks a server for a request. @throws NoNodeError when all servers are down or have weight 0 */
   abstract pick(context: Context): Lease;
   /** What the strategy knows of a new node. @internal */
   protected abstract member(node: string, order: number): M;
@@ -179,7 +178,7 @@ export class UncountedMember extends Member {
   }
 }
 
-/** A strategy that keeps nothing of its own in its nodes. */
+/** The base of strategies that keep no state per server. */
 export abstract class UncountedMembers<Context = void> extends Members<UncountedMember, Context> {
   /** @internal */
   protected member(node: string, order: number): UncountedMember {

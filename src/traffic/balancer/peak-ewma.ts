@@ -6,14 +6,15 @@ import { LatencyChoices, LatencyMember, type LatencyOptions } from './latency-ch
 export type PeakEwmaOptions = LatencyOptions;
 
 /**
- * Draws two servers and picks the one with the lower cost: its average latency times its requests in flight and one more,
- * by its weight. As Peak EWMA of Finagle, the average jumps to each higher latency and falls slowly (`decayMs`), so a slow
- * server is left after one request and tried again later.
+ * Draws two servers at random and picks the one with the lower cost: average latency × (requests in flight + 1) /
+ * weight. As in Finagle's Peak EWMA, the average jumps up to any higher latency and falls slowly (`decayMs`). So a slow
+ * server is avoided after one request, and tried again later.
  *
- * For servers whose latencies differ or change. If some requests take a hundred times as long on any server, use
- * `LatencyQuantile` or `PowerOfTwoChoices`. Give requests a timeout: one that hangs counts as one in flight only.
+ * Use it when the latencies of servers differ or change. If some requests take a hundred times longer on any server,
+ * use `LatencyQuantile` or `PowerOfTwoChoices`. Give requests a timeout: a hanging request only counts as one in
+ * flight.
  *
- * A new server is tried first, with a single request. O(1); reads the clock at each pick and at each end.
+ * A new server is tried first, with a single request. O(1); reads the clock at the start and end of each request.
  */
 export class PeakEwma extends LatencyChoices<LatencyMember> {
   /** @throws InvalidOptionError */

@@ -4,7 +4,7 @@ import type { Lease, Nodes } from './balancer.js';
 import { checkFunction, draw } from './checks.js';
 import { CountedMember, Members } from './members.js';
 
-/** What strategies share that choose the better one of two nodes at random. */
+/** The base of strategies that draw two servers at random and pick the better one. */
 export abstract class TwoChoices<M extends CountedMember> extends Members<M> {
   readonly #random: () => number;
 
@@ -51,15 +51,14 @@ export interface PowerOfTwoChoicesOptions {
 }
 
 /**
- * Draws two servers and picks the less busy one: the one that would have fewer requests in flight, relative to its weight,
- * with one more (Mitzenmacher 2001, "The Power of Two Choices in Randomized Load Balancing").
+ * Draws two servers at random and picks the less busy one, by (requests in flight + 1) / weight (Mitzenmacher 2001,
+ * "The Power of Two Choices in Randomized Load Balancing").
  *
- * **Begin with this one.** It spreads requests nearly as evenly as looking at all servers, and many clients do not all
- * choose the same one.
+ * **Start with this strategy.** It spreads requests almost as evenly as comparing all servers, and keeps many clients
+ * from all picking the same one.
  *
- * With unequal weights set
- * `drawByWeight`: otherwise the lightest server gets nothing while others are idle. A server that fails quickly has few requests in flight and so attracts more: add `OutlierEjection`,
- * or use `PeakEwma`.
+ * With unequal weights, set `drawByWeight`; otherwise the lightest server gets nothing while others are idle. A server
+ * that fails quickly has few requests in flight and so attracts more: add `OutlierEjection`, or use `PeakEwma`.
  *
  * O(1).
  */

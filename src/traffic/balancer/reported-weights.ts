@@ -15,8 +15,8 @@ export interface LoadReport {
 /** Options of {@link ReportedWeights}; the defaults are those of gRPC. */
 export interface ReportedWeightsOptions {
   /**
-   * How long a server must have reported before its reports count, in milliseconds: one that warms up looks weaker than it
-   * is.
+   * How long a server must have been reporting before its reports are used, in milliseconds. A server that is warming
+   * up looks weaker than it is.
    *
    * @defaultValue 10000
    */
@@ -38,12 +38,13 @@ interface Reporter {
 }
 
 /**
- * Sets weights by what servers report of their load, as gRPC's client-side weighted round robin (proposal A58): requests a
- * second divided by utilization; failures count as utilization. Servers without reports get the mean of the others.
+ * Sets weights from the load that servers report, like gRPC's client-side weighted round robin (proposal A58). The
+ * weight is requests per second divided by utilization, and failures add to utilization. Servers without reports get
+ * the mean weight of the others.
  *
- * Give your list of servers to this object and not to the balancer, or the list overwrites the weights:
- * `followEndpoints(weights, source)`, `replaceNodes`. Only the weight 0 of the list counts, which drains a server. Not for
- * strategies that see the load themselves.
+ * Add servers to this object, not to the balancer, or the weights are overwritten: use
+ * `followEndpoints(weights, source)` or `replaceNodes`. Weights in your list are ignored, except 0, which drains a
+ * server. Do not combine it with strategies that measure load themselves.
  *
  * Call `update` about once a second: O(servers).
  */
@@ -92,8 +93,8 @@ export class ReportedWeights {
   }
 
   /**
-   * Takes the report of a server. It counts from the next {@link ReportedWeights.update} on. Invalid reports are ignored,
-   * and those of more than 65,536 servers. O(1).
+   * Records a server's report for the next {@link ReportedWeights.update}. Ignores invalid reports, and reports beyond
+   * 65,536 servers. O(1).
    *
    * @param now - monotonic milliseconds
    */

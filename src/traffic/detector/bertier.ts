@@ -3,7 +3,7 @@ import { ExpectedArrival, type ExpectedArrivalOptions } from './expected-arrival
 
 /** Options of {@link Bertier}. */
 export interface BertierOptions extends ExpectedArrivalOptions {
-  /** How much of each new error the estimates take in, above 0 and at most 1. @defaultValue 0.1, as in the paper */
+  /** The weight of each new error in the estimates, above 0 and at most 1. @defaultValue 0.1, as in the paper */
   readonly gamma?: number;
   /** How many times the mean error counts in the margin. @defaultValue 1, as in the paper */
   readonly beta?: number;
@@ -20,13 +20,13 @@ const enum Own {
 }
 
 /**
- * The detector of Bertier, Marin & Sens 2002 ("Implementation and Performance Evaluation of an Adaptable Failure Detector",
- * section 4): Chen's estimate of the next arrival, with a margin that follows the errors of the estimate as Jacobson's does
- * for the timeouts of TCP: margin = `beta` delay + `phi` deviation. Until it has seen errors the margin is an interval.
+ * The detector of Bertier, Marin & Sens 2002 ("Implementation and Performance Evaluation of an Adaptable Failure
+ * Detector", section 4). It uses Chen's estimate of the next arrival, and adapts the margin to the estimate's errors,
+ * like Jacobson's TCP timeout: margin = `beta` × delay + `phi` × deviation. The margin starts at one interval.
  *
- * Nothing to choose but the interval, and quick in a steady network; a margin learned there is too short for the first loss
- * or burst, so it makes many mistakes: for who can bear these, as one that only looks for a quicker server. It was made
- * for local networks.
+ * It needs only the interval, and detects quickly on a steady network. But the first loss or burst then causes a false
+ * suspicion, so use it only where mistakes are cheap, such as when choosing a faster server. It was designed for local
+ * networks.
  *
  * O(1) with a window.
  */

@@ -15,11 +15,12 @@ export interface ChenNfdEOptions extends ExpectedArrivalOptions {
 }
 
 /**
- * NFD-E of Chen, Toueg & Aguilera 2002 (section 6.3): expects each heartbeat when the last ones say it should come, and
- * suspects `marginMs` later. Detection takes an interval, the margin, and the mean delay of messages.
+ * NFD-E of Chen, Toueg & Aguilera 2002 (section 6.3). It predicts each heartbeat's arrival from recent ones, and
+ * suspects the process `marginMs` after that time. Detection takes one interval plus the margin plus the mean message
+ * delay.
  *
- * Steady detection for a known rate of mistakes, see `configureNfdE`: for heartbeats with numbers, sent at exact intervals.
- * Not where the interval is unknown, or beats wait for other work: phi accrual learns intervals as they come.
+ * It gives a steady detection time and a known mistake rate; see `configureNfdE`. It needs numbered heartbeats sent at
+ * exact intervals. If the interval is unknown, or other work delays heartbeats, use a phi accrual detector.
  *
  * O(1) with a window.
  */

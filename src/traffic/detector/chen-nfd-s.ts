@@ -17,13 +17,13 @@ export interface ChenNfdSOptions {
 }
 
 /**
- * NFD-S of Chen, Toueg & Aguilera 2002 ("On the Quality of Service of Failure Detectors", section 3): heartbeat number i is
- * sent at `firstSentAt + i intervalMs`, and at the freshness point `shiftMs` later the process is suspected unless that
- * heartbeat or a later one has come. So detection takes `intervalMs + shiftMs` at most, whatever delays are.
+ * NFD-S of Chen, Toueg & Aguilera 2002 ("On the Quality of Service of Failure Detectors", section 3). Heartbeat i is
+ * sent at `firstSentAt + i * intervalMs`. If neither it nor a later one has arrived `shiftMs` after that, the process
+ * is suspected. So detection takes at most `intervalMs + shiftMs`, whatever the delays.
  *
- * The best there is for a given rate of heartbeats, and what `qualityOfNfdS` and `configureNfdS` reckon with; but the
- * monitor must know when heartbeats are sent, by synchronised clocks or on one machine. Elsewhere {@link ChenNfdE}, which
- * estimates it.
+ * It is optimal for a given heartbeat rate, and is the detector that `qualityOfNfdS` and `configureNfdS` model. The
+ * monitor must know when heartbeats are sent, which needs synchronised clocks or a single machine. Otherwise use
+ * {@link ChenNfdE}.
  *
  * O(1), no window.
  */

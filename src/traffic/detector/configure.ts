@@ -19,31 +19,30 @@ const MOST_INTERVALS = 1_000_000;
 const LEAST_SHIFT_MS = 0.001;
 const KEYS = 'loss delay mistakeRecurrenceMs mistakeDurationMs minIntervalMs';
 
-/** What is wanted of a detector about a process that is there, and how often heartbeats may be sent for it. */
+/** Limits on how often and how long a live process may be suspected, and on the heartbeat rate. */
 export interface MistakeRequirements {
   /** The least mean time from one mistake to the next: E(T_MR). */
   readonly mistakeRecurrenceMs: number;
   /** The longest that mistakes may last on average: E(T_M). */
   readonly mistakeDurationMs: number;
   /**
-   * The shortest interval between heartbeats that may be proposed.
+   * The shortest heartbeat interval that may be proposed, in milliseconds.
    *
-   * @defaultValue 1, so that nobody sends thousands of heartbeats a second unawares; at least a millionth of the time for
-   * detection
+   * @defaultValue 1, to avoid thousands of heartbeats a second; at least a millionth of the detection time
    */
   readonly minIntervalMs?: number;
 }
 
-/** What {@link configureNfdS} is asked for, and what messages go through. */
+/** The requirements for {@link configureNfdS}, and the behaviour of the link. */
 export interface NfdSRequirements extends MistakeRequirements, LinkBehaviour {
-  /** The most that may pass from a crash until the process is suspected for good: T_D. */
+  /** The maximum time from a crash until the process is permanently suspected: T_D. */
   readonly detectionTimeMs: number;
 }
 
 /** What {@link configureNfdE} is asked for, and what is known of messages. */
 export interface NfdERequirements extends MistakeRequirements, UnsynchronisedLink {
   /**
-   * The most that may pass from a crash until the process is suspected for good, beyond the mean delay of messages, which
+   * The maximum time from a crash until the process is permanently suspected. It excludes the mean message delay, which
    * cannot be measured without synchronised clocks.
    */
   readonly detectionBeyondDelayMs: number;
@@ -66,13 +65,13 @@ export interface NfdEConfiguration {
 }
 
 /**
- * The longest interval between heartbeats, and the shift for `ChenNfdS`, that meet the requirements over this link: the
- * procedures of Chen, Toueg & Aguilera 2002, of section 4 when `delay` is a distribution, and of section 5 when only its mean
- * and variance are known. That is, the fewest messages that do. They keep mistakes short by keeping intervals short, so
- * they may refuse a `mistakeDurationMs` that would just be met.
+ * Computes the longest heartbeat interval, and the shift for `ChenNfdS`, that meet the requirements on this link. It
+ * follows Chen, Toueg & Aguilera 2002: section 4 if `delay` is a distribution, section 5 if only its mean and variance
+ * are known. These procedures keep mistakes short by shortening the interval, so they may reject a `mistakeDurationMs`
+ * that could just be met.
  *
- * What comes out is as good as what goes in: losses and delays that do not change, each message on its own; see
- * {@link qualityOfNfdS}. Where they change, measure and configure again now and then; and tell the sender.
+ * The result assumes that losses and delays are stable and independent; see {@link qualityOfNfdS}. If they change,
+ * measure and configure again, and give the sender the new interval.
  *
  * O(i detectionTimeMs / minIntervalMs), where i is some hundreds; mostly far less.
  *
@@ -99,9 +98,9 @@ export function configureNfdS(requirements: NfdSRequirements): NfdSConfiguration
 }
 
 /**
- * The longest interval between heartbeats, and the margin for `ChenNfdE`, that meet the requirements whatever the
- * distribution of delays is: the procedure of Chen, Toueg & Aguilera 2002, section 6. It needs no synchronised clocks, and
- * what {@link LinkStatistics} measures. Otherwise as {@link configureNfdS}.
+ * Computes the longest heartbeat interval, and the margin for `ChenNfdE`, that meet the requirements for any
+ * distribution of delays (Chen, Toueg & Aguilera 2002, section 6). It needs only the measurements of
+ * {@link LinkStatistics}, not synchronised clocks. Otherwise it works like {@link configureNfdS}.
  *
  * @throws InvalidOptionError; UnattainableQualityError when it cannot be met
  */
@@ -162,8 +161,8 @@ export class UnattainableQualityError extends QuorateError {
   /** The requirement that cannot be met. */
   readonly requirement: QualityRequirement;
   /**
-   * The best that it may ask for while the others and the shortest interval stay as they are, to 0.1 %; null when it is not
-   * known. With that another one may turn out to be unattainable.
+   * The strictest attainable value of this requirement, to 0.1 %, if the other requirements and the shortest interval
+   * stay the same; null if unknown. With this value, another requirement may still be unattainable.
    */
   readonly best: number | null;
 

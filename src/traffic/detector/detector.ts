@@ -19,10 +19,10 @@ export const enum Slot {
 }
 
 /**
- * What all detectors share: they take heartbeats in order, and suspect from a deadline on.
+ * The base of all detectors: they take heartbeats in order, and suspect the process once a deadline passes.
  *
- * All that changes is in a row of numbers, of an array of up to 64 KiB that detectors share, since an array for each would
- * cost 200 bytes more. As with the pool of Node's buffers, a row keeps the memory of its neighbours.
+ * Detectors keep their state in shared arrays of up to 64 KiB, which saves 200 bytes each. As with the buffer pool of
+ * Node.js, one live detector keeps its whole array in memory.
  */
 export abstract class Detector implements FailureDetector {
   // Not private in JavaScript's way: where a program has detectors of many kinds, calls then take three times as long.
@@ -58,9 +58,9 @@ export abstract class Detector implements FailureDetector {
     this.memory[this.start + slot] = value;
   }
 
-  /** The suspicion from which on the process is suspected. */
+  /** The suspicion level at which the process is suspected. */
   abstract readonly threshold: number;
-  /** How strongly the process is suspected: from 0, on a scale of the detector's own on which `threshold` is. */
+  /** How strongly the process is suspected: 0 or more, on the same detector-specific scale as `threshold`. */
   abstract suspicion(now: number): number;
   /** The deadline, for a heartbeat that is awaited. @internal */
   protected abstract due(): number;

@@ -7,22 +7,22 @@ import { Window } from './windowed-detector.js';
 /** Options of the detectors whose phi depends on mean and standard deviation of the intervals. */
 export interface DeviationPhiOptions extends PhiAccrualOptions {
   /**
-   * The least standard deviation to reckon with, in milliseconds: after very regular heartbeats the smallest delay would
-   * else be suspect.
+   * A lower bound on the standard deviation, in milliseconds. Without it, the smallest delay after very regular
+   * heartbeats would cause a suspicion.
    *
    * @defaultValue 100, as in Akka
    */
   readonly minStandardDeviationMs?: number;
   /**
-   * How long a pause of the process is borne, in milliseconds: added to the mean interval, so that suspicion begins that
-   * much later. For garbage collection, and loops that are busy with something else.
+   * How long a pause of the process is tolerated, in milliseconds, such as for garbage collection or a busy event loop.
+   * It is added to the mean interval, so suspicion starts that much later.
    *
    * @defaultValue 3000, as in Akka's cluster
    */
   readonly acceptablePauseMs?: number;
 }
 
-/** What estimators have in common that measure silence in standard deviations of the interval. */
+/** The base of detectors that measure silence in standard deviations of the interval. */
 abstract class DeviationPhi extends PhiAccrual {
   /** @internal */
   protected readonly pause: number;
@@ -73,13 +73,14 @@ abstract class DeviationPhi extends PhiAccrual {
 }
 
 /**
- * Phi accrual with a logistic approximation of the normal distribution, as Akka has it. Its phi is that of the
- * normal distribution within 1.4 % up to three standard deviations; beyond that it grows with the third power of the
- * silence instead of the second, so a threshold is reached sooner than with {@link NormalPhi}: phi 8 after 5.23 standard
- * deviations instead of 5.61.
+ * Phi accrual with a logistic approximation of the normal distribution, as in Akka. Up to three standard deviations,
+ * its phi is within 1.4 % of the exact value. Beyond that, phi grows with the cube of the silence instead of the
+ * square. So it reaches a threshold sooner than {@link NormalPhi}: phi 8 after 5.23 standard deviations instead of
+ * 5.61.
  *
- * For regular heartbeats over networks whose delays change slowly. Not for very irregular ones: {@link ExponentialPhi}. An
- * interval that ends a suspicion is not learned from, so after a lasting change to much longer ones suspicions recur.
+ * Use it for regular heartbeats on networks whose delays change slowly; for very irregular ones, use
+ * {@link ExponentialPhi}. It does not learn from an interval that ends a suspicion, so suspicions recur if intervals
+ * become much longer for good.
  *
  * O(1) with a window.
  */
@@ -99,11 +100,12 @@ export class LogisticPhi extends DeviationPhi {
 }
 
 /**
- * Phi accrual with the normal distribution, exactly, as in the paper (Hayashibara et al. 2004, section 5.2), where neither
- * a pause nor a least deviation is added: `acceptablePauseMs: 0`.
+ * Phi accrual with the exact normal distribution (Hayashibara et al. 2004, section 5.2). The paper has neither an
+ * acceptable pause nor a minimum deviation; set `acceptablePauseMs: 0` to drop the pause.
  *
- * For regular heartbeats over networks whose delays change slowly. Not for very irregular ones: {@link ExponentialPhi}. An
- * interval that ends a suspicion is not learned from, so after a lasting change to much longer ones suspicions recur.
+ * Use it for regular heartbeats on networks whose delays change slowly; for very irregular ones, use
+ * {@link ExponentialPhi}. It does not learn from an interval that ends a suspicion, so suspicions recur if intervals
+ * become much longer for good.
  *
  * O(1) with a window.
  */

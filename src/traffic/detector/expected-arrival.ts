@@ -2,16 +2,16 @@ import { evenly, Slot } from './detector.js';
 import { checkDuration } from './durations.js';
 import { WindowedDetector } from './windowed-detector.js';
 
-/** Options that all detectors share which expect each heartbeat at a time of its own. */
+/** Options shared by the detectors that predict each heartbeat's arrival. */
 export interface ExpectedArrivalOptions {
-  /** How often heartbeats are sent, in milliseconds: exactly, or what is expected drifts away. @defaultValue 1000 */
+  /** The heartbeat interval in milliseconds. It must be exact, or the predictions drift. @defaultValue 1000 */
   readonly intervalMs?: number;
 }
 
 /**
- * What detectors have in common that estimate when the next heartbeat arrives and add a margin (Chen, Toueg & Aguilera
- * 2002, section 6.3): heartbeat number i arrives at i intervals after some time that is the same for all, but for delays; it is
- * estimated as the mean of what the last arrivals say it is.
+ * The base of detectors that predict the next heartbeat's arrival and add a margin (Chen, Toueg & Aguilera 2002,
+ * section 6.3). Heartbeat i is expected i intervals after a fixed origin, which is estimated as a mean over recent
+ * arrivals.
  */
 export abstract class ExpectedArrival extends WindowedDetector {
   /** @internal */

@@ -6,7 +6,7 @@ import { PhiAccrual, type PhiAccrualOptions } from './phi-accrual.js';
 /** Options of {@link ExponentialPhi}. */
 export interface ExponentialPhiOptions extends PhiAccrualOptions {
   /**
-   * The longest interval that is remembered, in milliseconds, so that an absence does not make the detector patient.
+   * The longest interval that is recorded, in milliseconds, so that an outage does not slow down later detection.
    *
    * @defaultValue twice `intervalMs`, as Cassandra documents it
    */
@@ -14,12 +14,12 @@ export interface ExponentialPhiOptions extends PhiAccrualOptions {
 }
 
 /**
- * Phi accrual with the exponential distribution, as Cassandra has it: the silence over the mean interval, as a power of ten.
- * Cassandra's own figure is the silence over the mean, 2.30 times this one; the thresholds are the same.
+ * Phi accrual with the exponential distribution, as in Cassandra: phi is the silence divided by the mean interval,
+ * divided by 2.30. Cassandra's own figure omits the division by 2.30, but the thresholds are the same.
  *
- * It assumes nothing of how regular heartbeats are, and so is slow: phi 8 after 18.4 mean intervals. For heartbeats that
- * come with gossip, by chance; for regular ones {@link LogisticPhi}. Intervals longer than `maxIntervalMs` are not learned, so if
- * most are, it goes on with the few that are not.
+ * It does not assume regular heartbeats, so it is slow: phi reaches 8 after 18.4 mean intervals. Use it for heartbeats
+ * that arrive at random, as with gossip; for regular ones, use {@link LogisticPhi}. It ignores intervals longer than
+ * `maxIntervalMs`, even if most are that long.
  *
  * O(1) with a window.
  */

@@ -1,37 +1,38 @@
 /**
- * Judges from the times of its heartbeats whether one process is still there. It may be wrong: over a network that loses
- * and delays messages silence proves nothing, so it suspects, and trusts again when a heartbeat comes after all
- * (Chandra & Toueg 1996, "Unreliable Failure Detectors for Reliable Distributed Systems").
+ * Judges from heartbeat times whether one process is alive. It can be wrong, because the network may lose or delay
+ * messages. So it only suspects the process, and trusts it again when a heartbeat arrives (Chandra & Toueg 1996,
+ * "Unreliable Failure Detectors for Reliable Distributed Systems").
  *
- * A plain object without a clock: every time is given, in milliseconds of one monotonic clock. Until the first heartbeat
- * there is nothing to judge by, so nothing is suspected before {@link FailureDetector.expectFrom} says when to expect it.
+ * It has no clock: you pass every time, in milliseconds of one monotonic clock. It suspects nothing until the first
+ * heartbeat arrives or you call {@link FailureDetector.expectFrom}.
  */
 export interface FailureDetector {
-  /** The suspicion from which on the process is suspected. */
+  /** The suspicion level at which the process is suspected. */
   readonly threshold: number;
   /**
-   * A heartbeat arrived. Constant time.
+   * Records a heartbeat. O(1).
    *
-   * @param sequence - its number, which the sender counts up at every interval. A heartbeat whose number is not above the
-   * highest was overtaken or repeated, and changes nothing. @defaultValue one above the highest
+   * @param sequence - the heartbeat's number, which the sender increments at every interval. A duplicate or
+   * out-of-order heartbeat is ignored.
+   * @defaultValue one above the highest
    * @throws InvalidOptionError for a time before that of the last heartbeat
    */
   heartbeat(at: number, sequence?: number): void;
   /**
-   * A heartbeat is awaited as if one had come `at` this time, and nothing is learned from the silence before it: for a
-   * process of which none has come yet, and for a monitor that stood still itself and cannot tell what it has missed.
+   * Starts waiting as if a heartbeat had arrived at the time `at`, without learning from the silence before it. Call it
+   * for a process that has sent no heartbeat yet, or after the monitor itself was paused.
    *
    * @throws InvalidOptionError for a time before that of the last heartbeat
    */
   expectFrom(at: number): void;
-  /** How strongly the process is suspected: from 0, on a scale of the detector's own on which `threshold` is. */
+  /** How strongly the process is suspected: 0 or more, on the same detector-specific scale as `threshold`. */
   suspicion(now: number): number;
-  /** Whether the process is suspected: exactly from `deadline()` on. */
+  /** Whether the process is suspected, which is the case from `deadline()` on. */
   isSuspect(now: number): boolean;
   /** When the process will be suspected unless a heartbeat comes before; `Infinity` while there is nothing to judge by. */
   deadline(): number;
-  /** All that changes in it, as plain numbers, which a detector of the same kind and options understands. O(window). */
+  /** Returns the state as plain numbers, which a detector of the same kind and options can restore. O(window). */
   state(): readonly number[];
-  /** Goes on from a {@link FailureDetector.state}. @throws InvalidOptionError for one of another length */
+  /** Restores a {@link FailureDetector.state}. @throws InvalidOptionError if the state has the wrong length */
   restore(state: readonly number[]): void;
 }

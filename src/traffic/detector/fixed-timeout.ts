@@ -13,10 +13,11 @@ export interface FixedTimeoutOptions {
 }
 
 /**
- * Suspects a process when no heartbeat came for `timeoutMs`; its suspicion is the part of that time that has passed.
+ * Suspects a process when no heartbeat has arrived for `timeoutMs`. The suspicion is the fraction of that time that has
+ * passed.
  *
- * Easy to reason about, and enough for most: take at least two intervals, and the longest delay that should not matter. Not
- * where delays are unknown or change: detectors that learn them suspect sooner while the network is calm.
+ * It is simple and enough for most uses. Set the timeout to at least two intervals plus the longest delay that you want
+ * to tolerate. If delays are unknown or change, an adaptive detector suspects sooner while the network is calm.
  *
  * O(1), no window.
  */

@@ -4,16 +4,16 @@ import type { DelayMoments } from './link.js';
 /** Options of {@link LinkStatistics}. */
 export interface LinkStatisticsOptions {
   /**
-   * How many of the last heartbeats it speaks of, by their numbers. One in a hundred that is lost takes several hundreds.
+   * How many recent sequence numbers the statistics cover. Measuring a loss of 1 % takes several hundred.
    *
    * @defaultValue 1000, as for phi accrual; 16 bytes each
    */
   readonly windowSize?: number;
   /**
-   * Whether the clocks of sender and monitor show the same time, much more exactly than messages take. Otherwise only the
-   * variance of delays is known, and not their mean.
+   * Whether the clocks of sender and monitor agree to well within the message delay. If not, only the variance of
+   * delays can be measured, not their mean.
    *
-   * @defaultValue false: two machines are far apart at first, and microseconds only with care
+   * @defaultValue false
    */
   readonly synchronisedClocks?: boolean;
 }
@@ -27,15 +27,14 @@ export interface LinkEstimate {
 }
 
 /**
- * Measures from heartbeats what a link does to them: how many it loses, and how long it takes for the others (as Chen,
- * Toueg & Aguilera 2002 propose in section 5). For one run of a sender: the next, which counts from 0 again, needs another.
+ * Measures a link's loss rate and delay from heartbeats (Chen, Toueg & Aguilera 2002, section 5). Use a new instance
+ * when the sender restarts, since its sequence numbers start at 0 again.
  *
- * `heartbeat` is O(1), whatever the number is that comes; to ask is O(window). Nothing is summed up from one heartbeat to the
- * next, so rounding errors do not grow. A clock that runs faster than the other adds to the variance, (drift x
- * window)² / 12: 8 square milliseconds for ten in a million over 1000 s.
+ * `heartbeat` is O(1), and queries are O(window). There are no running sums, so rounding errors do not grow. Clock
+ * drift adds (drift x window)² / 12 to the variance: 8 square milliseconds for 10 ppm over 1000 s.
  *
- * A thousand heartbeats without a loss do not say that nothing is lost, but that it is probably less than 3 in 1000: ask for
- * a configuration with `Math.max(loss, 3 / expected)`.
+ * A thousand heartbeats without a loss only show that the loss rate is probably below 3 in 1000. So configure a
+ * detector with `Math.max(loss, 3 / expected)`.
  */
 export class LinkStatistics {
   readonly #sequences: Float64Array;
@@ -75,14 +74,14 @@ export class LinkStatistics {
     this.#lowest = Math.min(this.#lowest, sequence);
   }
 
-  /** How many heartbeats should have come, of those that it speaks of: from the first on, at most the window. O(1). */
+  /** How many heartbeats should have arrived since the first one, at most the window size. O(1). */
   get expected(): number {
     return Math.max(0, Math.min(this.#sequences.length, this.#highest - this.#lowest + 1));
   }
 
   /**
-   * How long each heartbeat took that is in the window, in the order of their numbers: for `empiricalDelay`, when clocks are
-   * synchronised. Otherwise they are all off by what clocks are apart. O(window).
+   * The delay of each heartbeat in the window, in sequence order. With synchronised clocks, pass them to
+   * `empiricalDelay`. Otherwise they all include the clock offset. O(window).
    */
   delays(): number[] {
     const size = this.#sequences.length;

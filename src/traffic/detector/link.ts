@@ -4,11 +4,15 @@ import { checkList, checkNumber, checkOptions } from '../../base/core/options.js
 /** How long messages take that are not lost: D in Chen, Toueg & Aguilera 2002. */
 export interface DelayDistribution {
   /**
-   * The probability of a delay above `ms`, which is 0 or more: Pr(D \> ms). From 0 to 1 and never growing. Not as
-   * `1 - Pr(D <= ms)`, which loses the digits of what is rare, and that is what matters.
+   * The probability of a delay above `ms`, which is 0 or more: Pr(D \> ms). It must be from 0 to 1, and never increase.
+   * Do not compute it as `1 - Pr(D <= ms)`, which loses precision for the rare delays that matter most.
    */
   exceeds(ms: number): number;
-  /** Where it jumps or bends, in any order. @defaultValue nowhere; results are then good to 1e-6 if it has many jumps */
+  /**
+   * The delays at which the distribution jumps or bends, in any order.
+   *
+   * @defaultValue none; results are then accurate to 1e-6 if it has many jumps
+   */
   readonly breaks?: Iterable<number>;
 }
 
@@ -27,9 +31,9 @@ export function exponentialDelay(meanMs: number): DelayDistribution {
 }
 
 /**
- * Delays that are distributed as these samples are, in milliseconds. It has nothing beyond the longest of them: where few
- * messages are lost, what is said of mistakes that are rarer than one in `samples.length` is then too good.
- * O(log samples) a question.
+ * The distribution of the given delay samples, in milliseconds. It has no delays beyond the longest sample. So if few
+ * messages are lost, estimates of mistakes rarer than one in `samples.length` are too optimistic. O(log samples) per
+ * query.
  *
  * @throws InvalidOptionError
  */
@@ -81,7 +85,7 @@ export interface LinkBehaviour {
 export interface UnsynchronisedLink {
   /** The probability that a message is lost, independently of others: p_L. From 0 to 1. */
   readonly loss: number;
-  /** How much the time varies that a message takes which is not lost. */
+  /** How much the delay of delivered messages varies. */
   readonly delay: Pick<DelayMoments, 'varianceMs2'>;
 }
 

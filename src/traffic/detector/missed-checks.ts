@@ -15,12 +15,12 @@ export interface MissedChecksOptions {
 }
 
 /**
- * Suspects a process when `misses` checks in a row found that none of its heartbeats came since the check before. Checks are
- * at the multiples of `intervalMs` on the clock that times come from, the same for all processes; a heartbeat at the very
- * time of a check counts for the next one. Its suspicion is the number of checks missed, and `misses` its threshold.
+ * Suspects a process when `misses` checks in a row find no new heartbeat. Checks happen at multiples of `intervalMs` on
+ * your clock, the same for all processes. A heartbeat exactly at a check counts for the next one. The suspicion is the
+ * number of missed checks, and the threshold is `misses`.
  *
- * What many services do by hand, since one timer serves all. It takes `misses` to `misses` + 1 intervals from the last
- * heartbeat. Not where that must be quicker or steadier: a `FixedTimeout` of the same length needs no second interval.
+ * Many services use this scheme because one timer serves all peers. Detection takes `misses` to `misses` + 1 intervals
+ * from the last heartbeat. For faster or steadier detection, use `FixedTimeout`.
  *
  * O(1), no window. Chen Shuo, "Multithreaded server programming in Linux with C++", section 9.3.
  */

@@ -5,22 +5,21 @@ import { WindowedDetector } from './windowed-detector.js';
 /** Options that all phi accrual detectors share. */
 export interface PhiAccrualOptions {
   /**
-   * The phi from which on the process is suspected, up to 300. Of suspicions at 1 one in ten is a mistake, at 2 one in a
-   * hundred, and so on, as far as intervals are distributed as the estimator assumes.
+   * The phi at which the process is suspected, up to 300. At 1, one suspicion in ten is a mistake; at 2, one in a
+   * hundred; and so on, if intervals follow the assumed distribution.
    *
    * @defaultValue 8, as in Akka and in Cassandra; what that means in milliseconds depends on the estimator
    */
   readonly threshold?: number;
   /** How many intervals are remembered. @defaultValue 1000, as in Akka and in Cassandra; 8 bytes each */
   readonly windowSize?: number;
-  /** How often heartbeats are sent, in milliseconds: what is assumed until some came. @defaultValue 1000 */
+  /** The heartbeat interval to assume until some have been measured, in milliseconds. @defaultValue 1000 */
   readonly intervalMs?: number;
 }
 
 /**
- * What phi accrual detectors have in common (Hayashibara, Defago, Yared & Katayama 2004, "The phi Accrual Failure
- * Detector"): phi is -log10 of the probability that the next heartbeat comes later than now, by what the intervals between
- * the last ones say.
+ * The base of phi accrual detectors (Hayashibara, Defago, Yared & Katayama 2004, "The phi Accrual Failure Detector").
+ * Phi is -log10 of the probability that the next heartbeat arrives later than now, estimated from recent intervals.
  */
 export abstract class PhiAccrual extends WindowedDetector {
   readonly threshold: number;

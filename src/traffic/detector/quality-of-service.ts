@@ -11,7 +11,7 @@ import {
   type UnsynchronisedLink,
 } from './link.js';
 
-/** How often a detector is wrong about a process that is there, and for how long: means over time. */
+/** How often a detector suspects a live process, and for how long, on average. */
 export interface MistakeQuality {
   /** The time from one mistake to the next: E(T_MR). `Infinity` when there are none, and when the first never ends. */
   readonly mistakeRecurrenceMs: number;
@@ -27,13 +27,13 @@ export interface MistakeQuality {
 
 /** What `ChenNfdS` achieves. */
 export interface NfdSQuality extends MistakeQuality {
-  /** The most that passes from a crash until the process is suspected for good: T_D. */
+  /** The maximum time from a crash until the process is permanently suspected: T_D. */
   readonly detectionTimeMs: number;
 }
 
 /** What `ChenNfdE` achieves. */
 export interface NfdEQuality extends MistakeQuality {
-  /** The most that passes from a crash until the process is suspected for good, less the mean delay of messages. */
+  /** The maximum time from a crash until the process is permanently suspected, minus the mean message delay. */
   readonly detectionBeyondDelayMs: number;
 }
 
@@ -76,15 +76,16 @@ const ALWAYS_MISTAKEN: MistakeQuality = {
 };
 
 /**
- * The quality of service of `ChenNfdS` (Chen, Toueg & Aguilera 2002, theorem 5), to 1e-9 of each value. When only mean and
- * variance of delays are known it is what can be guaranteed whatever their distribution is (section 5): no mean is worse.
+ * Computes the quality of service of `ChenNfdS` (Chen, Toueg & Aguilera 2002, theorem 5), to a relative error of 1e-9.
+ * If only the mean and variance of delays are known, the results are worst-case means over all distributions (section
+ * 5).
  *
- * Messages are assumed to be lost and late independently of each other. Where losses come in bursts mistakes are more
- * frequent: measure them, with a recorded trace. What is less likely than the smallest number, 5e-324, counts as impossible.
+ * It assumes that losses and delays are independent. Bursts of losses cause more mistakes; measure those with a
+ * recorded trace. Probabilities below 5e-324 count as 0.
  *
- * O(s n), where n is how many heartbeats may still come at a time, and s some thousands, or more when the distribution has more
- * breaks: about 1 ms for a few intervals. With n above 50 it is computed less exactly, to 1e-6 or better for smooth distributions,
- * so that it ends within seconds.
+ * O(s n), where n is the number of heartbeats that may be on their way at once, and s is a few thousand, or more if the
+ * distribution has more breaks. That is about 1 ms for a few intervals. With n above 50, accuracy drops to 1e-6 or
+ * better for smooth distributions, so that it finishes within seconds.
  *
  * @throws InvalidOptionError
  */
@@ -97,9 +98,9 @@ export function qualityOfNfdS(options: NfdSQualityOptions): NfdSQuality {
 }
 
 /**
- * What quality of service `ChenNfdE` can guarantee whatever the distribution of delays is (Chen, Toueg & Aguilera 2002,
- * section 6): no mean is worse. For a detector that knows when heartbeats are to be expected, which its estimate comes near
- * with a window of 32 or more; and under the assumptions of {@link qualityOfNfdS}.
+ * Computes the quality of service that `ChenNfdE` guarantees for any distribution of delays (Chen, Toueg & Aguilera
+ * 2002, section 6). The results are worst-case means. It assumes exact expected arrival times, which a window of 32 or
+ * more approximates, and makes the same assumptions as {@link qualityOfNfdS}.
  *
  * O(marginMs / intervalMs).
  *

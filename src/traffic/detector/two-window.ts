@@ -14,12 +14,12 @@ export interface TwoWindowOptions extends ExpectedArrivalOptions {
 }
 
 /**
- * 2W-FD of Tomsic, Sens, Garcia, Arantes & Sopena 2015 ("2W-FD: A Failure Detector Algorithm with QoS"): Chen's estimate
- * over a short and over a long window, of which the later counts. When messages suddenly take longer the short one follows at
- * once; when they are quick by chance the long one keeps the detector patient. So it makes fewer mistakes than
- * `ChenNfdE` when delays come in bursts, and takes a little longer to detect.
+ * 2W-FD of Tomsic, Sens, Garcia, Arantes & Sopena 2015 ("2W-FD: A Failure Detector Algorithm with QoS"). It computes
+ * Chen's estimate over a short and a long window, and uses the later one. The short window follows a sudden slowdown at
+ * once. The long window keeps a few fast messages from tightening the deadline. So it makes fewer mistakes than
+ * `ChenNfdE` when delays come in bursts, but detects a little later.
  *
- * For the same heartbeats as `ChenNfdE`, and for wide areas. O(short window) an update, which is constant.
+ * It needs the same heartbeats as `ChenNfdE`, and suits wide-area networks. O(short window) per update.
  */
 export class TwoWindow extends ExpectedArrival {
   /** @internal */

@@ -19,13 +19,11 @@ export const enum Window {
 }
 
 /**
- * What detectors have in common that learn from the last heartbeats: samples, such as the intervals between these, with
- * mean and standard deviation in constant time.
+ * The base of detectors that learn from a window of recent samples, such as heartbeat intervals. It gives their mean
+ * and standard deviation in constant time.
  *
- * Sums are of distances from a shift near the mean, so that squares do not cancel out. What is added to a sum and taken
- * away again leaves a rounding error behind; therefore a second pair of sums only adds, from the beginning of each lap around
- * the window, and replaces the first at its end, when both are of the same samples. So errors are those of one lap, however
- * many samples there were.
+ * Sums are taken relative to a value near the mean, to avoid cancellation. They are replaced by fresh sums after each
+ * pass through the window, so rounding errors do not accumulate.
  */
 export abstract class WindowedDetector extends Detector {
   /** @internal */

@@ -55,24 +55,29 @@ export interface HealthChecksOptions extends Partial<Thresholds>, LogOptions {
   /** `httpCheck()` or `tcpCheck()` of `quorate/health/node`, or any function. */
   readonly check: HealthCheck;
   /**
-   * From the start of one check of a server to that of the next, up to a day. A check that takes longer delays the next
-   * one.
+   * The time between the starts of two checks of a server, in milliseconds, up to a day. A check that takes longer
+   * delays the next one.
    *
    * @defaultValue 2000, as in HAProxy; 2 s to a minute are usual
    */
   readonly intervalMs?: number;
   /**
-   * The first check comes at a random time within this, so that servers are not checked together. 0 checks at once.
+   * A server's first check comes at a random time within this many milliseconds, to spread the checks. 0 checks at
+   * once.
    *
    * @defaultValue that of `intervalMs`
    */
   readonly firstCheckWithinMs?: number;
-  /** The interval while a change is likely, after a first different result. @defaultValue that of `intervalMs` */
+  /**
+   * The interval after a result that contradicts the current state, in milliseconds.
+   *
+   * @defaultValue that of `intervalMs`
+   */
   readonly fastIntervalMs?: number;
   /** The interval while a server is down. @defaultValue that of `intervalMs` */
   readonly downIntervalMs?: number;
   /**
-   * When a check without a result has failed, up to a day. It may be longer than the interval.
+   * How long a check may take before it fails, in milliseconds, up to a day. It may be longer than the interval.
    *
    * @defaultValue 5000: most callers do not wait longer
    */
@@ -88,14 +93,11 @@ export interface HealthChecksOptions extends Partial<Thresholds>, LogOptions {
    * @defaultValue true
    */
   readonly initiallyHealthy?: boolean;
-  /**
-   * Whether the first result of a server decides alone, as in Envoy.
-   *
-   * @defaultValue false
-   */
+  /** Whether a server's first check sets its health, regardless of the thresholds, as in Envoy. @defaultValue false */
   readonly firstDecides?: boolean;
   /**
-   * How much intervals vary at random, as a part of them from 0 to 0.5, so that many checkers do not check together.
+   * The random variation of intervals, as a fraction from 0 to 0.5. It keeps many checkers from checking at the same
+   * time.
    *
    * @defaultValue 0.1
    */
@@ -158,14 +160,13 @@ interface Checked extends ThresholdState {
 }
 
 /**
- * Checks servers regularly. A server becomes unhealthy or healthy only after several equal results in a row, so that a
- * single lost packet changes nothing (`rise` and `fall` of HAProxy).
+ * Checks servers regularly. A server's health changes only after several equal results in a row, so one lost packet
+ * changes nothing (like `rise` and `fall` in HAProxy).
  *
- * A balancer follows it by a
- * `HealthGate`. Where thousands of clients check each server, the checks become its load: use `OutlierEjection` or
- * heartbeats.
+ * Connect it to a balancer with a `HealthGate`. If thousands of clients check each server, the checks become a load
+ * themselves; use `OutlierEjection` or heartbeats instead.
  *
- * O(1) a check, and one timer for each server.
+ * O(1) per check, and one timer per server.
  */
 export class HealthChecks implements HealthSource, AsyncDisposable {
   readonly #check: HealthCheck;
@@ -220,8 +221,8 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
   }
 
   /**
-   * Stops checking a server. It counts as healthy then, and listeners are told: remove it from a balancer first. Returns
-   * whether it was there.
+   * Stops checking a server, and returns whether it was there. The server then counts as healthy and listeners are
+   * notified, so remove it from the balancer first.
    */
   remove(node: string): boolean {
     const checked = this.#nodes.get(node);
@@ -243,7 +244,10 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
     return this.#listeners.add(listener);
   }
 
-  /** Calls the listener when a server has passed `healthyThreshold` checks in a row: at first, and after each failed one. */
+  /**
+   * Calls the listener when a server has passed `healthyThreshold` checks in a row, at the start or after any failed
+   * check.
+   */
   onRecovery(listener: (node: string) => void): () => void {
     return this.#recoveries.add(listener);
   }
@@ -260,7 +264,7 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
     for (const checked of this.#nodes.values()) checked.cancel();
   }
 
-  /** Closes it: for `await using`. */
+  /** Calls `close`, for `await using`. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close();
   }

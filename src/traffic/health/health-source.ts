@@ -9,27 +9,28 @@ export interface HealthSource {
   /** Whether a server may get requests. Unknown ones may. */
   isHealthy(node: string): boolean;
   /**
-   * Calls the listener for each change, in order, after `isHealthy` has changed. It may be called again without a change.
+   * Calls the listener after each change of `isHealthy`, in order. The listener may also be called when nothing
+   * changed.
    *
-   * @returns a function that ends this; it may be called twice
+   * @returns a function that unsubscribes; safe to call twice
    */
   subscribe(listener: (node: string, healthy: boolean) => void): () => void;
   /**
-   * Calls the listener when a server has just proved that it is healthy, also after an outage so short that it was never
-   * unhealthy. Optional: a `HealthGate` then ends the ejection of a server that restarted quickly.
+   * Optional. Calls the listener when a server has just proved healthy, even after an outage too short to mark it
+   * unhealthy. A `HealthGate` uses it to end the ejection of a server that restarted quickly.
    *
-   * @returns a function that ends this; it may be called twice
+   * @returns a function that unsubscribes; safe to call twice
    */
   onRecovery?(listener: (node: string) => void): () => void;
 }
 
 /**
- * A server is healthy when all these sources say so: `allOf(checks, heartbeatHealth(heartbeats))`. One source that is wrong
- * takes servers out.
+ * Combines health sources: a server is healthy only if all of them say so. For example:
+ * `allOf(checks, heartbeatHealth(heartbeats))`. One faulty source is enough to take servers out.
  *
- * Listeners may be called without a change.
+ * Listeners may be called when nothing changed.
  *
- * @throws InvalidOptionError for anything but sources, such as a list of them
+ * @throws InvalidOptionError if an argument is not a source, for example an array of sources
  */
 export function allOf(...sources: readonly HealthSource[]): HealthSource {
   for (const source of sources as readonly (Partial<HealthSource> | null | undefined)[])
@@ -59,12 +60,12 @@ export function allOf(...sources: readonly HealthSource[]): HealthSource {
 const TELLING = ['trusted', 'suspected', 'restarted', 'stopped'] as const satisfies (keyof HeartbeatsEvents)[];
 
 /**
- * Health from heartbeats: a server is unhealthy while it is suspected, and after it said that it stops. Cheaper than checks
- * where many clients watch a server; but heartbeats show that a process lives, not that it answers (`progressTimeoutMs`
- * shows more).
+ * Derives health from heartbeats: a server is unhealthy while it is suspected, or after it announced that it stops.
+ * This is cheaper than checks when many clients watch a server. But heartbeats only show that a process is alive, not
+ * that it answers; `progressTimeoutMs` helps with that.
  *
- * Name the servers of the balancer as the peers, and call `watch` for each: `watchAll` forgets those that are gone. Remove
- * a server from the balancer before you stop watching it.
+ * Use the peer ids as server names in the balancer. Call `watch` for each peer, because `watchAll` forgets peers that
+ * are gone. Remove a server from the balancer before you stop watching it.
  */
 export function heartbeatHealth(heartbeats: Heartbeats): HealthSource {
   const isHealthy = (node: string): boolean => {

@@ -19,8 +19,8 @@ export interface OutlierDetectorOptions extends LogOptions {
   /** How long an ejection lasts at most, unless `baseEjectionMs` is more. @defaultValue 300000 */
   readonly maxEjectionMs?: number;
   /**
-   * Another server may be ejected while fewer than this part of all are, from 0 to 1. So one always may, unless this is 0;
-   * of 15 servers two with 0.1. The last one never is.
+   * Limits the ejected fraction of servers, from 0 to 1. A server can be ejected only while the fraction is below this
+   * value: 0.1 allows two of 15. Any value above 0 allows at least one. The last server is never ejected.
    *
    * @defaultValue 0.1
    */
@@ -48,7 +48,7 @@ export interface OutlierStatus extends OutlierCounts {
   readonly node: string;
   /** Until when it is ejected, in milliseconds of `now`; null when it is not. */
   readonly ejectedUntil: number | null;
-  /** How many times `baseEjectionMs` its last ejection was, less one for each whole interval since. */
+  /** The length of its last ejection as a multiple of `baseEjectionMs`, minus one for each full interval since. */
   readonly multiplier: number;
   /** Failures since its last success. */
   readonly consecutiveFailures: number;
@@ -65,16 +65,16 @@ interface Tracked {
 }
 
 /**
- * Finds servers whose requests fail more often than those of others, and ejects them for a while that grows each time, as
- * Envoy and gRPC do (proposal A50). `OutlierEjection` of `quorate/balancer/layers` does this for a balancer.
+ * Finds servers whose requests fail more often than others, and ejects them for a time that grows with each ejection,
+ * as Envoy and gRPC do (proposal A50). For a balancer, use `OutlierEjection` of `quorate/balancer/layers`.
  *
- * Count a request as failed only when the server is at fault. Beside servers that never fail a single failure may eject the
- * worst one, which may be good. When most servers fail, only `maxEjected` of them are out.
+ * Count a request as failed only if the server is at fault. If the other servers never fail, a single failure may eject
+ * a healthy server. If most servers fail, `maxEjected` limits how many are ejected.
  *
- * Results of requests that began before an ejection are ignored. Unlike in Envoy an ejection ends on time, not with the
- * next interval. There is no timer: each call does what is due.
+ * Results of requests that began before an ejection are ignored. Unlike in Envoy, an ejection ends on time, not at the
+ * next interval. There is no timer: each call does any pending work.
  *
- * O(1) a request, O(servers) an interval.
+ * O(1) per request, O(servers) per interval.
  */
 export class OutlierDetector {
   readonly #intervalMs: number;
@@ -133,8 +133,8 @@ export class OutlierDetector {
   }
 
   /**
-   * A request to a server begins; call `update` before you choose the server. Call the function that it returns when the
-   * request has ended, with whether the server failed. Ignored for unknown servers. O(1).
+   * Records the start of a request; call `update` before you pick the server. Returns a function to call when the
+   * request ends, with whether the server failed. Unknown servers are ignored. O(1).
    */
   begin(node: string): (failed: boolean) => void {
     let tracked = this.#nodes.get(node);
@@ -150,8 +150,8 @@ export class OutlierDetector {
   }
 
   /**
-   * Ends the ejection of a server before its time, for instance when a check finds it well again. The next ejection is longer
-   * all the same. Returns whether it was ejected. O(ejected servers).
+   * Ends a server's ejection early, for example when a health check passes. Its next ejection is still longer. Returns
+   * whether it was ejected. O(ejected servers).
    */
   endEjection(node: string): boolean {
     const now = this.#update();
@@ -169,7 +169,10 @@ export class OutlierDetector {
     return tracked !== undefined && this.#ejected.has(tracked);
   }
 
-  /** Does what is due. Call it before each request. O(1) unless an interval or an ejection is over. */
+  /**
+   * Ends expired ejections, and compares the servers if an interval is over. Call it before each request. O(1) when
+   * nothing is due.
+   */
   update(): void {
     this.#update();
   }
@@ -277,11 +280,12 @@ export interface SuccessRateOptions {
   /** How many standard deviations below the mean. @defaultValue 1.9 */
   readonly stdevFactor?: number;
   /**
-   * With how many nodes that have enough requests there is a mean at all.
-   * @defaultValue 5, where one can be 2 deviations below
+   * The rule applies only if at least this many servers have `minRequests`.
+   *
+   * @defaultValue 5, the fewest among which one can be 2 deviations below the mean
    */
   readonly minNodes?: number;
-  /** How many requests of an interval are enough to judge a node by. @defaultValue 100 */
+  /** The minimum number of requests per interval for a server to be judged. @defaultValue 100 */
   readonly minRequests?: number;
 }
 
@@ -289,9 +293,9 @@ export interface SuccessRateOptions {
 export interface FailurePercentageOptions {
   /** More than this part of the requests must fail, from 0 to 1. @defaultValue 0.85 */
   readonly threshold?: number;
-  /** With how many nodes that have enough requests this is looked at. @defaultValue 5 */
+  /** The rule applies only if at least this many servers have `minRequests`. @defaultValue 5 */
   readonly minNodes?: number;
-  /** How many requests of an interval are enough to judge a node by. @defaultValue 50 */
+  /** The minimum number of requests per interval for a server to be judged. @defaultValue 50 */
   readonly minRequests?: number;
 }
 

@@ -22,10 +22,10 @@ export interface RestartActions {
   start(node: string): unknown;
   /** Whether it is healthy. Errors and late answers count as no. */
   isHealthy(node: string): boolean | Promise<boolean>;
-  /** Lets it have requests again: undoes `drain`. @defaultValue nothing: the restart has undone it */
+  /** Lets the server get requests again, undoing `drain`. @defaultValue none: the restart is assumed to undo `drain` */
   admit?(node: string): unknown;
   /**
-   * Starts the old version. With it a failure rolls back the server that failed, then those that were restarted before.
+   * Starts the old version. If you provide it, a failure rolls back the failed server and then those already restarted.
    *
    * @defaultValue none: nothing is rolled back
    */
@@ -44,7 +44,7 @@ export interface RestartProgress {
   readonly rollingBack: boolean;
 }
 
-/** Options of {@link rollingRestart}. `onError` and `log` get the errors with which it does not reject. */
+/** Options of {@link rollingRestart}. Errors that do not reject the restart go to `onError` or `log`. */
 export interface RollingRestartOptions extends ReportOptions {
   /**
    * How long clients need to notice that a server drains: the interval of their checks times the threshold.
@@ -71,7 +71,8 @@ export interface RollingRestartOptions extends ReportOptions {
   /** Called when a step begins. What it throws is reported, and the restart goes on. */
   readonly onProgress?: (progress: RestartProgress) => void;
   /**
-   * Ends the restart before the next server. A server that drains is admitted again; one that was stopped is started first.
+   * Stops the restart before the next server. A draining server is admitted again, and a stopped server is started
+   * first.
    */
   readonly signal?: AbortSignal | undefined;
   /** @defaultValue `systemClock` */
@@ -87,7 +88,7 @@ export class RollingRestartError extends QuorateError {
     return 'RollingRestartError';
   }
 
-  /** At which node, and at which of its steps. */
+  /** The server at which the restart failed. */
   readonly node: string;
   readonly step: RestartStep;
   /** Servers that run the new version. */

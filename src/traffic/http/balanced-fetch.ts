@@ -201,7 +201,7 @@ export class BalancedFetch implements AsyncDisposable {
     if (this.#open.size === 0) this.#deadlines.close();
   }
 
-  /** Closes it: for `await using`. */
+  /** Calls `close`, for `await using`. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close();
   }

@@ -13,23 +13,23 @@ export interface FollowEndpointsOptions extends LogOptions {
   /** Stops following, and ends the source. The servers stay. @defaultValue none */
   readonly signal?: AbortSignal | undefined;
   /**
-   * Called with each list before its servers are in the balancer: tell health checks and layers of groups here. If it
-   * throws the list is not used.
+   * Called with each list before it is applied to the balancer. Update health checks and grouping layers here. If it
+   * throws, the list is not used.
    *
    * @defaultValue none
    */
   readonly onEndpoints?: (endpoints: readonly Endpoint[]) => void;
   /**
-   * Called for each list that is not used ({@link EndpointsRefusedError}, or the error of the balancer). The servers stay
-   * as they are. Also called for each entry that is left out of a source with `skipInvalid`. If it throws, following ends.
+   * Called for each rejected list, with an {@link EndpointsRefusedError} or the balancer's error; the servers stay
+   * unchanged. Also called for each entry skipped from a source with `skipInvalid`. If it throws, following ends.
    *
    * @defaultValue `log` gets it
    */
   readonly onError?: ((error: unknown) => void) | undefined;
   /**
-   * Whether a list without servers is used.
+   * Whether to accept an empty list.
    *
-   * @defaultValue false: a discovery more often fails than a whole fleet
+   * @defaultValue false: an empty list more often means that discovery failed than that all servers are gone
    */
   readonly allowEmpty?: boolean;
   /** How many servers a list may have; longer ones are not used. @defaultValue 65536 */
@@ -37,14 +37,14 @@ export interface FollowEndpointsOptions extends LogOptions {
 }
 
 /**
- * Keeps the servers of a balancer as a source lists them: `dnsEndpoints` of `quorate/health/node`, or any async iterable
- * that yields the whole list each time, as names or {@link Endpoint}s. New servers are added, missing ones removed, weights
- * set.
+ * Keeps a balancer's servers in sync with a source: adds new servers, removes missing ones, and sets weights. The
+ * source is `dnsEndpoints` of `quorate/health/node`, or any async iterable that yields the whole list each time, as
+ * names or {@link Endpoint}s.
  *
- * The last good list stays when the source fails, or yields an empty or invalid list. If the source has the property
- * `skipInvalid: true`, as those of registries and of `memberEndpoints` have, only the invalid entries are left out.
+ * The last good list stays if the source fails, or yields an empty or invalid list. If the source has
+ * `skipInvalid: true`, as registries and `memberEndpoints` do, only the invalid entries are skipped.
  *
- * Resolves when the source ends. It is work in the background, and does not keep the process alive. O(servers) a list.
+ * Resolves when the source ends. It runs in the background and does not keep the process alive. O(servers) per list.
  *
  * @throws InvalidOptionError, the reason of the signal, and what the source throws
  */
@@ -119,8 +119,8 @@ async function end(iterator: AsyncIterator<unknown>): Promise<void> {
 }
 
 /**
- * A list of servers is invalid and was not used; the last good one stays. Of a source with `skipInvalid`: one entry was left out. Code
- * `endpoints-refused`.
+ * A list of servers was invalid, so the last good list stays. For a source with `skipInvalid`, it means that one entry
+ * was skipped. Code `endpoints-refused`.
  */
 export class EndpointsRefusedError extends QuorateError {
   static override get name(): string {

@@ -20,8 +20,8 @@ export interface ClientAddressOptions {
   /** Which addresses are your own proxies: `trustedProxies(['10.0.0.0/8'])`. */
   readonly trusted: (address: string) => boolean;
   /**
-   * The header field in which your proxies write where a request came from. They must write this one: clients can send any
-   * other.
+   * The header in which your proxies record the client's address. Name only a header that they write, since clients can
+   * forge any other.
    *
    * @defaultValue `'x-forwarded-for'`, which most proxies write
    */
@@ -32,12 +32,13 @@ export interface ClientAddressOptions {
 const MAX_HOPS = 64;
 
 /**
- * The address of the client, through your proxies. Begins with the address of the connection; while that is a trusted
- * proxy, it takes the address that this proxy reported. So clients cannot claim another address.
+ * Returns the client's address, even behind your proxies. It starts with the address of the connection. While that
+ * address is a trusted proxy, it moves on to the address that the proxy reported. So clients cannot forge their
+ * address.
  *
- * Returns canonical addresses without ports, IPv4-mapped ones as IPv4; undefined when the connection has no address, as on
- * a UNIX socket: pass `'127.0.0.1'` if only your proxies can reach it. Looks at 64 proxies at most, and does not throw for
- * anything that clients send.
+ * The result is canonical and has no port; an IPv4-mapped address becomes IPv4. It is undefined if the connection has
+ * no address, as on a UNIX socket; pass `'127.0.0.1'` if only your proxies can reach that socket. It follows at most 64
+ * proxies, and never throws for anything that clients send.
  *
  * @throws InvalidOptionError when `trusted` is not a function
  */
@@ -185,10 +186,10 @@ function invalid(i: number, entry: string, allowed: string): InvalidOptionError 
 const IPV6_BYTES = 8;
 
 /**
- * The key for limits by client: an IPv4 address as it is, and of an IPv6 address the first 64 bits, since a client has all
- * addresses that begin with them, and could take another one for each request. Undefined for what is not an address.
+ * Returns a key for per-client limits: the whole IPv4 address, or the first 64 bits of an IPv6 address. An IPv6 client
+ * controls the remaining bits, and could change them for each request. Returns undefined for an invalid address.
  *
- * Pass what `clientAddress` returns: clients can send any `X-Forwarded-For`.
+ * Pass the result of `clientAddress`, since clients can forge `X-Forwarded-For`.
  */
 export function clientNetwork(address: string): string | undefined {
   const bytes = ipBytes(address);

@@ -117,13 +117,9 @@ export function cookiePairs(field: string): CookiePair[] {
 export interface UriKeyOptions {
   /** Includes the query. @defaultValue false */
   readonly whole?: boolean;
-  /** Takes only so many characters from the beginning. @defaultValue none */
+  /** Uses only this many characters from the start. @defaultValue none */
   readonly len?: number;
-  /**
-   * Takes only so many directories: 2 takes `/a/b` of `/a/b/c`.
-   *
-   * @defaultValue none
-   */
+  /** Uses only this many path segments: 2 turns `/a/b/c` into `/a/b`. @defaultValue none */
   readonly depth?: number;
 }
 

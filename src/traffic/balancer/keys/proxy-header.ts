@@ -8,7 +8,7 @@ export type ProxyEndpoint = { readonly address: string; readonly port: number } 
 export interface ProxyHeader {
   /** The client; null when the proxy connected for itself, as for its health checks. */
   readonly source: ProxyEndpoint | null;
-  /** Where the client connected to; null as above. */
+  /** The address that the client connected to; null when `source` is null. */
   readonly destination: ProxyEndpoint | null;
   /** How many bytes the header takes. The data of the client follows. */
   readonly length: number;

@@ -21,14 +21,14 @@ export interface Attempt {
 }
 
 /**
- * Sends a request to a server. It should reject when the server is at fault. Limits and refusals of this side
- * (`OverloadedError`, `too-large`, `not-encodable`, `invalid-option`) are not counted against the server.
+ * Sends a request to a server, and should reject if the server fails. Local errors (`OverloadedError`, `too-large`,
+ * `not-encodable`, `invalid-option`) do not count against the server.
  */
 export type Send<T> = (node: string, attempt: Attempt) => T | Promise<T>;
 
 /**
- * The same for `CookieSessions`: `forward` is the `Cookie` field for the server, and `respond` returns the `Set-Cookie`
- * fields for the client.
+ * The send function for `CookieSessions`: `forward` is the `Cookie` header for the server, and `respond` returns the
+ * `Set-Cookie` headers for the client.
  */
 export type CookieSend<T> = (
   node: string,

@@ -17,13 +17,13 @@ export interface BackupsOptions<Context = void> extends GroupedOptions<Context> 
 }
 
 /**
- * Uses backup servers only while no other server can be picked, as `backup` of HAProxy: the first available one, in the
- * order in which they were added.
+ * Uses backup servers only while no other server can be picked, like `backup` in HAProxy. By default it picks the first
+ * available backup, in the order in which they were added.
  *
- * A session that was moved to a backup can end there. Nothing moves before all others are down or full; if another fleet
- * should help earlier use `PriorityLevels`.
+ * A session that moved to a backup can stay there until it ends. Backups get no requests until all other servers are
+ * down or full; to spill over earlier, use `PriorityLevels`.
  *
- * A pick costs that of the balancer inside.
+ * A pick costs the same as in the inner balancer.
  */
 export class Backups<Context = void> extends Grouped<boolean, Context> {
   /** Literal, since builds that minify rename classes. @internal */

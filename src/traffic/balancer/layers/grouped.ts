@@ -12,15 +12,15 @@ export const MAX_CHOICES = 8;
 /** Options of all layers that divide servers into groups. */
 export interface GroupedOptions<Context> {
   /**
-   * Returns a new balancer without servers for each group. Called when the first server of the group comes, and once at
-   * construction as a test. The balancer must not need a `close`.
+   * Returns a new, empty balancer for a group. Called when the group gets its first server, and once in the constructor
+   * as a test. The balancer must not need to be closed.
    */
   readonly make: () => Balancer<Context>;
 }
 
 /**
- * What layers share that divide nodes into groups, each with a balancer of its own: which node is in which, what was told of
- * it, and how many of a group can be picked. Around it, it is a balancer like any other.
+ * The base of layers that divide servers into groups, each with its own balancer. It tracks each server's group and
+ * state, and how many servers of each group can be picked. From outside it is an ordinary balancer.
  */
 export abstract class Grouped<Key, Context> implements Balancer<Context> {
   readonly #make: () => Balancer<Context>;
@@ -112,9 +112,10 @@ export abstract class Grouped<Key, Context> implements Balancer<Context> {
   }
 
   /**
-   * Adds a server, or changes its weight. It moves to another group when the answer to which group it is in has changed.
+   * Adds a server, or changes its weight. Its group is looked up again, and the server moves if that has changed.
    *
-   * @param weight - its share relative to others, from 0. @defaultValue 1
+   * @param weight - its share relative to others, from 0.
+   * @defaultValue 1
    * @throws InvalidOptionError
    */
   add(node: string, weight = 1): void {

@@ -9,8 +9,7 @@ export interface HealthGateOptions {
   /** Says which servers are healthy, such as `HealthChecks`. @defaultValue none: call `setHealthy` */
   readonly source?: HealthSource;
   /**
-   * Whether a server that is found healthy again after a failure returns at once, although `OutlierEjection` has taken it
-   * out.
+   * Whether a server that recovers returns at once, even if `OutlierEjection` has ejected it.
    *
    * @defaultValue true: its requests failed while it was down
    */
@@ -18,10 +17,10 @@ export interface HealthGateOptions {
 }
 
 /**
- * Gives no requests to unhealthy servers. A `source` such as `HealthChecks` says which these are, or you do by
- * `setHealthy`. A server that you have drained by `setAvailable` stays drained when it is found healthy.
+ * Keeps requests away from unhealthy servers. Health comes from a `source` such as `HealthChecks`, or from your calls
+ * to `setHealthy`. A server that you drained with `setAvailable` stays drained even when it is healthy.
  *
- * Put it around groups (`PriorityLevels` and others). For failures of requests use `OutlierEjection`.
+ * Put it outside grouping layers such as `PriorityLevels`. To react to failed requests, use `OutlierEjection`.
  */
 export class HealthGate<Context = void> extends Layer<Context> implements Disposable {
   /** Literal, since builds that minify rename classes. @internal */

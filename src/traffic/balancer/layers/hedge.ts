@@ -28,11 +28,11 @@ export interface HedgeOptions {
    */
   readonly budget?: RetryBudget;
   /**
-   * When a second attempt is made if there is no answer yet. Choose what 95 % of the requests do not reach, so that one in
-   * twenty is hedged.
+   * How long to wait for an answer before the second attempt, in milliseconds. Use the 95th percentile of your latency,
+   * so that one request in twenty is hedged.
    */
   readonly delayMs: number;
-  /** How often a request is sent at most. @defaultValue 2 */
+  /** The maximum number of attempts, including the first. @defaultValue 2 */
   readonly maxAttempts?: number;
   /** Ends all attempts when it aborts. */
   readonly signal?: AbortSignal | undefined;

@@ -11,13 +11,13 @@ interface Told {
 }
 
 /**
- * A balancer around another one. It passes on what it is told about servers, except what it knows better: a server can be
- * picked when every layer allows it, and its weight is multiplied by the factor of each. Add servers to the outermost
+ * A balancer that wraps another one, and can override the availability and weight of servers. A server can be picked
+ * only if every layer allows it, and its weight is multiplied by each layer's factor. Add servers to the outermost
  * layer.
  *
- * Extend it for layers of your own: override the `protected` methods, and call `tell` when their answers change.
+ * To write your own layer, override the `protected` methods, and call `tell` when their results change.
  *
- * @typeParam Context - as of the balancer inside
+ * @typeParam Context - the context of the inner balancer
  */
 export abstract class Layer<Context = void> implements Balancer<Context> {
   /** The balancer inside. */

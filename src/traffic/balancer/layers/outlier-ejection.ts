@@ -3,16 +3,17 @@ import { heardLease, type Balancer, type Lease } from '../balancer.js';
 import { Layer, refuseInside, withAllInside } from './layer.js';
 
 /**
- * Takes servers out for a while whose requests fail more often than those of others: call `done({ failed: true })` when the
- * server is at fault. It needs no health checks, and finds servers that pass checks and fail requests. See
- * `OutlierDetectorOptions` for when and how long.
+ * Temporarily ejects servers whose requests fail more often than others. Call `done({ failed: true })` when the server
+ * is at fault. It needs no health checks, and catches servers that pass checks but fail requests.
+ * `OutlierDetectorOptions` sets when and for how long.
  *
- * At most a tenth of the servers is out at a time, so that a common failure, such as of a database, does not take out all
- * of them. If half of them may fail together, raise `maxEjected` or add health checks. `SlowStart` belongs inside.
+ * By default about a tenth of the servers at most is ejected at a time, so that a shared failure, such as of a
+ * database, does not eject them all. If half of them may fail together, raise `maxEjected` or add health checks. Put
+ * `SlowStart` inside this layer.
  *
- * O(1) a request, O(servers) an interval. There is no timer: what is due is done at the next request.
+ * O(1) per request, O(servers) per interval. There is no timer: pending work is done at the next request.
  *
- * @typeParam Context - as of the balancer inside
+ * @typeParam Context - the context of the inner balancer
  */
 export class OutlierEjection<Context = void> extends Layer<Context> {
   /** Literal, since builds that minify rename classes. @internal */
@@ -52,8 +53,8 @@ export class OutlierEjection<Context = void> extends Layer<Context> {
   }
 
   /**
-   * Ends the ejection of a server before its time, for instance when a check finds it well again. The next ejection is longer
-   * all the same. Returns whether it was ejected. O(ejected servers).
+   * Ends a server's ejection early, for example when a health check passes. Its next ejection is still longer. Returns
+   * whether it was ejected. O(ejected servers).
    */
   endEjection(node: string): boolean {
     return this.#detector.endEjection(node);

@@ -5,8 +5,8 @@ import { Members, type Member } from '../members.js';
 import { withAllInside, type Layer } from './layer.js';
 
 /**
- * Picks a server other than these, for a request that failed there. Hashing goes on to the next preferred server.
- * O(servers), so not for every request.
+ * Picks a server other than the given ones, for example to retry a failed request. Hashing moves on to the next
+ * preferred server. O(servers), so do not use it for every request.
  *
  * @throws NoNodeError when there is no other
  */

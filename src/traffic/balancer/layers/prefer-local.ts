@@ -13,7 +13,7 @@ export interface PreferLocalOptions<Context = void> extends GroupedOptions<Conte
   /** The zone of a server. Called when it is added. */
   readonly zoneOf: (node: string) => string;
   /**
-   * How much more load a zone can take than its own, from 1. All requests stay in the zone while at least 1 /
+   * A zone's capacity relative to its normal load, 1 or more. All requests stay in the zone while at least 1 /
    * `overprovisioning` of it is available.
    *
    * @defaultValue 1.4, as in Envoy

@@ -11,10 +11,10 @@ export interface PriorityLevelsOptions<Context = void> extends GroupedOptions<Co
   /** The level of a server, from 0, which is preferred most. There may be gaps. Called when the server is added. */
   readonly priorityOf: (node: string) => number;
   /**
-   * A level of which a smaller part than this is available uses all its servers, if all levels together cannot take the
-   * load. 0 for never.
+   * A level panics and uses all its servers when its available fraction is below this, and all levels together cannot
+   * take the load. 0 disables panic.
    *
-   * @defaultValue 0.5, as in Envoy: the other half would get twice its load, and fail as well
+   * @defaultValue 0.5, as in Envoy: otherwise the remaining servers would get twice their load and fail too
    */
   readonly panicThreshold?: number;
   /** Uniform in [0, 1). @defaultValue `Math.random` */
@@ -23,7 +23,7 @@ export interface PriorityLevelsOptions<Context = void> extends GroupedOptions<Co
 
 /** The state of a level. */
 export interface PriorityLevel {
-  /** As `priorityOf` has it. */
+  /** The level's number, as returned by `priorityOf`. */
   readonly priority: number;
   /** How many servers have a weight. */
   readonly hosts: number;
@@ -36,17 +36,18 @@ export interface PriorityLevel {
 }
 
 /**
- * Servers in levels, such as regions: the next level helps when the ones before it have too few healthy servers, as in
- * Envoy. A level gets all requests while 1 / 1.4 of it is available, and 70 % with a half; `priorityLoads` has the formula.
+ * Groups servers into priority levels, such as regions, as in Envoy. Requests spill over to the next level when the
+ * earlier ones have too few healthy servers. A level gets all requests while 1 / 1.4 of it is available, and 70 % when
+ * half is; `priorityLoads` has the formula.
  *
- * When all levels together cannot take the load, a level of which less than half is available **panics**: it uses all its
- * servers, since the health checks may be wrong. In panic `setAvailable(node, false)` does not keep requests away: use
- * weight 0, which also keeps sessions, or remove the server.
+ * When all levels together cannot take the load, a level that is less than half available **panics**: it uses all its
+ * servers, since the health checks may be wrong. In panic, `setAvailable(node, false)` does not keep requests away.
+ * Remove the server, or use weight 0, which keeps its sessions.
  *
- * Each level must be able to take the load of another. For a few spare servers use `Backups`. Put `HealthGate` and other
- * layers of health around it.
+ * Each level must be able to take the load of another. For a few spare servers, use `Backups`. Put `HealthGate` and
+ * other health layers outside this one.
  *
- * One random number and the pick of the level; O(levels log levels) a change.
+ * A pick costs one random number and the level's pick. A change costs O(levels log levels).
  */
 export class PriorityLevels<Context = void> extends Grouped<number, Context> {
   /** Literal, since builds that minify rename classes. @internal */

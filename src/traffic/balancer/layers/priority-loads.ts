@@ -4,10 +4,10 @@ import type { Group } from './grouped.js';
 /** Options of {@link priorityLoads}. */
 export interface PriorityLoadsOptions {
   /**
-   * How much more load a level can take than its own, from 1. It gets its full load while at least 1 / `overprovisioning`
-   * of it is healthy.
+   * A level's capacity relative to its normal load, 1 or more. It gets its full load while at least 1 /
+   * `overprovisioning` of it is healthy.
    *
-   * @defaultValue 1.4, as in Envoy: a level bears the loss of 28 % of its servers
+   * @defaultValue 1.4, as in Envoy: a level tolerates the loss of 28 % of its servers
    */
   readonly overprovisioning?: number;
 }
@@ -21,11 +21,11 @@ export interface LoadDivision {
 }
 
 /**
- * The percentage of the requests that each priority level gets, the most preferred first, as Envoy documents it ("Priority
- * levels"): a level can take 100 `overprovisioning` times its healthy part, up to 100; the next levels take the rest. All
- * are 0 when no level is healthy.
+ * Returns the percentage of requests that each priority level gets, the most preferred first, following Envoy's
+ * "Priority levels". A level can take min(100, 100 × `overprovisioning` × its healthy fraction) percent, and later
+ * levels take the rest. All are 0 if no level is healthy.
  *
- * Shows what `PriorityLevels` would do. O(levels).
+ * Use it to predict what `PriorityLevels` will do. O(levels).
  *
  * @param healthShares - the healthy part of each level, from 0 to 1
  * @throws InvalidOptionError

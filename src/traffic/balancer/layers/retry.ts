@@ -16,17 +16,17 @@ export interface RetryOptions extends RepeatRules {
    * @defaultValue one for each balancer, with the defaults of `RetryBudget`
    */
   readonly budget?: RetryBudget;
-  /** How often a request is sent at most. @defaultValue 3 */
+  /** The maximum number of attempts, including the first. @defaultValue 3 */
   readonly maxAttempts?: number;
   /** Returns false for errors that other servers would give, too. @defaultValue always true */
   readonly isRetryable?: (error: unknown) => boolean;
   /**
-   * Waits from half to all of this before the second attempt, and twice as long before each further one.
+   * The first retry waits between half and all of this time, in milliseconds. Each later wait doubles.
    *
    * @defaultValue 0
    */
   readonly backoffMs?: number;
-  /** The longest such wait. @defaultValue 1000 */
+  /** The longest wait between attempts, in milliseconds. @defaultValue 1000 */
   readonly maxBackoffMs?: number;
   /** Called for each attempt that failed and is followed by another one. */
   readonly onRetry?: (node: string, error: unknown, attempt: number) => void;

@@ -11,8 +11,9 @@ const STEPS = 100;
 /** Options of {@link SlowStart}. */
 export interface SlowStartOptions {
   /**
-   * How long it takes until a server has its full weight. @defaultValue 60000: compiled code and caches are warm by then in
-   * most cases
+   * How long a server takes to reach its full weight, in milliseconds.
+   *
+   * @defaultValue 60000: enough to warm up most code and caches
    */
   readonly windowMs?: number;
   /**
@@ -42,17 +43,16 @@ const REFUSALS = {
 } as const;
 
 /**
- * Gives a server that is new, or available again, its share of the requests little by little: for servers that compile code
- * or fill caches. Its weight is multiplied by max(`minWeight`, (t / `windowMs`) ^ (1 / `aggression`)), as in Envoy.
+ * Gradually raises the share of a new or recovered server, so that it can compile code or fill caches. Its weight is
+ * multiplied by max(`minWeight`, (t / `windowMs`) ^ (1 / `aggression`)), as in Envoy.
  *
- * Servers that are added before the first request begin with their full weight. With few requests it does little, as the
- * weight only matters when there are many. With `LeastConnections` it limits how many requests a server has at a time, not
- * how often it is picked.
+ * Servers added before the first request start with their full weight. It has little effect when requests are few. With
+ * `LeastConnections` it limits a server's concurrent requests, not how often the server is picked.
  *
- * Put it inside layers of health, and around a strategy whose weights may be fractions. O(1) a request; a hundred times in
- * each window the weights are set again. There is no timer.
+ * Put it inside health layers, and around a strategy that accepts fractional weights. O(1) per request; weights are
+ * updated a hundred times per window. There is no timer.
  *
- * @typeParam Context - as of the balancer inside
+ * @typeParam Context - the context of the inner balancer
  */
 export class SlowStart<Context = void> extends Layer<Context> {
   /** Literal, since builds that minify rename classes. @internal */

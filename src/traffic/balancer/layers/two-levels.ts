@@ -8,7 +8,7 @@ import { PriorityLevels } from './priority-levels.js';
 
 /** Options of {@link TwoLevels}. */
 export interface TwoLevelsOptions<Context = void> extends GroupedOptions<Context> {
-  /** Chooses the group. Give it without servers: the groups are added to it. */
+  /** The balancer that picks the group. Pass an empty one; the groups are added to it for you. */
   readonly groups: Balancer<Context>;
   /** The group of a server. Called when it is added. */
   readonly groupOf: (node: string) => string;
@@ -21,13 +21,13 @@ export interface TwoLevelsOptions<Context = void> extends GroupedOptions<Context
 }
 
 /**
- * Chooses a group of servers, then a server in it, each by a strategy of its own: racks, zones or versions by weight, and
- * within them by requests in flight.
+ * Picks a group and then a server in it, with a separate strategy for each step. For example, it can pick a rack, zone
+ * or version by weight, and then a server by requests in flight.
  *
- * To use one group before another take `PriorityLevels`, `PreferLocal` or `Backups`. When the chosen group has no free
- * server others are tried.
+ * To prefer one group over another, use `PriorityLevels`, `PreferLocal` or `Backups`. If the chosen group has no free
+ * server, other groups are tried.
  *
- * Costs both picks; O(servers of a group) after it has changed.
+ * A pick costs both picks, plus O(servers in the group) after the group has changed.
  */
 export class TwoLevels<Context = void> extends Grouped<string, Context> {
   /** Literal, since builds that minify rename classes. @internal */

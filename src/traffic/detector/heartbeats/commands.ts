@@ -18,9 +18,9 @@ export type HeartbeatCommand =
   /** Say to all that this run stops, and beat no more. Answered by `left`. Others are watched as before. */
   | { readonly type: 'stop' };
 
-/** What heartbeats say besides: what is left out stays as it was, `null` is said no more. */
+/** Extra data to send in heartbeats. An omitted field keeps its value, and `null` clears it. */
 export interface HeartbeatReport {
-  /** How busy this process is: any finite number; what it means is for those who read it to know. */
+  /** How busy this process is: any finite number, on a scale that you choose. */
   readonly load?: number | null;
   /** See `MAX_METADATA_ENTRIES` and `MAX_METADATA_CHARACTERS`. */
   readonly metadata?: HeartbeatMetadata | null;
@@ -38,7 +38,7 @@ export type HeartbeatOutput =
   /** The command `stop` is carried out: all messages that say so have been given to the host. */
   | { readonly type: 'left' };
 
-/** The first heartbeat of a peer came, or one of the same run after all. */
+/** A peer's first heartbeat arrived, or a suspected peer sent one without having restarted. */
 export interface PeerTrusted {
   readonly peer: NodeId;
   /** The text of its gpid. */
@@ -57,7 +57,7 @@ export interface PeerSuspected {
 /** Why a peer is suspected: no heartbeat came for too long, or the connection to it was lost. */
 export type SuspicionReason = 'silence' | 'disconnected';
 
-/** Another run took the place of a peer's former one, with whatever that held in memory. It is trusted. */
+/** A peer restarted and lost its in-memory state. The new run is trusted. */
 export interface PeerRestarted {
   readonly peer: NodeId;
   /** The text of the new run's gpid. */
@@ -66,13 +66,13 @@ export interface PeerRestarted {
   readonly previous: string;
 }
 
-/** A peer said that this run of it ends. It is not suspected; a heartbeat of another run is a restart. */
+/** A peer announced that it stops. It is not suspected. A later heartbeat from a new run counts as a restart. */
 export interface PeerStopped {
   readonly peer: NodeId;
   readonly run: string;
 }
 
-/** This process itself stood still. Nobody is suspected for what was missed meanwhile. */
+/** This process was paused. No peer is suspected for heartbeats missed during the pause. */
 export interface Paused {
   /** For how many milliseconds, at least. */
   readonly ms: number;

@@ -30,8 +30,8 @@ import { initialState, type HeartbeatCounters, type HeartbeatState } from './sta
 /** Options of {@link Heartbeats}. `log` also gets a line for each event. */
 export interface HeartbeatsOptions extends HeartbeatOptions, ReportOptions {
   /**
-   * Carries the heartbeats, and tells which connections were lost. Take the one that carries the work: then heartbeats vouch
-   * for the very connection that matters. Stays open when heartbeats are closed.
+   * Carries the heartbeats and reports lost connections. Use the transport that carries your work, so that heartbeats
+   * test the same connection. Closing the heartbeats leaves it open.
    */
   readonly transport: Pick<Transport, 'channel'> & Partial<Pick<Transport, 'id'>>;
   /** The channel of the transport, the same at both ends. @defaultValue `'heartbeats'` */
@@ -53,17 +53,17 @@ export interface HeartbeatsLogger {
 const KEYS = `gpid intervalMs progressTimeoutMs detector firstHeartbeatMs watchAll maxPeers suspectOnDisconnect
   pauseToleranceMs transport channelName clock logger log onError`;
 
-/** What {@link Heartbeats} tell, with the arguments of their listeners. */
+/** The events of {@link Heartbeats}, with the arguments of their listeners. */
 export interface HeartbeatsEvents {
-  /** The first heartbeat of a peer came, or one of the same run after all. */
+  /** A peer's first heartbeat arrived, or a suspected peer sent one without having restarted. */
   trusted: [peer: PeerTrusted];
   /** A peer may be gone: no heartbeat came for too long, or its connection was lost. */
   suspected: [peer: PeerSuspected];
-  /** Another run took the place of a peer's former one, with whatever that held in memory. It is trusted. */
+  /** A peer restarted and lost its in-memory state. The new run is trusted. */
   restarted: [peer: PeerRestarted];
   /** A peer said that it stops. It is not suspected. */
   stopped: [peer: PeerStopped];
-  /** This process itself stood still. Nobody is suspected for what was missed meanwhile. */
+  /** This process was paused. No peer is suspected for heartbeats missed during the pause. */
   paused: [pause: Paused];
   /**
    * Heartbeats have ended, because something threw, such as the option `detector`. Code `heartbeats-failed`.
@@ -71,28 +71,28 @@ export interface HeartbeatsEvents {
    */
   failed: [error: QuorateError];
   /**
-   * With code `overloaded`: a peer is neither watched nor beaten to, because `maxPeers` are. Without a listener,
-   * `onError` or `log` gets it. The error of `failed` comes here too.
+   * Code `overloaded` means that a peer was not added because `maxPeers` was reached. The error of `failed` is emitted
+   * here too. Without a listener, errors go to `onError` or `log`.
    */
   error: [error: QuorateError];
 }
 
 /** What {@link Heartbeats} have counted since they were opened. */
 export interface HeartbeatsStatus extends HeartbeatCounters {
-  /** Why it is all over, if something threw that must not; `null` otherwise. */
+  /** The error that ended the heartbeats; `null` if there was none. */
   readonly failed: QuorateError | null;
-  /** Messages from outside that were no heartbeats. */
+  /** Received messages that were malformed. */
   readonly malformed: number;
   /** Messages that the transport dropped here: it was not connected, or its queue was full. */
   readonly dropped: number;
 }
 
 /**
- * Heartbeats over a channel of any transport: beats to peers, and watches those that beat to it. Runs a
- * {@link HeartbeatMachine} on the transport and a clock.
+ * Sends heartbeats to peers and watches theirs, over a channel of any transport. It runs a {@link HeartbeatMachine} on
+ * the transport and a clock.
  *
- * Heartbeats leave from the event loop: while something blocks it none are sent, and others notice. Not for finding out who
- * is in a large group: each pair that watches costs a message an interval.
+ * Heartbeats are sent from the event loop, so peers notice when the loop is blocked. Do not use it for membership in a
+ * large group: each watching pair costs one message per interval.
  */
 export class Heartbeats extends Emitter<HeartbeatsEvents> {
   readonly #clock: Clock;
@@ -152,25 +152,26 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
   }
 
   /**
-   * Beats to a peer from now on, connected or not. Nothing happens for this node itself, so that a list of all will do.
+   * Starts sending heartbeats to a peer, connected or not. This node's own id is ignored, so you can loop over all
+   * members.
    *
-   * @throws InvalidOptionError when it is no valid id, {@link ClosedError} once closed
+   * @throws InvalidOptionError for an invalid id, {@link ClosedError} once closed
    */
   beatTo(peer: NodeId): void {
     checkNodeId('peer', peer);
     if (peer !== this.#self) this.#command({ type: 'beatTo', peer });
   }
 
-  /** Beats to a peer no more. It is told nothing, and will suspect this process unless it has stopped watching. */
+  /** Stops sending heartbeats to a peer, without notice. The peer will suspect this process if it is still watching. */
   stopBeatingTo(peer: NodeId): void {
     this.#driver.input({ type: 'command', command: { type: 'stopBeatingTo', peer } });
   }
 
   /**
-   * Watches a peer from now on. It is suspected when its first heartbeat does not come in time. Nothing happens for this node
-   * itself, so that a list of all will do.
+   * Starts watching a peer. The peer is suspected if its first heartbeat does not arrive in time. This node's own id is
+   * ignored, so you can loop over all members.
    *
-   * @throws InvalidOptionError when it is no valid id, {@link ClosedError} once closed
+   * @throws InvalidOptionError for an invalid id, {@link ClosedError} once closed
    */
   watch(peer: NodeId): void {
     checkNodeId('peer', peer);
@@ -183,7 +184,7 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
   }
 
   /**
-   * What heartbeats say besides, from the next one on. What is left out stays as it was; `null` is said no more.
+   * Sets the extra data that later heartbeats carry. An omitted field keeps its value, and `null` clears it.
    *
    * @throws InvalidOptionError naming what is wrong, {@link ClosedError} once closed
    */
@@ -196,8 +197,8 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
   }
 
   /**
-   * The work gets on: to be called from it when `progressTimeoutMs` is set, as often as one likes. Does nothing otherwise, and
-   * once closed.
+   * Signals that your work is making progress. Call it as often as you like when `progressTimeoutMs` is set. It does
+   * nothing without that option, or once closed.
    */
   progress(): void {
     if (this.#progressEveryMs === Infinity) return;
@@ -223,8 +224,9 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
   }
 
   /**
-   * Says to all peers that this run stops, so that nobody suspects it, and beats no more. Resolves when the transport has the
-   * messages; close that in good order afterwards. Suspects nobody from then on: connections are lost because this process ends.
+   * Tells all peers that this process is stopping, so that they do not suspect it, and stops sending heartbeats.
+   * Resolves when the transport has accepted the messages; close the transport gracefully afterwards. From then on, no
+   * peer is suspected.
    */
   async stop(): Promise<void> {
     if (this.#over) return;
@@ -233,12 +235,15 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
     return whileHeld(this.#clock, this.#left.promise);
   }
 
-  /** Ends it at once, without a word: others will suspect this process, unless it was stopped. Closing twice is harmless. */
+  /**
+   * Closes at once without telling peers. They will suspect this process unless you called `stop` first. Safe to call
+   * twice.
+   */
   async close(): Promise<void> {
     this.#end();
   }
 
-  /** Closes it: for `await using`. */
+  /** The same as `close`, for `await using`. */
   async [Symbol.asyncDispose](): Promise<void> {
     this.#end();
   }

@@ -9,13 +9,14 @@ import { Sender } from './sender.js';
 import type { HeartbeatCounters, HeartbeatState } from './state.js';
 
 /**
- * Heartbeats as a machine, from both sides: it beats to peers, and watches those that beat to it. Who does which is for its
- * host to say; both at once is usual.
+ * A state machine that sends heartbeats to peers and watches theirs. The host decides which peers to send to and which
+ * to watch; doing both is usual.
  *
- * Each heartbeat carries the gpid of its run, so a process that comes back is reported as restarted. Suspicions are decided
- * when all has been taken in that had arrived, and never for what was missed while this process itself stood still.
+ * Each heartbeat carries the gpid of the sender's run, so a process that comes back is reported as restarted. A peer is
+ * suspected only after all received messages are processed, and never for heartbeats missed while this process was
+ * paused.
  *
- * A heartbeat takes constant time, whatever the number of peers; a tick of one's own takes O(peers beaten to).
+ * Receiving a heartbeat is O(1). Sending a round is O(peers sent to).
  *
  * @group Machine
  */

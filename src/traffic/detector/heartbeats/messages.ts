@@ -45,8 +45,8 @@ const MAX_RUN_LENGTH = 96;
 type Fields = Readonly<Record<string, unknown>>;
 
 /**
- * The message that a value from outside is, made anew so that nothing else comes along; `undefined` when it is none.
- * Unknown fields are ignored. Whether a run is a gpid is looked at later, and only once.
+ * Parses an untrusted value into a new message, dropping unknown fields. Returns `undefined` if it is not a valid
+ * message. The gpid in `run` is validated later, and only once.
  *
  * @group Machine
  */

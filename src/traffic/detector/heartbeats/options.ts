@@ -8,59 +8,60 @@ import { MAX_INTERVAL_MS } from './messages.js';
 
 /** Options of a `HeartbeatMachine`: of the process that beats, and of the monitor. */
 export interface HeartbeatOptions {
-  /** This run of this process, said in each heartbeat: `localGpid()` of `quorate/id/node`. */
+  /** Identifies this run of this process in each heartbeat. Use `localGpid()` of `quorate/id/node`. */
   readonly gpid: Gpid;
   /**
-   * How often this process beats, in milliseconds, from 1 to a day. Heartbeat number i is due i intervals after the start.
+   * How often this process sends a heartbeat, in milliseconds, from 1 to a day. Heartbeat i is due i intervals after
+   * the start.
    *
-   * @defaultValue 1000: what takes a few of them to notice is noticed within seconds, and they cost next to nothing
+   * @defaultValue 1000: failures are noticed within seconds, at little cost
    */
   readonly intervalMs?: number;
   /**
-   * After how long without `progress` heartbeats are withheld, in milliseconds: for work that can come to a halt while
-   * timers still fire. A work loop that blocks the event loop needs no such watchdog: nothing is sent then.
+   * Withholds heartbeats when `progress` has not been called for this many milliseconds. Use it for work that can hang
+   * while timers still fire. A blocked event loop stops heartbeats anyway.
    *
    * @defaultValue none
    */
   readonly progressTimeoutMs?: number;
   /**
-   * Makes the failure detector for a run of a peer that says it beats every `intervalMs`; called at its first heartbeat.
-   * Equal arguments must give equal detectors.
+   * Creates the failure detector for a run of a peer, at its first heartbeat. `intervalMs` is the interval that the
+   * peer announces. Equal arguments must give equal detectors.
    *
-   * @defaultValue `FixedTimeout` of five intervals: of heartbeats in a row, four may be lost or withheld. It keeps no
-   * window, so a peer takes little memory; those that learn how a network behaves are a choice to make with it in mind. A
-   * peer that says it beats less often than every ten intervals of this process is held to those: nobody else decides for
-   * how long silence is borne
+   * @defaultValue a `FixedTimeout` of five intervals, which tolerates four missed heartbeats in a row and uses little
+   * memory. The peer's interval is capped at ten times that of this process, so a peer cannot delay detection at will
    */
   readonly detector?: (peer: NodeId, intervalMs: number) => FailureDetector;
   /**
-   * How long after a peer was first watched it is suspected when no heartbeat of it has ever come, in milliseconds.
+   * How long to wait for a newly watched peer's first heartbeat before suspecting it, in milliseconds.
    *
    * @defaultValue 10000, or ten intervals when that is more: time to start and to connect
    */
   readonly firstHeartbeatMs?: number;
   /**
-   * Whether everybody who beats is watched. Those that `watch` does not name are forgotten a day after they are gone, and sooner when
-   * others need their place. @defaultValue `false`: those that `watch` names
+   * Whether to watch every peer that sends heartbeats. A peer not passed to `watch` is forgotten a day after it is
+   * gone, or sooner if its place is needed.
+   *
+   * @defaultValue `false`: only peers passed to `watch`
    */
   readonly watchAll?: boolean;
   /**
-   * How many peers are watched at most, and beaten to.
+   * The maximum number of peers to watch, and to send heartbeats to.
    *
-   * @defaultValue 100000: at an interval of a second they take a twentieth of a core, without what the transport takes
+   * @defaultValue 100000: at one heartbeat a second they use 5 % of a core, not counting the transport
    */
   readonly maxPeers?: number;
   /**
-   * Whether a trusted peer is suspected at once when its connection is lost. Its next heartbeat clears it.
+   * Whether to suspect a trusted peer as soon as its connection is lost. Its next heartbeat clears the suspicion.
    *
-   * @defaultValue `true`: connections to processes that live are lost rarely, and a process that was killed closes its own
+   * @defaultValue `true`: live processes rarely lose connections, and those of a killed process are closed
    */
   readonly suspectOnDisconnect?: boolean;
   /**
-   * How late this process may wake up, in milliseconds, before it takes itself for one that stood still: then it suspects
-   * nobody for what it may have missed meanwhile.
+   * How late a timer may fire before this process considers itself paused, in milliseconds. It does not suspect peers
+   * for heartbeats missed during a pause.
    *
-   * @defaultValue an interval: detectors bear a heartbeat that is as late as the next one, and no burst of them
+   * @defaultValue one interval
    */
   readonly pauseToleranceMs?: number;
 }

@@ -178,16 +178,18 @@ export interface HeartbeatPeer {
   readonly run: string | null;
   /** How strongly its detector suspects it; 0 before the first heartbeat of the run. */
   readonly suspicion: number;
-  /** The suspicion from which on it is suspected; `null` before the first heartbeat of the run. */
+  /** The suspicion level at which the peer is suspected; `null` before the first heartbeat of the run. */
   readonly threshold: number | null;
-  /** What its last heartbeat said; `null` when it said nothing of it. */
+  /** The load in its last heartbeat; `null` if it reported none. */
   readonly load: number | null;
   readonly metadata: HeartbeatMetadata | null;
   /** How often it beats, as it says; `null` before the first heartbeat. */
   readonly intervalMs: number | null;
   /** Heartbeats of this run that came. */
   readonly heartbeats: number;
-  /** About how many of this run were lost on the way, or never sent: numbers between its first and its last that are missing. */
+  /**
+   * The approximate number of heartbeats of this run that were lost or never sent, from gaps in the sequence numbers.
+   */
   readonly lost: number;
   /** The number of the last heartbeat; `null` before the first. */
   readonly lastSequence: number | null;

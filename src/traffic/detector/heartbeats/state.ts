@@ -7,12 +7,12 @@ import { resolveOptions, type HeartbeatOptions } from './options.js';
 export interface HeartbeatState {
   /** When heartbeat number 0 was due; `-Infinity` before the first step. */
   startedAt: number;
-  /** When the next heartbeat is due, and whether this process stood still is next looked at; `Infinity` when idle. */
+  /** When the next heartbeat and the next check for a pause are due; `Infinity` when idle. */
   tickAt: number;
   progressAt: number;
-  /** Until when the times of arrivals say nothing, because this process stood still. */
+  /** Arrival times before this time are unreliable, because this process was paused. */
   graceUntil: number;
-  /** Whether it was told that there is no room for all who beat, since there was. */
+  /** Whether the lack of room for more peers was already reported since there last was room. */
   full?: boolean;
   /** Whether this process has said that it stops. */
   left: boolean;
@@ -25,8 +25,8 @@ export interface HeartbeatState {
 }
 
 /**
- * What a peer is to its monitor: `awaited` while no heartbeat has come and it is not yet late; `stopped` when it said that
- * it ends.
+ * A peer's state at its monitor. `awaited`: its first heartbeat has not arrived and is not yet late. `stopped`: it
+ * announced that it stops.
  */
 export type PeerCondition = 'awaited' | 'trusted' | 'suspected' | 'stopped';
 
@@ -37,7 +37,7 @@ export interface PeerState {
   /** Why it is suspected, if it is. */
   reason: SuspicionReason | null;
   run: string | null;
-  /** Runs that others took the place of, the last ones, oldest first. */
+  /** The peer's most recent replaced runs, oldest first. */
   retired: RetiredRun[];
   /** As it said in the first heartbeat of its run. */
   intervalMs: number;
@@ -46,7 +46,9 @@ export interface PeerState {
   last: number;
   /** How many of this run came. */
   heartbeats: number;
-  /** When number 0 would have come, as the last heartbeat says; `-Infinity` when none came at a time that says something. */
+  /**
+   * When heartbeat 0 would have arrived, judging by the last heartbeat; `-Infinity` if no arrival time was reliable.
+   */
   origin: number;
   heardAt: number;
   sentAt: number;
@@ -55,13 +57,13 @@ export interface PeerState {
   /** When it is suspected if no heartbeat ever comes; not used after the first. */
   awaitedUntil: number;
   /**
-   * From when on its silence counts, when this process has stood still since its last heartbeat; else `-Infinity`. Later than the
-   * last heartbeat, by how long that was, but for an interval each time.
+   * The time from which the peer's silence counts, if this process was paused since the peer's last heartbeat;
+   * otherwise `-Infinity`. It is the end of the first pause; each later pause adds its length minus one interval.
    */
   silentFrom?: number;
   /** When it is suspected because its connection was lost right after this process had stood still; `Infinity` when it was not. */
   lostUntil?: number;
-  /** Whether it is watched only because it beats (`watchAll`): such ones are forgotten some time after they are gone. */
+  /** Whether the peer is watched only through `watchAll`. Such peers are forgotten some time after they are gone. */
   guest?: boolean;
   /** Since when it is suspected, or has stopped; `Infinity` when neither. */
   goneAt?: number;
@@ -75,8 +77,8 @@ export interface PeerState {
 export interface RetiredRun {
   readonly run: string;
   /**
-   * Heartbeats numbered above it show that the run lives: they were sent long after, or an older run took its place, which is
-   * no proof. `Infinity` when nothing can show it.
+   * A heartbeat numbered above this shows that the run is still alive: it was sent long after the run was retired, or
+   * the run was only replaced by an older one. `Infinity` if no heartbeat can show that.
    */
   readonly lastDue: number;
 }
@@ -89,15 +91,15 @@ export interface HeartbeatCounters {
   withheld: number;
   /** Heartbeats received from watched peers, and not dropped for one of the reasons below. */
   received: number;
-  /** Heartbeats that were overtaken or repeated, or came behind the word that their run stops. */
+  /** Heartbeats that were out of order, duplicated, or received after their run announced its stop. */
   stale: number;
-  /** Heartbeats with a number that is not due for a minute. */
+  /** Heartbeats whose number is not due for another minute. */
   early: number;
-  /** Messages of runs that others have taken the place of. */
+  /** Messages from runs that have been replaced. */
   retired: number;
-  /** Messages of runs that began before the present one of their peer, which is trusted. */
+  /** Messages from a run older than the peer's current, trusted run. */
   older: number;
-  /** Messages whose run is no gpid. */
+  /** Messages whose `run` is not a gpid. */
   badRuns: number;
   /** Messages of peers that are not watched. */
   unwatched: number;

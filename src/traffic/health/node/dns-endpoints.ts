@@ -27,7 +27,7 @@ export interface DnsEndpointsOptions extends LogOptions {
    */
   readonly name: string;
   /**
-   * Which records to ask for. `both` are A and AAAA: a machine with an address of each is two servers.
+   * Which records to query. `both` means A and AAAA; a machine with both addresses then counts as two servers.
    *
    * @defaultValue `A`
    */
@@ -53,13 +53,9 @@ export interface DnsEndpointsOptions extends LogOptions {
    * @defaultValue 1000, as in gRPC
    */
   readonly retryMs?: number;
-  /**
-   * When a query without an answer has failed. A packet is sent again after a third of this.
-   *
-   * @defaultValue 5000
-   */
+  /** How long a query may take, in milliseconds. The packet is resent after a third of this time. @defaultValue 5000 */
   readonly timeoutMs?: number;
-  /** How many records an answer may have; one with more has failed. @defaultValue 4096 */
+  /** The maximum number of records in an answer. A larger answer counts as a failure. @defaultValue 4096 */
   readonly maxNodes?: number;
   /**
    * Called for each query that failed, and for SRV records that were left out. What it throws goes to `log`.
@@ -67,7 +63,7 @@ export interface DnsEndpointsOptions extends LogOptions {
    * @defaultValue `log` gets it
    */
   readonly onError?: (error: DnsError) => void;
-  /** Ends everything; a pending `next` rejects with the reason. @defaultValue none */
+  /** Stops all queries when it aborts; a pending `next` rejects with its reason. @defaultValue none */
   readonly signal?: AbortSignal | undefined;
   /** Addresses of DNS servers, such as `10.0.0.2` or `10.0.0.2:5353`. @defaultValue those of the system */
   readonly servers?: readonly string[];
@@ -159,7 +155,7 @@ export class DnsEndpoints implements AsyncIterable<readonly Endpoint[]>, AsyncDi
     return this.#feed.return();
   }
 
-  /** Itself. */
+  /** Returns this object, for `for await`. */
   [Symbol.asyncIterator](): this {
     return this;
   }
@@ -249,16 +245,16 @@ function dnsReporter({ onError, ...options }: DnsEndpointsOptions): Report {
 }
 
 /**
- * Servers from DNS, as a source for `followEndpoints` of `quorate/balancer/layers`. Asks again after the time to live of
- * each answer, within `minIntervalMs` and `maxIntervalMs`.
+ * Discovers servers through DNS, as a source for `followEndpoints` of `quorate/balancer/layers`. It queries again when
+ * the answer's time to live ends, within the bounds `minIntervalMs` and `maxIntervalMs`.
  *
- * Yields a list when it differs from the last one. When a query fails, or finds nothing, the last good answer stays.
+ * It yields a list whenever the list changes. If a query fails or finds nothing, the last good list stays.
  *
- * Servers are named `address:port`, for SRV `target:port` with priorities and weights. SRV records are asked for every
- * `minIntervalMs`, since Node.js does not tell their time to live. Not for names whose answers show a few of many servers
- * at random.
+ * Servers are named `address:port`, or `target:port` for SRV, with priorities and weights. SRV records are queried
+ * every `minIntervalMs`, since Node.js does not expose their time to live. Do not use it for names that return a random
+ * subset of their servers.
  *
- * Timers do not keep a process alive. O(n log n) an answer.
+ * Its timers do not keep the process alive. O(n log n) per answer.
  *
  * @throws InvalidOptionError
  */

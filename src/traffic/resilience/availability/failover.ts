@@ -64,7 +64,7 @@ export class Failover {
   }
 
   /**
-   * Runs a task on a working target. If all targets fail and one returned a `Response`, resolves with that response.
+   * Runs a task on a working target. If no target works and one returned a `Response`, resolves with that response.
    *
    * @throws what the task throws; RefusedError with code `circuit-open` when all are down; the reason of the signal
    */

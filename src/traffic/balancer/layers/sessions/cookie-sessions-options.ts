@@ -5,8 +5,9 @@ import type { Signer } from './cookie-token.js';
 import { checkWhenUnavailable, type WhenUnavailable } from './when-unavailable.js';
 
 /**
- * Who sets the cookie, as in HAProxy. `insert`: the balancer sets its own. `rewrite`: the application sets one, and the
- * balancer replaces its value. `prefix`: the balancer puts its value before that of the application, which does not see it.
+ * Who sets the cookie, as in HAProxy. `insert`: the balancer sets its own cookie. `rewrite`: the application sets the
+ * cookie, and the balancer replaces its value. `prefix`: the balancer adds a prefix to the application's value, and
+ * strips it from requests.
  */
 export type CookieMode = 'insert' | 'rewrite' | 'prefix';
 
@@ -32,8 +33,9 @@ export interface CookieSessionsOptions {
   /** How long a session lasts in all, in milliseconds, from 1000. Mode `insert` only. @defaultValue none */
   readonly maxLifeMs?: number;
   /**
-   * The text that stands for a server in the cookie: different for each, and the same in all balancers. To hide addresses
-   * use a signer with a secret of its own: `hmacSigner(idSecret).sign`. A hash without a secret is easy to guess.
+   * Returns the id of a server in the cookie. It must be unique per server, and the same in all balancers. To hide
+   * addresses, use a signer with a separate secret: `hmacSigner(idSecret).sign`. A hash without a secret is easy to
+   * guess.
    *
    * @defaultValue the name of the server
    */
@@ -52,10 +54,10 @@ export interface CookieSessionsOptions {
    */
   readonly indirect?: boolean;
   /**
-   * Whether a cookie of this name that the application sets goes to the client, so that it can end a session:
-   * `preserve` of HAProxy. Mode `insert` only.
+   * Whether the application may set a cookie of this name, for example to end a session (`preserve` in HAProxy). Mode
+   * `insert` only.
    *
-   * @defaultValue false: it is removed
+   * @defaultValue false: the application's cookie is removed
    */
   readonly preserve?: boolean;
   /** The `Path` of the cookie. Mode `insert` only. @defaultValue `'/'` */

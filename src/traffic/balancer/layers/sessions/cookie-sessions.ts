@@ -15,9 +15,9 @@ import {
 import { CookieTokens, nameAsId, NodeIds, splitPrefix, withPrefix, type CookieToken } from './cookie-token.js';
 import { SessionUnavailableError } from './when-unavailable.js';
 
-/** A server for a request, and what becomes of its cookies. */
+/** The server picked for a request, and the cookies to pass on. */
 export interface CookiePick extends Lease {
-  /** `node` and `done` once more. */
+  /** The same `node` and `done`, as a lease. */
   readonly lease: Lease;
   /** The `Cookie` field for the server: `headers: { cookie: forward }`. Empty when there are no cookies. */
   readonly forward: string;
@@ -43,9 +43,9 @@ export interface CookieSessionsStatus {
   readonly moved: number;
   /** Cookies of sessions that had expired. */
   readonly expired: number;
-  /** Cookies of servers that are not there. */
+  /** Cookies that named an unknown server. */
   readonly unknown: number;
-  /** Cookies with another form, or a wrong signature. */
+  /** Cookies that were malformed or had a wrong signature. */
   readonly invalid: number;
 }
 
@@ -78,7 +78,7 @@ const MAX_COOKIES = 8;
  *
  * O(length of the fields), and a signature; O(servers) after servers came or went.
  *
- * @typeParam Context - as of the balancer
+ * @typeParam Context - the context of the balancer
  */
 export class CookieSessions<Context = void> {
   readonly #balancer: Balancer<Context>;

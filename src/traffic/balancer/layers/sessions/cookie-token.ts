@@ -105,7 +105,7 @@ export function splitPrefix(value: string): { readonly token: string; readonly r
 export interface Signer {
   /** The signature of a text, in characters that cookies may have, except `|` and `~`. */
   sign(text: string): string;
-  /** Whether a signature belongs to the text. Must take the same time wherever they differ, and never throw. */
+  /** Whether a signature matches the text. It must compare in constant time, and never throw. */
   verify(text: string, signature: string): boolean;
 }
 

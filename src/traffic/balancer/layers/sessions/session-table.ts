@@ -20,14 +20,14 @@ export interface SessionTableOptions<Context> {
    */
   readonly idleMs?: number;
   /**
-   * Whether a session lasts while one of its requests is open, and `idleMs` longer: for WebSockets and long downloads.
-   * Every lease must be done then.
+   * Whether a session stays alive while it has an open request, and for `idleMs` after that. Use it for WebSockets and
+   * long downloads. You must then call `done` on every lease.
    *
-   * @defaultValue `false`: `idleMs` count from when the last request began
+   * @defaultValue `false`: `idleMs` counts from the start of the last request
    */
   readonly keepWhileOpen?: boolean;
   /**
-   * How many sessions are remembered. Beyond it the one that was not used for longest is forgotten.
+   * The maximum number of sessions. Beyond it, the least recently used session is forgotten.
    *
    * @defaultValue 100000, which take 22 MB with keys of 32 characters
    */
@@ -78,14 +78,13 @@ const MAX_KEY_LENGTH = 1024;
 const EXPIRED_A_PICK = 2;
 
 /**
- * Remembers which server each key was given to, as a stick table of HAProxy. The first pick of a key is that of the
- * balancer inside.
+ * Remembers the server of each key, like a stick table in HAProxy. The inner balancer picks the server for a new key.
  *
- * When the server of a session is down or full the session moves, and stays there when the old server is back. It moves
- * back when the first request on the new server fails. Weight 0 drains a server: it keeps its sessions and gets no new
- * ones.
+ * If a session's server is down or full, the session moves, and stays on the new server after the old one recovers. It
+ * moves back if its first request on the new server fails. Weight 0 drains a server: it keeps its sessions and gets no
+ * new ones.
  *
- * The table is in this process only. With several balancers use `CookieSessions`, or `ConsistentHashing` with a key.
+ * The table is local to this process. With several balancers, use `CookieSessions`, or `ConsistentHashing` with a key.
  *
  * O(1); no timers.
  *
