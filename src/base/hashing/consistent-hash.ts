@@ -4,7 +4,7 @@ import type { Key } from './key.js';
 
 /**
  * Places keys on nodes so that few keys move when nodes come and go. Every process with the same nodes and weights places a
- * key on the same node.
+ * key on the same node. `AnchorHash` and `MementoHash` also need the same order of changes.
  */
 export interface ConsistentHash {
   /** The nodes, sorted by name. */

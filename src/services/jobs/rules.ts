@@ -30,7 +30,7 @@ export interface QueueOptions<Schema extends StandardSchema = StandardSchema> {
    * @defaultValue 1000
    */
   readonly backoffMs?: number;
-  /** The longest pause between attempts, in milliseconds. @defaultValue 600000 */
+  /** The longest pause between attempts, in milliseconds. @defaultValue 600000, or `backoffMs` if that is more */
   readonly maxBackoffMs?: number;
   /** How long an attempt may take, in milliseconds. Then its signal aborts, and it has failed. @defaultValue 3600000 */
   readonly timeoutMs?: number;

@@ -145,9 +145,10 @@ export function errorOfStatus({ code: number, message, details: all }: Status, p
   const protobuf = all.filter((detail) => ownFields(detail) === undefined && detail.type !== RETRY_INFO);
   const text = own?.get('details');
   const details = text === undefined ? undefined : unlessThrown((): unknown => JSON.parse(text));
-  const [name, code] = STATUSES[number > 0 && number < STATUSES.length ? number : UNKNOWN]!;
+  const [name, usual] = STATUSES[number > 0 && number < STATUSES.length ? number : UNKNOWN]!;
   const isSure = own?.get('outcome') === 'failed' && own.get('method') === path;
-  return new RequestError(own?.get('code') ?? code, message || `the server answered ${name.toUpperCase()}`, {
+  const told = own?.get('code') ?? usual;
+  return new RequestError(told, message || `the server answered ${name.toUpperCase()}`, {
     outcome: isSure ? 'failed' : 'unknown',
     details: details ?? (protobuf.length > 0 ? { protobuf } : undefined),
     retryAfterMs,

@@ -113,7 +113,7 @@ export function clusterCommand(
   if (stray !== undefined) throw wrong(`--${stray} is not an option of cluster ${verb}`);
   if ((verb === 'start' || verb === 'status') && operands.length > 0)
     throw wrong(`cluster ${verb} takes options only, found ${operands.map(shown).join(' ')}`);
-  if (verb === 'start') return startCommand(values, podOf(values, environment) ?? asMember(values, environment));
+  if (verb === 'start') return startCommand(values, environment);
   const operation = operationOf(verb, operands, values);
   const store = storeChoice(values, environment);
   if (store.url !== null) {
@@ -153,10 +153,11 @@ function asMember(values: Values, environment: NodeJS.ProcessEnv): Who {
   return { id, store };
 }
 
-function startCommand(values: Values, who: Who): StartCommand {
-  const { id, store } = who;
+function startCommand(values: Values, environment: NodeJS.ProcessEnv): StartCommand {
   const keys = journalKeysOf(values);
   const keeps = keptBy(values);
+  const who: Who = podOf(values, environment) ?? asMember(values, environment);
+  const { id, store } = who;
   const { directory, listen = null, join = false, rejoin = false, moved = false, json = false } = values;
   if (directory === undefined) throw wrong('--directory must say where this member keeps its journal');
   if (store.url !== null) throw wrong('a cluster is started with --member for each member, not with --store');
