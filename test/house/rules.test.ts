@@ -3,10 +3,11 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { reasonOf } from '../../src/base/core/reason.js';
 import { processHolds } from '../../src/base/waiting/process-hold.js';
 import { systemClock, type Clock } from '../../src/entries/core.js';
 import { VirtualClock } from '../../src/tools/testing/virtual-clock.js';
-import { catchWarnings } from '../warnings.js';
+import { catchWarnings, type Warning } from '../warnings.js';
 import { loadTables } from './tables.js';
 import type { Row, Scene, Wait } from './table.js';
 
@@ -138,11 +139,16 @@ function blockingClock(): { clock: Clock; fireTimers: () => void } {
 function testReporting(fail: Exclude<Row['fails'], string | undefined>): void {
   const listen = async (to: readonly ('onError' | 'log')[]): Promise<string[]> => {
     const [warnings, onError, log] = [catchWarnings(), vi.fn(), vi.fn()];
-    const heard = (): string[] => [
-      ...(onError.mock.calls.length > 0 ? ['onError'] : []),
-      ...(log.mock.calls.some(([, , fields]) => (Object(fields) as { error?: unknown }).error) ? ['log'] : []),
-      ...(warnings.length > 0 ? ['warning'] : []),
-    ];
+    const heard = (): string[] => {
+      const given = onError.mock.calls.map(([error]: unknown[]) => error);
+      const logged = log.mock.calls.flatMap(([, , fields]) => (Object(fields) as { error?: Error }).error ?? []);
+      // Files share their process, so a warning may come from an earlier test.
+      const isOwn = ({ message }: Warning): boolean =>
+        to.length === 0 || [...given, ...logged].some((error) => message.includes(reasonOf(error)));
+      return Object.entries({ onError: given, log: logged, warning: warnings.filter(isOwn) })
+        .filter(([, all]) => all.length > 0)
+        .map(([who]) => who);
+    };
     await fail({ ...(to.includes('onError') && { onError }), ...(to.includes('log') && { log }) }, newScene());
     await expect.poll(heard).not.toEqual([]);
     return heard();

@@ -101,13 +101,14 @@ describe.runIf(isInstalled('kubernetes'))('kubernetesEndpoints on a real API ser
   });
 
   it('lets the process end while it watches', async () => {
-    const sockets = () => process.getActiveResourcesInfo().filter((name) => name === 'TCPSocketWrap');
+    const sockets = () => process.getActiveResourcesInfo().filter((name) => name === 'TCPSocketWrap').length;
+    const before = sockets(); // files share their process
     await put('quiet', slice('a', [A]));
     const { next } = await follow({ service: 'quiet' });
     await next();
     await put('quiet', slice('a', [B]));
     await next();
-    await expect.poll(sockets).toEqual([]);
+    await expect.poll(sockets).toBeLessThanOrEqual(before);
   });
 
   it('names each missing right, and works once it is granted', async () => {
