@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { TLSSocket } from 'node:tls';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { parseAllDocuments } from 'yaml';
 import type { QuorateError } from '../../../src/entries/core.js';
@@ -101,14 +102,16 @@ describe.runIf(isInstalled('kubernetes'))('kubernetesEndpoints on a real API ser
   });
 
   it('lets the process end while it watches', async () => {
-    const sockets = () => process.getActiveResourcesInfo().filter((name) => name === 'TCPSocketWrap').length;
-    const before = sockets(); // files share their process
+    // What holds the process. Other files share it, so only new sockets count.
+    const handles = () => (process as unknown as { _getActiveHandles(): unknown[] })._getActiveHandles();
+    const before = new Set(handles());
+    const sockets = () => handles().filter((handle) => handle instanceof TLSSocket && !before.has(handle)).length;
     await put('quiet', slice('a', [A]));
     const { next } = await follow({ service: 'quiet' });
     await next();
     await put('quiet', slice('a', [B]));
     await next();
-    await expect.poll(sockets).toBeLessThanOrEqual(before);
+    await expect.poll(sockets).toBe(0);
   });
 
   it('names each missing right, and works once it is granted', async () => {
