@@ -100,8 +100,8 @@ export interface PeerState {
   /** An entry above `maxBytes` that the follower lacks, so that it needs a snapshot; 0 for none. */
   lacks?: number;
   /**
-   * The identity of the new journal with which the member asks to rejoin, and the last heartbeat round before that
-   * request.
+   * Set while the member asks to rejoin. `identity` names its new journal. `round` is the last heartbeat round before
+   * its request.
    */
   returning?: { readonly identity: string; readonly round: number };
   /** The commit index that it was last told. */

@@ -12,7 +12,7 @@ export interface Hello {
   readonly leader: NodeId | null;
 }
 
-/** The leader's answer to a blank volume: no member has the pod's name any more, so it may take part as a new one. */
+/** Lets a pod with an empty volume join as a new member. The leader sends it once no member has that pod's name. */
 export interface Welcome {
   readonly type: 'welcome';
   /** What the pod is to note. */
