@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { constants } from 'node:http2';
+import { connect as connectHttp2, constants } from 'node:http2';
 import { connect } from 'node:net';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
@@ -205,6 +205,21 @@ describe('limits', () => {
     expect((await roundTrip(session)).status).toBe(0);
   });
 
+  it('refuses messages while 256 MiB of answers wait for a client that does not read', async () => {
+    const [text, outputs] = ['x'.repeat(16 << 20), [] as Promise<unknown>[]];
+    const { session } = await start({}, () => text);
+    for (let count = 0; count < 16; count++) outputs.push(once(begin(session, 's/run').end(frame(1)), 'response'));
+    await Promise.all(outputs);
+    expect((await roundTrip(session)).error?.code).toBe('overloaded');
+  });
+
+  it('stops a client that still sends when the handler has answered', async () => {
+    const { session } = await start({}, undefined, { middleware: [() => () => 7] });
+    const stream = begin(session, 's/sum');
+    stream.write(frame(1));
+    expect((await answerOf(stream)).status).toBe(0); // which waits until the stream has closed
+  });
+
   it('holds a handler back while the client does not read', async () => {
     const { session, seen } = await start();
     const stream = begin(session, 's/flood').end(frame(null));
@@ -277,6 +292,23 @@ describe('deadlines and cancellation', () => {
     expect(seen.sums).toEqual([]);
   });
 
+  it('does not give a handler a stream as whole that was reset without an error code', async () => {
+    const { grpc, begun, seen, server } = await start();
+    const cable = await layCable(grpc.port, () => (bytes: Buffer) => {
+      const reset = bytes.indexOf(Uint8Array.of(0, 0, 4, 3, 0, 0, 0, 0, 1)); // RST_STREAM of the first stream
+      if (reset !== -1) bytes.writeUInt32BE(constants.NGHTTP2_NO_ERROR, reset + 9);
+      return true;
+    });
+    const [session, left] = [await dial(`127.0.0.1:${cable.port}`), new AbortController()];
+    begin(session, 's/sum', {}, left.signal).write(frame(1));
+    await begun;
+    await roundTrip(session);
+    left.abort();
+    await expect.poll(() => server.status().running).toBe(0);
+    expect(seen.sums).toEqual([]);
+    await cable.close();
+  });
+
   it('cancels the calls of a client that answers no ping', async () => {
     const { grpc, begun, clock } = await start({ keepAliveMs: 1000, keepAliveTimeoutMs: 500 });
     let isCut = false;
@@ -300,6 +332,16 @@ describe('closing', () => {
     expect((await once(session, 'goaway')).slice(0, 2)).toEqual([constants.NGHTTP2_NO_ERROR, 1]);
     output.resolve(7);
     expect(String((await answer).messages)).toBe('7');
+    await closed;
+  });
+
+  it('sends a GOAWAY to a client that begins HTTP/2 only after the close began', async () => {
+    const { grpc } = await start();
+    const socket = connect(grpc.port, '127.0.0.1');
+    await expect.poll(() => grpc.status().connections).toBe(2);
+    const closed = grpc.close();
+    await once(grpc.signal, 'abort');
+    await once(connectHttp2(`http://${grpc.address}`, { createConnection: () => socket }), 'goaway');
     await closed;
   });
 
