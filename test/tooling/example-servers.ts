@@ -1,0 +1,70 @@
+import { startConsul } from '../engines/consul.js';
+import { startEtcd } from '../engines/etcd.js';
+import { isInstalled, type EngineName } from '../engines/installed.js';
+import { buildKafkaMock } from '../engines/kafka.js';
+import { startMariadb } from '../engines/mariadb.js';
+import { startNats } from '../engines/nats.js';
+import { startPostgres } from '../engines/postgres.js';
+import { startRabbitMq } from '../engines/rabbitmq.js';
+import { startRedis } from '../engines/redis.js';
+import { startZooKeeper } from '../engines/zookeeper.js';
+import { freePorts } from '../process/free-ports.js';
+
+interface Server {
+  readonly port: number;
+  /** Environment variables that lead to it. */
+  readonly env?: NodeJS.ProcessEnv;
+  stop(): Promise<void>;
+}
+
+/** The servers that an example may need, by their usual ports. */
+const SERVERS: readonly (readonly [port: number, name: EngineName, start: () => Promise<Server>])[] = [
+  [2181, 'zookeeper', startZooKeeper],
+  [2379, 'etcd', startEtcd],
+  [3306, 'mariadb', startMariadb],
+  [4222, 'nats', startNats],
+  [5432, 'postgres', startPostgres],
+  [5672, 'rabbitmq', startRabbitMq],
+  [6379, 'redis', () => startRedis('appendonly yes')],
+  [8500, 'consul', startConsul],
+  [9092, 'kafka', startKafka],
+];
+
+/** Ports on which an example listens itself. */
+const OWN_PORT = /\b41\d\d\b/g;
+
+const neededBy = (code: string) => SERVERS.filter(([port]) => new RegExp(`\\b${port}\\b`).test(code));
+
+/** Whether all servers that an example names are installed. */
+export function canRun(code: string): boolean {
+  return neededBy(code).every(([, name]) => isInstalled(name));
+}
+
+/** Calls `use` with the example as it must be here: with free ports, and those of private servers. */
+export async function withServers<Result>(
+  code: string,
+  use: (code: string, env: NodeJS.ProcessEnv) => Promise<Result>,
+): Promise<Result> {
+  const own = [...new Set(code.match(OWN_PORT))];
+  const ports = new Map((await freePorts(own.length)).map((port, at) => [own[at], port]));
+  const servers: Server[] = [];
+  try {
+    for (const [port, , start] of neededBy(code)) {
+      servers.push(await start());
+      ports.set(String(port), servers.at(-1)!.port);
+    }
+    const env = Object.fromEntries(servers.flatMap(({ env = {} }) => Object.entries(env)));
+    return await use(
+      code.replace(/\b\d{4}\b/g, (number) => String(ports.get(number) ?? number)),
+      env,
+    );
+  } finally {
+    await Promise.all(servers.map((server) => server.stop()));
+  }
+}
+
+async function startKafka(): Promise<Server> {
+  const program = await buildKafkaMock();
+  const mock = await program.start();
+  return { port: Number(mock.brokers[0]!.split(':')[1]), stop: () => mock.stop().then(() => program.remove()) };
+}

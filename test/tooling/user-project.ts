@@ -1,0 +1,56 @@
+import { execFile } from 'node:child_process';
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { basename, join, resolve } from 'node:path';
+import { promisify } from 'node:util';
+import ts from 'typescript';
+
+/** A project of a user. It has the package as it is built, and the packages that this project has for its tests. */
+export class UserProject {
+  readonly #folder = mkdtempSync(join(tmpdir(), 'quorate-user-'));
+
+  /** @param root - the folder of the built package */
+  constructor(root = '.') {
+    const modules = join(this.#folder, 'node_modules');
+    mkdirSync(modules);
+    symlinkSync(resolve(root), join(modules, 'quorate'), 'dir');
+    for (const name of readdirSync('node_modules').filter((name) => !name.startsWith('.')))
+      symlinkSync(resolve('node_modules', name), join(modules, name), 'dir');
+    writeFileSync(join(this.#folder, 'package.json'), '{"type":"module"}');
+  }
+
+  /** What the compiler has against these modules, with the options of this project. */
+  diagnose(modules: ReadonlyMap<string, string>): string[] {
+    const paths = Array.from(modules, ([name, code]) => {
+      writeFileSync(join(this.#folder, name), code);
+      return join(this.#folder, name);
+    });
+    const { config } = ts.readConfigFile('tsconfig.json', (path) => ts.sys.readFile(path));
+    const { options } = ts.parseJsonConfigFileContent({ ...config, include: [], files: paths }, ts.sys, resolve('.'));
+    // Without paths, the names of the package lead to its declarations and not to its sources, as for users.
+    const program = ts.createProgram(paths, { ...options, paths: {}, typeRoots: ['node_modules/@types'] });
+    const of = (path: string): readonly ts.Diagnostic[] => {
+      const file = program.getSourceFile(path);
+      return [...program.getSyntacticDiagnostics(file), ...program.getSemanticDiagnostics(file)];
+    };
+    return paths.flatMap(of).map(sentence);
+  }
+
+  /** Runs a TypeScript program in an empty folder. Rejects unless it ends by itself, and well. */
+  async run(code: string, env: NodeJS.ProcessEnv = {}): Promise<{ stdout: string; stderr: string }> {
+    const cwd = mkdtempSync(join(this.#folder, 'run-'));
+    const compilerOptions = { module: ts.ModuleKind.ESNext, target: ts.ScriptTarget.ES2022 };
+    writeFileSync(join(cwd, 'program.mjs'), ts.transpileModule(code, { compilerOptions }).outputText);
+    return promisify(execFile)(process.execPath, ['program.mjs'], { cwd, env: { ...process.env, ...env }, timeout: 50_000, killSignal: 'SIGKILL' });
+  }
+
+  /** Removes its files. */
+  close(): void {
+    rmSync(this.#folder, { recursive: true, force: true });
+  }
+}
+
+function sentence({ file, start = 0, messageText }: ts.Diagnostic): string {
+  const { line } = file!.getLineAndCharacterOfPosition(start);
+  return `${basename(file!.fileName)}, line ${line + 1}: ${ts.flattenDiagnosticMessageText(messageText, ' ')}`;
+}
