@@ -30,7 +30,7 @@ export function keepOptions(store: CoordinationStore, { onError, log, random }: 
 export const SESSION_FAILED = 'a session of the store failed';
 
 /** The event of a watch that cannot reach its store. */
-export const WATCH_FAILED = 'a watch of the store failed, and goes on trying';
+export const WATCH_FAILED = 'a watch of the store failed and is retried';
 
 /** The `random` that a store was made with. */
 export function randomOf(store: CoordinationStore): (() => number) | undefined {

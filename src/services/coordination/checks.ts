@@ -11,7 +11,7 @@ const LONE_SURROGATE = /\p{Surrogate}/u;
 /** @throws QuorateError with code `invalid-key` */
 export function checkKey({ engine, caps }: Limits, key: string): string {
   if (typeof key !== 'string' || key === '') {
-    throw new QuorateError('invalid-key', `the key is ${describeValue(key)}; it must be a text that is not empty`);
+    throw new QuorateError('invalid-key', `the key is ${describeValue(key)}; it must be a non-empty string`);
   }
   return checkKeyText(engine, caps.maxKeyBytes, key);
 }
@@ -19,16 +19,16 @@ export function checkKey({ engine, caps }: Limits, key: string): string {
 /** @throws QuorateError with code `invalid-key` */
 export function checkPrefix({ engine, caps }: Limits, prefix: string): string {
   if (typeof prefix === 'string') return checkKeyText(engine, caps.maxKeyBytes, prefix);
-  throw new QuorateError('invalid-key', `the prefix is ${describeValue(prefix)}; it must be a text, '' for all keys`);
+  throw new QuorateError('invalid-key', `the prefix is ${describeValue(prefix)}; it must be a string ('' for all keys)`);
 }
 
 function checkKeyText(engine: string, maxBytes: number, key: string): string {
   if (key.includes('\0') || LONE_SURROGATE.test(key)) {
-    throw new QuorateError('invalid-key', `the key ${describeValue(key)} has a NUL or half of a character; remove it`);
+    throw new QuorateError('invalid-key', `the key ${describeValue(key)} contains a NUL or a lone surrogate; remove it`);
   }
   const bytes = byteLength(key);
   if (bytes <= maxBytes) return key;
-  const message = `the key ${describeValue(key)} takes ${bytes} bytes, and ${engine} takes ${maxBytes}; use a shorter one`;
+  const message = `the key ${describeValue(key)} has ${bytes} bytes, but ${engine} allows ${maxBytes}; use a shorter key`;
   throw new QuorateError('invalid-key', message);
 }
 
@@ -37,10 +37,10 @@ export function checkValue({ engine, caps }: Limits, value: string | Uint8Array)
   if (typeof value !== 'string') checkBytes('value', value);
   const bytes = byteLength(value);
   if (bytes <= caps.maxValueBytes) return value;
-  const remedy = 'store it elsewhere, and its address here';
+  const remedy = 'store it elsewhere, and put only a reference in the store';
   throw new QuorateError(
     'too-large',
-    `the value takes ${bytes} bytes, and ${engine} takes ${caps.maxValueBytes}; ${remedy}`,
+    `the value has ${bytes} bytes, but ${engine} allows ${caps.maxValueBytes}; ${remedy}`,
   );
 }
 
@@ -56,15 +56,15 @@ export function checkWriteOptions(store: Limits, options: PutOptions): PutOption
 /** @throws InvalidOptionError */
 export function checkRevision(name: string, revision: bigint): bigint {
   if (typeof revision === 'bigint' && revision >= 0n) return revision;
-  throw new InvalidOptionError(name, revision, 'a revision of the store, such as 5n, or 0n for none');
+  throw new InvalidOptionError(name, revision, 'a revision such as 5n, or 0n for a key that does not exist');
 }
 
 function checkGuard(store: Limits, guard: Required<WriteOptions>['guard']): Guard {
   const { key, token } = Object(guard) as Partial<Guard>;
   const isGuard = typeof key === 'string' && typeof token === 'bigint';
-  if (!isGuard) throw new InvalidOptionError('guard', guard, 'a lock that is held, with its key and its token');
+  if (!isGuard) throw new InvalidOptionError('guard', guard, 'the grant of a lock, with key and token');
   if (store.caps.guards) return guard;
-  const remedy = 'write with ifRevision, or have the target check the token';
+  const remedy = 'write with ifRevision, or check the token at the protected resource';
   throw new QuorateError('not-supported', `${store.engine} cannot make a write depend on a lock; ${remedy}`);
 }
 
@@ -79,7 +79,7 @@ export function requireFencing({ engine, caps }: CoordinationStore, unsafe: bool
 /** A name as a part of a key, so that the keys of `a` and `a/b` are apart. @throws InvalidOptionError */
 export function checkName(name: string): string {
   if (typeof name === 'string' && name !== '' && !LONE_SURROGATE.test(name)) return encodeURIComponent(name);
-  throw new InvalidOptionError('name', name, 'a text that is not empty');
+  throw new InvalidOptionError('name', name, 'a non-empty string');
 }
 
 /** A password with `/` or `?` in it: its beginning would be taken for a port, and the user for the host. */
@@ -94,7 +94,7 @@ export function checkUrl(url: unknown, schemes: readonly string[]): string {
 
 /** The error for a url that cannot be read. */
 export function urlError(url: unknown, scheme: string): InvalidOptionError {
-  const allowed = `a url such as ${scheme}://user:password@host:port, with the password through encodeURIComponent`;
+  const allowed = `a url such as ${scheme}://user:password@host:port, with the password encoded by encodeURIComponent`;
   return new InvalidOptionError('url', withoutPassword(url), allowed);
 }
 
@@ -116,5 +116,5 @@ export function checkUser(options: { readonly username?: string; readonly passwo
   const isName = typeof username === 'string' && username !== '';
   if (!isName) throw new InvalidOptionError('username', username, 'the name of a user');
   if (typeof password === 'string') return { name: username, password };
-  throw new InvalidOptionError('password', typeof password, 'the password of that user, a text');
+  throw new InvalidOptionError('password', typeof password, 'a string when username is given');
 }

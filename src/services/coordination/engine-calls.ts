@@ -42,7 +42,7 @@ export class EngineCalls {
     const { engine, clock, timeoutMs } = this.#options;
     if (this.#isClosed) throw this.#closedError();
     const isFull = this.#open.size >= MOST_OPEN && (given === undefined || !upkeep.has(given));
-    if (isFull) throw new OverloadedError(`the calls to ${engine}`, MOST_OPEN);
+    if (isFull) throw new OverloadedError(`the number of open calls to ${engine}`, MOST_OPEN);
     const call = new AbortController();
     const { promise, resolve, reject } = deferred<Result>();
     const giveUp = (reason: unknown): void => {

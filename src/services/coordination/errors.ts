@@ -32,7 +32,7 @@ export function notHeldError({ key, token }: Guard, options?: QuorateErrorOption
 
 /** The engine cannot be reached, or cannot answer. Code `unavailable`. */
 export function unavailableError(engine: string, why: string, options?: QuorateErrorOptions): QuorateError {
-  return new QuorateError('unavailable', `${engine} gives no answer: ${why}`, { outcome: 'unknown', ...options });
+  return new QuorateError('unavailable', `${engine} is unavailable: ${why}`, { outcome: 'unknown', ...options });
 }
 
 /** Takes the answer of an engine whose own functions check the conditions of a write. @throws QuorateError when they did not hold */

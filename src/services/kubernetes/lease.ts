@@ -39,7 +39,7 @@ export function parseLease(key: string, answer: unknown): Lease {
   const fields = Object(spec) as Record<keyof LeaseSpec, unknown>;
   const check = (name: string, value: unknown, isValid: boolean): void => {
     if (isValid) return;
-    const remedy = 'check that the URL is that of an API server';
+    const remedy = 'check that url names an API server';
     throw new MalformedError(`the answer for the Lease ${key} has ${describeValue(value)} as ${name}; ${remedy}`);
   };
   check('uid', uid, typeof uid === 'string' && uid !== '');

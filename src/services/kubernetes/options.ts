@@ -84,10 +84,10 @@ export function checkLeaseOptions(
   checkOptionKeys(call, checkOptions('options', options), KEYS);
   const { owner = podName(), random = systemRandom, onError, log } = options;
   if (typeof owner !== 'string' || owner.length > MAX_NAME_LENGTH || /\p{Surrogate}/u.test(owner)) {
-    throw new InvalidOptionError('owner', owner, 'a text of up to 253 characters');
+    throw new InvalidOptionError('owner', owner, 'a string of up to 253 characters');
   }
   const namespace = checkLabel('namespace', options.namespace ?? client.namespace);
-  const report = reporter({ onError, log, clock }, `a holder or candidate of the Lease ${namespace}/${name} failed`);
+  const report = reporter({ onError, log, clock }, `an operation on the Lease ${namespace}/${name} failed`);
   return { name, namespace, owner, ...checkTimes(options), clock, random: checkFunction('random', random), report };
 }
 

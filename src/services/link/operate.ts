@@ -23,5 +23,5 @@ export async function inRounds<Counts>(
 /** What an operator gets for a name that an engine does not list. */
 export function notListed(what: string, names: readonly string[], remedy = 'check the name'): QuorateError {
   const known = names.slice(0, NAMED).join(', ') + (names.length > NAMED ? ' and more' : '');
-  return new QuorateError('not-found', `${what}; there are ${known || 'none'}; ${remedy}`);
+  return new QuorateError('not-found', `${what}; known names: ${known || 'none'}; ${remedy}`);
 }

@@ -13,20 +13,20 @@ export function byteLength(text: string): number {
 /** @throws InvalidOptionError */
 export function checkName(option: string, name: unknown): string {
   if (typeof name === 'string' && /^[\w.-]{1,64}$/.test(name)) return name;
-  throw new InvalidOptionError(option, name, '1 to 64 letters, digits and the signs _ . -');
+  throw new InvalidOptionError(option, name, '1 to 64 letters, digits, underscores, dots or hyphens');
 }
 
 /** Checks an id or a key. @throws InvalidOptionError */
 export function checkLabel(option: string, text: unknown): string {
   const fits = typeof text === 'string' && (3 * text.length <= MAX_NAME_BYTES || byteLength(text) <= MAX_NAME_BYTES);
   if (fits && text !== '' && isWellFormed(text) && !text.includes('\0')) return text;
-  throw new InvalidOptionError(option, text, `a text of 1 to ${MAX_NAME_BYTES} bytes, without NUL or lone surrogates`);
+  throw new InvalidOptionError(option, text, `a string of 1 to ${MAX_NAME_BYTES} bytes, without NUL or lone surrogates`);
 }
 
 /** A value as JSON. @throws QuorateError with code `not-encodable` or `too-large` */
 export function encode(what: string, value: unknown, maxBytes: number): string {
   const text = toJsonText(value);
   if (3 * text.length <= maxBytes || byteLength(text) <= maxBytes) return text;
-  const remedy = 'store it elsewhere, and pass its name';
-  throw new QuorateError('too-large', `${what} has ${byteLength(text)} bytes, and may have ${maxBytes}; ${remedy}`);
+  const remedy = 'store it elsewhere, and pass a reference';
+  throw new QuorateError('too-large', `${what} has ${byteLength(text)} bytes, but the limit is ${maxBytes}; ${remedy}`);
 }

@@ -89,7 +89,7 @@ function oneLine(text: string): string {
 }
 
 function remedyFor({ verb, resource, namespace }: ApiCall, status: number, words: string): string {
-  if (status === 401) return '; check that the token is of this cluster and has not expired';
+  if (status === 401) return '; check that the token belongs to this cluster and has not expired';
   // A quota, or a namespace that is being deleted, also gives 403. No role helps there.
   const [, user] = /User "(.*?)" cannot /.exec(words) ?? [];
   if (status !== 403 || user === undefined) return '';

@@ -83,6 +83,6 @@ describe('a fetch with certificates', () => {
 
   it('refuses the key of another certificate', async () => {
     const { key } = await authority.identity('engine');
-    expect(() => createTlsFetch({ ...tls, key })).toThrow(/tls.*its own key/);
+    expect(() => createTlsFetch({ ...tls, key })).toThrow(/tls.*its matching, unencrypted key/);
   });
 });

@@ -129,7 +129,7 @@ describe('the commands that use a store', () => {
   it.each([
     [['kv', 'get'], 'kv get needs a key'],
     [['kv', 'put', 'a'], 'kv put takes a key and a value'],
-    [['kv', 'put', '', 'a'], 'it must be a text that is not empty'],
+    [['kv', 'put', '', 'a'], 'it must be a non-empty string'],
     [['kv', 'get', 'k'.repeat(4097)], 'takes 4097 bytes'],
     [['kv', 'put', 'a', '-x'], "Unknown option '-x'"],
     [['lock', 'job', '--grace', 'x', '--', 'true'], '--grace must be a number'],

@@ -148,7 +148,7 @@ describe('the commands of a Jobs', () => {
   });
 
   it.each([
-    ['pause', { queue: 'mial' }, 'there is no queue mial; there are mail'],
+    ['pause', { queue: 'mial' }, 'there is no queue mial; known names: mail'],
     ['remove', { queue: 'mail', id: 'b' }, 'has no job b'],
     ['retry', { queue: 'mail', id: 'a' }, 'that job is waiting'],
   ])('refuse to %s %j', async (name, args, message) => {

@@ -48,20 +48,20 @@ export interface ConsulOptions extends ServerStoreOptions {
 export async function connectConsul(options: ConsulOptions = {}): Promise<CoordinationStore> {
   const { token = '', encodePrefix } = checkOptions('options', options);
   checkOptionKeys('connectConsul', options, `endpoints token prefix encodePrefix minTtlMs fetch ${SERVER_KEYS}`);
-  if (typeof token !== 'string') throw new InvalidOptionError('token', typeof token, 'an ACL token, a text');
-  if (/[^ -~]/.test(token.trim())) throw new InvalidOptionError('token', 'other characters', 'one line of ASCII');
+  if (typeof token !== 'string') throw new InvalidOptionError('token', typeof token, 'a string with an ACL token');
+  if (/[^ -~]/.test(token.trim())) throw new InvalidOptionError('token', 'not printable ASCII', 'one line of ASCII');
   const settings = checkHttpOptions(options, '127.0.0.1:8500');
   if (encodePrefix !== undefined && !checkBoolean('encodePrefix', encodePrefix) && !isLiteral(settings.prefix))
     throw new InvalidOptionError(
       'prefix',
       settings.prefix,
-      'without a first slash, //, . and .., if it is not encoded',
+      'a path without a leading slash, //, . or .. when encodePrefix is false',
     );
   const engine = await ConsulEngine.open({
     ...settings,
     token,
     encodePrefix,
-    warn: (error) => reporter(options, 'the token for Consul lacks a right')(error),
+    warn: (error) => reporter(options, 'the token for Consul lacks a permission')(error),
     minTtlMs: checkNumber('minTtlMs', options.minTtlMs ?? 10_000, { min: 1 }),
   });
   return startStore(engine, options, () => engine.get(PROBE));

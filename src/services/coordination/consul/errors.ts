@@ -28,7 +28,7 @@ export function refusalOf(status: number, text: string, url: string): QuorateErr
 /** The error for an answer that is not of Consul. */
 export function wrongServerError(status: number, text: string, url: string): QuorateError {
   const answer = `status ${status}: ${JSON.stringify(shortened(text))}`;
-  const remedy = 'check the endpoints: the HTTP API of an agent, by default at port 8500';
+  const remedy = 'check the endpoints: they must name the HTTP API of an agent, by default at port 8500';
   return new QuorateError('wrong-server', `${url} does not answer like Consul (${answer}); ${remedy}`);
 }
 

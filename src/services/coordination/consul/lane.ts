@@ -37,7 +37,7 @@ export class Lane {
 
   async #untilTurn(signal: AbortSignal | undefined): Promise<void> {
     signal?.throwIfAborted();
-    if (this.#queue.size >= MOST_QUEUED) throw new OverloadedError('the calls to Consul', MOST_QUEUED);
+    if (this.#queue.size >= MOST_QUEUED) throw new OverloadedError('the queue of calls to Consul', MOST_QUEUED);
     const turn = deferred();
     this.#queue.add(turn);
     try {

@@ -73,7 +73,7 @@ export function accessOf(store: CoordinationStore): StoreAccess {
   const remedy = 'pass what openStore, connectStore, openStoreReplica or openStoreClient returned';
   throw new QuorateError(
     'not-supported',
-    `this works with an embedded store alone, and the store is ${store.engine}; ${remedy}`,
+    `this call needs an embedded store, but the engine is ${store.engine}; ${remedy}`,
   );
 }
 

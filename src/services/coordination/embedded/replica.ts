@@ -110,7 +110,7 @@ export async function openMemberBy<Node extends ReplicaNode>(
   const { random, group = GROUP } = options;
   const clock = checkClock(options.clock);
   const maxBytes = checkMaxBytes(options);
-  const report = reporter(options, 'the leader of the store cannot end leases, or compact its history');
+  const report = reporter(options, 'the leader of the store failed to expire leases or to compact its history');
   let service: StoreService | null = null;
   const onRequest = (body: unknown, signal?: AbortSignal): unknown => {
     if (service === null) throw new NotLeaderError(null); // it is being opened
@@ -128,7 +128,7 @@ export async function openMemberBy<Node extends ReplicaNode>(
     renew: (renew, signal) => replica.ask({ renew }, { signal, idempotent: true }) as Promise<readonly number[]>,
     left: (left) => replica.ask({ left }, { idempotent: true }) as Promise<readonly number[]>,
     revoke: (id) => {
-      const limit = { clock, timeoutMs: REVOKE_WITHIN_MS, what: 'the end of a session' };
+      const limit = { clock, timeoutMs: REVOKE_WITHIN_MS, what: 'the request to end a session' };
       return withLimit(limit, (signal) => replica.with({ signal }).revoke(id));
     },
     status: (signal) => replica.ask('status', { signal, idempotent: true }) as Promise<StoreStatus>,

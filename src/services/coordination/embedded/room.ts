@@ -91,7 +91,7 @@ export class Room {
     const calls = callsIn(command);
     if (leases >= mostLeases && calls.some(({ name }) => name === 'grant')) {
       const remedy = 'close sessions, or raise maxBytes and the heap of the members';
-      return new QuorateError('store-full', `the store has ${leases} leases, all that maxBytes allows; ${remedy}`);
+      return new QuorateError('store-full', `the store has ${leases} leases, the most that maxBytes allows; ${remedy}`);
     }
     const growth = calls.reduce((sum, call) => sum + Math.max(growthOf(local, call), 0), 0);
     if (growth > 0 && bytes + growth > maxBytes) {
@@ -100,7 +100,7 @@ export class Room {
     }
     // Those under way may take the room, and what they replace stays until it is compacted. The client sends this one again.
     const mustWait = (growth > 0 && promised + growth > maxBytes) || (isBusy && calls.some(mayStore));
-    return mustWait ? new OverloadedError('bytes of writes that are under way', this.#pending) : null;
+    return mustWait ? new OverloadedError('the size of pending writes in bytes', this.#pending) : null;
   }
 }
 

@@ -165,7 +165,7 @@ function parse(body: unknown): StoreRequest {
   if (isRange && typeof after === 'number' && after >= 0)
     return { watch: { from, after, ...(to !== undefined && { to }) }, ...skips };
   throw new MalformedError(
-    'members do not know such a request; the client may have a newer version: upgrade them first',
+    'the member does not know this request; if the client has a newer version, upgrade the members first',
   );
 }
 

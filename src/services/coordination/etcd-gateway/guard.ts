@@ -52,8 +52,8 @@ export class Guard {
   /** @throws QuorateError with code `wrong-host` */
   checkHost(host: string, isBrowser: boolean): void {
     if (!(this.#checksEveryHost || isBrowser) || this.#hosts.allow(host)) return;
-    const remedy = 'add the name to the hosts of the gateway, or use the address';
-    throw new QuorateError('wrong-host', `requests for the host ${host} are not answered; ${remedy}`);
+    const remedy = 'add that name to the option hosts, or use the IP address';
+    throw new QuorateError('wrong-host', `the gateway refuses requests for the host ${host}; ${remedy}`);
   }
 
   /** Whether a text is a token. Clients of etcd send it without `Bearer`. */

@@ -67,7 +67,7 @@ function toOperation(fields: Fields, depth: number): Operation {
   if (fields.has('request_delete_range')) return toDelete(fields.object('request_delete_range'));
   if (fields.has('request_txn'))
     return { type: 'transaction', transaction: toTransaction(fields.object('request_txn'), depth + 1) };
-  throw malformed('a step of a transaction is none that is known');
+  throw malformed('a transaction has a step of an unknown kind');
 }
 
 const signs = { EQUAL: '=', GREATER: '>', LESS: '<', NOT_EQUAL: '!=' } as const;

@@ -144,7 +144,7 @@ export class WatchStream implements Reader {
     if (range.to !== undefined && range.from >= range.to) return 'mvcc: watcher range is empty';
     if (id !== 0n && this.#watches.has(id)) return 'mvcc: duplicate watch ID provided on the WatchStream';
     if (this.#feed.reserve(range)) return null;
-    return `the server has its limit of ${MAX_WATCHES} watches, or of ${MAX_KEY_BYTES} bytes of their keys; cancel some`;
+    return `the server reached its limit of ${MAX_WATCHES} watches or ${MAX_KEY_BYTES} bytes of watched keys; cancel some`;
   }
 
   #cancel(id: bigint, revision: number, more?: object): void {

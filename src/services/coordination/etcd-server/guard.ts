@@ -29,7 +29,7 @@ function checkSender(guard: Guard, metadata: Metadata): void {
   try {
     guard.checkHost(metadata['host'] ?? '', false);
     if ('origin' in metadata || 'sec-fetch-site' in metadata)
-      throw new QuorateError('cross-site', 'web pages must not make calls of gRPC; use the JSON gateway');
+      throw new QuorateError('cross-site', 'web pages must not make gRPC calls; use the JSON gateway');
   } catch (error) {
     throw inEtcdsWords(error);
   }

@@ -71,7 +71,7 @@ export async function openEtcdServer(store: StoreMember<ReplicaNode>, options: E
   const [guard, listen] = [new Guard(options), checkGuarded(options)];
   const [calls, member] = [new EtcdCalls(store), new EtcdMember(store, checkNodeId('cluster', cluster))];
   const [reporting, stopping] = [pickOptions(options, 'onError log'), new AbortController()];
-  const onError = reporter(options, 'a call of a client of etcd failed');
+  const onError = reporter(options, 'a call from an etcd client failed');
   const hasLeader = (): boolean => member.hasLeader;
   const ends = new StreamEnds(store.clock, hasLeader, stopping.signal);
   try {

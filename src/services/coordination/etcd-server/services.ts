@@ -87,17 +87,17 @@ function otherServices({ calls, member, guard, scheme }: ServiceParts): Record<s
       Status: unary(() => member.status()),
       Alarm: unary((fields) => {
         if (fields.choice('action', ['GET', 'ACTIVATE', 'DEACTIVATE']) === 'GET') return member.answer();
-        throw unimplemented('changes of alarms', 'it has none, and a full store takes writes again once it has room');
+        throw unimplemented('changes of alarms', 'a full store raises no alarm, and accepts writes again once it has room');
       }),
       ...missing('Snapshot', 'use "quorate cluster backup"'),
       ...missing('MoveLeader', 'use "quorate cluster transfer"'),
-      ...missing('Defragment Hash HashKV Downgrade', 'it has no database file of etcd, so leave this step out'),
+      ...missing('Defragment Hash HashKV Downgrade', 'there is no etcd database file, so skip this step'),
     },
     'etcdserverpb.Auth': {
       Authenticate: unary(async (fields) =>
         member.answer({ token: await authenticate(guard, fields.bytes('password')) }),
       ),
-      ...missing(USERS, 'it has no users or roles; give the server a token, and send that as the password'),
+      ...missing(USERS, 'there are no users or roles; give the server a token, and send it as the password'),
     },
     'v3lockpb.Lock': missing('Lock Unlock', 'use the lock of your client, which needs only KV, Lease and Watch'),
     'v3electionpb.Election': missing(
@@ -132,7 +132,7 @@ function unimplemented(what: string, remedy: string): EtcdError {
 /** An RPC server also takes JSON and MessagePack, whose values nothing has checked. */
 function fieldsOf(input: unknown): Fields {
   if (input instanceof ProtobufFields) return input;
-  throw unimplemented('other encodings than Protobuf for the calls', 'send application/grpc, or use the JSON gateway');
+  throw unimplemented('non-Protobuf encodings', 'send application/grpc, or use the JSON gateway');
 }
 
 async function* allFields(inputs: AsyncIterable<unknown>): AsyncGenerator<Fields> {

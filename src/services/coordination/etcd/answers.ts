@@ -77,7 +77,7 @@ export function readAnswer<Answer, Result>(
 }
 
 function wrongServerError(url: string, answer: string): QuorateError {
-  const remedy = 'check the endpoints: the JSON gateway of etcd 3.4 or newer, with https if the server has TLS';
+  const remedy = 'check the endpoints: they must name etcd 3.4 or newer, with https if the server has TLS';
   return new QuorateError('wrong-server', `${url} does not answer like etcd (${answer}); ${remedy}`);
 }
 

@@ -90,7 +90,7 @@ export class EtcdClient {
     const revision = BigInt(text);
     const wentBack = revision < seen && seen <= this.#highest; // unless another answer has shown it meanwhile
     if (wentBack) {
-      const lost = `etcd is back at revision ${revision} after ${seen}, so tokens and ids may be given again`;
+      const lost = `etcd went back from revision ${seen} to ${revision}, so tokens and ids may repeat`;
       this.#options.report(new QuorateError('went-back', `${lost}; make a new Fence, and check the ids in use`));
     }
     if (wentBack || revision > this.#highest) this.#highest = revision;
@@ -108,7 +108,7 @@ export class EtcdClient {
         async (response, url, endpoint) => {
           const others = readEach(response, url, decode);
           const { value, done } = await others.next();
-          if (done === true) throw unavailableError('etcd', `${url} ended its answer at once`);
+          if (done === true) throw unavailableError('etcd', `${url} closed the stream without sending anything`);
           if (!end.aborted) onAbort(end, linkAbort(cut, [this.#endpoints.untilSilent(endpoint)]));
           return { first: value, others };
         },

@@ -50,7 +50,7 @@ function missesRaces(server: ServerInfo | undefined): boolean {
 /** A warning for each setting by which a bucket may lose data. @param replicas - how many it should have */
 export function risksOf({ name, num_replicas, storage }: StreamConfig, replicas: number): readonly string[] {
   const risks: string[] = [];
-  if (num_replicas < replicas) risks.push(`has ${num_replicas} of ${replicas} replicas; raise them in NATS`);
+  if (num_replicas < replicas) risks.push(`has ${num_replicas} of ${replicas} replicas; add replicas in NATS`);
   if (storage === 'memory') risks.push('is kept in memory, so a restart loses it; use a bucket with file storage');
   return risks.map((risk) => `the stream ${name} ${risk}`);
 }
@@ -110,16 +110,16 @@ export class Bucket {
     const { maxAgeMs } = this.#options;
     if (config.mirror !== undefined || !config.subjects.includes(this.subjectOf('>')))
       return `the subject ${this.subjectOf('>')}, and no mirror`;
-    if (config.retention !== 'limits') return 'the retention limits, or readers delete its keys';
+    if (config.retention !== 'limits') return 'the retention policy "limits" (otherwise readers delete its keys)';
     if (config.max_age !== maxAgeMs * NANOS_PER_MS)
       return maxAgeMs === 0
-        ? 'no max_age, or its keys expire'
+        ? 'no max_age (otherwise its keys expire)'
         : `a max_age of ${maxAgeMs / 1000} s, the TTL of its sessions`;
     if (config.discard_new_per_subject)
-      return 'discard_new_per_subject turned off, or keys cannot be changed or deleted';
-    if (config.no_ack === true) return 'no_ack turned off, or writes get no answer';
+      return 'discard_new_per_subject turned off (otherwise keys cannot be changed or deleted)';
+    if (config.no_ack === true) return 'no_ack turned off (otherwise writes get no answer)';
     const hasLimit = config.max_bytes > 0 || config.max_msgs > 0;
-    return hasLimit && config.discard !== 'new' ? 'the discard policy new, or it drops keys when it is full' : null;
+    return hasLimit && config.discard !== 'new' ? 'the discard policy new (otherwise it drops keys when full)' : null;
   }
 
   /** What it is like, with the keys that a filter lets through; `null` for none. */

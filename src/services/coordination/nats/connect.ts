@@ -89,7 +89,7 @@ export async function connectNats(options: NatsOptions): Promise<CoordinationSto
   return startStore(engine, options, async () => {
     await engine.open();
     if (list.some((server) => server.startsWith('tls:')) && tls_required !== true && tls_available !== true)
-      unsafe('NATS is named with tls://, but offers no TLS, so nothing is encrypted; pass tls: true to refuse that');
+      unsafe('the NATS url has tls://, but the server offers no TLS, so nothing is encrypted; pass tls: true to require TLS');
   });
 }
 
@@ -99,7 +99,7 @@ function checkServers(servers: NatsOptions['servers']): readonly string[] {
     throw new InvalidOptionError(
       'servers',
       'a url with a password',
-      'without one; use the options username and password',
+      'a url without a password; use the options username and password',
     );
   }
   return list;

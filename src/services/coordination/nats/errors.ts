@@ -15,9 +15,9 @@ const NUMBERS = {
 
 /** What names and messages of errors have, with the code for a store and a remedy. After each of them, nothing has happened. */
 const KINDS: readonly (readonly [RegExp, string, string])[] = [
-  [/Permissions? ?Violation/i, 'unauthorized', 'give the user this right'],
+  [/Permissions? ?Violation/i, 'unauthorized', 'give the user this permission'],
   [/Authorization|authentication/i, 'unauthorized', 'check user, password, token or credentials'],
-  [/unexpected response/, 'wrong-server', 'check that the servers are those of NATS'],
+  [/unexpected response/, 'wrong-server', 'check that the addresses lead to NATS servers'],
   [/does not support 'tls'|'tls' is not (available|supported)/, 'wrong-server', 'turn on TLS at the servers'],
   [/certificate/i, 'unavailable', 'check ca, cert and servername of the option tls'],
   [/JetStreamNotEnabled/, 'unavailable', 'run the servers with JetStream (-js), or wait until they have a leader'],

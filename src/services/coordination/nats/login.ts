@@ -16,7 +16,7 @@ export function loginOf({ credsAuthenticator, nkeyAuthenticator }: typeof Transp
     authenticator.push(signerOf('credentials', credentials, read, 'the contents of a .creds file, not its path'));
   }
   if (nkey !== undefined) {
-    if (credentials !== undefined) throw new InvalidOptionError('nkey', 'given', 'left out: credentials have a key');
+    if (credentials !== undefined) throw new InvalidOptionError('nkey', 'given', 'left out when credentials are given');
     const read = (text: string) => nkeyAuthenticator(encoder.encode(text));
     authenticator.push(signerOf('nkey', nkey, read, 'the seed of a user, which begins with SU'));
   }

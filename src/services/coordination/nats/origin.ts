@@ -53,7 +53,7 @@ export class Origin {
     }
     if (state.last >= Math.min(written, this.#latest)) return state;
     const mayBeOldLeader = this.replicas > 1 && (this.id !== undefined || !mayBeOther);
-    if (mayBeOldLeader) throw unavailableError('NATS', 'an old leader answers', { outcome: 'failed' });
+    if (mayBeOldLeader) throw unavailableError('NATS', 'an outdated leader answered', { outcome: 'failed' });
     this.#lose(`went back from revision ${written} to ${state.last}`);
     return state;
   }
@@ -66,7 +66,7 @@ export class Origin {
     if (sequence <= Math.min(written, this.#latest)) {
       this.#lose(`went back from revision ${written} to ${sequence}`);
       await this.read(signal, () => this.#options.bucket.state(signal, null)).catch((cause: unknown) => {
-        throw unavailableError('NATS', 'it has lost data, and does not say which bucket has the write', { cause });
+        throw unavailableError('NATS', 'it lost data, and the write may be in the old bucket or the new one', { cause });
       });
     }
     this.#latest = Math.max(this.#latest, sequence);
@@ -77,7 +77,7 @@ export class Origin {
     const { bucket, report, onLoss } = this.#options;
     this.#latest = 0;
     onLoss();
-    const effect = 'so entries and locks are lost, and tokens and ids may be given again';
+    const effect = 'so entries and locks are lost, and tokens and ids may repeat';
     report(new QuorateError('went-back', `NATS: the stream ${bucket.stream} ${how}, ${effect}; check its storage`));
   }
 

@@ -29,7 +29,7 @@ export class Room {
     try {
       const { config, bytes: used } = await look();
       if (config.max_bytes <= 0 || used + needed <= USABLE * config.max_bytes) return await write();
-      const what = `the stream ${config.name} has ${used} of ${config.max_bytes} bytes, and a tenth stays free`;
+      const what = `the stream ${config.name} uses ${used} of ${config.max_bytes} bytes, and a tenth must stay free`;
       throw new QuorateError('store-full', `NATS: ${what}; delete keys, or raise its max_bytes`);
     } finally {
       this.#bytesUnderWay -= bytes + OVERHEAD_BYTES;

@@ -85,7 +85,7 @@ async function loadPostgres(): Promise<Parameters<typeof createPool>[0]> {
   try {
     return (await import('postgres')).default;
   } catch (cause) {
-    throw notLoaded('postgres', 'connectPostgres with url in place of query', cause);
+    throw notLoaded('postgres', 'connectPostgres with the option url', cause);
   }
 }
 

@@ -69,7 +69,7 @@ export class Tables {
       if (rows !== null) return rows;
       throw new QuorateError(
         'unavailable',
-        'PostgreSQL: different servers answer in turn; connect to the primary alone',
+        'PostgreSQL: requests reach different servers; connect only to the primary',
       );
     });
   }
@@ -111,7 +111,7 @@ export class Tables {
     if (store === undefined)
       throw new QuorateError('unavailable', `PostgreSQL: the table ${schema}.store is empty; restore its row`);
     if (store['format'] === FORMAT) return store;
-    const message = `the tables in the schema ${schema} have format ${String(store['format'])}, and this version knows ${FORMAT}`;
+    const message = `the tables in the schema ${schema} have format ${String(store['format'])}, but this version needs ${FORMAT}`;
     throw new QuorateError('unknown-format', `${message}; install a newer version, or use another schema`);
   }
 
@@ -122,7 +122,7 @@ export class Tables {
       `UPDATE "${schema}".store SET revision = greatest(revision, ${seen + LEAP})
         WHERE set_config('lock_timeout', '${this.#statements.lockTimeoutMs}', true) IS NOT NULL`,
     );
-    const lost = `PostgreSQL has lost writes up to revision ${seen}, so ids may be given again`;
+    const lost = `PostgreSQL has lost writes up to revision ${seen}, so ids may repeat`;
     report(new QuorateError('went-back', `${lost}; replicate synchronously, and check the ids in use`));
   }
 

@@ -68,7 +68,7 @@ export class Fence {
    * @throws InvalidOptionError
    */
   check(request: Fenced): void {
-    const { engine: given, token: text, isShared = false } = checkOptions('request', request, 'a lock that is held');
+    const { engine: given, token: text, isShared = false } = checkOptions('request', request, 'the grant of a lock, or its JSON form');
     const engine = checkEngine('engine', given);
     const cluster = checkCluster('cluster', request.cluster);
     const token = checkToken('token', text);
@@ -97,7 +97,7 @@ function checkCluster(name: string, cluster: string | undefined): string | undef
 function checkToken(name: string, token: bigint | string): bigint {
   if (typeof token === 'bigint' && token >= 0n) return token;
   if (typeof token === 'string' && TOKEN.test(token)) return BigInt(token);
-  throw new InvalidOptionError(name, token, 'the token of a lock: a bigint, or its digits as a text');
+  throw new InvalidOptionError(name, token, 'the token of a lock: a bigint, or its digits as a string');
 }
 
 function staleToken(token: bigint, newest: bigint): QuorateError {
@@ -107,6 +107,6 @@ function staleToken(token: bigint, newest: bigint): QuorateError {
 
 function foreignToken(token: bigint, engine: string, known: string): QuorateError {
   const why = `this resource knows tokens of ${known}, and the two cannot be compared`;
-  const remedy = `when no owner of a lock of ${known} is left, begin with a new Fence`;
+  const remedy = `create a new Fence once no process holds a lock of ${known}`;
   return new QuorateError('foreign-token', `the token ${token} is from ${engine}: ${why}; ${remedy}`);
 }

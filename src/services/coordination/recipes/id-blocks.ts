@@ -71,7 +71,7 @@ export class IdBlocks {
     warn(
       options,
       'no-fencing',
-      `${what}. A new counter follows the clock to make that rare, with 16 digits; ${remedy}`,
+      `${what}. To make that rare, a new counter starts from the clock (16 digits); ${remedy}`,
     );
   }
 
@@ -145,11 +145,12 @@ export class IdBlocks {
 
   #parse(text: string): number {
     if (/^\d{1,16}$/.test(text) && Number(text) <= Number.MAX_SAFE_INTEGER) return Number(text);
-    throw new MalformedError(`the key ${this.#key} holds ${describeValue(text)}, which is not the next free number`);
+    const remedy = 'delete it and pass a `first` above all issued ids';
+    throw new MalformedError(`the key ${this.#key} holds ${describeValue(text)}, which is not a counter; ${remedy}`);
   }
 
   #wentBack(first: number): QuorateError {
-    const what = `${this.#store.engine} gives numbers of ${this.#key} again: it is at ${first}, and was at ${this.#end}`;
-    return new QuorateError('went-back', `${what}; pass a \`first\` above all numbers that were given`);
+    const what = `the counter ${this.#key} in ${this.#store.engine} went back from ${this.#end} to ${first}`;
+    return new QuorateError('went-back', `${what}; pass a \`first\` above all ids issued so far`);
   }
 }

@@ -63,7 +63,7 @@ export class LocalLine {
   }
 
   async #untilAdmitted(isShared: boolean, signal: AbortSignal): Promise<void> {
-    if (this.#waiters.size >= MOST_WAITERS) throw new OverloadedError(`the waiters for ${this.#prefix}`, MOST_WAITERS);
+    if (this.#waiters.size >= MOST_WAITERS) throw new OverloadedError(`the queue for ${this.#prefix}`, MOST_WAITERS);
     const { promise, resolve } = deferred();
     const waiter = { isShared, signal, admit: resolve };
     this.#waiters.set(waiter, waiter);

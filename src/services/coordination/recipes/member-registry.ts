@@ -36,7 +36,7 @@ export class MemberRegistry implements ServiceRegistry {
       throw new InvalidOptionError(
         'membership',
         membership,
-        'a Membership: see openMembership; for a store use Registry',
+        'a Membership from openMembership; with a store, use Registry',
       );
     this.#membership = membership;
   }

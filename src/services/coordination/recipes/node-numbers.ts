@@ -117,7 +117,7 @@ export class NodeNumbers {
     const free: number[] = [];
     for (let number = 0; number < this.#count && free.length <= skipped; number++)
       if (!taken.has(this.#prefix + number)) free.push(number);
-    if (free.length === 0) throw new OverloadedError(`the numbers of ${this.#prefix}`, this.#count);
+    if (free.length === 0) throw new OverloadedError(`the pool of numbers ${this.#prefix}`, this.#count);
     return free.at(-1)!;
   }
 

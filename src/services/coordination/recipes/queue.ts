@@ -148,7 +148,7 @@ export class Queue {
       return await (waits ? awaitSession : sharedSession)(this.store, this.#ttlMs, signal);
     } catch (error) {
       if (!isQuorateError(error, 'timeout') || signal?.aborted === true) throw error;
-      throw new QuorateError('timeout', `the lock ${this.prefix} is not taken: ${error.message}`, { cause: error });
+      throw new QuorateError('timeout', `the lock ${this.prefix} was not acquired: ${error.message}`, { cause: error });
     }
   }
 

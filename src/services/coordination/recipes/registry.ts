@@ -53,7 +53,7 @@ export class Registry implements ServiceRegistry {
       throw new InvalidOptionError('store', store, 'a store; for a membership use MemberRegistry');
     this.#store = store;
     this.#ttlMs = checkNumber('ttlMs', ttlMs, { min: 1, integer: false });
-    this.#report = reporterOf(store, options, 'a registration failed, and is made again');
+    this.#report = reporterOf(store, options, 'a registration failed and is retried');
     this.#reportWatch = reporterOf(store, options, WATCH_FAILED);
   }
 

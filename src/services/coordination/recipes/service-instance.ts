@@ -40,7 +40,7 @@ function checkInstance(instance: ServiceInstance & { readonly isDraining?: boole
   checkText('address', address, NAME, 'a name of 1 to 512 printable ASCII characters, such as 10.0.0.7:80');
   if (weight !== undefined) checkNumber('weight', weight, { min: 0, integer: false });
   if (zone !== undefined) checkText('zone', zone, NAME, 'a name of 1 to 512 printable ASCII characters');
-  if (version !== undefined) checkText('version', version, /^/, 'a text');
+  if (version !== undefined) checkText('version', version, /^/, 'a string');
   if (metadata !== undefined) checkMetadata(metadata);
   const options = Object.entries({ weight, zone, version, metadata }).filter(([, value]) => value !== undefined);
   return {
@@ -51,8 +51,8 @@ function checkInstance(instance: ServiceInstance & { readonly isDraining?: boole
 }
 
 function checkMetadata(metadata: Readonly<Record<string, string>>): void {
-  for (const [field, value] of checkRecord('metadata', metadata, 'an object whose values are texts')) {
-    checkText(`metadata.${field}`, value, /^/, 'a text');
+  for (const [field, value] of checkRecord('metadata', metadata, 'an object whose values are strings')) {
+    checkText(`metadata.${field}`, value, /^/, 'a string');
   }
 }
 

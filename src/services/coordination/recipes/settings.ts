@@ -96,7 +96,7 @@ export class Settings<Value> {
     this.#first = { version: 0, value: this.#check(options.initial), changedAt: 0, note: '' };
     this.#historyLimit = checkNumber('historyLimit', historyLimit, { min: 0, max: 1000 });
     this.#cacheAfterMs = checkNumber('cacheAfterMs', cacheAfterMs, { min: 0, integer: false });
-    this.#report = reporterOf(store, options, 'settings could not be read or kept');
+    this.#report = reporterOf(store, options, 'settings could not be read or cached');
     this.#reportWatch = reporterOf(store, options, WATCH_FAILED);
     this.#lastSeen = new LastSeen(cache, this.#report);
   }
@@ -162,8 +162,8 @@ export class Settings<Value> {
       const entry = await store.get(this.#key, call);
       const { version } = entry === null ? this.#first : parseVersion(entry);
       if (ifVersion !== undefined && version !== ifVersion) {
-        const what = `the settings ${this.#prefix} have version ${version}, and no longer ${ifVersion}`;
-        throw new QuorateError('conflict', `${what}; read them, and decide again`);
+        const what = `the settings ${this.#prefix} have version ${version}, not ${ifVersion}`;
+        throw new QuorateError('conflict', `${what}; read them again before you change them`);
       }
       // Before it is replaced, so that no version is missing when this process ends now.
       if (entry !== null && this.#historyLimit > 0) await store.put(this.#historyKey(version), entry.text, call);
@@ -218,7 +218,7 @@ export class Settings<Value> {
     const entry = await this.#store.get(this.#historyKey(version), options);
     if (entry !== null) return parseVersion(entry).value as Value;
     const what = `${this.#prefix} has no former version ${version}`;
-    throw new QuorateError('not-found', `${what}; history() lists those that are kept`);
+    throw new QuorateError('not-found', `${what}; history() lists the available versions`);
   }
 
   /**
@@ -275,7 +275,7 @@ function parseVersion({ key, text }: Pick<Entry, 'key' | 'text'>): SettingsVersi
   const { version, value, changedAt, note } = fields;
   const isVersion = isCount(version) && value !== undefined && isCount(changedAt) && typeof note === 'string';
   if (isVersion) return { version, value, changedAt, note };
-  throw new MalformedError(`${key} holds no settings of this library; delete it, or use another name`);
+  throw new MalformedError(`the key ${key} does not hold settings written by quorate; delete it, or use another name`);
 }
 
 /** The last settings that this process saw. A cache that fails is reported, and does no other harm. */

@@ -20,7 +20,7 @@ export function stoppable<Value>(
       ),
     return: () => {
       unlink();
-      over.abort(new ClosedError('what was followed'));
+      over.abort(new ClosedError('the watch'));
       return values.return();
     },
     [Symbol.asyncIterator]() {

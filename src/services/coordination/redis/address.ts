@@ -64,7 +64,7 @@ function readSeveral(url: string, kind: keyof typeof FORMS, users: RedisUsers): 
   const given = list.split(',');
   if (whole === undefined || !given.every((host) => HOST.test(host))) {
     const shown = url.replace(/^.*@/s, '...@').replace(/\?.*/s, '');
-    throw new InvalidOptionError('url', shown, `like ${FORMS[kind]}, with the password through encodeURIComponent`);
+    throw new InvalidOptionError('url', shown, `like ${FORMS[kind]}, with the password encoded by encodeURIComponent`);
   }
   const login = oneLogin(loginOfUrl, users);
   const ofSentinels = loginOf(users, 'sentinelUsername', 'sentinelPassword');
@@ -90,7 +90,7 @@ function decodeName(name: string): string {
 function oneLogin(ofUrl: string | undefined, users: RedisUsers): string {
   const ofOptions = loginOf(users, 'username', 'password');
   if (ofUrl === undefined || ofOptions === '') return ofUrl ?? ofOptions;
-  throw new InvalidOptionError('url', 'one with a user', 'without one, since the options have a username or password');
+  throw new InvalidOptionError('url', 'a url with a user', 'a url without a user when username or password is given');
 }
 
 /** A user as it stands in a url before the host; `''` for none. */
@@ -98,7 +98,7 @@ function loginOf(users: RedisUsers, ...names: readonly (keyof RedisUsers)[]): st
   if (names.every((name) => users[name] === undefined)) return '';
   const parts = names.map((name) => {
     const { [name]: text = '' } = users;
-    if (typeof text !== 'string') throw new InvalidOptionError(name, typeof text, 'a text');
+    if (typeof text !== 'string') throw new InvalidOptionError(name, typeof text, 'a string');
     return encodeURIComponent(text);
   });
   return `${parts.join(':')}@`;

@@ -39,7 +39,7 @@ export async function connectRedis(options: RedisOptions): Promise<CoordinationS
   const { url, keyPrefix = 'quorate:', pollMs = 1000 } = checkOptions('options', options);
   checkOptionKeys('connectRedis', options, `${ACCESS_KEYS} keyPrefix pollMs ${SERVER_KEYS}`);
   const settings = checkServerOptions(options);
-  if (typeof keyPrefix !== 'string') throw new InvalidOptionError('keyPrefix', keyPrefix, 'a text');
+  if (typeof keyPrefix !== 'string') throw new InvalidOptionError('keyPrefix', keyPrefix, 'a string');
   const address = readAddress(url, options);
   const prefix = address.kind === 'cluster' ? withHashTag(keyPrefix) : keyPrefix;
   checkNumber('pollMs', pollMs, { min: 1 });

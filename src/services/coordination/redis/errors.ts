@@ -5,7 +5,7 @@ import { reasonOf } from '../../../base/core/reason.js';
 /** What the messages of errors have, with the code for a store and a remedy. All others count as passing. */
 const KINDS: readonly (readonly [RegExp, string, string])[] = [
   [/^(NOAUTH|WRONGPASS|DENIED|ERR AUTH|ERR invalid password)/, 'unauthorized', 'check user and password'],
-  [/^NOPERM|^ERR (The user executing the script|ACL failure)/, 'unauthorized', 'give the user this right'],
+  [/^NOPERM|^ERR (The user executing the script|ACL failure)/, 'unauthorized', 'give the user this permission'],
   [/^CROSSSLOT|^ERR SELECT is not allowed/, 'wrong-server', 'use redis+cluster:// for a cluster, without a database'],
   [/^ERR This instance has cluster support disabled/, 'wrong-server', 'use redis:// for a single server'],
   [/^(ERR .*)?WRONGTYPE/, 'wrong-server', 'another program uses these keys; choose another prefix for the keys'],

@@ -25,7 +25,7 @@ export function checkScriptOptions(
 ): ScriptSettings {
   const { url, prefix = 'quorate:' } = options;
   const settings = checkServerOptions(pickOptions(options, 'tls clock random onError log'));
-  if (typeof prefix !== 'string') throw new InvalidOptionError('prefix', prefix, 'a text');
+  if (typeof prefix !== 'string') throw new InvalidOptionError('prefix', prefix, 'a string');
   const address = readAddress(url, options);
   return { ...settings, address, prefix: address.kind === 'cluster' ? withHashTag(prefix, 'prefix') : prefix };
 }
@@ -71,7 +71,7 @@ export class ScriptClient {
     } catch (error) {
       const [, right] = /^NORIGHT (.*?);/.exec(wordsOf(error)) ?? [];
       if (right === undefined) throw error;
-      throw new QuorateError('unauthorized', `Redis: the user may not run ${right}; give the user this right`);
+      throw new QuorateError('unauthorized', `Redis: the user may not run ${right}; give the user this permission`);
     }
   }
 

@@ -29,7 +29,7 @@ export interface HttpSettings extends ServerSettings, Requester {
 export function checkHttpOptions(options: HttpOptions, address: string): HttpSettings {
   const settings = checkServerOptions(options);
   const { endpoints = address, prefix = '' } = options;
-  if (typeof prefix !== 'string') throw new InvalidOptionError('prefix', prefix, 'a text');
+  if (typeof prefix !== 'string') throw new InvalidOptionError('prefix', prefix, 'a string');
   const urls = checkEndpoints(endpoints, settings.tls === null ? 'http' : 'https', address);
   return { ...settings, prefix, endpoints: urls, ...requesterOf(options.fetch, settings.tls ?? {}) };
 }
@@ -37,7 +37,7 @@ export function checkHttpOptions(options: HttpOptions, address: string): HttpSet
 function requesterOf(fetch: Fetch | undefined, tls: EngineTls): Requester {
   if (Object.keys(tls).length === 0) return { fetch: checkFetch(fetch), closeConnections: () => {} };
   if (fetch === undefined) return createTlsFetch(tls);
-  throw new InvalidOptionError('fetch', fetch, 'left out when tls has certificates or a name: it would not get them');
+  throw new InvalidOptionError('fetch', fetch, 'left out when tls has certificates or a servername: your fetch would not use them');
 }
 
 /** The addresses of servers as the beginnings of URLs. */

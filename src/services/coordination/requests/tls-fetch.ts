@@ -50,7 +50,7 @@ function builtin(name: string): unknown {
   const { process } = globalThis as { readonly process?: { getBuiltinModule?(name: string): unknown } };
   const module = process?.getBuiltinModule?.(`node:${name}`);
   if (module !== undefined) return module;
-  throw new QuorateError('not-supported', `certificates in tls need node:${name}; here, pass a fetch that has them`);
+  throw new QuorateError('not-supported', `certificates in tls need node:${name}; on this runtime, pass a fetch that has the certificates`);
 }
 
 function contextOf(certificates: EngineTls): Tls.SecureContext {
@@ -58,7 +58,7 @@ function contextOf(certificates: EngineTls): Tls.SecureContext {
   try {
     return tls.createSecureContext(certificates);
   } catch (error) {
-    throw new InvalidOptionError('tls', reasonOf(error), 'a certificate with its own key, which is not encrypted');
+    throw new InvalidOptionError('tls', reasonOf(error), 'a certificate with its matching, unencrypted key');
   }
 }
 

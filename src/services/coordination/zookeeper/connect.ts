@@ -40,7 +40,7 @@ export async function connectZooKeeper(options: ZooKeeperOptions = {}): Promise<
 
 function checkServers(servers: string): string {
   if (typeof servers === 'string' && /^[^\s,/]+(,[^\s,/]+)*$/.test(servers)) return servers;
-  throw new InvalidOptionError('servers', servers, 'hosts with ports and commas between them, such as a:2181,b:2181');
+  throw new InvalidOptionError('servers', servers, 'a comma-separated list of hosts with ports, such as a:2181,b:2181');
 }
 
 function checkRoot(root: string): string {

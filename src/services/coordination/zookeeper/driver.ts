@@ -31,7 +31,7 @@ const CONNECTING = 1;
 const CONNECTED = 2;
 
 const NO_SESSION =
-  'the connection ended without a session; check that the server has a leader, its maxClientCnxns, and whether this port needs tls';
+  'the connection ended without a session; check that ZooKeeper has a leader, that maxClientCnxns is not reached, and whether this port needs tls';
 
 /** Gives a client of the package what it lacks: TLS, a clean start of each connection, and errors in place of exceptions. */
 export function adaptDriver(manager: ConnectionManager, options: DriverOptions): void {
@@ -89,7 +89,7 @@ function guardReading(manager: ConnectionManager, { onWrongServer, report }: Dri
         return;
       }
       manager.socket?.destroy();
-      report(unavailableError('ZooKeeper', `its driver failed at an answer: ${reasonOf(cause)}`, { cause }));
+      report(unavailableError('ZooKeeper', `the driver could not process an answer: ${reasonOf(cause)}`, { cause }));
     }
   };
 }

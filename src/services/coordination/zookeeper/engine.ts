@@ -158,7 +158,7 @@ export class ZooKeeperEngine implements StoreEngine {
     const renew = async (signal: AbortSignal): Promise<boolean> => {
       const sentAt = clock.now();
       const now = await new Nodes(connection, signal).write(this.#paths.now, EMPTY, -1); // a follower that is cut off answers reads
-      if (now?.czxid.equals(czxid) !== true) abandon(new SessionLostError('its root was deleted'));
+      if (now?.czxid.equals(czxid) !== true) abandon(new SessionLostError('the root node of the store was deleted'));
       renewals.add({ sentAt, answeredAt: clock.now() });
       return true;
     };

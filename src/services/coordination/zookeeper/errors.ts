@@ -41,7 +41,7 @@ export function errorOf(code: number | undefined, isOwner: boolean, cause?: Erro
   }
   if (code !== SESSION_EXPIRED) return unavailableError('ZooKeeper', cause?.message ?? `error ${code}`, { cause });
   if (isOwner) return new SessionLostError('ZooKeeper has ended it', { cause });
-  return unavailableError('ZooKeeper', 'the connection was lost for long', { cause });
+  return unavailableError('ZooKeeper', 'the connection was down until its session expired', { cause });
 }
 
 /** The error for bytes that are not of ZooKeeper. */

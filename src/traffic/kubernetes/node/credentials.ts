@@ -71,7 +71,7 @@ export function givenToken(token: string | (() => string | Promise<string>)): So
 export function checkToken(option: string, value: unknown): string {
   const token = typeof value === 'string' ? value.trim() : '';
   if (/^[\x21-\x7e]+$/.test(token)) return token;
-  const shown = value === undefined ? value : 'empty, or of another form';
+  const shown = value === undefined ? value : 'empty or malformed';
   throw new InvalidOptionError(option, shown, 'a bearer token: printable ASCII without spaces');
 }
 

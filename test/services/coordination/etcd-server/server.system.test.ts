@@ -177,7 +177,7 @@ describe('the guards of the server', () => {
     const byGrpc = (host: string) => connect({ 'grpc.default_authority': host }).ask('KV/Range', { key });
     expect([await byJson('store.example'), await byJson('other.example')]).toEqual([200, 403]);
     expect(await byGrpc('store.example')).toHaveProperty('header');
-    expect(await byGrpc('other.example')).toMatch(/^7 requests for the host other.example/);
+    expect(await byGrpc('other.example')).toMatch(/^7 the gateway refuses requests for the host other.example/);
   });
 
   it('refuse calls of web pages', async () => {

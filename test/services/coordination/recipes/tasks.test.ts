@@ -218,7 +218,7 @@ describe('tasks', () => {
     await owners.run(1000);
     const [large, odd] = await tasks.failed();
     expect([large?.error, odd?.error]).toEqual([
-      expect.stringMatching('the value takes 2000'),
+      expect.stringMatching('the value has 2000'),
       expect.stringMatching('the result is 1'),
     ]);
   });

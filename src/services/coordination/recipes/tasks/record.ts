@@ -56,8 +56,8 @@ const ROOM_BYTES = 128;
 export function checkRoom({ engine, caps }: CoordinationStore, record: TaskRecord): void {
   const bytes = byteLength(JSON.stringify(record)) + ROOM_BYTES;
   if (bytes <= caps.maxValueBytes) return;
-  const why = `the task ${record.id} takes ${bytes} bytes while it runs, and ${engine} takes ${caps.maxValueBytes}`;
-  throw new QuorateError('too-large', `${why}; store its input elsewhere, and pass the address`);
+  const why = `the task ${record.id} needs ${bytes} bytes while it runs, but ${engine} allows ${caps.maxValueBytes}`;
+  throw new QuorateError('too-large', `${why}; store its input elsewhere, and pass a reference`);
 }
 
 /** @throws MalformedError for what another program wrote, or a later version of this one */
@@ -72,5 +72,5 @@ export function parseRecord({ key, text }: Entry): TaskRecord {
     typeof parentId === 'string' &&
     ['string', 'undefined'].includes(typeof record.worker);
   if (isRecord) return record as TaskRecord;
-  throw new MalformedError(`${key} holds no task that this version knows; run a later one, or delete it`);
+  throw new MalformedError(`this version cannot read the task in ${key}; upgrade quorate, or delete the key`);
 }

@@ -126,7 +126,7 @@ export class Tasks<Input = unknown, Result = unknown> {
     checkNumber('maxAttempts', maxAttempts, { min: 1 });
     checkNumber('maxTasks', maxTasks, { min: 1 });
     this.#store = store;
-    this.#report = reporterOf(store, options, 'a worker of tasks failed, and goes on');
+    this.#report = reporterOf(store, options, 'a task worker had an error and continues');
     this.#table = new TaskTable(store, name, this.#report);
     const fieldsOf = ({ id, attempt }: TaskFailure): Record<string, unknown> => ({ task: id, attempt });
     // Two, so that the warning of a failed attempt does not hold back that of the last one.
@@ -148,7 +148,7 @@ export class Tasks<Input = unknown, Result = unknown> {
    */
   async add(id: string, input: Input, options: AddTaskOptions = {}): Promise<boolean> {
     const { runAt = this.#table.now() } = checkOptionKeys('add', checkOptions('options', options), 'runAt signal');
-    if (typeof id !== 'string' || id === '') throw new InvalidOptionError('id', id, 'a text that is not empty');
+    if (typeof id !== 'string' || id === '') throw new InvalidOptionError('id', id, 'a non-empty string');
     const due = Math.ceil(checkNumber('runAt', Number(runAt), { min: 0, max: 1e15, integer: false }));
     toJson('input', input);
     const signal = checkSignal(options.signal) ?? new AbortController().signal;
