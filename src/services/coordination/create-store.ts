@@ -36,6 +36,7 @@ import { eventsOf } from './watches.js';
  * Creates a store from an engine. The store validates arguments, renews sessions, and resumes watches after gaps.
  *
  * @throws InvalidOptionError
+ * @group Inner
  */
 export function createStore(engine: StoreEngine, options: StoreOptions = {}): CoordinationStore {
   const store = new EngineStore(engine);

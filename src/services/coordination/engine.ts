@@ -3,7 +3,11 @@ import type { Entry } from './entry.js';
 import type { Enqueued, Guard, Listing, StoreCapabilities } from './store.js';
 import type { ChangesAfter, StoreChange } from './watches.js';
 
-/** The conditions under which a write is applied. */
+/**
+ * The conditions under which a write is applied.
+ *
+ * @group Inner
+ */
 export interface WriteConditions {
   /** Writes only if the key has this revision; `0n`: only if there is no such key. */
   readonly ifRevision?: bigint | undefined;
@@ -11,13 +15,21 @@ export interface WriteConditions {
   readonly guard?: Guard | undefined;
 }
 
-/** Conditions of a `put`. */
+/**
+ * Conditions of a `put`.
+ *
+ * @group Inner
+ */
 export interface PutConditions extends WriteConditions {
   /** The id of a session. The key is deleted when that session ends. Without a session the key stays. */
   readonly session?: string | undefined;
 }
 
-/** A session at an engine. */
+/**
+ * A session at an engine.
+ *
+ * @group Inner
+ */
 export interface EngineSession {
   readonly id: string;
   /** The TTL that the engine granted, in milliseconds. It counts from the opening and from each renewal. */
@@ -39,6 +51,8 @@ export interface EngineSession {
  * The backend from which `createStore` builds a store. An engine receives only validated arguments. Each call resolves
  * once, or rejects with an error code of `CoordinationStore`. Test an engine with the conformance kit `storeCases` of
  * `quorate/testing`.
+ *
+ * @group Inner
  */
 export interface StoreEngine {
   /** The engine's name for messages, such as `etcd`. */

@@ -16,7 +16,11 @@ export const encoder = new TextEncoder();
 /** Keeps a byte order mark: it belongs to the key or value. */
 export const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
 
-/** An {@link Entry} of a text or of bytes, which must not change afterwards. */
+/**
+ * The {@link Entry} that an engine returns. It does not copy the bytes, so do not change them afterwards.
+ *
+ * @group Inner
+ */
 export class StoredEntry implements Entry {
   readonly key: string;
   readonly revision: bigint;

@@ -14,7 +14,11 @@ export class SessionLostError extends QuorateError {
   }
 }
 
-/** The key has another revision than the caller expected. Code `conflict`: read it again before the next write. */
+/**
+ * Creates the `conflict` error: the key does not have the revision that the caller expected.
+ *
+ * @group Inner
+ */
 export function conflictError(key: string, ifRevision: bigint, options?: QuorateErrorOptions): QuorateError {
   const found = ifRevision === 0n ? 'exists already' : `does not have revision ${ifRevision}`;
   return new QuorateError(
@@ -24,13 +28,21 @@ export function conflictError(key: string, ifRevision: bigint, options?: Quorate
   );
 }
 
-/** The lock of a guarded write is lost. Code `not-held`. */
+/**
+ * Creates the `not-held` error: the lock of a guarded write is lost.
+ *
+ * @group Inner
+ */
 export function notHeldError({ key, token }: Guard, options?: QuorateErrorOptions): QuorateError {
   const message = `the lock ${JSON.stringify(key)} with token ${token} is no longer held; nothing was written`;
   return new QuorateError('not-held', message, options);
 }
 
-/** The engine cannot be reached, or cannot answer. Code `unavailable`. */
+/**
+ * Creates the `unavailable` error: the engine cannot be reached, or cannot answer.
+ *
+ * @group Inner
+ */
 export function unavailableError(engine: string, why: string, options?: QuorateErrorOptions): QuorateError {
   return new QuorateError('unavailable', `${engine} is unavailable: ${why}`, { outcome: 'unknown', ...options });
 }

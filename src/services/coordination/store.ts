@@ -100,7 +100,7 @@ export interface Enqueued {
   readonly previous: Entry | null;
 }
 
-/** What is stored under a prefix. */
+/** The entries under a prefix, at one revision. */
 export interface Listing {
   /** In the order of their keys. */
   readonly entries: readonly Entry[];
@@ -110,7 +110,7 @@ export interface Listing {
 
 /** An event of a watch. */
 export type WatchEvent =
-  /** All that is there: the first event, and again when the engine cannot tell what has changed since. */
+  /** All entries under the prefix. It is the first event, and comes again if changes may have been missed. */
   | ({ readonly type: 'resync' } & Listing)
   | { readonly type: 'put'; readonly entry: Entry }
   | { readonly type: 'delete'; readonly key: string; readonly revision: bigint };

@@ -8,7 +8,11 @@ import { pauseAfter, retryWatch } from './waits.js';
 /** A single change, as an engine reports it. */
 export type StoreChange = Exclude<WatchEvent, { readonly type: 'resync' }>;
 
-/** What happened after a revision. */
+/**
+ * What happened after a revision.
+ *
+ * @group Inner
+ */
 export interface ChangesAfter {
   /** In order; `null` when the engine has forgotten some of them. */
   readonly changes: readonly StoreChange[] | null;

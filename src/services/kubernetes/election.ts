@@ -46,7 +46,7 @@ export class LeaseElection implements AsyncDisposable {
   #term: Term | null = null;
 
   /**
-   * @param name - of the Lease, which is created if it is missing
+   * @param name - the name of the Lease, which is created if it is missing
    * @throws InvalidOptionError
    */
   constructor(client: KubernetesClient, name: string, options?: LeaseOptions) {
@@ -55,7 +55,7 @@ export class LeaseElection implements AsyncDisposable {
   }
 
   /**
-   * Calls `work` each time this process becomes the leader, until {@link close} or the signal.
+   * Calls `work` each time this process becomes the leader, until you call {@link close} or the signal aborts.
    *
    * `work` must return soon after the signal of its grant aborts: the Lease is released only then. If it returns earlier, this process
    * still leads. If it throws, the error is reported and the Lease is released. After each term, `run` gives the others time to take
@@ -120,7 +120,7 @@ export class LeaseElection implements AsyncDisposable {
     }
   }
 
-  /** Resigns for good, and ends `run` and `observe`. Waits for the work of `run` for at most `ttlMs`. Closing twice is harmless. */
+  /** Resigns permanently, and ends `run` and `observe`. Waits for the work of `run` for at most `ttlMs`. Closing twice is harmless. */
   close(): Promise<void> {
     const reason = new ClosedError('the election');
     this.#closing.abort(reason);

@@ -21,7 +21,7 @@ export class LeaseMutex {
   readonly #contender: Contender;
 
   /**
-   * @param name - of the Lease, which is created if it is missing
+   * @param name - the name of the Lease, which is created if it is missing
    * @throws InvalidOptionError
    */
   constructor(client: KubernetesClient, name: string, options?: LeaseOptions) {
@@ -43,8 +43,8 @@ export class LeaseMutex {
   /**
    * Takes the lock if it is free; otherwise resolves with `null`. Throws if the API server is unavailable.
    *
-   * The lock of a holder that crashed is free only after this object has seen it unchanged for its whole duration, so a first call never
-   * gets it. A program that tries only once should call `lock` with a `timeoutMs` of twice `ttlMs`.
+   * The first call never gets the lock of a crashed holder: this object must first see the Lease unchanged for its
+   * whole duration. A program that tries only once should call `lock` with a `timeoutMs` of twice `ttlMs`.
    */
   async tryLock(options?: CallOptions): Promise<Grant | null> {
     return this.#contender.tryAcquire(signalOf('tryLock', options));

@@ -11,16 +11,16 @@ import { podName } from './node.js';
 
 /** Options of a {@link LeaseElection} or a {@link LeaseMutex}. The defaults are those of Kubernetes' own controllers. */
 export interface LeaseOptions extends ReportOptions {
-  /** Where the Lease is. @defaultValue that of the client */
+  /** The namespace of the Lease. @defaultValue that of the client */
   readonly namespace?: string | undefined;
   /**
-   * What others see of the holder, such as its address; up to 253 characters. It need not be unique.
+   * A label that others see for the holder, such as its address; up to 253 characters. It need not be unique.
    *
    * @defaultValue the host name, which in a pod is the pod's name
    */
   readonly owner?: string | undefined;
   /**
-   * How long others wait for a holder that is silent, in milliseconds: whole seconds, from 3000.
+   * How long others wait after the holder stops renewing, in milliseconds: a multiple of 1000, at least 3000.
    *
    * @defaultValue 15,000
    */

@@ -69,11 +69,11 @@ export interface WatchListener {
   event(event: Fields): void;
 }
 
-/** The way to an API server, which the other parts of `quorate/kubernetes` share. `connectKubernetes` makes one. */
+/** A client of the API server, made by `connectKubernetes`. Elections, locks and server lists share it. */
 export class KubernetesClient implements AsyncDisposable {
-  /** Of the API server. */
+  /** The URL of the API server. */
   readonly url: string;
-  /** The namespace of the parts that name none. */
+  /** The default namespace for Leases and Services. */
   readonly namespace: string;
   /** @internal */
   readonly clock: Clock;
@@ -135,7 +135,7 @@ export class KubernetesClient implements AsyncDisposable {
     );
   }
 
-  /** Ends all calls and connections. Close the parts that use it first. May be called twice. */
+  /** Ends all calls and connections. First close everything that uses this client. Closing twice is harmless. */
   async close(): Promise<void> {
     this.#closing.abort(new ClosedError('the Kubernetes client', { outcome: 'unknown' }));
     this.#settings.connection.close();

@@ -13,27 +13,28 @@ import { Slices, type Joined, type Wanted } from './slices.js';
 export interface KubernetesEndpointsOptions extends ReportOptions {
   /** The name of the Service. */
   readonly service: string;
-  /** The name of one of its ports. The servers get the number that the pods listen on. @defaultValue its only port */
+  /** The name of a port of the Service. The list has the pods' own port numbers. @defaultValue its only port */
   readonly port?: string | undefined;
-  /** Of the Service. @defaultValue that of the client */
+  /** The namespace of the Service. @defaultValue that of the client */
   readonly namespace?: string | undefined;
-  /** Which addresses to take, so that a pod with both counts once. @defaultValue `IPv4` if there are any, else `IPv6` */
+  /** The address family to use, so that a dual-stack pod counts once. @defaultValue `IPv4` if there are any, else `IPv6` */
   readonly family?: 'IPv4' | 'IPv6' | undefined;
-  /** How many endpoints all slices together may have. Beyond it the last list stays. @defaultValue 16384 */
+  /** The most endpoints in all slices together. With more, the last list is kept. @defaultValue 16384 */
   readonly maxNodes?: number | undefined;
   /**
-   * Each watch is renewed after one to two times this many milliseconds. That is also how long a silent one can go unnoticed.
+   * Each watch is restarted after one to two times this interval, in milliseconds. A stalled watch can go unnoticed for
+   * that long.
    *
    * @defaultValue 300000, as in client-go
    */
   readonly watchMs?: number | undefined;
   /** The longest first pause after a failure, in milliseconds. It doubles each time. @defaultValue 800, as in client-go */
   readonly backoffMs?: number | undefined;
-  /** The longest pause of all, unless the server asks for more. @defaultValue 30000 */
+  /** The longest pause between attempts, in milliseconds. `Retry-After` adds to it. @defaultValue 30000 */
   readonly maxBackoffMs?: number | undefined;
-  /** Ends everything; a pending `next` rejects with the reason. @defaultValue none */
+  /** Stops the watch; a pending `next` rejects with the reason. @defaultValue none */
   readonly signal?: AbortSignal | undefined;
-  /** Uniform in [0, 1). @defaultValue `Math.random` */
+  /** Returns a uniform random number in [0, 1), for jitter. @defaultValue `Math.random` */
   readonly random?: (() => number) | undefined;
 }
 
@@ -41,7 +42,7 @@ const KEYS = 'service port namespace family maxNodes watchMs backoffMs maxBackof
 
 const ENDPOINT_SLICES = { group: 'discovery.k8s.io', version: 'v1', plural: 'endpointslices' };
 
-/** The servers of a Service: see {@link kubernetesEndpoints}. For one consumer. */
+/** The changing list of the servers of a Service, made by {@link kubernetesEndpoints}. Only one consumer may read it. */
 export class KubernetesEndpoints implements AsyncIterable<readonly Endpoint[]>, AsyncDisposable {
   readonly #wanted: Wanted;
   readonly #report: Report;
@@ -84,7 +85,7 @@ export class KubernetesEndpoints implements AsyncIterable<readonly Endpoint[]>, 
   }
 
   /**
-   * The newest list that differs from the one before. The first call sends the first request.
+   * Waits until the list changes, and returns the newest list. The first call sends the first request.
    *
    * @throws the reason of the signal
    */
@@ -95,17 +96,17 @@ export class KubernetesEndpoints implements AsyncIterable<readonly Endpoint[]>, 
     return (this.#next ??= this.#feed.next().finally(() => (this.#next = undefined)));
   }
 
-  /** Closes it: `break` in a `for await` does this. */
+  /** Ends the watch. A `break` in a `for await` loop calls it. */
   return(): Promise<IteratorResult<readonly Endpoint[], undefined>> {
     return this.#feed.return();
   }
 
-  /** Itself. */
+  /** Returns this object, for `for await`. */
   [Symbol.asyncIterator](): this {
     return this;
   }
 
-  /** Ends the watch, and leaves the client open. May be called twice. */
+  /** Ends the watch, and leaves the client open. Closing twice is harmless. */
   async close(): Promise<void> {
     this.#feed.end();
   }
@@ -129,14 +130,14 @@ export class KubernetesEndpoints implements AsyncIterable<readonly Endpoint[]>, 
 }
 
 /**
- * The pods of a Service, from its EndpointSlices: a source of servers for `followEndpoints`, `balancedFetch`, the reverse proxy and
- * `rpcClient`. Needs the verbs `list` and `watch` on `endpointslices`.
+ * Watches the pods of a Service through its EndpointSlices. The result is a source of servers for `followEndpoints`,
+ * `balancedFetch`, `reverseProxy` and `rpcClient`. Needs the verbs `list` and `watch` on `endpointslices`.
  *
- * Yields the whole list whenever it differs. Servers are named `address:port`, and have the zone of their pod. A pod that is not ready is
- * left out. One that terminates and still serves has weight 0, unless no other is left.
+ * It yields the whole list after each change. Servers are named `address:port`, and have the zone of their pod. Pods
+ * that are not ready are left out. A terminating pod that still serves has weight 0, or 1 if no pod is ready.
  *
- * Nothing that the API server does ends it: the last list stays, `onError` is told, and it tries again. It ends when it or its client is
- * closed. Only its first request keeps the process alive. O(n log n) a change.
+ * When the API server fails, the source keeps the last list, reports to `onError`, and retries. It ends when you close
+ * it or its client. Only its first request keeps the process alive. Each change costs O(n log n) for n pods.
  *
  * @throws InvalidOptionError
  */

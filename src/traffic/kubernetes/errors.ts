@@ -5,7 +5,7 @@ import { fieldsOf } from './answers.js';
 import { describeCall, type ApiCall } from './calls.js';
 
 /**
- * The API server answered with an error. The message has the server's own words.
+ * The API server answered with an error. The message quotes the server's answer.
  *
  * | `status`   | `code`          | `outcome` |
  * | ---------- | --------------- | --------- |
@@ -26,7 +26,7 @@ export class KubernetesError extends QuorateError {
 
   /** The HTTP status, or the code of an error inside a watch. */
   readonly status: number;
-  /** The server's word for it, such as `AlreadyExists`; empty if it gave none. */
+  /** The server's `reason`, such as `AlreadyExists`; empty if it gave none. */
   readonly reason: string;
   /** How many milliseconds the server asks the caller to wait, if it does. */
   readonly retryAfterMs: number | undefined;

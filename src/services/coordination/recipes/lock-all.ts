@@ -7,7 +7,7 @@ import type { QueueLock } from './queue-lock.js';
 
 /** Several locks that are held together. */
 export class HeldLocks implements AsyncDisposable {
-  /** In the order in which the locks were given. */
+  /** The grants, in the order in which the locks were passed to `lockAll`. */
   readonly grants: readonly Grant[];
   /** Aborts when one of them is lost. */
   readonly signal: AbortSignal;

@@ -79,7 +79,7 @@ export class Registration implements AsyncDisposable {
     return this.#instance;
   }
 
-  /** Whether the store has it now, as far as this process knows. */
+  /** Whether the instance is in the store now, as far as this process knows. */
   get isRegistered(): boolean {
     return this.#written !== null && this.#session?.signal.aborted === false;
   }
@@ -182,7 +182,7 @@ export class Registration implements AsyncDisposable {
     return session;
   }
 
-  /** Takes it out of the registry. Calling it twice is harmless. */
+  /** Removes the instance from the registry. Calling it twice is harmless. */
   deregister(): Promise<void> {
     return (this.#closing ??= this.#close());
   }

@@ -69,7 +69,7 @@ export class Semaphore {
     return this.#permits.join(take, signalOf('tryAcquire', options), SHARED);
   }
 
-  /** Waits for a permit, does something with it, and gives it back. */
+  /** Waits for a permit, runs `action`, and releases the permit. */
   async run<Result>(action: (permit: Grant) => Result | Promise<Result>, options?: LockOptions): Promise<Result> {
     return runUnder(this.#store.clock, await this.acquire(options), action);
   }

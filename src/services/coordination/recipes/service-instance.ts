@@ -14,11 +14,11 @@ export interface ServiceInstance {
   readonly zone?: string;
   /** Which version of the program it runs. @defaultValue unknown */
   readonly version?: string;
-  /** What else others need to know. @defaultValue nothing */
+  /** Any other data for clients. @defaultValue nothing */
   readonly metadata?: Readonly<Record<string, string>>;
 }
 
-/** An instance as the registry has it. */
+/** A registered instance, with its defaults filled in. */
 export interface RegisteredInstance extends ServiceInstance {
   /** Whether the instance is finishing its current work and wants no new requests. */
   readonly isDraining: boolean;
@@ -99,6 +99,6 @@ export interface ServiceRegistration extends AsyncDisposable {
   update(changes: Partial<RegisteredInstance>, options?: CallOptions): Promise<void>;
   /** Asks other processes to send no new requests. @throws ClosedError */
   drain(options?: CallOptions): Promise<void>;
-  /** Takes it out of the registry. Calling it twice is harmless. */
+  /** Removes the instance from the registry. Calling it twice is harmless. */
   deregister(): Promise<void>;
 }

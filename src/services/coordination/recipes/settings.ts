@@ -27,9 +27,9 @@ export interface SettingsVersion<Value> {
 
 /** Local storage for this process's copy of the settings, such as a file. */
 export interface SettingsCache {
-  /** What was saved last; `null` for nothing. */
+  /** Returns the text that was saved last, or `null` if there is none. */
   load(): string | null | Promise<string | null>;
-  /** Saves a text in the place of the last one. May return a promise. */
+  /** Replaces the saved text. May return a promise. */
   save(text: string): unknown;
 }
 

@@ -13,7 +13,7 @@ export interface ZooKeeperOptions extends ServerStoreOptions {
   readonly servers?: string;
   /** The root znode for all data. It is created if it is missing. @defaultValue `'/quorate'` */
   readonly root?: string;
-  /** The user of the scheme `digest`: only this user may use what is stored. @defaultValue none: all may */
+  /** The user of the scheme `digest`: only this user can access the data. @defaultValue none: any client can */
   readonly username?: string;
   readonly password?: string;
 }

@@ -12,24 +12,25 @@ import { createHttpsSender } from './https.js';
 /** Options of {@link connectKubernetes}. In a pod none is needed. */
 export interface KubernetesOptions extends ReportOptions {
   /**
-   * Of the API server, with `https://`. With it, the pod's files are read only if `serviceAccountFolder` names them.
+   * The `https://` URL of the API server. If you set it, the files of the service account are read only if you also set
+   * `serviceAccountFolder`.
    *
    * @defaultValue from `KUBERNETES_SERVICE_HOST` and `KUBERNETES_SERVICE_PORT`
    */
   readonly url?: string | undefined;
   /**
-   * A bearer token, or a function that gives one. The function is called before each request, and again after a 401.
+   * A bearer token, or a function that returns one. The function is called before each request, and again after a 401.
    *
    * @defaultValue the file `token`
    */
   readonly token?: string | (() => string | Promise<string>) | undefined;
   /**
-   * The authorities of the server's certificate, as PEM.
+   * The certificate authorities to trust, as PEM.
    *
    * @defaultValue the file `ca.crt`; without files, those that Node.js trusts
    */
   readonly ca?: string | Uint8Array | undefined;
-  /** The namespace of the parts that name none. @defaultValue the file `namespace`; without files, `default` */
+  /** The default namespace for Leases and Services. @defaultValue the file `namespace`; without files, `default` */
   readonly namespace?: string | undefined;
   /**
    * Where the files `token`, `ca.crt` and `namespace` are.
@@ -39,9 +40,9 @@ export interface KubernetesOptions extends ReportOptions {
   readonly serviceAccountFolder?: string | undefined;
   /** The time limit of a request, in milliseconds. @defaultValue 10000 */
   readonly timeoutMs?: number | undefined;
-  /** How large an answer, or one event of a watch, may be. @defaultValue 16 MiB */
+  /** The largest answer or watch event to accept, in bytes. @defaultValue 16 MiB */
   readonly maxAnswerBytes?: number | undefined;
-  /** Also that of the parts which use the client. @defaultValue `systemClock` */
+  /** The clock of the client, and of all elections, locks and watches that use it. @defaultValue `systemClock` */
   readonly clock?: Clock | undefined;
 }
 
@@ -50,11 +51,11 @@ const KEYS = 'url token ca namespace serviceAccountFolder timeoutMs maxAnswerByt
 const POD_FOLDER = '/var/run/secrets/kubernetes.io/serviceaccount';
 
 /**
- * Makes a client of the Kubernetes API server, with the credentials of the pod or with those given.
+ * Creates a client of the Kubernetes API server. By default it uses the service account of the pod.
  *
- * It reads the files, and sends nothing yet: a program can start while the server is down. Token and authority are read again when
- * they are a minute old, and after a 401. If that fails, the old ones stay and `onError` is told. An idle client does not keep the
- * process alive.
+ * It sends no request yet, so a program can start while the server is down. The token and CA files are read again when
+ * their copies are a minute old, and after a 401. If that fails, the client keeps the copies and reports to `onError`.
+ * An idle client does not keep the process alive.
  *
  * @throws InvalidOptionError, also outside a pod without `url`; QuorateError with code `invalid-config` if a file cannot be read
  */

@@ -12,7 +12,7 @@ import type { TaskRecord } from './record.js';
 import { partId, type TaskRules } from './rules.js';
 import type { StoredTask, TaskTable } from './table.js';
 
-/** A task that a worker has. `JSON.stringify` writes the fields that a `Fence` checks: `engine` and `token`. */
+/** A running task, as its handler sees it. `JSON.stringify` writes the fields that a `Fence` checks: `engine` and `token`. */
 export interface Task<Input = unknown, Result = unknown> {
   readonly id: string;
   readonly input: Input;

@@ -39,7 +39,7 @@ export interface TasksOptions extends LogOptions {
    * @defaultValue 3,600,000: an hour
    */
   readonly keepMs?: number;
-  /** How long tasks are kept that were given up, in milliseconds. @defaultValue 2,592,000,000: 30 days */
+  /** How long a task is kept after it was given up, in milliseconds. @defaultValue 2,592,000,000: 30 days */
   readonly keepFailedMs?: number;
   /**
    * The approximate limit on the number of tasks, including finished tasks that are still kept.
@@ -203,7 +203,7 @@ export class Tasks<Input = unknown, Result = unknown> {
     return tasks.filter((task) => task?.state === 'failed') as readonly TaskStatus[];
   }
 
-  /** Runs a task that was given up again, from its last checkpoint. Returns whether the task had been given up. */
+  /** Restarts a task that was given up, from its last checkpoint. Returns whether the task had been given up. */
   async retry(id: string, options: CallOptions = {}): Promise<boolean> {
     const signal = signalOf('retry', options) ?? new AbortController().signal;
     const task = await this.#table.read(id, signal);
@@ -214,7 +214,7 @@ export class Tasks<Input = unknown, Result = unknown> {
     });
   }
 
-  /** Removes a task and its parts, and says whether there was one. A worker that has it learns so at its next checkpoint. */
+  /** Removes a task and its parts, and says whether there was one. A worker that runs it notices at its next checkpoint. */
   async remove(id: string, options?: CallOptions): Promise<boolean> {
     return this.#rules.remove(id, signalOf('remove', options) ?? new AbortController().signal);
   }
