@@ -2,6 +2,7 @@ import { startConsul } from '../engines/consul.js';
 import { startEtcd } from '../engines/etcd.js';
 import { isInstalled, type EngineName } from '../engines/installed.js';
 import { buildKafkaMock } from '../engines/kafka.js';
+import { startKubernetes } from '../engines/kubernetes.js';
 import { startMariadb } from '../engines/mariadb.js';
 import { startNats } from '../engines/nats.js';
 import { startPostgres } from '../engines/postgres.js';
@@ -26,6 +27,7 @@ const SERVERS: readonly (readonly [port: number, name: EngineName, start: () => 
   [5432, 'postgres', startPostgres],
   [5672, 'rabbitmq', startRabbitMq],
   [6379, 'redis', () => startRedis('appendonly yes')],
+  [6443, 'kubernetes', startKubernetesWithService],
   [8500, 'consul', startConsul],
   [9092, 'kafka', startKafka],
 ];
@@ -61,6 +63,23 @@ export async function withServers<Result>(
   } finally {
     await Promise.all(servers.map((server) => server.stop()));
   }
+}
+
+/** It has the Service `stock` with two pods. Their addresses are reserved for documentation, and no example dials them. */
+async function startKubernetesWithService(): Promise<Server> {
+  const server = await startKubernetes();
+  try {
+    await server.request('POST', '/apis/discovery.k8s.io/v1/namespaces/default/endpointslices', {
+      metadata: { name: 'stock-1', labels: { 'kubernetes.io/service-name': 'stock' } },
+      addressType: 'IPv4',
+      ports: [{ name: 'http', port: 80 }],
+      endpoints: [{ addresses: ['192.0.2.1'] }, { addresses: ['192.0.2.2'] }],
+    });
+  } catch (error) {
+    await server.stop();
+    throw error;
+  }
+  return { port: server.port, env: { KUBE_TOKEN: server.token, KUBE_CA: server.ca }, stop: () => server.stop() };
 }
 
 async function startKafka(): Promise<Server> {
