@@ -83,12 +83,12 @@ export class Broadcasts {
 
   /** @throws InvalidOptionError when it is too large, OverloadedError when too much waits, QuorateError with code `not-encodable` */
   broadcast(name: string, value: unknown, relays: number | null = null): void {
-    if (typeof name !== 'string' || name === '') throw new InvalidOptionError('name', name, 'a text');
+    if (typeof name !== 'string' || name === '') throw new InvalidOptionError('name', name, 'a non-empty string');
     const body = this.#codec.encode(value);
     const bytes = utf8Length(name) + body.length;
     if (bytes > MAX_EVENT_BYTES)
       throw new InvalidOptionError('value', value, `at most ${MAX_EVENT_BYTES} bytes with its name, not ${bytes}`);
-    if (this.#machine.waiting.events >= MAX_EVENTS) throw new OverloadedError('what waits to be told all', MAX_EVENTS);
+    if (this.#machine.waiting.events >= MAX_EVENTS) throw new OverloadedError('the broadcast queue', MAX_EVENTS);
     this.#command({ type: 'tell', name, body, relays });
   }
 

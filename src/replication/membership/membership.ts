@@ -371,7 +371,7 @@ export class Membership extends Emitter<MembershipEvents> {
   }
 
   #fail(cause: unknown): void {
-    const message = `membership has failed: ${reasonOf(cause)}; fix that and create a new Membership`;
+    const message = `membership has failed: ${reasonOf(cause)}; fix the cause and create a new Membership`;
     const error = new QuorateError('membership-failed', message, { cause });
     this.#failed = error;
     this.#end(error);
@@ -398,7 +398,7 @@ export class Membership extends Emitter<MembershipEvents> {
         this.#leaving = null;
         return;
       case 'refused':
-        return this.#error(new OverloadedError(`the group, of which ${output.name} is not seen,`, output.limit));
+        return this.#error(new OverloadedError(`member ${output.name} is ignored: the group`, output.limit));
       case 'event':
         return void this.#hear(output.event, output.isOwn);
       case 'answer':
@@ -429,7 +429,7 @@ export class Membership extends Emitter<MembershipEvents> {
       const broadcast = await this.#broadcasts.receive(event, isOwn);
       if (broadcast !== null) tell(() => this.emit('broadcast', broadcast));
     } catch (cause) {
-      const message = `"${event.name}" of ${event.origin} was not answered or read: ${reasonOf(cause)}`;
+      const message = `could not read or answer "${event.name}" from ${event.origin}: ${reasonOf(cause)}`;
       if (!this.#over) this.#error(new QuorateError('query-failed', message, { cause }));
     }
   }
@@ -484,12 +484,12 @@ function noSeed(names: readonly NodeId[], timeoutMs: number): QuorateError {
   const all = names.length > 5 ? `${names.slice(0, 5).join(', ')} and ${names.length - 5} more` : names.join(', ');
   return new QuorateError(
     'no-seed',
-    `no seed answered within ${timeoutMs} ms (${all}); they are tried further: start one, or check the addresses, status() of the transport, and that no other process has this name`,
+    `no seed answered within ${timeoutMs} ms (${all}); still retrying: start a seed, or check the addresses, transport.status(), and that no other process has this name`,
   );
 }
 
 function nameTaken({ name, address, run }: Member): QuorateError {
-  const problem = `the name ${JSON.stringify(name)} belongs to a living member${address === null ? '' : ` at ${address}`} (gpid ${run})`;
-  const remedy = 'give this process another name, or stop that one: this one then joins by itself';
+  const problem = `the name ${JSON.stringify(name)} belongs to a running member${address === null ? '' : ` at ${address}`} (gpid ${run})`;
+  const remedy = 'give this process another name, or stop the other process so that this one can join';
   return new QuorateError('same-id', `${problem}; ${remedy}`);
 }

@@ -160,7 +160,7 @@ export function resolveOptions(options: MembershipMachineOptions): ResolvedOptio
   if (typeof preset !== 'string' || !Object.hasOwn(presets, preset))
     throw new InvalidOptionError('preset', preset, "'local', 'lan' or 'wan'");
   if (typeof gpid !== 'object' || (gpid as Gpid | null) === null)
-    throw new InvalidOptionError('gpid', gpid, 'a Gpid, such as localGpid() of quorate/id/node returns');
+    throw new InvalidOptionError('gpid', gpid, 'a Gpid, such as localGpid() from quorate/id/node');
   const numbers = { ...DEFAULTS, ...presets[preset] } as Record<keyof typeof DEFAULTS, number>;
   for (const option of Object.keys(DEFAULTS) as (keyof typeof DEFAULTS)[]) {
     const isTime = option.endsWith('Ms');

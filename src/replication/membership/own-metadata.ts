@@ -18,7 +18,7 @@ export class OwnMetadata {
   with(metadata: MemberMetadata): OwnMetadata {
     const given = Object.entries(checkMetadata(metadata));
     const whole = Object.fromEntries(given.filter(([name, value]) => this.#entries[name] !== value));
-    const rest = '; the rest is used by setMetadataEntry, as for the registrations of a MemberRegistry';
+    const rest = '; the rest is used by setMetadataEntry, which a MemberRegistry also calls';
     requireRoom({ ...whole, ...this.#entries }, this.#entries, rest);
     return new OwnMetadata(whole, this.#entries);
   }

@@ -87,7 +87,7 @@ export function decodeDelta(bytes: Uint8Array): Delta {
   const version = reader.byte();
   if (version !== VERSION) {
     throw new MalformedError(
-      `the version of a merged state is ${version}, and this program knows ${VERSION}: upgrade it`,
+      `the merged state has format version ${version}, but this program reads ${VERSION}; upgrade quorate`,
     );
   }
   const context = decodeContext(reader.block());
@@ -136,5 +136,5 @@ function readBytes(reader: ByteReader): Uint8Array {
 }
 
 function malformed(): MalformedError {
-  return new MalformedError('these bytes are not a merged state, nor a delta of one');
+  return new MalformedError('these bytes are not a merged state or a delta; pass the result of encode() or takeDelta()');
 }

@@ -137,5 +137,5 @@ function newActor(id: NodeId, random: () => number): NodeId {
   const most = MAX_NODE_ID_LENGTH - RUN_LENGTH - 1;
   if (id.length > most) throw new InvalidOptionError('id', id, `at most ${most} characters`);
   const run = Math.floor(random() * 36 ** RUN_LENGTH);
-  return checkNodeId('id with what random drew', `${id}~${run.toString(36).padStart(RUN_LENGTH, '0')}`);
+  return checkNodeId('id with its random suffix', `${id}~${run.toString(36).padStart(RUN_LENGTH, '0')}`);
 }

@@ -186,7 +186,7 @@ export class SessionReplica {
     const { maxTokenBytes } = this.#options;
     const shards = Object.keys(positions).length;
     if (shards > MAX_SHARDS)
-      throw tokenTooLargeError(`would name ${shards} shards, and has room for ${MAX_SHARDS}`, outcome);
+      throw tokenTooLargeError(`would name ${shards} shards, but the limit is ${MAX_SHARDS}`, outcome);
     const text = formatToken(positions);
     if (text.length <= maxTokenBytes) return text;
     throw tokenTooLargeError(`would take ${text.length} bytes, and maxTokenBytes is ${maxTokenBytes}`, outcome);
@@ -196,7 +196,7 @@ export class SessionReplica {
     if (this.#closed) throw new ClosedError('the replica');
     const { clock, timeoutMs, maxWaiting } = this.#options;
     if (this.#missing(token) === null) return;
-    if (this.#waiting.size >= maxWaiting) throw new OverloadedError('the calls that wait for this replica', maxWaiting);
+    if (this.#waiting.size >= maxWaiting) throw new OverloadedError('the queue of calls waiting for this replica', maxWaiting);
     const reached = deferred<true>();
     const check = (): void => {
       try {
@@ -262,7 +262,7 @@ export class ReplicaBehindError extends QuorateError {
 
   constructor(shard: string, position: Position, needed: Position, timeoutMs: number) {
     const [has, needs] = [position, needed].map(({ epoch, index }) => `index ${index} of epoch ${epoch}`);
-    const problem = `shard ${JSON.stringify(shard)} is at ${has} here after ${timeoutMs} ms, and the session has seen ${needs}`;
+    const problem = `shard ${JSON.stringify(shard)} is still at ${has} on this replica after ${timeoutMs} ms, but the session has seen ${needs}`;
     super('replica-behind', `${problem}; ask another replica, or the one that takes the writes`);
     this.shard = shard;
     this.position = position;
@@ -272,14 +272,14 @@ export class ReplicaBehindError extends QuorateError {
 
 /** What the session has seen was lost, and no replica will ever have it. Code `session-lost`. */
 function sessionLostError(shard: string, { epoch, index }: Position, end: number): QuorateError {
-  const problem = `the session has seen index ${index} of epoch ${epoch} of shard ${JSON.stringify(shard)}, which ended at ${end}`;
-  return new QuorateError('session-lost', `${problem}: the rest was lost; begin a new session with an empty token`);
+  const problem = `the session has seen index ${index} of epoch ${epoch} of shard ${JSON.stringify(shard)}, but that epoch ended at ${end}`;
+  return new QuorateError('session-lost', `${problem}: the later changes were lost; begin a new session with an empty token`);
 }
 
 /** The positions of a replica do not fit into a token, and a shorter one would promise less. Code `token-too-large`. */
 function tokenTooLargeError(problem: string, outcome: Outcome): QuorateError {
   const remedy =
-    'use fewer shards; with merged values, write the values of earlier runs again, so that these runs are forgotten';
+    'use fewer shards; with merged values, rewrite old values, since each process run that still has values is a shard';
   return new QuorateError('token-too-large', `the session token ${problem}: ${remedy}`, { outcome });
 }
 
@@ -307,7 +307,7 @@ export function positionsOf(
   shard = 'state',
   epoch = 0,
 ): Pick<SessionReplicaOptions, 'positions' | 'onChange' | 'settle'> {
-  checkFunction('member.onApplied', checkOptions('member', member, MEMBER).onApplied, `that of ${MEMBER}`);
+  checkFunction('member.onApplied', checkOptions('member', member, MEMBER).onApplied, `a method of ${MEMBER}`);
   return {
     positions: () => ({ [shard]: { epoch, index: member.status().appliedIndex } }),
     onChange: (listener) => member.onApplied(listener),
@@ -315,4 +315,4 @@ export function positionsOf(
   };
 }
 
-const MEMBER = 'a member of a replicated state, as openMember resolves with';
+const MEMBER = 'a member of a replicated state, from openMember';

@@ -80,10 +80,10 @@ export function splitToken(
  */
 export function formatToken(token: SessionToken | string): string {
   const shards = shardsOf(token).sort(([a], [b]) => (a < b ? -1 : 1));
-  if (shards.length > MAX_SHARDS) throw new InvalidOptionError('token', token, `of at most ${MAX_SHARDS} shards`);
+  if (shards.length > MAX_SHARDS) throw new InvalidOptionError('token', token, `at most ${MAX_SHARDS} shards long`);
   const parts = shards.map(([shard, position]) => {
     if (!isPosition(position)) throw new InvalidOptionError(`token.${shard}`, position, 'a position: { epoch, index }');
-    if (wellFormed(shard) !== shard) throw new InvalidOptionError('a shard', shard, 'a well-formed Unicode text');
+    if (wellFormed(shard) !== shard) throw new InvalidOptionError('a shard name', shard, 'well-formed Unicode');
     return `${encodeURIComponent(shard)}=${position.epoch}.${position.index}`;
   });
   return `${VERSION}:${parts.join(';')}`;
@@ -143,7 +143,7 @@ function parseShard(part: string): [string, Position] {
 
 function malformed(): MalformedError {
   return new MalformedError(
-    'a session token is a text such as 1:orders=2.50: send `token` of the `Session`, unchanged',
+    'the value is not a session token, such as 1:orders=2.50; send session.token unchanged',
   );
 }
 
@@ -184,7 +184,7 @@ export class Session {
   receive(token: string): void {
     const seen = new Map(Object.entries(joinTokens(this.#seen, parseToken(token))));
     for (const shard of retiredIn(token)) seen.delete(shard);
-    if (seen.size > MAX_SHARDS) throw new OverloadedError('the shards of a session', MAX_SHARDS);
+    if (seen.size > MAX_SHARDS) throw new OverloadedError('the number of shards in the session', MAX_SHARDS);
     this.#seen = Object.fromEntries(seen);
   }
 }

@@ -268,7 +268,7 @@ export class Caller {
   #timeOut(question: Question): void {
     const { name, reject, lastFailure } = question;
     this.#questions.delete(question);
-    const silence = new TimeoutError('the question', this.#options.callTimeoutMs, { outcome: 'failed' });
+    const silence = new TimeoutError('the request', this.#options.callTimeoutMs, { outcome: 'failed' });
     reject(this.#explained(name, lastFailure ?? silence));
   }
 

@@ -100,7 +100,7 @@ export function checkClientSettings(options: ClientSettings): CheckedSettings {
   checkOptions('options', options);
   const { state, group = 'raft', callTimeoutMs = 30_000, maxWatches = 50_000, random = systemRandom } = options;
   if (typeof (Object(state) as Partial<AnyState>).commands !== 'object') {
-    throw new InvalidOptionError('state', state, 'what defineState returned');
+    throw new InvalidOptionError('state', state, 'the result of defineState');
   }
   return {
     state,

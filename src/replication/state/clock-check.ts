@@ -51,9 +51,9 @@ export class ClockCheck {
   get problems(): MemberProblem[] {
     const { id, time } = this.#options;
     if (time.aheadMs <= JUMP_MS) return [...this.#differences];
-    const message = `context.time is ${seconds(time.aheadMs)} s ahead of the clocks, since those of most members were wrong`;
+    const message = `context.time is ${seconds(time.aheadMs)} s ahead of the clocks, because most members' clocks were wrong`;
     const remedy =
-      'it cannot go back, and runs 1 % slower until they catch up; meanwhile give durations, not times of day';
+      'it runs 1 % slower until the clocks catch up; until then use ttlMs and delayMs, not expiresAt and at';
     return [...this.#differences, { member: id, reason: 'clock-differs', message, remedy }];
   }
 
@@ -104,7 +104,7 @@ export class ClockCheck {
 function difference(id: NodeId, member: NodeId, aheadMs: number): MemberProblem[] {
   if (Math.abs(aheadMs) <= JUMP_MS) return [];
   const message = `its clock is ${seconds(aheadMs)} s ${aheadMs > 0 ? 'ahead of' : 'behind'} that of ${id}`;
-  const remedy = 'set the clocks of all members, as by NTP: context.time follows most of them';
+  const remedy = 'synchronize the clocks of all members with NTP: context.time follows the majority';
   return [{ member, reason: 'clock-differs', message, remedy }];
 }
 

@@ -19,7 +19,7 @@ const writer = /* @__PURE__ */ new ByteWriter();
 /** @throws NotEncodableError when an argument is not plain data */
 export function encodeCall({ name, args }: StateCall): Uint8Array {
   if (args.length > MOST_ARGUMENTS) {
-    throw new QuorateError('not-encodable', `${name} got ${args.length} arguments; a call takes ${MOST_ARGUMENTS}`);
+    throw new QuorateError('not-encodable', `${name} got ${args.length} arguments; the limit is ${MOST_ARGUMENTS}`);
   }
   writer.begin();
   writer.byte(FORMAT);
@@ -65,7 +65,7 @@ function readName(reader: ByteReader): string {
 
 /** The caller's program has a function that this member lacks, or lacks one that it had. Code `unknown-function`. */
 export function unknownFunction(name: string): QuorateError {
-  const remedy = 'the program of the caller differs: upgrade the members first';
+  const remedy = 'the caller runs a different program: upgrade the members first';
   return new QuorateError('unknown-function', `this member has no function ${name}; ${remedy}`);
 }
 

@@ -32,7 +32,7 @@ export class Contents {
       const remedy = "first start the members with replicate: 'calls'";
       throw new QuorateError(
         'not-supported',
-        `the log holds updates, and a collection of this program takes none; ${remedy}`,
+        `the log holds updates, but a custom collection of this program cannot apply them; ${remedy}`,
       );
     }
     this.#chain = chain;

@@ -142,7 +142,7 @@ export function defineState(
   checkFunctions('queries', queries);
   for (const name of Object.keys(queries)) {
     if (Object.hasOwn(commands, name))
-      throw new InvalidOptionError('queries', name, 'named otherwise than the commands');
+      throw new InvalidOptionError('a name in queries', name, 'different from all command names');
   }
   return Object.freeze({ collections, commands, queries, ...checkVersion(options) });
 }

@@ -211,10 +211,10 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
 
   async #catchUp(): Promise<void> {
     try {
-      await this.#caller.repeated('the read after it', () => this.node.read());
+      await this.#caller.repeated('the read after the call', () => this.node.read());
     } catch (error) {
       const [code, why] = isQuorateError(error) ? [error.code, error.message] : ['timeout', String(error)];
-      const message = `the call was made, but this member cannot tell whether it has what changed: ${why}`;
+      const message = `the call was made, but this member cannot confirm that it has applied the changes: ${why}`;
       throw new QuorateError(code, message, { cause: error, outcome: 'unknown' });
     }
   }

@@ -244,13 +244,13 @@ function checkReplicate({ replicate = 'updates', state }: LogReplicaOptions, can
     throw new InvalidOptionError('replicate', replicate, "'updates' or 'calls'");
   if (replicate === 'updates' && canRedo) return false;
   if ((state.version ?? 1) === 1) return true;
-  throw new InvalidOptionError('version', state.version, "1 with replicate: 'calls', and with collections of your own");
+  throw new InvalidOptionError('version', state.version, "1 if you use replicate: 'calls' or custom collections");
 }
 
 /** @throws InvalidOptionError */
 function checkRevertTo({ revertTo, state }: LogReplicaOptions): number | undefined {
   if (revertTo === undefined) return undefined;
   if (state.revert === undefined)
-    throw new InvalidOptionError('revertTo', revertTo, 'left out, since the state has no function revert');
+    throw new InvalidOptionError('revertTo', revertTo, 'left out, since the state has no revert function');
   return checkNumber('revertTo', revertTo, { min: 1, max: state.version! - 1 });
 }

@@ -94,7 +94,7 @@ export class StateService {
     if (isClusterRequest(body)) return answerOperator(cluster, body, signal);
     if (onRequest !== undefined) return onRequest(body, signal);
     const remedy = 'the client may have a newer version: upgrade the members';
-    throw new MalformedError(`members do not know such a request; ${remedy}`);
+    throw new MalformedError(`unknown request; ${remedy}`);
   }
 
   /**

@@ -51,7 +51,7 @@ export class Upkeep {
     const { clock, state: definition } = (this.#settings = settings);
     const { node: log, machine, transport, requests, wantsCalls, revertTo } = (this.#parts = parts);
     const { id } = transport;
-    const report = (this.#report = reporter({ clock, ...settings.reporting }, 'the upkeep of a replica failed'));
+    const report = (this.#report = reporter({ clock, ...settings.reporting }, 'a background task of a replica failed'));
     const peers = (this.peers = new Peers(log, transport, requests));
     const kind = (this.#kind = new LogKind(machine, peers, wantsCalls));
     const versions = (this.versions = new Versions({ id, definition, machine, kind, revertTo, peers }));
@@ -138,7 +138,7 @@ export class Upkeep {
     if (versions.data !== versions.own) return;
     for (const { name, kind } of this.#parts.machine.contents.store.foreign) {
       const found = `the state has data in the ${kind} ${name}, which this program does not declare`;
-      const remedy = 'it is kept: declare it, or move the data by a migration';
+      const remedy = 'the data is kept: declare the collection, or move the data in a migration';
       if (isNew(found)) warn(this.#settings.reporting, 'unknown-collection', `${found}; ${remedy}`);
     }
   }

@@ -166,7 +166,7 @@ export class Versions {
       return { message: found, remedy: `the data was reverted: now run version ${data}` };
     if (this.own > data)
       return { message: found, remedy: 'the data is migrated when most members have the new version' };
-    const remedy = `run version ${data}; to go back, give that a function revert, and run it once with revertTo: ${this.own}`;
+    const remedy = `run version ${data}; to roll back, add a revert function to that version, and run it once with revertTo: ${this.own}`;
     return { message: found, remedy };
   }
 

@@ -74,7 +74,7 @@ export class Cluster {
     const patientMs = isFull ? 0 : Math.min(waitMs, timeoutMs);
     const route = this.#choose(need, patientMs > 0);
     if (route !== undefined) return route;
-    if (isFull) throw new OverloadedError('the calls that wait for a database server', maxWaiting);
+    if (isFull) throw new OverloadedError('the queue of calls waiting for a database server', maxWaiting);
     return this.#wait(need, patientMs, timeoutMs, signal);
   }
 

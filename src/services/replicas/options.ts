@@ -110,7 +110,7 @@ export function settingsOf(options: ReplicaRouterOptions): Settings {
     throw new InvalidOptionError('the dialect of servers', [...dialects].join(' and '), 'the same for all');
   const replicaOnly = checkList('replicaOnly', options.replicaOnly ?? [], 'names of servers');
   const balancer = options.balancer ?? new PowerOfTwoChoices([], { random });
-  checkFunction('balancer.pick', (Object(balancer) as { pick: () => unknown }).pick, 'that of a balancer');
+  checkFunction('balancer.pick', (Object(balancer) as { pick: () => unknown }).pick, 'a method of a Balancer');
   const named = { replicaOnly, monitors: [...monitors.keys()], balancer: balancer.nodes };
   for (const [option, names] of Object.entries(named)) {
     const unknown = names.find((name) => !servers.has(name));
@@ -135,7 +135,7 @@ function databasesOf(option: string, given: Readonly<Record<string, Database | u
   const databases = new Map<string, Database>();
   for (const [name, database] of checkRecord(option, given, 'an object with a Database for each name')) {
     if (!NAME.test(name))
-      throw new InvalidOptionError(`a name in ${option}`, name, '1 to 64 letters, digits or signs of _.:-');
+      throw new InvalidOptionError(`a name in ${option}`, name, '1 to 64 letters, digits or any of _.:-');
     if (typeof database?.borrow !== 'function')
       throw new InvalidOptionError(`${option}.${name}`, database, 'a Database, such as postgresDatabase(pool)');
     if (database.dialect === 'sqlite')

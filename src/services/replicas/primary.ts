@@ -33,17 +33,17 @@ export function findPrimary(servers: readonly KnownServer[]): KnownServer | stri
   const candidates = answering.length > 0 ? answering : newest.filter(isSlow);
   if (candidates.length > 1) {
     const names = candidates.map(({ name }) => name).join(' and ');
-    return `${names} take writes, and nothing tells which is the primary; stop all but one, or make them read-only replicas`;
+    return `${names} take writes, so each could be the primary; keep one, and stop the others or make them read-only replicas`;
   }
   const [found] = candidates;
   if (found === undefined) {
     const former = writable.find((server) => !newest.includes(server) && server.failure === undefined);
-    if (former === undefined) return 'no server that answers takes writes; start the primary, or promote a replica';
-    return `${former.name} takes writes, but timeline ${timeline} has replaced its own; start the newer primary, or add it to servers`;
+    if (former === undefined) return 'no reachable server takes writes; start the primary, or promote a replica';
+    return `${former.name} takes writes, but timeline ${timeline} is newer than its timeline; start the newer primary, or add it to servers`;
   }
   const successor = newest.find((other) => hasSucceeded(other, found));
   if (successor === undefined) return found;
-  return `${found.name} takes writes, but ${successor.name} took over from it and now fails (${fullReasonOf(successor.failure)}); start that one again`;
+  return `${found.name} takes writes, but ${successor.name} took over from it and now fails (${fullReasonOf(successor.failure)}); restart ${successor.name}`;
 }
 
 /** Whether a server began to take writes after another one, and has written what that one lacks. */

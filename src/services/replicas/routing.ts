@@ -79,7 +79,7 @@ export class Routing {
       return this.noPrimary(
         `the session is ahead of ${primary.name}, and not all servers answered within ${timeoutMs} ms`,
       );
-    const problem = `no replica caught up within ${timeoutMs} ms, and the primary runs its limit of ${maxFallbacks} reads for them`;
+    const problem = `no replica caught up within ${timeoutMs} ms, and the primary is at its limit of ${maxFallbacks} fallback reads`;
     return new QuorateError('replica-behind', `${problem}; look at the replicas in status(), or raise maxFallbacks`);
   }
 
@@ -134,25 +134,25 @@ export class Routing {
         `${problem}; tell the user that recent changes may be gone, and begin a new session`,
       );
     const mark = seen.marks.find((one) => !includes(sample, one));
-    if (mark === undefined) return lost('the primary failed before it told the position of a write of the session');
+    if (mark === undefined) return lost('the primary failed before it reported the position of this session's write');
     const has = `the session has seen ${describeMark(mark)}`;
     const down = [...this.#topology.servers.values()].filter(({ failure }) => failure !== undefined);
     // With GTIDs a mark names its server. One that was a replica when it last answered may have been promoted since.
     const author = down.find((one) => one.sample?.isWritable === false && one.sample.writer === mark.writer);
     if (author !== undefined && sample.timeline === undefined)
-      return this.noPrimary(`${has}, so ${author.name} may have taken over from ${name}; make it reachable`);
+      return this.noPrimary(`${has}, so ${author.name} may have taken over from ${name}; make ${author.name} reachable`);
     if (areForeign(sample, seen.marks)) {
       const remedy = 'begin a new session, and give each cluster its own prefix';
       return new QuorateError(
         'wrong-cluster',
-        `${has}, and ${name} knows no such log: the token is of another cluster; ${remedy}`,
+        `${has}, but ${name} has no such log: the token is from another cluster; ${remedy}`,
       );
     }
     if (down.length > 0 && Number(mark.writer) > (sample.timeline ?? Infinity))
-      return this.noPrimary(`${has}, which is of a later timeline than ${name}; start the newer primary`);
+      return this.noPrimary(`${has}, which is on a later timeline than ${name}; start the newer primary`);
     const end = endOf(sample, mark);
     return lost(
-      `${has}, and the primary ${name} ${end ? `has that only up to ${end.index}` : 'cannot show that it has it'}`,
+      `${has}, but the primary ${name} ${end ? `has that log only up to ${end.index}` : 'cannot confirm that position'}`,
     );
   }
 }

@@ -58,7 +58,7 @@ export class SessionEntries {
       const mark = kind === 'p.' ? MARK.exec(by) : null;
       if (mark !== null) marks.push({ log: mark[1]!, writer: mark[2]!, index });
       else if (kind === 'r.' || kind === 'w.') (kind === 'r.' ? reads : writes).push({ by, timeMs: index });
-      else throw malformed('has an entry that no router wrote');
+      else throw malformed('has an invalid entry');
     }
     if (marks.length + reads.length + writes.length > MAX_ENTRIES)
       throw malformed(`has more than ${MAX_ENTRIES} entries for one cluster`);
@@ -120,10 +120,10 @@ function drop(session: Session, isDropped: (shard: string, position: Position) =
 export function sessionOf(token: unknown): Session {
   const session = new Session();
   if (token === undefined || token === null) return session;
-  if (typeof token !== 'string') throw malformed('is not a text');
+  if (typeof token !== 'string') throw malformed('is not a string');
   if (token.length > MAX_TOKEN_LENGTH) throw malformed(`is longer than ${MAX_TOKEN_LENGTH} characters`);
   const text = /^1%3A/i.test(token) ? decoded(token) : token;
-  if (/[^!-~]/.test(text)) throw malformed('has characters that no token has');
+  if (/[^!-~]/.test(text)) throw malformed('has invalid characters');
   session.receive(text);
   return session;
 }

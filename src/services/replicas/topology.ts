@@ -83,14 +83,14 @@ export class Topology {
       return problem('takes writes, though it is in replicaOnly; make it a read-only replica', true);
     if (latest === undefined) return undefined;
     if (this.#isForeign(sample))
-      return problem('shares no history with the primary: it is of another cluster; check its address', true);
+      return problem('shares no history with the primary: it belongs to another cluster; check its address', true);
     if (sample.isWritable)
       return this.primary && problem('is a former primary that still takes writes; stop it, or make it a replica');
     const stray = this.#strayMarkOf(server, latest);
     if (stray === undefined) return undefined;
     if (sample.timeline === undefined || stray.writer === latest.writer) {
-      const why = 'it took writes, kept what a failover lost, or is of another cluster';
-      return problem(`has ${describeMark(stray)}, which the primary lacks: ${why}; copy it from the primary again`);
+      const why = 'it took writes, kept writes that a failover lost, or belongs to another cluster';
+      return problem(`has ${describeMark(stray)}, which the primary lacks: ${why}; rebuild it from the primary`);
     }
     const remedy = 'if it does follow the primary, wait for its next restartpoint, or grant pg_read_all_stats';
     return problem(`shows timeline ${sample.timeline}, and the primary has timeline ${latest.writer}; ${remedy}`);

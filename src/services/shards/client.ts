@@ -59,7 +59,7 @@ export class ShardClient implements AsyncDisposable {
     checkShards(shards);
     const { transport, timeoutMs = 30_000 } = checkOptions('options', options, 'an object with transport');
     checkOptionKeys('shardClient', options, 'transport middleware timeoutMs');
-    this.#id = checkOptions('transport', transport, 'a transport, such as that of openTcpTransport').id;
+    this.#id = checkOptions('transport', transport, 'a transport, such as one from openTcpTransport').id;
     if (shards.owns && shards.id !== transport.id)
       throw new InvalidOptionError('id of the shards', shards.id, `the id of the transport, ${transport.id}`);
     this.#settings = {
@@ -89,7 +89,7 @@ export class ShardClient implements AsyncDisposable {
 
   /** Ends the client, and the calls that wait for an owner. The shards stay open. Closing twice is harmless. */
   async close(): Promise<void> {
-    this.#closing.abort(new ClosedError('the client of the shards'));
+    this.#closing.abort(new ClosedError('the shard client'));
     await this.#statuses.return?.();
     await this.#endpoint.removeClient(this);
   }

@@ -76,7 +76,7 @@ export class Holding {
       } catch (cause) {
         // A refusal for another key does not mean that this work had no effect.
         if (this.#isValid()) throw isQuorateError(cause, 'not-owner') ? afterEffect(cause) : cause;
-        const message = `this process lost shard ${shard} during the call; repeat it only if that does no harm`;
+        const message = `this process lost shard ${shard} during the call; retry the call only if it is safe to run twice`;
         throw new RequestError('shard-moved', message, { outcome: 'unknown', cause });
       }
     });
@@ -125,7 +125,7 @@ export class Holding {
     void this.#counted(() => Promise.all([this.#run(rules), released.promise]));
     await released.promise;
     const isDrained = await waitAtMost({ clock, timeoutMs: drainMs, letsProcessEnd: true }, this.#drained.promise);
-    if (isDrained === undefined) report(new TimeoutError(`the work on shard ${shard}, asked to stop,`, drainMs));
+    if (isDrained === undefined) report(new TimeoutError(`the request to stop the work on shard ${shard}`, drainMs));
     this.#over.abort(releasing.reason);
     await this.#rest.wait(REST_MS); // skipped unless it was a failure of `run` alone that ended it
   }

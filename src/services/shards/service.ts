@@ -58,13 +58,13 @@ function keyOf({ metadata }: CallContext): string {
 
 /** @throws InvalidOptionError */
 export function checkShards(shards: Shards): void {
-  if (!(shards instanceof Shards)) throw new InvalidOptionError('shards', shards, 'what openShards resolves with');
+  if (!(shards instanceof Shards)) throw new InvalidOptionError('shards', shards, 'the awaited result of openShards');
 }
 
 /** @throws InvalidOptionError */
 export function checkUnary<M extends Methods>(service: ServiceDefinition<M>): ServiceDefinition<M> {
   const { methods } = Object(service) as Partial<ServiceDefinition>;
-  if (methods === undefined) throw new InvalidOptionError('service', service, 'what defineService returned');
+  if (methods === undefined) throw new InvalidOptionError('service', service, 'the result of defineService');
   for (const [name, { stream }] of Object.entries(methods)) {
     if (stream !== 'none')
       throw new InvalidOptionError(`methods.${name}.stream`, stream, 'none; for streams, connect to ownerOf(key)');

@@ -98,7 +98,7 @@ export async function openShards(store: CoordinationStore, options: ShardsOption
     count: checkNumber('count', options.count, { min: 1, max: MAX_SHARDS }),
     run: checkFunction('run', run),
     drainMs: checkNumber('drainMs', drainMs, { min: 0, max: Infinity, integer: false }),
-    report: reporterOf(store, options, `the shards ${name} have trouble`),
+    report: reporterOf(store, options, `the shards ${name} have a problem`),
   };
   const member = { id: checkLabel('id', id), address: address === undefined ? null : checkLabel('address', address) };
   const ttlMs = checkTtl(options);
@@ -219,7 +219,7 @@ export class Shards implements AsyncDisposable {
 
   /** Hands all shards over, each when its work has ended or after `drainMs`. Closing twice is harmless. */
   async close(): Promise<void> {
-    this.#closing.abort(new ClosedError(`the shards ${this.#rules.name}`));
+    this.#closing.abort(new ClosedError(`the shard set ${this.#rules.name}`));
     await this.#term?.leave();
     await this.#running;
   }

@@ -22,7 +22,7 @@ export class Waiters {
     const now = look();
     if (now !== undefined) return now;
     if (this.#checks.size >= MAX_WAITING)
-      throw new OverloadedError(`the calls that wait for ${this.#what}`, MAX_WAITING);
+      throw new OverloadedError(`the queue of calls waiting for ${this.#what}`, MAX_WAITING);
     const { promise, resolve, reject } = deferred<Found>();
     const check = (): void => {
       if (this.isClosed) return reject(new ClosedError(this.#what));

@@ -35,7 +35,7 @@ describe('a merged state', () => {
     expect(() => data.title.set('x'.repeat(100))).toThrow('maxValueBytes is 100');
     let at = data.deep as MergedMap<string, never>;
     for (let i = 0; i < 15; i++) at = at.get('k');
-    expect(() => at.get('k')).toThrow('nested deeper');
+    expect(() => at.get('k')).toThrow('nested more than 15 levels deep');
   });
 
   it('removes all below a key of nested maps, also the second time', () => {

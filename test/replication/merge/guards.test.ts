@@ -7,7 +7,7 @@ import { Group } from './group.js';
 it('a counter refuses to go below the least exact number', () => {
   const { sum } = new MergeState({ sum: counter() }, { id: 'a' }).data;
   sum.add(Number.MIN_SAFE_INTEGER);
-  expect(() => sum.add(-1)).toThrow('the counter is full');
+  expect(() => sum.add(-1)).toThrow('would exceed the safe integers');
 });
 
 it.each([

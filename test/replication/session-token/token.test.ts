@@ -101,9 +101,9 @@ describe('a token as text', () => {
   });
 
   it('must be a token', () => {
-    expect(() => splitToken('a=1.5', 'a', ['b'])).toThrow('a session token is a text');
+    expect(() => splitToken('a=1.5', 'a', ['b'])).toThrow('is not a session token');
     expect(() => joinTokens('', new Map() as never)).toThrow('it must be a session token');
-    expect(() => formatToken({ '\ud800': { epoch: 0, index: 1 } })).toThrow('a well-formed Unicode text');
+    expect(() => formatToken({ '\ud800': { epoch: 0, index: 1 } })).toThrow('well-formed Unicode');
   });
 });
 

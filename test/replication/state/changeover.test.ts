@@ -104,7 +104,7 @@ describe('a log of calls', () => {
   it('ends a member whose state has a later version, which would run the calls wrongly', async () => {
     const [cluster, onError] = [await withCalls(), vi.fn()];
     await restart(cluster, ['a'], defineState(collections, booking.commands, queries, { version: 2 }), { onError });
-    expect(cluster.replicas.get('a')!.status().failed?.message).toContain('first run version 1');
+    expect(cluster.replicas.get('a')!.status().failed?.message).toContain('keep the state at version 1');
   });
 
   it('refuses entries that expire, and says what to do', async () => {

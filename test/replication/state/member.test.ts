@@ -124,7 +124,7 @@ describe('openMember', () => {
   });
 
   it.each<[string, object, string, string]>([
-    ['no state', { state: undefined }, 'state', 'what defineState returned'],
+    ['no state', { state: undefined }, 'state', 'the result of defineState'],
     ['no id', { id: undefined }, 'id', ''],
     ['members without itself', { members: { b: '127.0.0.1:1' } }, 'members', 'with this member, a'],
     ['a list of members', { members: ['a'] }, 'members', 'a record of addresses by id'],

@@ -63,7 +63,7 @@ describe('after a failover', () => {
     await polled();
     await expect(write()).rejects.toMatchObject({
       code: 'no-primary',
-      message: expect.stringContaining('timeline 2 has replaced its own'),
+      message: expect.stringContaining('timeline 2 is newer than its timeline'),
     });
   });
 
@@ -172,7 +172,7 @@ describe('during a failover', () => {
     b.promote();
     c.promote();
     await polled();
-    await expect(write()).rejects.toThrow('b and c take writes, and nothing tells which is the primary');
+    await expect(write()).rejects.toThrow('b and c take writes, so each could be the primary');
     expect(errors).toContainEqual(expect.objectContaining({ code: 'no-primary' }));
   });
 

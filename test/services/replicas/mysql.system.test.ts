@@ -32,7 +32,7 @@ describe.each((['mariadb', 'mysql'] as const).filter(isInstalled))('a router on 
     const router = await cluster.open();
     await cluster.set.c.run('SET GLOBAL read_only = 0');
     onTestFinished(() => cluster.set.c.follow(cluster.set.a));
-    await expect(cluster.open()).rejects.toThrow('a and c take writes, and nothing tells which is the primary');
+    await expect(cluster.open()).rejects.toThrow('a and c take writes, so each could be the primary');
     await expect.poll(() => router.status().primary).toBeNull();
     await expect(router.write(insert(newId()), { timeoutMs: 0 })).rejects.toMatchObject({ code: 'no-primary' });
   });

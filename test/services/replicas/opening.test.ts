@@ -16,7 +16,7 @@ describe('openReplicaRouter', () => {
     [{ servers: many }, 'the number of servers is 33'],
     [{ servers: { a: {} } }, 'servers.a is an object; it must be a Database'],
     [{ servers: { 'a;b': of('postgres') } }, 'a name in servers is "a;b"'],
-    [{ servers: { a: of('postgres', { rows: [['false']] }) } }, 'lack the names of their columns'],
+    [{ servers: { a: of('postgres', { rows: [['false']] }) } }, 'rows without their column names'],
     [{ replicaOnly: ['d'] }, 'a name in replicaOnly is "d"; it must be one of a, b, c'],
     [{ replicaOnly: ['a'] }, 'a takes writes, though it is in replicaOnly'],
     [{ monitors: { d: of('postgres') } }, 'a name in monitors is "d"'],

@@ -72,6 +72,6 @@ export async function rotateKey(
 export function noKeys(): QuorateError {
   return new QuorateError(
     'no-secret',
-    'this member was opened without a secret, so it has no key; restart the group with one',
+    'this member was opened without a secret, so it has no key to rotate; restart the group with a secret',
   );
 }

@@ -197,8 +197,8 @@ export class Seeds {
 
 /** The error for seeds that have not answered. */
 export function noSeed(addresses: readonly string[], timeoutMs: number): QuorateError {
-  const message = `no seed answered within ${timeoutMs} ms (${addresses.join(', ')}); they are tried further`;
+  const message = `no seed answered within ${timeoutMs} ms (${addresses.join(', ')}); still retrying`;
   const remedy =
-    'start one; if one runs, compare addresses, cluster and secret, look at refused in its transport.status(), and check that no other process has this name';
+    'start a seed; if one is running, compare addresses, cluster and secret, look at its transport.status().refused, and check that no other process has this name';
   return new QuorateError('no-seed', `${message}: ${remedy}`);
 }

@@ -176,6 +176,6 @@ export class MessageReader {
   }
 
   #fail(): never {
-    throw new MalformedError('these bytes are not a message of a comparison by ranges, or that of a later version');
+    throw new MalformedError('these bytes are not a range comparison message, or come from a newer version of quorate');
   }
 }

@@ -266,20 +266,20 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
 }
 
 function droppedError(peer: NodeId, maxBytes: number): QuorateError {
-  const problem = `dropped the transfer from replica ${JSON.stringify(peer)}: maxIncomingBytes is ${maxBytes}, and unfinished transfers took more`;
+  const problem = `dropped the transfer from replica ${JSON.stringify(peer)}: maxIncomingBytes is ${maxBytes}, and unfinished transfers exceeded it`;
   const remedy = 'raise maxIncomingBytes if the values are that large; otherwise restart or remove that replica';
   return new QuorateError('too-large', `${problem}; ${remedy}`);
 }
 
 function wentBackError(id: NodeId, ms: number): QuorateError {
   const problem = `the clock of replica ${JSON.stringify(id)} went back by ${Math.round(ms)} ms, so its last writes to registers may win against later ones`;
-  return new QuorateError('clock-offset', `${problem}; keep the clock right by NTP, and set those registers again`);
+  return new QuorateError('clock-offset', `${problem}; synchronize the clock with NTP, and set those registers again`);
 }
 
 function outdatedError(id: NodeId): QuorateError {
-  const problem = `replica ${JSON.stringify(id)} was not among the members for a while, and they have forgotten meanwhile what it still has`;
-  const remedy = 'open it with an empty journal: it gets all values from the others';
-  return new QuorateError('replica-outdated', `${problem}; ${remedy}, and lacks only what it had changed alone`);
+  const problem = `replica ${JSON.stringify(id)} was removed from the members for too long, and may hold values that the others have deleted`;
+  const remedy = 'open it with an empty journal to get all values from the others';
+  return new QuorateError('replica-outdated', `${problem}; ${remedy}; only changes that it never shared are lost`);
 }
 
 /** The whole state in pieces, as of when the first one is asked for: what changes meanwhile is in the records behind them. */

@@ -79,7 +79,7 @@ export class Site {
     if (this.path.length === MAX_DEPTH) {
       throw new QuorateError(
         'too-deep',
-        `maps are nested deeper than ${MAX_DEPTH - 1}: use keys that are joined of several`,
+        `maps are nested more than ${MAX_DEPTH - 1} levels deep; join several keys into one`,
       );
     }
     return new Site(this.replica, [...this.path, key]);

@@ -98,7 +98,7 @@ export class CallLog {
       const found = `the log has a call of ${call.name} for version 1 of the state, and this program has version ${this.#version}`;
       throw new QuorateError(
         'version-differs',
-        `${found}; first run version 1 on all members with this release of quorate`,
+        `${found}; first upgrade quorate on all members, and keep the state at version 1 for that release`,
       );
     }
     this.hasRun = true;

@@ -38,9 +38,9 @@ export class CheckedRuns {
     this.#effects.note(index, name, second);
     if (used !== null) {
       const remedy = 'use context.time or context.random()';
-      this.#warnOf(name, `${name} calls ${used}, and got the time or randomness of the log; ${remedy}`);
+      this.#warnOf(name, `${name} calls ${used}, which was replaced by the log's time or random numbers; ${remedy}`);
     } else if (!sameBytes(first, second)) {
-      const why = 'so members will differ; let it depend on the state, its arguments and its context only';
+      const why = 'so members will differ; make it depend only on the state, its arguments and its context';
       this.#warnOf(name, `${name} had a different effect when it ran a second time, ${why}`);
     }
     return result;

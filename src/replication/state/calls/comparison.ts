@@ -95,7 +95,7 @@ export class Comparison {
     if (this.#told.has(member)) return;
     const message = `${name} had a different effect on member ${member}, so the members differ now`;
     const remedy =
-      'run the same program everywhere, and let it depend on the state, its arguments and its context only';
+      'run the same program everywhere, and make commands depend only on the state, their arguments and their context';
     this.#told.set(member, { member, reason: 'state-differs', message, remedy });
     this.#options.warn(new QuorateError('not-deterministic', `${message}; ${remedy}`));
   }

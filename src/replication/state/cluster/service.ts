@@ -57,7 +57,7 @@ export async function answerOperator(
       if (serveBackup !== undefined) return serveBackup(request.step, node, signal);
       throw new QuorateError('not-supported', `${id} was not opened with a directory; back up its journal yourself`);
     default:
-      throw new MalformedError('members do not know such a request; the client may have a newer version: upgrade them');
+      throw new MalformedError('unknown request; the client may have a newer version: upgrade the members');
   }
 }
 

@@ -61,7 +61,7 @@ class ScheduleCollection extends InsertionOrderedMap<string, StateCall> implemen
     if (!Array.isArray(args)) throw new InvalidOptionError('args', args, 'an array of the arguments');
     if (typeof id !== 'string') throw new InvalidOptionError('id', id, 'a string');
     if ((delayMs === undefined) === (at === undefined)) {
-      throw new InvalidOptionError('delayMs', delayMs, 'given, or else at, and not both');
+      throw new InvalidOptionError('delayMs', delayMs, 'set if at is not set, and left out otherwise');
     }
     const waitMs = at === undefined ? checkDuration('delayMs', delayMs, 0) : checkTimeOfDay('at', at) - commands.time();
     const given = args.slice(0, args.findLastIndex((arg) => arg !== undefined) + 1);

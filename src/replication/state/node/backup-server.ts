@@ -51,7 +51,7 @@ export class BackupServer {
     const { type, id, name, offset } = Object(step) as Readonly<Record<string, unknown>>;
     if (type === 'read' && typeof id === 'string') return this.#read(id, name, offset);
     if (type === 'end' && typeof id === 'string') return this.#end(id);
-    if (type !== 'begin') throw new MalformedError('members do not know such a step of a backup');
+    if (type !== 'begin') throw new MalformedError('unknown backup request; the client may have a newer version');
     await node.read({ signal });
     await this.#journal.append([]); // followers may have made a command safe before this disk did
     return this.#begin();
@@ -81,7 +81,7 @@ export class BackupServer {
   #keep(id: string): BackupSource {
     const backup = this.#open.get(id);
     if (backup === undefined) {
-      const why = `its member restarted or no longer leads, or nothing was fetched for ${BACKUP_IDLE_MS} ms`;
+      const why = `the leader restarted or changed, or nothing was fetched for ${BACKUP_IDLE_MS} ms`;
       throw new QuorateError('not-found', `the backup was interrupted: ${why}; take it again`);
     }
     backup.cancelExpiry();
@@ -93,7 +93,7 @@ export class BackupServer {
     const file = this.#keep(id).files.find((one) => one.name === name);
     const isPlace = typeof offset === 'number' && Number.isInteger(offset) && offset >= 0;
     if (file === undefined || !isPlace || offset >= file.bytes)
-      throw new MalformedError('the backup has no such piece');
+      throw new MalformedError('the requested file or offset is not in the backup');
     const piece = new Uint8Array(Math.min(PIECE_BYTES, file.bytes - offset));
     return piece.subarray(0, await file.read(piece, offset));
   }

@@ -51,7 +51,7 @@ export async function fetchBackup(
     async read(target, position) {
       for (let filled = 0; filled < target.length;) {
         const piece = await ask({ type: 'read', id, name, offset: position + filled });
-        if (!isBytes(piece) || piece.length === 0) throw new MalformedError('the leader sent no piece of the backup');
+        if (!isBytes(piece) || piece.length === 0) throw new MalformedError('the leader sent an empty or invalid chunk of the backup');
         const taken = piece.subarray(0, target.length - filled);
         target.set(taken, filled);
         filled += taken.length;
@@ -75,7 +75,7 @@ export async function fetchBackup(
 function parseOffer(answer: unknown): BackupOffer {
   const { files } = Object(answer) as { readonly files?: unknown };
   if (Array.isArray(files) && files.every(isFileOfJournal)) return answer as BackupOffer;
-  throw new MalformedError('what the leader offers as a backup is not the files of a journal');
+  throw new MalformedError('the leader sent an invalid list of backup files');
 }
 
 function isFileOfJournal(file: unknown): boolean {

@@ -224,7 +224,7 @@ async function connectReturning(options: MemberOptions): Promise<Returning> {
   const { id, state } = options;
   const { [id]: address, ...members } = options.members;
   if (Object.keys(members).length === 0)
-    throw new InvalidOptionError('members', id, 'the other members too, for rejoin');
+    throw new InvalidOptionError('members', id, 'the list of all members when rejoin is set');
   const cluster = await connect({ ...pickOptions(options, CONNECT_KEYS), members, state });
   return { id, address: address!, cluster, clock: checkClock(options.clock) };
 }
@@ -236,7 +236,7 @@ function checkMemberOptions(options: MemberOptions): Required<Pick<MemberOptions
   const allowed = "a record of addresses by id, such as { a: '10.0.0.1:4100' }";
   checkRecord('members', members, allowed);
   if (!Object.hasOwn(members, id)) {
-    throw new InvalidOptionError('members', Object.keys(members).join(), `${allowed}, with this member, ${id}`);
+    throw new InvalidOptionError('members', Object.keys(members).join(), `${allowed}, that includes this member, ${id}`);
   }
   return { members, cluster, listen: options.listen ?? parseAddress(`members.${id}`, members[id]) };
 }

@@ -51,7 +51,7 @@ export async function forgetFormerRun(member: Returning, journal: FileJournal): 
   const { directory } = journal;
   const { groups } = await inspectFileJournal(directory);
   if (groups.some(({ lastIndex, checkpoint }) => lastIndex > 1 || checkpoint !== null))
-    throw new InvalidOptionError('directory', directory, 'empty for rejoin, and it has the log of another group');
+    throw new InvalidOptionError('directory', directory, 'empty for rejoin, but it has the log of another group');
   if (await isListedAsGone(member)) await member.cluster.changeMembers({ type: 'remove', member: member.id });
   await journal.close();
   // The file that says whose journal it is goes last: without it the others could not be opened.
@@ -68,7 +68,7 @@ async function isListedAsGone({ id, cluster, clock }: Returning): Promise<boolea
     if (former === undefined) return false;
     if (problems.some(({ member, reason }) => member === id && !OF_THE_LIVING.includes(reason))) return true;
     if (waitedMs >= GONE_WITHIN_MS) {
-      const found = `a member ${id} works at ${former.address ?? 'an unknown address'}`;
+      const found = `member ${id} is still running at ${former.address ?? 'an unknown address'}`;
       throw new QuorateError('member-running', `${found}; stop it before another process rejoins as ${id}`);
     }
     await pause(clock, LOOK_MS);

@@ -112,7 +112,7 @@ async function namespaceOf({ namespace }: StatefulSetOptions, around: Surroundin
   const given = namespace ?? (around.environment['POD_NAMESPACE'] || undefined);
   if (given !== undefined) return given;
   const text = await readTextFile(around.namespaceFile).catch(() => {
-    const allowed = `given, or the variable POD_NAMESPACE set, since ${around.namespaceFile} cannot be read`;
+    const allowed = `set here or in POD_NAMESPACE, because ${around.namespaceFile} cannot be read`;
     throw new InvalidOptionError('statefulSet.namespace', undefined, allowed);
   });
   return text.trim();
@@ -120,7 +120,7 @@ async function namespaceOf({ namespace }: StatefulSetOptions, around: Surroundin
 
 function checkLabel(option: string, value: unknown): string {
   if (typeof value === 'string' && LABEL.test(value)) return value;
-  throw new InvalidOptionError(`statefulSet.${option}`, value, 'a name of small letters, digits and hyphens');
+  throw new InvalidOptionError(`statefulSet.${option}`, value, 'a name of lowercase letters, digits and hyphens');
 }
 
 /** Options that would let a pod take part with promises that it has forgotten, or that the name of the pod decides. */

@@ -19,7 +19,7 @@ export function volumeFile(directory: string, cluster: string): VolumeStore {
       const content = parseJson(await readTextFile(path));
       const volume = parseVolume(content);
       if (volume !== null) return (content as { readonly cluster?: unknown }).cluster === cluster ? volume : null;
-      const remedy = `if the other pods have a majority, delete ${directory}, and this one joins again`;
+      const remedy = `if the other pods have a majority, delete ${directory}, and this pod will join again`;
       throw new QuorateError('journal-corrupt', `${path} is damaged; ${remedy}`);
     },
     async write(volume) {

@@ -51,7 +51,7 @@ export async function openPod<Node extends { close(): Promise<void> }>(
   const node = await openNode(gate);
   try {
     if (!('found' in node) || 'promote' in node)
-      throw new InvalidOptionError('statefulSet', 'given', 'left out, unless the node is of Raft or Zab');
+      throw new InvalidOptionError('statefulSet', 'given', 'left out, unless the member runs Raft or Zab');
     const pod = new Pod(options, node as unknown as PodNode, gate, noted);
     return { node, close: () => pod.close() };
   } catch (error) {
@@ -228,7 +228,7 @@ class Pod implements Steward {
     const wasMember = Object.hasOwn(this.#node.status().addresses, step.id);
     const limit = { clock, timeoutMs: STEP_WITHIN * electionTimeoutMs, signal: this.#end.signal };
     try {
-      await withLimit({ ...limit, what: `the change of ${step.id}` }, (end) => changeFor(step, this.#node, set, end));
+      await withLimit({ ...limit, what: `the membership change for ${step.id}` }, (end) => changeFor(step, this.#node, set, end));
     } catch (error) {
       if (!this.#end.signal.aborted && !isRoutine(error)) this.#report(error);
       return;

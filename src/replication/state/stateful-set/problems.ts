@@ -6,7 +6,7 @@ import { isNewcomer, isStranger, type PodView } from './decisions.js';
 import { firstPods, isMeantToVote } from './set.js';
 
 const GUIDE = '(see docs/guide/stateful-set.md)';
-const BY_ITSELF = 'wait: the leader does that by itself';
+const BY_ITSELF = 'wait: the leader does this automatically';
 const NO_LEADER = `wait for the other pods; if most volumes are lost, restore from one that is left ${seePage('lost-majority')}`;
 const NO_NAME = `wait until the pod runs and DNS has its name; its headless Service needs publishNotReadyAddresses: true ${GUIDE}`;
 const NOT_UP = `a new cluster begins once all founders run; that needs podManagementPolicy: Parallel, and publishNotReadyAddresses: true on the headless Service ${GUIDE}`;
@@ -44,7 +44,7 @@ export function podProblems(view: PodView, node: NodeView, found: readonly Membe
 
 /** Two pods have the logs of different clusters. */
 export function strangerProblem(own: NodeId, member: NodeId): MemberProblem {
-  const message = `${member} and ${own} have the logs of two clusters: the founders began anew on empty volumes, or one of the two has lost its stateful-set.json`;
+  const message = `${member} and ${own} have the logs of two clusters: the founders started a new cluster on empty volumes, or one of the two pods has lost its stateful-set.json`;
   const remedy = `keep a copy of the older volume, and restore from it or delete it ${GUIDE}`;
   return { member, reason: 'other-cluster', message, remedy };
 }
@@ -56,7 +56,7 @@ function lostProblem(member: NodeId, { leader }: NodeView): MemberProblem {
 
 function joining({ id, others }: PodView, { membership, leader }: NodeView): MemberProblem {
   const what =
-    membership === 'none' ? 'is not a member, and waits to be added' : 'gets the log, and waits for its vote';
+    membership === 'none' ? 'is not a member, and waits to be added' : 'is catching up, and waits to become a voter';
   const isLed = leader !== null || others.some((pod) => pod.isUp && pod.leader !== null);
   return { member: id, reason: 'not-a-member', message: `${id} ${what}`, remedy: isLed ? BY_ITSELF : NO_LEADER };
 }

@@ -129,7 +129,7 @@ export class Dispatcher {
     this.#deputy = peers.leader === peers.id && machine.contents.chain !== null ? this.#chooseDeputy() : null;
     if (this.#deputy === null) return this.#wakeForWork();
     if (before === null)
-      this.#primary.resign(new QuorateError('transferring', 'another member takes the commands over; ask again'));
+      this.#primary.resign(new QuorateError('transferring', 'another member is taking over the commands; try again'));
     if (!this.#isCallingDeputy || before !== this.#deputy) void this.#callDeputy(this.#deputy);
   }
 

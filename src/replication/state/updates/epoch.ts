@@ -103,7 +103,7 @@ export class Epoch {
     this.#keep(undefined);
     if (this.#unknown.has(call.name)) return;
     this.#unknown.add(call.name);
-    const remedy = 'it waits until a program has it, or a command cancels it';
+    const remedy = 'deploy a release that has the command, or cancel the call; until then it waits';
     this.#failures.push(new QuorateError('unknown-function', `this member lacks ${what}; ${remedy}`));
   }
 

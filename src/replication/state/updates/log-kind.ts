@@ -69,17 +69,17 @@ export class LogKind {
     const problems = differing.map((member) => otherData(member, id));
     const obstacle = this.wantsCalls && chain !== null ? this.#obstacle(chain.version) : null;
     if (obstacle === null) return problems;
-    const message = `the log cannot go back to calls, as ${id} asks: ${obstacle}`;
+    const message = `${id} has replicate: 'calls', but the log cannot go back to calls: ${obstacle}`;
     return [
       ...problems,
-      { member: id, reason: 'version-differs', message, remedy: 'change that, or remove the option replicate' },
+      { member: id, reason: 'version-differs', message, remedy: 'remove that obstacle, or remove the option replicate' },
     ];
   }
 }
 
 /** The problem of a member whose data differs from that of another one. */
 export function otherData(member: NodeId, other: string): MemberProblem {
-  const message = `${member} had other data than ${other} when the log changed over from calls`;
+  const message = `${member} had different data from ${other} when the log switched from calls to updates`;
   const remedy =
     'a command was changed, or was not deterministic; decide which member is right, and replace the others';
   return { member, reason: 'state-differs', message, remedy };

@@ -82,7 +82,7 @@ export class Primary {
         if (this.#options.machine.callsFunction(command)) callsFunctions = true;
       }
       if (this.#waitingBytes > MOST_WAITING_BYTES)
-        throw new OverloadedError('bytes of waiting commands', MOST_WAITING_BYTES);
+        throw new OverloadedError('the size in bytes of the command queue', MOST_WAITING_BYTES);
       this.#waiting.push({ commands, bytes, callsFunctions, resolve, reject });
       this.#waitingBytes += bytes;
       this.wake();

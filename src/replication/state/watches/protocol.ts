@@ -36,6 +36,6 @@ export function checkWatchedCall(call: Uint8Array): Uint8Array {
 
 /** Code `too-many-watches`. */
 export function tooManyWatches(whose: string, maxWatches: number): QuorateError {
-  const remedy = 'end those that are not needed, or raise maxWatches';
+  const remedy = 'end unused watches, or raise maxWatches';
   return new QuorateError('too-many-watches', `${whose} has reached its limit of ${maxWatches} watches; ${remedy}`);
 }

@@ -141,7 +141,7 @@ export class Watches {
     );
     const { digest, result } = Object(answer) as Partial<WatchAnswer>;
     if (typeof digest === 'string') return { digest, result };
-    throw new QuorateError('malformed', 'the member does not know watches; upgrade quorate on the members first');
+    throw new QuorateError('malformed', 'the member does not support watches; upgrade quorate on the members first');
   }
 
   /** A member that is frozen or cut off closes no connection, and its watches would wait in vain. */
@@ -165,7 +165,7 @@ export class Watches {
     const place = this.#place;
     this.#place = null;
     place?.left.abort(
-      new QuorateError('unavailable', `${place.member} does not show that it takes part in the cluster`),
+      new QuorateError('unavailable', `${place.member} cannot confirm that it is in contact with the cluster`),
     );
   }
 

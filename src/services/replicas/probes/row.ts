@@ -12,8 +12,8 @@ export async function textsOf<Column extends string>(
     `SELECT ${names.map((name) => `${columns[name]} AS "${name}"`).join(', ')} ${from} LIMIT 1`,
   );
   if (row === undefined || !names.every((name) => name in row)) {
-    const remedy = 'use a pool that leaves rows as they are, or give one in the option monitors';
-    throw new QuorateError('wrong-server', `the rows of the pool lack the names of their columns; ${remedy}`);
+    const remedy = 'use a pool that returns rows as unchanged objects, or pass such a pool in the option monitors';
+    throw new QuorateError('wrong-server', `the pool returns rows without their column names; ${remedy}`);
   }
   const textOf = (value: unknown): string => (value as { toString(): string } | null)?.toString() ?? '';
   return Object.fromEntries(names.map((name) => [name, textOf(row[name])])) as Record<Column, string>;

@@ -86,7 +86,7 @@ export class RandomFaults {
     if (options.definitionFor !== undefined) checkFunction('definitionFor', options.definitionFor);
     if (options.onFault !== undefined) checkFunction('onFault', options.onFault);
     if (this.#options === null) return checkDisturbances(options.disturbances ?? DISTURBANCES);
-    throw new InvalidOptionError('workload', workload, 'the only one under faults; await the earlier withFaults first');
+    throw new InvalidOptionError('workload', workload, 'the only running workload; await the earlier withFaults first');
   }
 
   async #strikeUntil(signal: AbortSignal): Promise<void> {

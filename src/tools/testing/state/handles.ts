@@ -79,7 +79,7 @@ export function memberHandle<State extends AnyState>(world: World, member: Membe
   const definition = member.definition as State;
   const call = (functions: object, name: string, args: readonly unknown[]): unknown => {
     if (Object.hasOwn(functions, name)) return (functions as Functions)[name]!(...args);
-    const message = `member ${id} runs a program without ${name} now; use the handle that restart returned`;
+    const message = `member ${id} now runs a program without ${name}; use the handle that restart returned`;
     throw new QuorateError('unknown-function', message);
   };
   return {

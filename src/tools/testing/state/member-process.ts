@@ -54,7 +54,7 @@ export class MemberProcess {
   /** @throws QuorateError with code `closed` unless it runs */
   get replica(): Replica<AnyState, ReplicaNode> {
     if (this.isRunning) return this.#run!.replica!;
-    throw new QuorateError('closed', `member ${this.id} is not running; restart it, and await that`);
+    throw new QuorateError('closed', `member ${this.id} is not running; await its restart first`);
   }
 
   /** Opens a replica on what the disk has. @throws InvalidOptionError unless it is down */

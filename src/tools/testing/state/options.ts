@@ -78,5 +78,5 @@ function checkIds(members: number | readonly NodeId[]): readonly NodeId[] {
 /** Returns the definition if it is one. @throws InvalidOptionError */
 export function checkDefinition<State extends AnyState>(definition: State): State {
   if (typeof (Object(definition) as Partial<AnyState>).commands === 'object') return definition;
-  throw new InvalidOptionError('definition', definition, 'what defineState returned');
+  throw new InvalidOptionError('definition', definition, 'the result of defineState');
 }

@@ -45,7 +45,7 @@ export class TimeDriver {
   /** Moves the clock until a call of the library settles. */
   call<Value>(promise: PromiseLike<Value>): Promise<Value> {
     return this.#wait('call', Infinity, promise, (_, reject) => {
-      reject(new QuorateError('timeout', 'the call waits, and no timer is left that could end it; restart a member'));
+      reject(new QuorateError('timeout', 'the call would wait forever, because no timer is left; restart a member'));
     });
   }
 

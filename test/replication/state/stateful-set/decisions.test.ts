@@ -103,7 +103,7 @@ describe('a pod', () => {
     const found = { member: 'app-3', reason: 'not-a-member', message: '', remedy: 'add it' } as const;
     const view = viewOf(pod(3, FOUNDING), pod(0, FOUNDING, { leader: 'app-0' }));
     const problems = podProblems(view, { ...node, membership: 'none' }, [found]);
-    expect(problems).toMatchObject([{ reason: 'not-a-member', remedy: 'wait: the leader does that by itself' }]);
+    expect(problems).toMatchObject([{ reason: 'not-a-member', remedy: 'wait: the leader does this automatically' }]);
   });
 
   it('names a wrong secret while it waits for the founders', () => {

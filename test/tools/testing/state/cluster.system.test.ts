@@ -28,7 +28,7 @@ describe.each(protocols)('a test cluster on %s', (_, protocol) => {
     const leader = cluster.member(await cluster.leader());
     await cluster.state.add();
     await cluster[end](leader.id);
-    await expect(leader.state.total()).rejects.toThrow(`member ${leader.id} is not running; restart it`);
+    await expect(leader.state.total()).rejects.toThrow(`member ${leader.id} is not running; await its restart`);
     expect(await cluster.state.add()).toBe(2);
     await cluster.restart(leader.id);
     expect(leader.local.total()).toBe(2);

@@ -51,7 +51,7 @@ describe('openTestState', () => {
   it('names a function that the running program does not have', async () => {
     await using seats = await openTestState(nextBooking);
     await seats.restart(booking);
-    await expect(seats.state.release('1A')).rejects.toThrow(/without release now; use the handle/);
+    await expect(seats.state.release('1A')).rejects.toThrow(/without release; use the handle/);
   });
 
   it('can restart after a restart that failed', async () => {
@@ -96,7 +96,7 @@ describe('openTestState', () => {
   });
 
   it('refuses wrong input, and calls after close', async () => {
-    await expect(openTestState({} as never)).rejects.toThrow(/definition is .*what defineState returned/);
+    await expect(openTestState({} as never)).rejects.toThrow(/definition is .*the result of defineState/);
     await expect(openTestState(booking, { members: 3 } as never)).rejects.toThrow(/use openTestCluster/);
     await expect(openTestState(booking, { snapshotEveryEntries: -1 })).rejects.toThrow(/snapshotEveryEntries is -1/);
     const seats = await openTestState(booking);
