@@ -22,7 +22,10 @@ export interface Broadcast {
 export interface QueryOptions {
   /** Ends the wait. */
   readonly signal?: AbortSignal | undefined;
-  /** How long to wait for all answers, in milliseconds. @defaultValue twice as long as news travels: 6.4 s among 10 members, 12.8 s among 100 */
+  /**
+   * How long to wait for all answers, in milliseconds.
+   * @defaultValue twice the time that gossip takes to reach all members: 6.4 s among 10 members, 12.8 s among 100
+   */
   readonly timeoutMs?: number;
   /**
    * Through how many other members each answer is also relayed, at most 8. For networks that lose messages.

@@ -14,7 +14,7 @@ export interface MemberEndpointsOptions {
    * @defaultValue its name
    */
   readonly toEndpoint?: (member: Member) => Endpoint | string | null;
-  /** Ends it; a pending `next` rejects with the reason. @defaultValue none */
+  /** Ends the iteration; a pending `next` rejects with the reason. @defaultValue none */
   readonly signal?: AbortSignal | undefined;
 }
 

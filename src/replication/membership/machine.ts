@@ -18,7 +18,8 @@ import type { MembershipCounters, MembershipState, Standing } from './state.js';
  * Group membership by SWIM with the Lifeguard extensions. Each member pings the others in turn, and updates spread by
  * gossip. A member that does not answer is suspected before it is declared failed.
  *
- * A message takes constant time, whatever the size of the group, but for `sync`, which compares all that two members know.
+ * A message takes constant time, whatever the size of the group. The exception is `sync`, which compares the full
+ * member lists.
  *
  * @group Machine
  */
@@ -104,17 +105,17 @@ export class MembershipMachine implements Machine<
     return this.#group.standing;
   }
 
-  /** What is known of another member; `undefined` when nothing is. */
+  /** Returns another member by name; `undefined` if it is unknown. */
   member(name: NodeId): Member | undefined {
     return this.#group.members.get(name);
   }
 
-  /** All other members that are known, those that are gone among them. */
+  /** All other known members, including those that failed or left. */
   members(): Iterable<Member> {
     return this.#group.members.members();
   }
 
-  /** How many members are alive or suspected, with this one. */
+  /** How many members are alive or suspected, including this one. */
   get size(): number {
     return this.#group.size;
   }

@@ -19,7 +19,7 @@ export interface Member {
   readonly name: NodeId;
   /** The member's gpid as a string. It distinguishes this run from earlier runs with the same name. */
   readonly run: string;
-  /** Where its transport is reached; `null` when others are not to dial it. */
+  /** The address of its transport; `null` if others must not connect to it. */
   readonly address: string | null;
   readonly state: MemberState;
   /** The version of the member's record in this run: higher is newer. Only the member itself raises it. */
@@ -27,9 +27,9 @@ export interface Member {
   readonly metadata: MemberMetadata;
 }
 
-/** How many entries metadata may have. */
+/** The maximum number of entries in a member's metadata. */
 export const MAX_METADATA_ENTRIES = 32;
-/** How many bytes the names and values of metadata may have together, as UTF-8. */
+/** The maximum size of a member's metadata: all names and values together, in bytes of UTF-8. */
 export const MAX_METADATA_BYTES = 512;
 /** Nobody refutes that often: a higher one is a mistake, and would leave no room to answer it. */
 export const MAX_INCARNATION = 2 ** 40;

@@ -27,16 +27,16 @@ export interface MembershipOptions extends MembershipProtocolOptions, ReportOpti
   /** Carries the messages; its id is the name of this member. Stays open when the membership is closed. */
   readonly transport: Transport;
   /**
-   * Where others reach the transport of this member; `null` when they are not to dial it.
+   * The address at which other members reach this one; `null` if they must not connect to it.
    *
-   * @defaultValue where the transport listens; if that is on all addresses of the machine, the one of `gpid`
+   * @defaultValue the address where the transport listens; if that is a wildcard address, the IP address of `gpid`
    */
   readonly address?: string | null;
   /** The channel of the transport, the same at all members. @defaultValue `'membership'` */
   readonly channelName?: string;
   /** @defaultValue `systemClock` */
   readonly clock?: Clock;
-  /** The seed of the random number generator. @defaultValue drawn by the platform */
+  /** The seed of the random number generator. @defaultValue a random seed */
   readonly seed?: number;
 }
 
@@ -80,15 +80,15 @@ export interface MembershipEvents {
    */
   conflict: [member: Member];
   /**
-   * With code `overloaded`: there are more than `maxMembers`, and some are not seen. With code `query-failed`: a handler
-   * of queries threw, or a broadcast cannot be read. Without a listener, these go to `onError`.
+   * With code `overloaded`: the group exceeds `maxMembers`, and some members are ignored. With code `query-failed`: a
+   * query handler threw, or a broadcast cannot be read. Without a listener, these go to `onError`.
    *
    * With code `membership-failed`: this member has stopped for good. Without a listener or `onError`, that is uncaught.
    */
   error: [error: QuorateError];
 }
 
-/** What {@link Membership} has counted since it was opened. */
+/** The status and counters of a {@link Membership}. */
 export interface MembershipStatus extends MembershipCounters {
   /** This member's own record. */
   readonly self: Member;
@@ -190,7 +190,7 @@ export class Membership extends Emitter<MembershipEvents> {
    * @param seeds - the addresses of some members by name; or only names, when the transport knows where they are
    * @throws InvalidOptionError, {@link ClosedError}, the reason of the signal
    * @throws QuorateError with code `no-seed` when none has answered in time; the seeds are still retried
-   * @throws QuorateError with code `same-id` when a living member that began later has the name of this one
+   * @throws QuorateError with code `same-id` when a running member that started later has the same name
    */
   async join(seeds: Readonly<Record<NodeId, string>> | readonly NodeId[], options: JoinOptions = {}): Promise<void> {
     checkOptionKeys('join', checkOptions('options', options), 'signal timeoutMs');
@@ -227,7 +227,7 @@ export class Membership extends Emitter<MembershipEvents> {
     return members.sort((a, b) => (a.name < b.name ? -1 : 1));
   }
 
-  /** What is known of a member; `undefined` when nothing is. */
+  /** Returns the member with this name; `undefined` if it is unknown. */
   member(name: NodeId): Member | undefined {
     return name === this.#transport.id ? this.#machine.self : this.#machine.member(name);
   }
@@ -243,8 +243,8 @@ export class Membership extends Emitter<MembershipEvents> {
 
   /**
    * Sets one entry of the metadata, or removes it with `null`; `setMetadata` leaves it in place. Use it when
-   * independent parts of a program each publish metadata. Resolves when this member shows it; others learn of it by
-   * gossip.
+   * independent parts of a program each publish metadata. Resolves when this member's own record has the change; others
+   * learn of it by gossip.
    *
    * @throws at once: InvalidOptionError when all metadata together would be too large, {@link ClosedError} once closed
    */
@@ -274,8 +274,8 @@ export class Membership extends Emitter<MembershipEvents> {
    * gossip. Members that are cut off for longer miss it, so do not use it for data that all members must agree on.
    *
    * @param value - at most 512 bytes with the name, as MessagePack
-   * @throws InvalidOptionError when it is too large, OverloadedError when too much waits, QuorateError with code `not-encodable`,
-   * {@link ClosedError}
+   * @throws InvalidOptionError when it is too large, OverloadedError when the queue is full, QuorateError with code
+   * `not-encodable`, {@link ClosedError}
    */
   broadcast(name: string, value: unknown = null): void {
     this.#broadcasts.broadcast(name, value);

@@ -139,6 +139,8 @@ export function eventKey({ run, time }: Pick<GroupEvent, 'run' | 'time'>): strin
 /**
  * Packs a message for sending. It uses arrays instead of objects, which halves the size. New fields are added at the
  * end, and older versions ignore them.
+ *
+ * @group Inner
  */
 export function packMessage(message: MembershipMessage): readonly unknown[] {
   const type = TYPES.indexOf(message.type);
@@ -162,6 +164,8 @@ export function packMessage(message: MembershipMessage): readonly unknown[] {
 /**
  * Parses an untrusted value. Returns `undefined` if it is not a valid message. A run is checked to be a gpid only
  * later, if the update is new.
+ *
+ * @group Inner
  */
 export function parseMessage(value: unknown): MembershipMessage | undefined {
   if (!Array.isArray(value)) return undefined;

@@ -19,7 +19,10 @@ export interface MembershipProtocolOptions {
   readonly preset?: keyof typeof presets;
   /** The interval between pings. Each ping goes to the next member in turn. @defaultValue 1000: as memberlist */
   readonly probeIntervalMs?: number;
-  /** How long an answer may take before others are asked to ping, too. @defaultValue 500: above the 99th percentile of a data centre */
+  /**
+   * How long to wait for the answer to a ping before asking other members to ping too.
+   * @defaultValue 500: above the 99th percentile of a data centre
+   */
   readonly probeTimeoutMs?: number;
   /**
    * How many others are asked to ping a member that does not answer.
@@ -65,7 +68,7 @@ export interface MembershipProtocolOptions {
    */
   readonly retransmitMultiplier?: number;
   /**
-   * How often two members compare all that they know. Above 32 members it is less often.
+   * How often two members compare their full member lists. Above 32 members the interval grows.
    *
    * @defaultValue 30000: it finds what gossip has missed, which is rare
    */
@@ -77,7 +80,7 @@ export interface MembershipProtocolOptions {
    * @defaultValue 30000: as serf
    */
   readonly healIntervalMs?: number;
-  /** How long those that failed or left are remembered. @defaultValue 86400000: a day, as serf */
+  /** How long members that failed or left are remembered. @defaultValue 86400000: a day, as serf */
   readonly forgetAfterMs?: number;
   /** The maximum number of known members, including those that failed or left. @defaultValue 65536 */
   readonly maxMembers?: number;
@@ -92,7 +95,7 @@ export const PROTOCOL_KEYS = `metadata preset probeIntervalMs probeTimeoutMs ind
 export interface MembershipMachineOptions extends MembershipProtocolOptions {
   /** The id of this member. */
   readonly name: NodeId;
-  /** Where others reach it. @defaultValue none: others answer it, and do not dial */
+  /** The address of this member. @defaultValue none: others answer it, but do not connect to it */
   readonly address?: string | null;
   /** The largest message that the transport takes, in bytes. @defaultValue no limit */
   readonly maxMessageBytes?: number;

@@ -58,15 +58,15 @@ export interface MembershipCounters {
   refuted: number;
   /** How often it suspected a member that did not answer. */
   accused: number;
-  /** How often it stood still for longer than an interval. */
+  /** How often this process was paused for longer than an interval. */
   pauses: number;
-  /** News whose run is not a gpid. */
+  /** How many received updates had an invalid gpid. */
   badRuns: number;
-  /** How often a member was not taken because of `maxMembers`. */
+  /** How often a member was ignored because of `maxMembers`. */
   refused: number;
 }
 
-/** The state of a machine that has just been made. @throws InvalidOptionError @group Machine */
+/** Returns the state of a new machine. @throws InvalidOptionError @group Machine */
 export function initialState(options: MembershipMachineOptions): MembershipState {
   const { name, run, address, metadata, seed } = resolveOptions(options);
   return {

@@ -10,7 +10,7 @@ import { decodeDelta, encodeDelta } from './delta-codec.js';
 import { MergeStore } from './store.js';
 import { Site, type MergeType, type Replica } from './types/type.js';
 
-/** What a merged state consists of: a kind of value for each name. */
+/** The type of each value of a merged state, by name: `{ visits: counter() }`. */
 // eslint-disable-next-line @typescript-eslint/no-explicit-any -- the views of all kinds
 export type MergeShape = Readonly<Record<string, MergeType<any>>>;
 
@@ -28,7 +28,7 @@ export interface MergeStateOptions {
   /** Random source for the name of this run. Two runs must not get the same name. @defaultValue `Math.random` */
   readonly random?: () => number;
   /**
-   * How large a value may be, in bytes. @defaultValue 1 MiB: with it a change fits into a message of TCP and WebSocket transports
+   * How large a value may be, in bytes. @defaultValue 1 MiB: so that a change fits into one TCP or WebSocket message
    */
   readonly maxValueBytes?: number;
 }
@@ -52,7 +52,7 @@ export class MergeState<Shape extends MergeShape> {
   readonly data: MergedData<Shape>;
   /** @internal */
   readonly store = new MergeStore();
-  /** The name under which this object writes: the id of the replica, and a part that each run draws anew. */
+  /** The name under which this object writes: the id of the replica, and a random suffix that is new in each run. */
   readonly actor: NodeId;
   /** @internal */
   readonly replica: Replica;
@@ -93,7 +93,7 @@ export class MergeState<Shape extends MergeShape> {
    * Merges the bytes from `takeDelta` or `encode` of another replica, or of an earlier run of this one. Returns whether
    * anything was new. The time to merge a delta depends on the size of the delta, not of the state.
    *
-   * @throws MalformedError for other bytes: then nothing has changed
+   * @throws MalformedError for any other bytes; the state is then unchanged
    */
   merge(bytes: Uint8Array): boolean {
     return this.store.merge(decodeDelta(bytes));

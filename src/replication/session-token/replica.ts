@@ -23,8 +23,8 @@ export interface SessionReplicaOptions {
    */
   readonly positions: (shards: readonly string[]) => SessionToken;
   /**
-   * Calls `listener` whenever a position may have changed; returns a function that ends it. A replicated state has it:
-   * `(listener) => member.onApplied(listener)`.
+   * Calls `listener` whenever a position may have changed; returns a function that removes the listener. For a
+   * replicated state: `(listener) => member.onApplied(listener)`.
    */
   readonly onChange: (listener: () => void) => () => void;
   /**
@@ -52,7 +52,7 @@ export interface SessionReplicaOptions {
    * includes them under another name. Answers then tell sessions to drop the shard. A wrong `true` breaks the
    * guarantees.
    *
-   * @defaultValue none is: right where the shards stay the same
+   * @defaultValue no shard is retired: right if the set of shards never changes
    */
   readonly isRetired?: (shard: string) => boolean;
   /**
@@ -67,7 +67,7 @@ export interface SessionReplicaOptions {
    * @defaultValue 1000: above the usual lag within one site, and short enough to try another replica afterwards
    */
   readonly timeoutMs?: number;
-  /** How many calls may wait. @defaultValue 1000: each change looks at all of them, in about 0.1 ms */
+  /** How many calls may wait. @defaultValue 1000: each change checks all waiting calls */
   readonly maxWaiting?: number;
   /** @defaultValue `systemClock` */
   readonly clock?: Clock;
@@ -85,7 +85,7 @@ function checkKeys(options: SessionReplicaOptions): void {
 /** What {@link SessionReplica.run} resolves with. */
 export interface SessionAnswer<Value> {
   readonly value: Value;
-  /** For the client's `Session`. */
+  /** The token to send back to the client, for its `Session`. */
   readonly token: string;
 }
 
@@ -131,13 +131,14 @@ export class SessionReplica {
   }
 
   /**
-   * Waits until this replica has what the session has seen, makes the call, and returns its value with the token to send back. When the
-   * call throws, send `token` of this replica with the error, if the error says something about the data.
+   * Waits until this replica has caught up with the token, makes the call, and returns its value and a new token. If
+   * the call throws an error about the data, such as "not found", send this replica's `token` with the error.
    *
    * @param token - what the client sent; `undefined` or the empty string if it sent none
-   * @throws ReplicaBehindError when it is still behind after `timeoutMs`: it says how far it is. The call was not made
-   * @throws QuorateError with code `session-lost` when no replica will ever have it, `token-too-large`, `overloaded`, `closed`
-   * @throws MalformedError for what is not a token
+   * @throws ReplicaBehindError when the replica is still behind after `timeoutMs`; the call was not made
+   * @throws QuorateError with code `session-lost` when data that the session saw is lost; `token-too-large`,
+   * `overloaded`, `closed`
+   * @throws MalformedError for an invalid token
    */
   async run<Value>(
     token: string | undefined,
@@ -154,7 +155,7 @@ export class SessionReplica {
     return answer;
   }
 
-  /** How far this replica is, as a token. @throws QuorateError with code `token-too-large` */
+  /** The current positions of this replica, as a token. @throws QuorateError with code `token-too-large` */
   get token(): string {
     return this.#format(this.#options.positions([]), 'failed');
   }
@@ -255,9 +256,9 @@ export class ReplicaBehindError extends QuorateError {
 
   /** The shard that is behind. */
   readonly shard: string;
-  /** How far the replica is. */
+  /** The position that the replica has reached. */
   readonly position: Position;
-  /** What the session has seen. */
+  /** The position that the session has seen. */
   readonly needed: Position;
 
   constructor(shard: string, position: Position, needed: Position, timeoutMs: number) {
@@ -283,7 +284,7 @@ function tokenTooLargeError(problem: string, outcome: Outcome): QuorateError {
   return new QuorateError('token-too-large', `the session token ${problem}: ${remedy}`, { outcome });
 }
 
-/** What {@link positionsOf} needs of a member: those of `quorate/state` have it. */
+/** The methods that {@link positionsOf} needs. Members of `quorate/state` have them. */
 export interface AppliedLogMember {
   /** Returns the last index that the member has applied. */
   readonly status: () => { readonly appliedIndex: number };
@@ -299,8 +300,8 @@ export interface AppliedLogMember {
 /**
  * The positions of a member of a replicated state, for {@link SessionReplica}: `new SessionReplica(positionsOf(member))`.
  *
- * @param shard - names the state, where sessions use several
- * @param epoch - raise it on all members when the state is founded again from a backup
+ * @param shard - the name of this state in tokens; set it if sessions use several states
+ * @param epoch - raise it on all members when the state is restored from a backup
  */
 export function positionsOf(
   member: AppliedLogMember,

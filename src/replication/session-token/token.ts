@@ -28,7 +28,7 @@ const VERSION = '1';
  */
 const RETIRED = '=00.0';
 
-/** Negative when `a` comes first, positive when `b` does, 0 when they are equal. By epoch, then by index. */
+/** Compares two positions by epoch, then by index. Negative if `a` is earlier, positive if it is later, 0 if equal. */
 export function comparePositions(a: Position, b: Position): number {
   return a.epoch - b.epoch || a.index - b.index;
 }
@@ -178,7 +178,7 @@ export class Session {
    * Merges the token of an answer into the session. Answers may arrive in any order: a session never goes back. Shards
    * that the answer marks as retired are dropped.
    *
-   * @throws MalformedError for what is not a token
+   * @throws MalformedError for an invalid token
    * @throws OverloadedError when the session has then seen more than 1000 shards: begin another one
    */
   receive(token: string): void {

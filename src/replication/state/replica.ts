@@ -52,7 +52,7 @@ export interface ReplicaOptions<State extends AnyState = AnyState>
    * data, and you can start the older program. Needed with one or two members, where rolling back a majority leaves no
    * member that could run `revert`.
    *
-   * @defaultValue none: this member wants the version of its program
+   * @defaultValue none: the data is migrated to the version of the program
    */
   readonly revertTo?: number;
   /**

@@ -26,7 +26,7 @@ export interface ReplicaRouterOptions<Name extends string = string> extends Repo
    * names, so use the same ones in all processes.
    */
   readonly servers: Readonly<Record<Name, Database>>;
-  /** Servers that must never count as the primary. One that takes writes is refused. @defaultValue none */
+  /** Servers that must never count as the primary. If one of them accepts writes, it is refused. @defaultValue none */
   readonly replicaOnly?: readonly NoInfer<Name>[];
   /** Pools for the polls, of one connection each, so that polls do not queue behind your queries. @defaultValue those in `servers` */
   readonly monitors?: Readonly<Partial<Record<NoInfer<Name>, Database>>>;
@@ -40,9 +40,12 @@ export interface ReplicaRouterOptions<Name extends string = string> extends Repo
   readonly balancer?: Balancer;
   /** The pause between polls of a server, in milliseconds. It is 4 ms while calls wait. @defaultValue 100 */
   readonly pollMs?: number;
-  /** After how many milliseconds without an answer to a poll a replica is no longer used. @defaultValue 2000 */
+  /** The time limit of a poll, in milliseconds. A replica that misses it is not used. @defaultValue 2000 */
   readonly pollTimeoutMs?: number;
-  /** A replica that lags by more milliseconds serves only reads whose `maxAgeMs` allows it. @defaultValue 5000 */
+  /**
+   * The maximum lag, in milliseconds. A replica that lags more serves only reads whose `maxAgeMs` allows it.
+   * @defaultValue 5000
+   */
   readonly maxLagMs?: number;
   /**
    * How long a read waits for a replica that has almost caught up before it goes to the primary, in milliseconds.
@@ -58,7 +61,7 @@ export interface ReplicaRouterOptions<Name extends string = string> extends Repo
   readonly timeoutMs?: number;
   /** @defaultValue `systemClock` */
   readonly clock?: Clock;
-  /** For the default balancer. @defaultValue the platform's */
+  /** For the default balancer. @defaultValue `systemRandom` */
   readonly random?: () => number;
 }
 

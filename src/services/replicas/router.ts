@@ -53,23 +53,27 @@ export interface ReplicaRouter<Name extends string = string> extends AsyncDispos
     work: (query: Query, server: Name) => Result | Promise<Result>,
     options?: RouteOptions,
   ): Promise<Result>;
-  /** As {@link read}, for an ORM: `work` gets the name of the server, and uses its own client of it. It runs once. */
+  /**
+   * As {@link read}, for an ORM: `work` gets the name of the server, and uses your client for that server. It runs
+   * once.
+   */
   readOn<Result>(work: (server: Name) => Result | PromiseLike<Result>, options?: ReadRouteOptions): Promise<Result>;
   /** As {@link write}, for an ORM: `work` gets the name of the primary, and must have committed when it ends. It runs once. */
   writeOn<Result>(work: (server: Name) => Result | PromiseLike<Result>, options?: RouteOptions): Promise<Result>;
   /**
-   * Makes a session see all that the primary has committed: call it after a write that the router did not run. It does not fail when
-   * the primary does. Prefer {@link writeOn}, which also notices a failover during the write.
+   * Makes a session see all that the primary has committed: call it after a write that the router did not run. It
+   * resolves even if the primary is down. Prefer {@link writeOn}, which also notices a failover during the write.
    */
   noteWrite(session: Session): Promise<void>;
-  /** What the last polls have shown. Makes no query. */
+  /** Returns the roles and lags from the last polls. Makes no query. */
   status(): ReplicaRouterStatus<Name>;
   /** Stops the polls, and rejects the calls that wait. Work that has begun goes on, and your pools stay open. */
   close(): Promise<void>;
 }
 
 /**
- * Finds the primary among the servers, and polls them all until it is closed.
+ * Opens a router that sends writes to the primary, and reads to replicas that have caught up. It finds the primary
+ * among the servers, and polls all of them until it is closed.
  *
  * @typeParam Name - the names of the servers
  * @throws QuorateError with code `no-primary` if no server takes writes, or if it cannot tell which of several is the primary

@@ -17,7 +17,7 @@ export interface RoutedServerStatus {
 }
 
 /**
- * What a router knows, and what it has done.
+ * The status and counters of a router.
  *
  * @typeParam Name - the names of the servers
  */
@@ -26,7 +26,9 @@ export interface ReplicaRouterStatus<Name extends string = string> {
   readonly primary: Name | null;
   /** In the order of the option `servers`. */
   readonly servers: readonly RoutedServerStatus[];
-  /** How many reads went to a replica, to the primary as asked, and to the primary since no replica was fit. */
+  /**
+   * How many reads went to a replica, to the primary by choice, and to the primary because no replica could serve them.
+   */
   readonly reads: Readonly<Record<'replica' | 'primary' | 'fallback', number>>;
   /** How many calls wait for a server now. */
   readonly waiting: number;

@@ -74,7 +74,7 @@ export class ShardClient implements AsyncDisposable {
     void this.#dialMembers(new MemberAddresses(transport));
   }
 
-  /** The functions of a service. Make them once, not for each call. @throws InvalidOptionError */
+  /** Returns a function for each method of a service. Call it once, and keep the result. @throws InvalidOptionError */
   service<M extends Methods>(definition: ServiceDefinition<M>): KeyedClient<M> {
     const calls = Object.entries(serviceClient<Methods>(checkUnary(definition), this.#settings));
     const keyed = calls.map(([name, call]) => [

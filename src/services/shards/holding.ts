@@ -9,7 +9,7 @@ import type { Guard } from '../coordination/store.js';
 
 /** A shard that this process owns. Pass it as `guard` to writes of the store, and its `token` to everything else that you write. */
 export interface OwnedShard extends Guard {
-  /** From 0. */
+  /** The number of the shard, from 0. */
   readonly shard: number;
   /** Aborts when work must wind down. The next owner starts once `run` and the calls under way have ended, or after `drainMs`. */
   readonly releasing: AbortSignal;

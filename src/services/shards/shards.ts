@@ -34,7 +34,10 @@ export interface ShardsOptions extends ReportOptions, CallOptions {
   readonly run?: (shard: OwnedShard) => unknown;
   /** With `false` this process takes no shards and only finds their owners, as a gateway does. @defaultValue `true` */
   readonly owns?: boolean;
-  /** What others see as the owner. For `shardClient`, the id of the transport. @defaultValue a random text */
+  /**
+   * The id of this process, which others see as the owner. For `shardClient`, the id of the transport.
+   * @defaultValue a random string
+   */
   readonly id?: string;
   /** Where calls reach this process. @defaultValue none */
   readonly address?: string;
@@ -49,7 +52,7 @@ export interface ShardsOptions extends ReportOptions, CallOptions {
 /** Who has the shards, as far as this process knows. */
 export interface ShardsStatus {
   readonly members: readonly ShardMember[];
-  /** By shard; `null` for one that is free. */
+  /** The owner of each shard; `null` for a shard without one. */
   readonly owners: readonly (ShardMember | null)[];
   /** The shards of this process. */
   readonly owned: readonly number[];
@@ -118,7 +121,7 @@ export function labelOf(store: CoordinationStore): string {
  * {@link openShards}.
  */
 export class Shards implements AsyncDisposable {
-  /** What others see as the owner. */
+  /** The id of this process, which others see as the owner. */
   readonly id: string;
   /** Whether this process takes shards. */
   readonly owns: boolean;
@@ -158,8 +161,8 @@ export class Shards implements AsyncDisposable {
   }
 
   /**
-   * The owner of a key, as this process last heard from the store. Waits while there is none. The shard may have moved since, so the owner
-   * must check, by {@link Shards.runOwned}.
+   * The owner of a key, according to the last update from the store. Waits while there is none. The shard may have
+   * moved since, so the owner must check, by {@link Shards.runOwned}.
    *
    * @throws TimeoutError with outcome `failed`; OverloadedError when 10,000 calls wait; ClosedError; InvalidOptionError
    */
@@ -187,7 +190,7 @@ export class Shards implements AsyncDisposable {
     throw new RequestError('not-owner', message);
   }
 
-  /** What this process last heard from the store. */
+  /** Returns the members and owners, according to the last update from the store. */
   status(): ShardsStatus {
     const { view, count } = this.#rules;
     const memberOf = ({ id, address }: ShardMember): ShardMember => ({ id, address });

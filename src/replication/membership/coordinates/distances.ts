@@ -17,7 +17,7 @@ interface Place {
 }
 
 /**
- * Estimates how long messages travel between the members of a group, from the pings that it sends anyway. Create one
+ * Estimates the round-trip times between the members of a group, from the pings that they send anyway. Create one
  * for each `Membership`. Good enough to prefer nearby servers, but not to set timeouts: half of the estimates are wrong
  * by 5 % or more, some by far, and a member that reports false coordinates is believed.
  *
@@ -28,7 +28,7 @@ export class Distances {
   readonly #position: NetworkPosition;
   readonly #known = new LinkedMap<NodeId, Place>();
 
-  /** @param random - uniform in [0, 1); by default that of the platform */
+  /** @param random - uniform in [0, 1); by default `systemRandom` */
   constructor(membership: Pick<Membership, 'on' | 'off' | 'locate'>, random: () => number = systemRandom) {
     this.#membership = checkOptions('membership', membership, 'a Membership');
     this.#position = new NetworkPosition(random);
@@ -42,13 +42,16 @@ export class Distances {
     return there && distance(this.#position.coordinate, there.coordinate);
   }
 
-  /** The estimated round-trip time between two other members, in milliseconds; `undefined` when nothing is known of one of them. */
+  /**
+   * The estimated round-trip time between two other members, in milliseconds; `undefined` if the coordinates of either
+   * are unknown.
+   */
   between(a: NodeId, b: NodeId): number | undefined {
     const [from, to] = [this.#known.get(a), this.#known.get(b)];
     return from && to && distance(from.coordinate, to.coordinate);
   }
 
-  /** Ends the measurements. What is known stays. */
+  /** Stops measuring. The current estimates stay available. */
   close(): void {
     this.#membership.off('answered', this.#answered);
   }

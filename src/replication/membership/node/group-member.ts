@@ -45,8 +45,8 @@ export class GroupMember extends Membership {
    * Resolves when a seed has answered, so that this member knows the group. Resolves at once if this process is the
    * only seed. Seeds that do not answer are still retried, even after this call rejects.
    *
-   * @throws QuorateError with code `no-seed` when none has answered in time, `same-id` when a seed, or a living member that began later, has
-   * the name of this one; ClosedError; the reason of the signal
+   * @throws QuorateError with code `no-seed` when none has answered in time, `same-id` when a seed, or a running member
+   * that started later, has the same name; ClosedError; the reason of the signal
    */
   async ready(options: ReadyOptions = {}): Promise<void> {
     checkOptionKeys('ready', checkOptions('options', options), 'signal timeoutMs');
@@ -58,8 +58,8 @@ export class GroupMember extends Membership {
   /**
    * Changes the key of the whole group while it runs. Takes three queries. Members that start later need the new secret in their options.
    *
-   * When members do not confirm, nobody is shut out: the old key stays valid, and the result names them. Members that failed are not
-   * asked, and need the new secret when they come back.
+   * If some members do not confirm, the old key stays valid, and the result lists those members. Members that failed
+   * are not asked, and need the new secret when they come back.
    *
    * @param secret - at least 16 random bytes; a string counts as UTF-8
    * @throws InvalidOptionError when it is too short; QuorateError with code `no-secret` when the group has none; as `query`

@@ -19,7 +19,10 @@ export interface KeyRotation {
   readonly id: string;
   /** Whether the whole group uses the new key, and refuses the old one. */
   readonly isDone: boolean;
-  /** The members that did not confirm the last step, and may lack the key or not use it yet. Call again when they are there. */
+  /**
+   * The members that did not confirm the last step, and may lack the key or not use it yet. Call again when they are
+   * reachable.
+   */
   readonly missing: readonly NodeId[];
 }
 

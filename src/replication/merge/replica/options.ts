@@ -12,7 +12,9 @@ import type { Member } from '../../../io/driver/members.js';
 import type { NodeOptions } from '../../../io/driver/node-options.js';
 import type { MergeShape } from '../state.js';
 
-/** Where the other replicas are, by id, in the form that the transport uses; `null` where it knows the address by other means. */
+/**
+ * The addresses of the replicas by id, in the transport's format; `null` if the transport already knows the address.
+ */
 export type MergePeers = Readonly<Record<NodeId, string | null>>;
 
 /** Options of {@link openMergeReplica}. */

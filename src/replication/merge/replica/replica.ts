@@ -52,7 +52,7 @@ export interface MergeReplicaEvents {
 export interface MergeReplicaStatus extends Omit<NodeStatus, 'admitted'> {
   /** The other replicas. */
   readonly peers: readonly NodeId[];
-  /** How many values there are: counters have one for each replica that added. */
+  /** How many entries the state holds. A counter has one for each replica that added to it. */
   readonly entries: number;
   /** How many transfers from peers it dropped at `maxIncomingBytes`. */
   readonly droppedTransfers: number;
@@ -141,9 +141,10 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
   }
 
   /**
-   * How far this replica is, for `SessionReplica` of `quorate/session-token`: `new SessionReplica(replica)`.
+   * Returns the positions that this replica has reached, for `SessionReplica` of `quorate/session-token`:
+   * `new SessionReplica(replica)`.
    *
-   * @param shards - those that a session has seen
+   * @param shards - the shards that a session has seen
    */
   readonly positions = (shards: readonly string[] = []): Record<string, { epoch: number; index: number }> => {
     const prefix = `${this.#options.group}/`;
@@ -297,7 +298,7 @@ function* piecesOf(store: MergeStore): Generator<Uint8Array, void, undefined> {
  * replica is usable at once, even if no other replica is reachable.
  *
  * @throws InvalidOptionError
- * @throws MalformedError when the journal holds what replicas did not write
+ * @throws MalformedError when the journal has records that no replica wrote
  */
 export async function openMergeReplica<Shape extends MergeShape>(
   options: MergeReplicaOptions<Shape>,

@@ -48,7 +48,7 @@ export class MergedCounter {
     this.#min = min;
   }
 
-  /** The sum of what all replicas added, as far as this one knows. O(replicas that added). */
+  /** The sum of what all replicas added, as far as this replica knows. O(replicas that added). */
   get value(): number {
     const parts = new Parts(this.#site);
     let value = 0;

@@ -45,7 +45,7 @@ export interface ReplicatedMap<K extends StateKey = Key, V = unknown, Input = Pl
   delete(key: K): boolean;
 }
 
-/** A collection of values by key, in the order in which keys were added. Reading and writing take about 2 µs at a million keys. */
+/** Declares a map of values by key, in insertion order. */
 export function map<K extends StateKey = string, V = unknown>(): CollectionKind<ReplicatedMap<K, V>, MapReader<K, V>> {
   return { kind: 'map', create: (changes, expiries) => new InsertionOrderedMap<K, V>(changes, expiries) };
 }

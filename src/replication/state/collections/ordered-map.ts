@@ -30,7 +30,7 @@ export interface OrderedMap<K extends StateKey = Key, V = unknown, Input = Plain
 
 /**
  * Declares a map that is sorted by key and can be read by range. Numbers sort first, then strings by UTF-16 code unit,
- * then tuples part by part. At a million keys, a read takes 1 to 2 µs and adding a key about 4 µs.
+ * then tuples part by part.
  */
 export function orderedMap<K extends StateKey = string, V = unknown>(): CollectionKind<
   OrderedMap<K, V>,

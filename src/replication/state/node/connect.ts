@@ -35,7 +35,7 @@ export interface ConnectOptions<State extends AnyState = AnyState> extends Clien
 export interface ConnectedClient<State extends AnyState = AnyState> extends StateClient<State>, BackupCall {}
 
 /**
- * Connects a client over TCP with the members that replicate a state. Resolves at once: the first call finds the leader.
+ * Connects a client over TCP to the members that replicate a state. Resolves at once: the first call finds the leader.
  *
  * @throws InvalidOptionError
  * @throws QuorateError with code `unknown-option` for a misspelling of `secret` or `tls`; other unknown options warn

@@ -7,7 +7,7 @@ import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/o
 import { MAX_MEMBERS } from '../../../io/driver/members.js';
 import { addressOf, firstPods, MAX_DOMAIN_LENGTH, ordinalOf, type PodSet } from '../stateful-set/set.js';
 
-/** Where the pods of a StatefulSet find each other. The same in all of them; `{}` takes all defaults. */
+/** How the pods of a StatefulSet find each other. Give all pods the same options; `{}` takes all defaults. */
 export interface StatefulSetOptions {
   /** The headless Service: `serviceName` of the StatefulSet. @defaultValue the name of the StatefulSet */
   readonly service?: string;
@@ -18,8 +18,8 @@ export interface StatefulSetOptions {
   /** The port between members. A pod listens at the variable `POD_IP`, or else at `0.0.0.0`. @defaultValue 4100 */
   readonly port?: number;
   /**
-   * How many pods, from ordinal 0 on, found the cluster: 1 to 9. Never scale below this number, and never derive it
-   * from `replicas`. Up to `founders - 1` further pods vote; the rest are learners.
+   * How many pods, from ordinal 0 on, are the founding members: 1 to 9. Never scale below this number, and never derive
+   * it from `replicas`. Up to `founders - 1` further pods vote; the rest are learners.
    *
    * @defaultValue 3
    */

@@ -10,13 +10,13 @@ import type { World } from './world.js';
 
 /** What `withFaults` did to a cluster. */
 export interface Fault {
-  /** When, by `clock.now()`. */
+  /** When the fault happened, by `clock.now()`. */
   readonly atMs: number;
   /**
    * The method of {@link TestCluster} that has the same effect, except that this `heal` does not end the disturbances.
    */
   readonly type: 'crash' | 'stop' | 'restart' | 'partition' | 'isolate' | 'heal';
-  /** The members that it struck. For `partition`, one of the two sides. */
+  /** The affected members. For `partition`, one of the two sides. */
   readonly members: readonly NodeId[];
 }
 

@@ -22,7 +22,7 @@ export interface TestStateOptions extends Omit<
   | 'revertTo'
   | 'maxApplyDelayMs'
 > {
-  /** Decides all that is random: the same seed gives the same run. A whole number from 0 to 2^32 - 1. @defaultValue 1 */
+  /** Seeds all randomness: the same seed gives the same run. A whole number from 0 to 2^32 - 1. @defaultValue 1 */
   readonly seed?: number;
   /** The wall time before the members start, in milliseconds since the Unix epoch. @defaultValue 2025-01-01T00:00:00Z */
   readonly wallMs?: number;

@@ -30,7 +30,10 @@ export interface TestCluster<State extends AnyState = AnyState> extends TestCall
    * @throws QuorateError with code `closed` if it is not running
    */
   crash(id: NodeId): Promise<void>;
-  /** Ends a member in good order: a leader hands over first. @throws QuorateError with code `closed` if it is not running */
+  /**
+   * Stops a member gracefully: a leader hands over first.
+   * @throws QuorateError with code `closed` if it is not running
+   */
   stop(id: NodeId): Promise<void>;
   /**
    * Starts a member on its journal. If it reaches a majority, this waits until it has caught up and announced its program.
