@@ -12,9 +12,9 @@ export interface AgentReport {
   readonly maxInFlight?: number;
   /** Whether the operator allows requests to the server: false for `drain` and `maint`, true for `ready`. */
   readonly admitted?: boolean;
-  /** Set for `drain`: it keeps its sessions and wants no new ones. */
+  /** Set for `drain`: the server keeps its sessions and gets no new ones. */
   readonly keepsSessions?: true;
-  /** Whether it works: false for `down`, `fail` and `stopped`. */
+  /** Whether the server is up: false for `down`, `fail` and `stopped`. */
   readonly up?: boolean;
 }
 
@@ -24,15 +24,15 @@ const MAX_LENGTH = 1024;
 const MAX_ABSOLUTE_WEIGHT = 256;
 
 /**
- * Reads a report of HAProxy's agent-check: one line of words such as `75%`, `weight:50`, `up`, `ready`, `drain`, `maint`,
- * `down`, `maxconn:30`, separated by spaces, tabs or commas; text after `#` is ignored. Of contradicting words the last one
- * counts. Unknown words are ignored.
+ * Reads a report of HAProxy's agent-check: one line of words such as `75%`, `weight:50`, `up`, `ready`, `drain`,
+ * `maint`, `down`, `maxconn:30`, separated by spaces, tabs or commas; text after `#` is ignored. If words contradict
+ * each other, the last one wins. Unknown words are ignored.
  *
- * @throws MalformedError when it is too long, or a number is invalid
+ * @throws MalformedError if the report is too long, or a number is invalid
  */
 export function parseAgentReport(text: string): AgentReport {
   if (typeof text !== 'string' || text.length > MAX_LENGTH)
-    throw new MalformedError(`the report of an agent must be a text of at most ${MAX_LENGTH} characters`);
+    throw new MalformedError(`an agent report must be a string of at most ${MAX_LENGTH} characters`);
   const [line] = text.split(/[\r\n#]/, 1) as [string];
   const { weight, state, ...rest }: Words = line
     .toLowerCase()
@@ -62,7 +62,7 @@ function meaningOf(word: string): Words {
 function number(digits: string, word: string, max = Infinity): number {
   if (/^\d{1,9}$/.test(digits) && Number(digits) <= max) return Number(digits);
   const limit = max === Infinity ? '' : ` up to ${max}`;
-  throw new MalformedError(`an agent reported ${JSON.stringify(word)}; it must have a whole number${limit}`);
+  throw new MalformedError(`an agent reported ${JSON.stringify(word)}; its value must be a whole number${limit}`);
 }
 
 /** What the agent of a node has said. */
@@ -144,7 +144,7 @@ export class AgentWeights {
   }
 
   /**
-   * Takes the report of a server's agent; see `parseAgentReport`. Ignored for unknown servers.
+   * Applies the report of a server's agent; see `parseAgentReport`. Ignored for unknown servers.
    *
    * @throws MalformedError
    */

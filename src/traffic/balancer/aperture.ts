@@ -7,7 +7,7 @@ export interface ApertureOptions {
   /** How many clients there are. */
   readonly clients: number;
   /**
-   * How many servers a client uses at least.
+   * The minimum number of servers that each client uses.
    *
    * @defaultValue 12, as in Finagle
    */

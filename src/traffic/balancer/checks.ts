@@ -49,5 +49,5 @@ export function isEmpty(value: Pick<Balancer<never>, 'nodes'>): boolean {
 export function draw(random: () => number): number {
   const drawn = random();
   if (drawn >= 0 && drawn < 1) return drawn;
-  throw new InvalidOptionError('what random returned', drawn, 'a number from 0 to below 1, as Math.random gives it');
+  throw new InvalidOptionError('the result of random()', drawn, 'a number from 0 to below 1, as from Math.random');
 }

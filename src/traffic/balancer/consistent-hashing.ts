@@ -22,7 +22,7 @@ export interface ConsistentHashingOptions<Context> {
    */
   readonly hash?: (nodes: readonly WeightedNode[]) => ConsistentHash;
   /**
-   * How many requests a server may have at a time. A full one is passed over.
+   * The maximum number of concurrent requests per server. A full server is skipped.
    *
    * @defaultValue none
    */
@@ -72,7 +72,7 @@ export class ConsistentHashing<Context> extends UncountedMembers<Context> {
     const { key, hash = (list) => new HashRing(list), maxInFlight, fallback = new RoundRobin() } = options;
     this.#key = checkFunction('key', key, 'a function that returns the key of a request');
     this.#maxInFlight = maxInFlight === undefined ? Infinity : checkNumber('maxInFlight', maxInFlight, { min: 1 });
-    this.#fallback = checkEmpty('fallback', fallback, 'an empty balancer: it gets the servers of this one');
+    this.#fallback = checkEmpty('fallback', fallback, 'an empty balancer; servers are added to it for you');
     const list = checkNodes(nodes);
     // All at once, since some algorithms place by the order in which nodes come.
     this.#hash = checkFunction('hash', hash)(list.map(([node, weight]) => [node, placed(weight)]));
@@ -118,7 +118,7 @@ export class ConsistentHashing<Context> extends UncountedMembers<Context> {
   /**
    * Picks the key's most preferred server that can take a request. Without a key, the `fallback` picks.
    *
-   * @throws NoNodeError, OverloadedError when all nodes that are available have `maxInFlight` requests
+   * @throws NoNodeError, OverloadedError when all available servers have `maxInFlight` requests
    */
   pick(context: Context): Lease {
     const key = this.#key(context);

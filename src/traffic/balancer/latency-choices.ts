@@ -18,9 +18,9 @@ const LONGEST = 300;
 
 /** Options of the strategies that pick by latency. */
 export interface LatencyOptions {
-  /** Uniform in [0, 1). @defaultValue `Math.random` */
+  /** Returns a random number in [0, 1). @defaultValue `Math.random` */
   readonly random?: () => number;
-  /** Monotonic milliseconds. @defaultValue `performance.now` */
+  /** Returns the time of a monotonic clock, in milliseconds. @defaultValue `performance.now` */
   readonly now?: () => number;
   /**
    * How fast an unused server's cost decays, so that a slow server is tried again: the milliseconds in which the cost

@@ -25,14 +25,14 @@ class Peer extends UncountedMember {
 }
 
 /**
- * Picks the same server for the same client, exactly as nginx's `ip_hash` does with the same servers, order and weights. It
- * hashes the first three bytes of an IPv4 address, so a network of 256 shares a server, and all of an IPv6 address.
- * Anything but an address counts as 0.0.0.0.
+ * Picks the same server for the same client, exactly as nginx's `ip_hash` does with the same servers, order and
+ * weights. It hashes the first three bytes of an IPv4 address, so a /24 network shares a server. IPv6 addresses are
+ * hashed whole. An invalid address counts as 0.0.0.0.
  *
- * For replacing nginx. Each change of the list or of a weight moves most clients; `ConsistentHashing` moves few. Clients of
- * a server that is down are spread over the others, and return later.
+ * Use it to replace nginx. Each change of the list or of a weight moves most clients; `ConsistentHashing` moves few.
+ * Clients of a server that is down are spread over the others, and return later.
  *
- * O(servers). Weights are whole numbers, together at most some hundreds.
+ * O(servers). Weights must be whole numbers. Keep their sum to a few hundred.
  *
  * @typeParam Context - what the address is taken from
  */
@@ -58,7 +58,7 @@ export class NginxIpHash<Context> extends Members<Peer, Context> {
     this.addAll(nodes);
   }
 
-  /** Adds a node behind the others, or changes the weight of one. @throws InvalidOptionError */
+  /** Adds a server at the end of the list, or changes its weight. @throws InvalidOptionError */
   override add(node: string, weight = 1): void {
     if (Number.isFinite(weight) && weight % 1 !== 0)
       throw new InvalidOptionError(`weight of ${node}`, weight, 'a whole number from 0');
@@ -66,13 +66,13 @@ export class NginxIpHash<Context> extends Members<Peer, Context> {
     this.#totalWeight = 0;
   }
 
-  /** Removes a node. Returns whether it was there. */
+  /** Removes a server. Returns whether it was there. */
   override remove(node: string): boolean {
     this.#totalWeight = 0;
     return super.remove(node);
   }
 
-  /** The node of a client. @throws NoNodeError */
+  /** Picks the server for a client's address. @throws NoNodeError */
   pick(context: Context): Lease {
     const active = this.active();
     if (this.#totalWeight === 0) {

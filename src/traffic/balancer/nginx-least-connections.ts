@@ -7,11 +7,11 @@ class SmoothMember extends CountedMember {
 }
 
 /**
- * Picks the server with the fewest requests in flight relative to its weight, as
- * `least_conn` of nginx. Equal ones take turns by weight: 5/1/1 gives `aabacaa` for requests that end at once.
+ * Picks the server with the fewest requests in flight relative to its weight, like nginx's `least_conn`. Tied servers
+ * take turns by weight: 5/1/1 gives `aabacaa` for requests that end at once.
  *
- * For one balancer that sees all requests, with shares by weight also while servers are idle. With many clients use
- * `LeastOutstanding`. Not for thousands of servers.
+ * Use it when one balancer sees all requests, and idle servers should get shares by weight. With many clients use
+ * `LeastOutstanding`. It is slow with thousands of servers.
  *
  * O(servers).
  */

@@ -7,8 +7,8 @@ import type { Signer } from './layers/sessions/cookie-token.js';
 /** Options of {@link hmacSigner}. */
 export interface HmacSignerOptions {
   /**
-   * Old secrets whose signatures are still valid, at most 3. To change a secret, first give all balancers the new one here;
-   * then sign with it and keep the old one here while sessions last.
+   * Old secrets whose signatures are still valid, at most 3. To rotate the secret, first add the new one here on all
+   * balancers. Then sign with the new one, and keep the old one here until its sessions end.
    *
    * @defaultValue none
    */
@@ -26,7 +26,7 @@ const SIGNATURE_BYTES = 16;
 const PURPOSE = 'quorate/balancer/sessions 1';
 
 /**
- * Signs the cookies of `CookieSessions` by HMAC-SHA256, in 22 characters. Takes some microseconds.
+ * Signs the cookies of `CookieSessions` with HMAC-SHA256. A signature has 22 characters and takes a few microseconds.
  *
  * @param secret - at least 16 random bytes, the same in all balancers
  * @throws InvalidOptionError

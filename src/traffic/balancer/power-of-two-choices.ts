@@ -39,13 +39,13 @@ export abstract class TwoChoices<M extends CountedMember> extends Members<M> {
 
 /** Options of {@link PowerOfTwoChoices}. */
 export interface PowerOfTwoChoicesOptions {
-  /** Uniform in [0, 1). @defaultValue `Math.random` */
+  /** Returns a random number in [0, 1). @defaultValue `Math.random` */
   readonly random?: () => number;
   /**
-   * Draws both servers by their weights, so that shares follow weights also while servers are idle. A pick then takes
+   * Draws both servers by their weights, so that shares follow weights even while servers are idle. A pick then takes
    * O(log servers).
    *
-   * @defaultValue false: all servers are drawn equally often, and of two idle ones the heavier is taken
+   * @defaultValue false: all servers are drawn equally often, and the heavier of two idle servers wins
    */
   readonly drawByWeight?: boolean;
 }

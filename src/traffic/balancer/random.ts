@@ -6,14 +6,14 @@ import { UncountedMembers } from './members.js';
 
 /** Options of {@link Random}. */
 export interface RandomOptions {
-  /** Uniform in [0, 1). @defaultValue `Math.random` */
+  /** Returns a random number in [0, 1). @defaultValue `Math.random` */
   readonly random?: () => number;
 }
 
 /**
- * Picks any server with the same chance. Ignores weights other than 0.
+ * Picks a server uniformly at random. Ignores weights other than 0.
  *
- * For many clients that make few requests each. One client with few servers spreads its requests more evenly by
+ * Use it when many clients make few requests each. A single client with few servers gets a more even spread from
  * `RoundRobin` or `PowerOfTwoChoices`. O(1).
  */
 export class Random extends UncountedMembers {

@@ -3,11 +3,11 @@ import type { Balancer, Nodes, NodeState } from './balancer.js';
 import { checkNodes } from './checks.js';
 
 /**
- * Sets the list of servers: adds new ones, changes weights, removes those that are missing. Works with anything that has
- * `nodes`, `add` and `remove`, such as `HealthChecks`. `followEndpoints` of `quorate/balancer/layers` does it for each list
- * of a source.
+ * Sets the list of servers: adds new ones, changes weights, removes those that are missing. Works with anything that
+ * has `nodes`, `add` and `remove`, such as `HealthChecks`. `followEndpoints` of `quorate/balancer/layers` does the same
+ * for each list that a source yields.
  *
- * When a server is refused nothing changes.
+ * If any server is rejected, nothing changes.
  *
  * @throws InvalidOptionError as `add` does
  */

@@ -6,7 +6,7 @@ import { checkBalancer, checkNode, MAX_WEIGHT } from './checks.js';
 export interface LoadReport {
   /** Requests a second. */
   readonly requestsPerSecond: number;
-  /** How busy it is, from 0 to 1 and above. */
+  /** How busy the server is: 1 is full load, and higher values are allowed. */
   readonly utilization: number;
   /** Failed requests a second. @defaultValue 0 */
   readonly errorsPerSecond?: number;
@@ -81,7 +81,10 @@ export class ReportedWeights {
     return this.#balancer.stateOf?.(node);
   }
 
-  /** Adds a server to the balancer, with the weight of its reports, or with 0. @throws InvalidOptionError */
+  /**
+   * Adds a server to the balancer, weighted by its reports. `weight` is ignored, except that 0 drains the server.
+   * @throws InvalidOptionError
+   */
   add(node: string, weight = 1): void {
     checkNode(node, weight);
     this.#balancer.add(node, weight === 0 ? 0 : (this.#weights.get(node) ?? 1));

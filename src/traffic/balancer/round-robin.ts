@@ -6,7 +6,7 @@ import { placeBehind, UncountedMembers, type Member } from './members.js';
 /** Options of {@link RoundRobin}. */
 export interface RoundRobinOptions {
   /**
-   * Draws the first server, from 0 to below 1. Use it when many clients make few requests each.
+   * Picks a random first server; must return a number in [0, 1). Use it when many clients make few requests each.
    *
    * @defaultValue none: begins with the first server
    */
@@ -16,8 +16,8 @@ export interface RoundRobinOptions {
 /**
  * Picks one server after the other, in the order in which they were added. Ignores weights other than 0.
  *
- * For equal servers and requests. Where some requests take far longer, `LeastOutstanding` and `PowerOfTwoChoices` avoid the
- * busy servers. O(1).
+ * Use it when servers and requests are all alike. If some requests take far longer, `LeastOutstanding` and
+ * `PowerOfTwoChoices` avoid the busy servers. O(1).
  */
 export class RoundRobin extends UncountedMembers {
   /** Literal, since builds that minify rename classes. @internal */

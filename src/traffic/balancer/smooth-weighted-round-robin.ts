@@ -2,10 +2,11 @@ import type { Lease, Nodes } from './balancer.js';
 import { UncountedMembers, type UncountedMember } from './members.js';
 
 /**
- * Weighted round robin that spreads the picks of a heavy server, as nginx: 5/1/1 gives `aabacaa`, 4/3/2 gives `abcabacba`.
+ * Weighted round robin that interleaves the servers, like nginx: weights 5/1/1 give `aabacaa`, and 4/3/2 give
+ * `abcabacba`.
  *
- * For few servers. With thousands of them, or many clients that make few requests each, use `EarliestDeadlineFirst`: here
- * all clients begin with the heaviest server.
+ * Use it for a few servers. With thousands of them, or many clients that make few requests each, use
+ * `EarliestDeadlineFirst`. With this strategy, all clients begin with the heaviest server.
  *
  * O(servers). Exact for whole weights. After a change no server is far ahead of its share or behind it: the credit of a
  * server that leaves is divided among the others, and a new one begins at zero (Stoica & Abdel-Wahab 1995, "Earliest

@@ -10,7 +10,7 @@ const MAX_WEIGHT = 256;
 /** Options of {@link StaticRoundRobin}. */
 export interface StaticRoundRobinOptions {
   /**
-   * Draws where in the table to begin, from 0 to below 1. Use it when many clients make few requests each.
+   * Picks a random start in the table; must return a number in [0, 1). Use it when many clients make few requests each.
    *
    * @defaultValue none: at the first slot
    */
@@ -18,15 +18,15 @@ export interface StaticRoundRobinOptions {
 }
 
 /**
- * Weighted round robin from a table, as `static-rr` of HAProxy: 4/3/2 gives `ababcaabc`.
+ * Weighted round robin from a table, like HAProxy's `static-rr`: weights 4/3/2 give `ababcaabc`.
  *
- * For weights that seldom change, and the most picks a second: each change builds the table again, which takes 20 ms for
- * 1,000 servers of 50 slots. If weights change often use
- * `EarliestDeadlineFirst`; to spread the picks of heavy servers, `SmoothWeightedRoundRobin`.
+ * It is the fastest weighted strategy. Use it when weights rarely change: each change rebuilds the table, which takes
+ * 20 ms for 1,000 servers of 50 slots. If weights change often use `EarliestDeadlineFirst`; to spread the picks of
+ * heavy servers, `SmoothWeightedRoundRobin`.
  *
- * Weights are whole numbers from 0 to 256, for at most 4,096 servers. O(1); O(slots * servers) at the first pick after a
- * change. After a change it continues at the same part of the round. Where weights change as often as requests come, a
- * server may get none.
+ * Weights are whole numbers from 0 to 256, for at most 4,096 servers. O(1); O(slots * servers) at the first pick after
+ * a change. After a change it continues at the same position in the round. If weights change as often as requests
+ * arrive, a server may get no requests.
  */
 export class StaticRoundRobin extends Members<UncountedMember> {
   /** Literal, since builds that minify rename classes. @internal */
@@ -57,7 +57,7 @@ export class StaticRoundRobin extends Members<UncountedMember> {
   override add(node: string, weight = 1): void {
     checkNode(node, weight);
     if (weight > MAX_WEIGHT || weight % 1 !== 0)
-      throw new InvalidOptionError(`weight of ${node}`, weight, `a number from 0 to ${MAX_WEIGHT}, and whole`);
+      throw new InvalidOptionError(`weight of ${node}`, weight, `a whole number from 0 to ${MAX_WEIGHT}`);
     super.add(node, weight);
   }
 

@@ -6,15 +6,16 @@ import { UncountedMembers, type UncountedMember } from './members.js';
 
 /** Options of {@link WeightedRandom}. */
 export interface WeightedRandomOptions {
-  /** Uniform in [0, 1). @defaultValue `Math.random` */
+  /** Returns a random number in [0, 1). @defaultValue `Math.random` */
   readonly random?: () => number;
 }
 
 /**
- * Picks any server, with a chance in proportion to its weight, by the alias method (Walker 1977; Vose 1991, "A Linear
- * Algorithm For Generating Random Numbers With a Given Distribution").
+ * Picks a random server, with a probability proportional to its weight, using the alias method (Walker 1977; Vose 1991,
+ * "A Linear Algorithm For Generating Random Numbers With a Given Distribution").
  *
- * For many clients that make few requests each. For one client `EarliestDeadlineFirst` keeps shares more exactly.
+ * Use it when many clients make few requests each. For a single client, `EarliestDeadlineFirst` gives more exact
+ * shares.
  *
  * O(1); O(servers) at the first pick after a change.
  */

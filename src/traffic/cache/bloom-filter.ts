@@ -19,9 +19,9 @@ export interface BloomFilterOptions {
 
 /** The current size and accuracy of a {@link BloomFilter}. */
 export interface BloomFilterStatus {
-  /** How many bits it has. */
+  /** The size of the filter, in bits. */
   readonly bits: number;
-  /** How many of them stand for a key. */
+  /** How many bits each key sets, which is the number of hash functions. */
   readonly bitsPerKey: number;
   /** The current probability that `has` returns true for a key that was never added. */
   readonly falsePositiveRate: number;
@@ -64,12 +64,16 @@ export class BloomFilter {
     }
   }
 
-  /** `false`: this key was certainly not added. @throws InvalidOptionError when it is not a string */
+  /**
+   * Whether the key may have been added. `false` is always right.
+   *
+   * @throws InvalidOptionError when it is not a string
+   */
   has(key: string): boolean {
     return this.#bitsOf(key).every((bit) => (this.#words[Math.floor(bit / 32)]! & (1 << (bit % 32))) !== 0);
   }
 
-  /** Its size, and how often it is wrong. */
+  /** Returns the filter's size and its current false positive rate. */
   status(): BloomFilterStatus {
     const [bits, bitsPerKey] = [this.#bits, this.#bitsPerKey];
     return { bits, bitsPerKey, falsePositiveRate: (this.#ones / bits) ** bitsPerKey };

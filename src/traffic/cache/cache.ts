@@ -162,7 +162,7 @@ export class Cache<Key, Value> {
 
   #join(key: Key, previous: Value | undefined): Load<Key, Value> {
     if (this.#loads === null)
-      throw new InvalidOptionError('load', undefined, 'a function that loads the value of a key, for fetch');
+      throw new InvalidOptionError('load', undefined, 'a function that loads a value, or fetch cannot be used');
     return this.#loads.join(key, previous);
   }
 
@@ -412,7 +412,7 @@ class Loads<Key, Value> {
 
   #begin(key: Key, previous: Value | undefined): Load<Key, Value> {
     const { clock, maxLoads, timeoutMs } = this.#options;
-    if (this.#underWay.size >= maxLoads) throw new OverloadedError('loads under way', maxLoads);
+    if (this.#underWay.size >= maxLoads) throw new OverloadedError('the number of running loads', maxLoads);
     const load = new Load(key, previous, clock.now());
     this.begun++;
     this.#current.set(key, load);

@@ -1,6 +1,8 @@
 /**
  * A cache entry, which is also a node in the eviction policy's linked list. For speed, all policies share this class,
- * and the fields that a hit reads come first.
+ * and the fields that a hit reads come first. Only authors of an eviction policy need it.
+ *
+ * @group Inner
  */
 export class Entry {
   /** `undefined` says that there is no value for this key. */
@@ -24,11 +26,11 @@ export class Entry {
 
 /** Chooses which entry a full cache evicts. The cache calls it whenever an entry is added, used or removed. */
 export interface EvictionPolicy {
-  /** There is a new entry. */
+  /** Called when an entry is added. */
   add(entry: Entry): void;
-  /** An entry was read or replaced. */
+  /** Called when an entry is read or replaced. */
   touch(entry: Entry): void;
-  /** An entry was deleted, or has expired. */
+  /** Called when an entry is deleted or has expired. */
   remove(entry: Entry): void;
   /**
    * Chooses an entry to evict, forgets it and returns it. Called before a new entry is added, and never on an empty

@@ -6,15 +6,15 @@ import { checkClock, systemRandom } from '../../base/core/system.js';
 import type { EvictionPolicyClass } from './entry.js';
 import { Sieve } from './sieve.js';
 
-/** What a loader is told besides the key. */
+/** The second argument of a `load` function. */
 export interface LoadContext {
   /** Aborts when the last caller has left, or the load took longer than `loadTimeoutMs`. */
   readonly signal: AbortSignal;
 }
 
 /**
- * Loads the value of a key; `undefined` says that there is none. `previous` is the expired value, if it is still there: return it when the
- * source says that it has not changed.
+ * Loads the value of a key; return `undefined` if the key does not exist. `previous` is the expired value, if it is
+ * still cached. Return it if the source reports no change.
  */
 // Its own parameter, since a context with the type of the value would keep the compiler from inferring that type.
 export type Loader<Key, Value> = (
@@ -58,12 +58,12 @@ export interface CacheOptions<Key, Value> extends LogOptions {
    */
   readonly ttlMs?: number | ((value: Value, key: Key) => number);
   /**
-   * How long it remembers that a key has no value, in milliseconds.
+   * How long the cache remembers that a key has no value, in milliseconds.
    *
    * @defaultValue 5000, or `ttlMs` if that is a lower number: a new key is found soon, and requests for a missing one cost one load in 5 s
    */
   readonly notFoundTtlMs?: number;
-  /** Loads what `fetch` does not find. @defaultValue none: `fetch` throws */
+  /** Loads a value that `fetch` does not find in the cache. @defaultValue none: `fetch` throws */
   readonly load?: Loader<Key, Value>;
   /**
    * Called before each load. If it returns `false`, the key counts as not found and is not loaded. Use it with a
@@ -73,12 +73,16 @@ export interface CacheOptions<Key, Value> extends LogOptions {
    */
   readonly mayExist?: (key: Key) => boolean;
   /**
-   * For how long after a value expired `fetch` still returns it at once, while it loads a new one in the background, in milliseconds.
+   * For this many milliseconds after a value expires, `fetch` returns it at once and reloads it in the background.
    *
    * @defaultValue 0: it waits for the new one
    */
   readonly staleWhileRevalidateMs?: number;
-  /** For how long after a value expired `fetch` returns it if the load fails, in milliseconds. @defaultValue 0: it throws */
+  /**
+   * For this many milliseconds after a value expires, `fetch` returns it if the load fails.
+   *
+   * @defaultValue 0: it throws
+   */
   readonly staleIfErrorMs?: number;
   /**
    * Lets `fetch` refresh a value shortly before it expires. Each call may start the refresh at random, more likely the
@@ -123,7 +127,7 @@ export interface FetchOptions {
 export interface CacheStatus {
   /** The number of entries, including expired ones. */
   readonly entries: number;
-  /** Their size by `sizeOf`. */
+  /** The total size of the entries, as measured by `sizeOf`. */
   readonly bytes: number;
   /** Calls of `get` and `fetch` that found something, expired values included. */
   readonly hits: number;

@@ -5,11 +5,11 @@ import { ExpectedArrival, type ExpectedArrivalOptions } from './expected-arrival
 export interface BertierOptions extends ExpectedArrivalOptions {
   /** The weight of each new error in the estimates, above 0 and at most 1. @defaultValue 0.1, as in the paper */
   readonly gamma?: number;
-  /** How many times the mean error counts in the margin. @defaultValue 1, as in the paper */
+  /** The weight of the mean error in the margin. @defaultValue 1, as in the paper */
   readonly beta?: number;
-  /** How many times the mean deviation from it counts in the margin. @defaultValue 4, as in the paper */
+  /** The weight of the error's mean deviation in the margin. @defaultValue 4, as in the paper */
   readonly phi?: number;
-  /** How many arrivals the estimate is made of. @defaultValue 1000, as in the paper; 8 bytes each */
+  /** How many recent arrivals the estimate uses. @defaultValue 1000, as in the paper; 8 bytes each */
   readonly windowSize?: number;
 }
 

@@ -10,7 +10,7 @@ export interface ChenNfdEOptions extends ExpectedArrivalOptions {
    * @defaultValue 1500: one may be lost if the next one is not half a second late
    */
   readonly marginMs?: number;
-  /** How many arrivals the estimate is made of. @defaultValue 32, as in the paper's simulations; 8 bytes each */
+  /** How many recent arrivals the estimate uses. @defaultValue 32, as in the paper's simulations; 8 bytes each */
   readonly windowSize?: number;
 }
 

@@ -21,9 +21,9 @@ const KEYS = 'loss delay mistakeRecurrenceMs mistakeDurationMs minIntervalMs';
 
 /** Limits on how often and how long a live process may be suspected, and on the heartbeat rate. */
 export interface MistakeRequirements {
-  /** The least mean time from one mistake to the next: E(T_MR). */
+  /** The minimum mean time between mistakes: E(T_MR). */
   readonly mistakeRecurrenceMs: number;
-  /** The longest that mistakes may last on average: E(T_M). */
+  /** The maximum mean duration of a mistake: E(T_M). */
   readonly mistakeDurationMs: number;
   /**
    * The shortest heartbeat interval that may be proposed, in milliseconds.
@@ -39,7 +39,7 @@ export interface NfdSRequirements extends MistakeRequirements, LinkBehaviour {
   readonly detectionTimeMs: number;
 }
 
-/** What {@link configureNfdE} is asked for, and what is known of messages. */
+/** The requirements for {@link configureNfdE}, and the behaviour of the link. */
 export interface NfdERequirements extends MistakeRequirements, UnsynchronisedLink {
   /**
    * The maximum time from a crash until the process is permanently suspected. It excludes the mean message delay, which
@@ -82,7 +82,7 @@ export interface NfdEConfiguration {
  * configureNfdS({ ...wanted, loss: 0.01, delay: exponentialDelay(20) }).intervalMs; // 9976.4
  * ```
  *
- * @throws InvalidOptionError; UnattainableQualityError when it cannot be met
+ * @throws InvalidOptionError; UnattainableQualityError if the requirements cannot be met
  */
 export function configureNfdS(requirements: NfdSRequirements): NfdSConfiguration {
   const { detectionTimeMs, loss, delay } = checkOptions('requirements', requirements, 'an object of requirements');
@@ -102,7 +102,7 @@ export function configureNfdS(requirements: NfdSRequirements): NfdSConfiguration
  * distribution of delays (Chen, Toueg & Aguilera 2002, section 6). It needs only the measurements of
  * {@link LinkStatistics}, not synchronised clocks. Otherwise it works like {@link configureNfdS}.
  *
- * @throws InvalidOptionError; UnattainableQualityError when it cannot be met
+ * @throws InvalidOptionError; UnattainableQualityError if the requirements cannot be met
  */
 export function configureNfdE(requirements: NfdERequirements): NfdEConfiguration {
   checkOptions('requirements', requirements, 'an object of requirements');
@@ -148,7 +148,7 @@ function chooseInterval(wanted: MistakeRequirements, { link, requirement, detect
   throw new UnattainableQualityError('mistakeRecurrenceMs', recurrenceMs, longestRecurrenceMs(search));
 }
 
-/** A requirement by which `configureNfdS` or `configureNfdE` may fail. */
+/** A requirement that `configureNfdS` or `configureNfdE` may be unable to meet. */
 export type QualityRequirement =
   'detectionTimeMs' | 'detectionBeyondDelayMs' | 'mistakeRecurrenceMs' | 'mistakeDurationMs';
 
@@ -168,7 +168,7 @@ export class UnattainableQualityError extends QuorateError {
 
   constructor(requirement: QualityRequirement, wanted: number, best: number | null) {
     const bound = requirement === 'mistakeRecurrenceMs' ? 'at most' : 'at least';
-    const remedy = best === null ? 'no message arrives so soon' : `over this link it must be ${bound} ${best}`;
+    const remedy = best === null ? 'raise it: no heartbeat arrives that fast' : `over this link it must be ${bound} ${best}`;
     super('unattainable-quality', `${requirement} is ${wanted}; ${remedy}`);
     this.requirement = requirement;
     this.best = best;

@@ -87,7 +87,7 @@ export abstract class Detector implements FailureDetector {
     return now >= this.deadline();
   }
 
-  /** When the process will be suspected unless a heartbeat comes before; `Infinity` while there is nothing to judge by. */
+  /** When the process will be suspected unless a heartbeat arrives first; `Infinity` while none is expected. */
   deadline(): number {
     return this.at(Slot.From) === -Infinity ? Infinity : this.due();
   }
@@ -104,7 +104,7 @@ export abstract class Detector implements FailureDetector {
 
 /** @throws InvalidOptionError for a time before the last one, and for what is none */
 function checkTime(at: number, last: number): void {
-  if (!(at >= last && at < Infinity)) throw new InvalidOptionError('at', at, `a time not before the last, ${last}`);
+  if (!(at >= last && at < Infinity)) throw new InvalidOptionError('at', at, `a finite time, ${last} or later`);
 }
 
 /** A suspicion that begins to grow so many milliseconds before the deadline, and is 1 when that is reached. */

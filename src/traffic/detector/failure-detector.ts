@@ -29,7 +29,10 @@ export interface FailureDetector {
   suspicion(now: number): number;
   /** Whether the process is suspected, which is the case from `deadline()` on. */
   isSuspect(now: number): boolean;
-  /** When the process will be suspected unless a heartbeat comes before; `Infinity` while there is nothing to judge by. */
+  /**
+   * When the process will be suspected unless a heartbeat arrives first. `Infinity` until the first `heartbeat` or
+   * `expectFrom`.
+   */
   deadline(): number;
   /** Returns the state as plain numbers, which a detector of the same kind and options can restore. O(window). */
   state(): readonly number[];

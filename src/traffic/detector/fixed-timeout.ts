@@ -7,7 +7,7 @@ export interface FixedTimeoutOptions {
   /**
    * How long after a heartbeat the process is suspected, in milliseconds.
    *
-   * @defaultValue 5000: of heartbeats that are sent every second, four in a row may be lost
+   * @defaultValue 5000: with one heartbeat a second, four in a row may be lost
    */
   readonly timeoutMs?: number;
 }

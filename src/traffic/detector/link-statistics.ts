@@ -18,9 +18,12 @@ export interface LinkStatisticsOptions {
   readonly synchronisedClocks?: boolean;
 }
 
-/** What {@link LinkStatistics} found: to be handed to `configureNfdE`, or to `configureNfdS` when clocks are synchronised. */
+/**
+ * The measurements of {@link LinkStatistics}. Pass them to `configureNfdE`, or to `configureNfdS` when clocks are
+ * synchronised.
+ */
 export interface LinkEstimate {
-  /** The share of heartbeats that have not come, of those in the window; NaN before the first. */
+  /** The fraction of heartbeats in the window that have not arrived; NaN before the first heartbeat. */
   readonly loss: number;
   /** `meanMs` is NaN unless clocks are synchronised; `varianceMs2` is NaN until two heartbeats came. */
   readonly delay: DelayMoments;
@@ -53,13 +56,12 @@ export class LinkStatistics {
   }
 
   /**
-   * A heartbeat arrived; one that was overtaken counts too. One that came already, or is older than the window, changes
-   * nothing. O(1).
+   * Records a heartbeat, even if it is out of order. Ignores duplicates, and heartbeats older than the window. O(1).
    *
-   * @param at - when, in milliseconds of the monitor's clock
+   * @param at - when it arrived, in milliseconds of the monitor's clock
    * @param sequence - its number, which the sender counts up by 1 each time
-   * @param sentAt - when it was sent, in milliseconds of the sender's clock. Where it is sent at exact intervals,
-   * `sequence * intervalMs` will do unless clocks are synchronised
+   * @param sentAt - when it was sent, in milliseconds of the sender's clock. Without `synchronisedClocks`, you can pass
+   * `sequence * intervalMs` if heartbeats are sent at exact intervals
    * @throws InvalidOptionError
    */
   heartbeat(at: number, sequence: number, sentAt: number): void {
@@ -92,7 +94,7 @@ export class LinkStatistics {
     return found;
   }
 
-  /** What is known of the link now. O(window). */
+  /** Returns the link's current loss rate and delay. O(window). */
   estimate(): LinkEstimate {
     const delays = this.delays();
     const count = delays.length;

@@ -1,7 +1,7 @@
 import { InvalidOptionError } from '../../base/core/errors.js';
 import { checkList, checkNumber, checkOptions } from '../../base/core/options.js';
 
-/** How long messages take that are not lost: D in Chen, Toueg & Aguilera 2002. */
+/** The distribution of the delays of delivered messages: D in Chen, Toueg & Aguilera 2002. */
 export interface DelayDistribution {
   /**
    * The probability of a delay above `ms`, which is 0 or more: Pr(D \> ms). It must be from 0 to 1, and never increase.
@@ -16,7 +16,7 @@ export interface DelayDistribution {
   readonly breaks?: Iterable<number>;
 }
 
-/** What is known of delays when their distribution is not. */
+/** The mean and variance of delays, for when their distribution is unknown. */
 export interface DelayMoments {
   /** The mean, E(D). */
   readonly meanMs: number;
@@ -64,8 +64,8 @@ function countAbove(sorted: Float64Array, limit: number): number {
  * @throws InvalidOptionError
  */
 function worstDelay({ meanMs, varianceMs2 }: DelayMoments): DelayDistribution {
-  checkMoment('delay.meanMs', meanMs, 'measured it is known only when clocks are synchronised');
-  checkMoment('delay.varianceMs2', varianceMs2, 'measured it is known from the second heartbeat on');
+  checkMoment('delay.meanMs', meanMs, 'LinkStatistics measures it only with synchronisedClocks');
+  checkMoment('delay.varianceMs2', varianceMs2, 'LinkStatistics needs two heartbeats to measure it');
   return { exceeds: (ms) => (ms <= meanMs ? 1 : varianceMs2 / (varianceMs2 + (ms - meanMs) ** 2)) };
 }
 
@@ -73,15 +73,15 @@ function checkMoment(name: string, value: number, when: string): void {
   if (!(value >= 0 && value < Infinity)) throw new InvalidOptionError(name, value, `a number from 0; ${when}`);
 }
 
-/** What happens to messages, by the clock of both sides: how many are lost, and how long the others take. */
+/** The loss rate and delay of a link, measured with synchronised clocks. */
 export interface LinkBehaviour {
   /** The probability that a message is lost, independently of others: p_L. From 0 to 1. */
   readonly loss: number;
-  /** How long a message takes that is not lost, independently of others: the distribution, or what is known of it. */
+  /** The delay of delivered messages, assumed independent: a distribution, or its mean and variance. */
   readonly delay: DelayDistribution | DelayMoments;
 }
 
-/** What is known of messages without synchronised clocks. */
+/** The loss rate and delay variance of a link, which can be measured without synchronised clocks. */
 export interface UnsynchronisedLink {
   /** The probability that a message is lost, independently of others: p_L. From 0 to 1. */
   readonly loss: number;
@@ -99,7 +99,7 @@ export interface Link {
 /** @throws InvalidOptionError */
 export function knownLink({ loss, delay }: LinkBehaviour): Link {
   checkNumber('loss', loss, { min: 0, max: 1, integer: false });
-  checkOptions('delay', delay, 'a distribution, or what is known of it');
+  checkOptions('delay', delay, 'a distribution, or { meanMs, varianceMs2 }');
   return 'exceeds' in delay ? { loss, delay, worst: false } : { loss, delay: worstDelay(delay), worst: true };
 }
 
@@ -127,7 +127,7 @@ export function comesWithin(link: Link, ms: number): number {
   const atLeast = late(link, below);
   const atAll = late(link, 0);
   if (atLeast <= atAll) return (1 - link.loss) * (1 - atLeast);
-  const allowed = `the probability of more, ${atAll} or less as for 0`;
+  const allowed = `at most delay.exceeds(0), which is ${atAll}`;
   throw new InvalidOptionError(`delay.exceeds(${below})`, atLeast, allowed);
 }
 

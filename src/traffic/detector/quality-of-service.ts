@@ -37,19 +37,19 @@ export interface NfdEQuality extends MistakeQuality {
   readonly detectionBeyondDelayMs: number;
 }
 
-/** What {@link qualityOfNfdS} is asked about. */
+/** Options of {@link qualityOfNfdS}. */
 export interface NfdSQualityOptions extends LinkBehaviour {
-  /** The option of `ChenNfdS`: eta. */
+  /** The heartbeat interval in milliseconds (eta in the paper). */
   readonly intervalMs: number;
-  /** The option of `ChenNfdS`: delta. From 0 to a million intervals. */
+  /** The `shiftMs` of `ChenNfdS` (delta in the paper), from 0 to a million intervals. */
   readonly shiftMs: number;
 }
 
-/** What {@link qualityOfNfdE} is asked about. */
+/** Options of {@link qualityOfNfdE}. */
 export interface NfdEQualityOptions extends UnsynchronisedLink {
-  /** The option of `ChenNfdE`: eta. */
+  /** The heartbeat interval in milliseconds (eta in the paper). */
   readonly intervalMs: number;
-  /** The option of `ChenNfdE`: alpha. From 0 to a million intervals. */
+  /** The `marginMs` of `ChenNfdE` (alpha in the paper), from 0 to a million intervals. */
   readonly marginMs: number;
 }
 

@@ -7,9 +7,9 @@ import { Window } from './windowed-detector.js';
 export interface TwoWindowOptions extends ExpectedArrivalOptions {
   /** How long after its expected arrival a heartbeat is missed, in milliseconds. @defaultValue 1500, as for `ChenNfdE` */
   readonly marginMs?: number;
-  /** How many arrivals the quick estimate is made of, from 1 to 64. @defaultValue 1, as in the paper: the last one */
+  /** How many recent arrivals the short window holds, from 1 to 64. @defaultValue 1, as in the paper: the last one */
   readonly shortWindowSize?: number;
-  /** How many arrivals the steady estimate is made of; at least those of the quick one. @defaultValue 1000, as in the paper */
+  /** How many recent arrivals the long window holds; at least `shortWindowSize`. @defaultValue 1000, as in the paper */
   readonly windowSize?: number;
 }
 

@@ -28,8 +28,10 @@ export interface Thresholds {
 }
 
 /**
- * Counts a result, as `rise` and `fall` of HAProxy: one success forgets all failures before it, and one failure all
- * successes. Returns whether the health has changed.
+ * Records a check's result in `state`, like HAProxy's `rise` and `fall`. A success resets the count of failures, and a
+ * failure resets the count of successes. Returns whether the health has changed.
+ *
+ * @group Inner
  */
 export function countResult(state: ThresholdState, success: boolean, thresholds: Thresholds): boolean {
   state.successes = success ? state.successes + 1 : 0;
@@ -87,8 +89,8 @@ export interface HealthChecksOptions extends Partial<Thresholds>, LogOptions {
   /** How many checks must fail in a row until a server is unhealthy. @defaultValue 3, as in HAProxy */
   readonly unhealthyThreshold?: number;
   /**
-   * Whether servers get requests before their checks have passed. With
-   * `false` a program that starts has to wait; `firstDecides` and a short `firstCheckWithinMs` shorten that.
+   * Whether servers get requests before their checks have passed. With `false`, your program has no servers at first;
+   * `firstDecides` and a short `firstCheckWithinMs` shorten that wait.
    *
    * @defaultValue true
    */
@@ -104,7 +106,7 @@ export interface HealthChecksOptions extends Partial<Thresholds>, LogOptions {
   readonly jitter?: number;
   /** How many checks run at a time; others wait. @defaultValue 100 */
   readonly maxConcurrent?: number;
-  /** How many servers there may be. @defaultValue 10000 */
+  /** The maximum number of servers. @defaultValue 10000 */
   readonly maxNodes?: number;
   /**
    * Gets the error of the check that makes a server unhealthy, and of each check for which this process lacks files or
@@ -113,7 +115,7 @@ export interface HealthChecksOptions extends Partial<Thresholds>, LogOptions {
    * @defaultValue `log` gets it
    */
   readonly onError?: ((error: unknown, node: string) => void) | undefined;
-  /** Uniform in [0, 1). @defaultValue `Math.random` */
+  /** Returns a random number in [0, 1). @defaultValue `Math.random` */
   readonly random?: () => number;
   /** @defaultValue `systemClock` */
   readonly clock?: Clock;
@@ -195,7 +197,7 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
     this.#clock = checkClock(options.clock);
   }
 
-  /** All nodes, in the order in which they were added. O(nodes). */
+  /** All servers, in the order in which they were added. O(servers). */
   get nodes(): readonly string[] {
     return [...this.#nodes.keys()];
   }
@@ -211,7 +213,7 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
     if (this.#closed) throw new ClosedError('this HealthChecks object');
     if (this.#nodes.has(node)) return;
     if (this.#nodes.size >= this.#settings.maxNodes)
-      throw new OverloadedError('the health checks', this.#settings.maxNodes);
+      throw new OverloadedError('the number of checked servers', this.#settings.maxNodes);
     const healthy = this.#settings.initiallyHealthy;
     const counts = { healthy, successes: 0, failures: 0, checks: 0 };
     const checked: Checked = { node, ...counts, checkedAt: null, error: null, cancel: () => {} };
@@ -234,7 +236,7 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
     return true;
   }
 
-  /** Whether a server is healthy. Unknown ones are. After `close` the last state stays. */
+  /** Whether a server is healthy. Unknown servers count as healthy. After `close`, the last state stays. */
   isHealthy(node: string): boolean {
     return this.#nodes.get(node)?.healthy ?? true;
   }
@@ -257,7 +259,7 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
     return [...this.#nodes.values()].map(({ cancel: _, ...status }) => status);
   }
 
-  /** Ends all checks. The last state stays. May be called twice. */
+  /** Ends all checks. The last state stays. Safe to call twice. */
   async close(): Promise<void> {
     this.#closed = true;
     this.#due.clear();

@@ -2,11 +2,11 @@ import { InvalidOptionError } from '../../base/core/errors.js';
 import type { Heartbeats, HeartbeatsEvents } from '../detector/heartbeats/heartbeats.js';
 
 /**
- * Says which servers are healthy, and when that changes: health checks, heartbeats, or your program. A `HealthGate` follows
- * one.
+ * Reports which servers are healthy, and when that changes. Pass it to a `HealthGate`. It can be `HealthChecks`,
+ * `heartbeatHealth`, or an object of your own.
  */
 export interface HealthSource {
-  /** Whether a server may get requests. Unknown ones may. */
+  /** Whether a server may get requests. True for unknown servers. */
   isHealthy(node: string): boolean;
   /**
    * Calls the listener after each change of `isHealthy`, in order. The listener may also be called when nothing

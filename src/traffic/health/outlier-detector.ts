@@ -29,13 +29,13 @@ export interface OutlierDetectorOptions extends LogOptions {
   readonly consecutiveFailures?: number | false;
   /** Ejects servers whose success rate is far below that of the others; `false` for never. @defaultValue `{}` */
   readonly successRate?: SuccessRateOptions | false;
-  /** Ejects servers of which almost all requests fail; `false` for never. @defaultValue `{}` */
+  /** Ejects servers that fail almost all their requests; `false` for never. @defaultValue `{}` */
   readonly failurePercentage?: FailurePercentageOptions | false;
   /** Called when a server is ejected, with the duration. What it throws goes to `log`. */
   readonly onEjection?: (node: string, reason: EjectionReason, forMs: number) => void;
   /** Called when an ejection is over. What it throws goes to `log`. */
   readonly onReturn?: (node: string) => void;
-  /** Monotonic milliseconds. @defaultValue `performance.now` */
+  /** Returns the time of a monotonic clock, in milliseconds. @defaultValue `performance.now` */
   readonly now?: () => number;
 }
 
@@ -271,7 +271,7 @@ export class OutlierDetector {
 export interface OutlierCounts {
   /** Requests that ended. */
   readonly requests: number;
-  /** Those of them that failed. */
+  /** Requests that failed. */
   readonly failures: number;
 }
 
@@ -291,7 +291,7 @@ export interface SuccessRateOptions {
 
 /** When too many requests fail; the defaults are those of Envoy and gRPC. */
 export interface FailurePercentageOptions {
-  /** More than this part of the requests must fail, from 0 to 1. @defaultValue 0.85 */
+  /** A server is ejected if more than this fraction of its requests fail, from 0 to 1. @defaultValue 0.85 */
   readonly threshold?: number;
   /** The rule applies only if at least this many servers have `minRequests`. @defaultValue 5 */
   readonly minNodes?: number;

@@ -14,13 +14,13 @@ export type RestartStep = 'check' | 'drain' | 'idle' | 'stop' | 'start' | 'healt
 export interface RestartActions {
   /** Keeps new requests away: let its health check fail, stop its heartbeats, or tell the balancers. */
   drain(node: string): unknown;
-  /** How many requests it still has. @defaultValue unknown: waits for all of `idleDeadlineMs` */
+  /** Returns how many requests the server still has. @defaultValue unknown: waits for all of `idleDeadlineMs` */
   inFlight?(node: string): number | Promise<number>;
-  /** Stops it; resolves when it has ended. */
+  /** Stops the server, and resolves when it has exited. */
   stop(node: string): unknown;
-  /** Starts it; resolves when it is starting. */
+  /** Starts the server. It need not wait until the server is healthy. */
   start(node: string): unknown;
-  /** Whether it is healthy. Errors and late answers count as no. */
+  /** Whether the server is healthy. An error or a timeout counts as unhealthy. */
   isHealthy(node: string): boolean | Promise<boolean>;
   /** Lets the server get requests again, undoing `drain`. @defaultValue none: the restart is assumed to undo `drain` */
   admit?(node: string): unknown;
@@ -32,14 +32,14 @@ export interface RestartActions {
   startPrevious?(node: string): unknown;
 }
 
-/** How far a restart is. */
+/** The progress of a rolling restart. */
 export interface RestartProgress {
   readonly node: string;
   /** The step that begins; `done` when the server has requests again. */
   readonly step: RestartStep | 'done';
   /** How many servers are done. */
   readonly done: number;
-  /** How many there are; while rolling back, how many are rolled back. */
+  /** The number of servers to restart, or to roll back during a rollback. */
   readonly total: number;
   readonly rollingBack: boolean;
 }
@@ -95,7 +95,7 @@ export class RollingRestartError extends QuorateError {
   readonly restarted: readonly string[];
   /** Servers that run the old version again. */
   readonly rolledBack: readonly string[];
-  /** Servers that could not be rolled back, and why: look at these. */
+  /** Servers that could not be rolled back, and why. They need your attention. */
   readonly notRolledBack: readonly { readonly node: string; readonly cause: unknown }[];
 
   constructor(
@@ -107,7 +107,7 @@ export class RollingRestartError extends QuorateError {
   ) {
     const { node, step, cause } = failed;
     const back = rolledBack.length > 0 ? `, ${rolledBack.length} rolled back` : '';
-    const stuck = notRolledBack.length > 0 ? `, ${notRolledBack.length} could not be` : '';
+    const stuck = notRolledBack.length > 0 ? `, ${notRolledBack.length} could not be rolled back` : '';
     super(
       'rolling-restart-failed',
       `${node} failed at the step "${step}"; ${restarted.length} of ${total} servers are restarted${back}${stuck}: ${reasonOf(cause)}`,
@@ -125,8 +125,8 @@ export class RollingRestartError extends QuorateError {
  * Restarts servers one after the other so that no request fails: drains a server, waits until it is idle, stops it, starts
  * it, waits until it is healthy, and admits it. Ends at the first failure, and rolls back if you give `startPrevious`.
  *
- * Keeps the process alive until it is over. For members of a consensus group hand over leadership in
- * `drain`, and let `isHealthy` say whether the member has caught up.
+ * Keeps the process alive until it is over. For members of a consensus group, hand over leadership in `drain`, and let
+ * `isHealthy` say whether the member has caught up.
  *
  * @throws RollingRestartError, the reason of the signal, InvalidOptionError
  */
@@ -140,7 +140,7 @@ export async function rollingRestart(
   checkOptions('actions', actions, 'an object of functions');
   for (const name of ['drain', 'stop', 'start', 'isHealthy'] as const)
     checkFunction(`actions.${name}`, Reflect.get(actions, name));
-  if (new Set(names).size < names.length) throw new InvalidOptionError('nodes', nodes, 'names, each once');
+  if (new Set(names).size < names.length) throw new InvalidOptionError('nodes', nodes, 'a list without duplicates');
   const restart = new Restart(names, actions, options);
   await whileHeld(checkClock(options.clock), restartAll(restart, names, options.signal));
 }
@@ -287,7 +287,7 @@ class Restart {
     for (;;) {
       const left = deadline - this.#clock.now();
       if (left <= 0 || signal?.aborted) return;
-      const what = `the number of requests of ${node}`;
+      const what = `the call inFlight(${node})`;
       const inFlight = await this.#within(this.#times.stepDeadlineMs, what, () => this.#actions.inFlight?.(node));
       if (inFlight === 0) return;
       await pauseInBackground(this.#clock, Math.min(this.#times.pollMs, left), signal);

@@ -62,7 +62,7 @@ describe.each(Object.entries(limited))('A list for %s, which has room for it', (
     const target = makeOne(['a1', 'a2', 'a3']);
     const before = target.nodes;
     const next = Array.from({ length: before.length + 3 }, (_, i) => `b${i}`);
-    expect(() => replaceNodes(target, next)).toThrow(/capacity|nodes|tableSize|health checks/);
+    expect(() => replaceNodes(target, next)).toThrow(/capacity|nodes|tableSize|checked servers/);
     expect([...target.nodes].sort()).toEqual([...before].sort());
   });
 });

@@ -86,7 +86,7 @@ describe('StaticRoundRobin', () => {
   it.each([0.5, 257, 1.1])('refuses a weight of %d, and keeps the one it had', (weight) => {
     const balancer = new StaticRoundRobin(['a', ['b', 2]]);
     expect(() => balancer.add('b', weight)).toThrow(
-      new InvalidOptionError('weight of b', weight, 'a number from 0 to 256, and whole'),
+      new InvalidOptionError('weight of b', weight, 'a whole number from 0 to 256'),
     );
     expect(sequence(balancer, 3)).toBe('abb');
   });

@@ -154,7 +154,7 @@ describe('a random function that gives no number from 0 to below 1', () => {
     const Strategy = balancers[name] as new (nodes: string[], options: object) => Balancer;
     for (const wrong of [undefined, 1, -0.1, NaN, Math.random]) {
       const pick = (): unknown => new Strategy(['a', 'b'], { random: () => wrong }).pick();
-      expect(pick).toThrow(/^what random returned is .*; it must be a number from 0 to below 1/);
+      expect(pick).toThrow(/^the result of random\(\) is .*; it must be a number from 0 to below 1/);
     }
   });
 });

@@ -170,7 +170,7 @@ describe('configureNfdS', () => {
     ['too soon', { detectionTimeMs: 0.5 }, 'detectionTimeMs is 0.5; over this link it must be at least 1.001'],
     ['too soon for the mean', { detectionTimeMs: 20, delay: { meanMs: 20, varianceMs2: 1 } }, 'must be at least 21'],
     ['all lost', { loss: 1 }, 'mistakeDurationMs is 60000; over this link it must be at least Infinity'],
-    ['too soon for all', { detectionTimeMs: 5, delay: empiricalDelay([6]) }, 'detectionTimeMs is 5; no message arrives so soon'],
+    ['too soon for all', { detectionTimeMs: 5, delay: empiricalDelay([6]) }, 'detectionTimeMs is 5; raise it: no heartbeat arrives that fast'],
   ]; // prettier-ignore
   it.each(strict)('says what cannot be met: %s', (_, strictly, message) => {
     const needed = { ...wanted, detectionTimeMs: 30_000, delay: exponentialDelay(20), ...strictly };
@@ -218,7 +218,7 @@ describe('configureNfdS', () => {
     const names = ['detectionTimeMs', 'mistakeRecurrenceMs', 'mistakeDurationMs', 'minIntervalMs', 'loss'] as const;
     for (const name of names) expect(() => configureNfdS({ ...needed, [name]: -1 })).toThrow(`${name} is -1`);
     expect(() => configureNfdS({ ...needed, delay: { exceeds: (ms) => 1 - Math.exp(-ms) } })).toThrow(
-      'the probability of more, 0 or less as for 0',
+      'at most delay.exceeds(0), which is 0',
     );
   });
 });
@@ -272,7 +272,7 @@ describe('configureNfdE', () => {
       'detectionBeyondDelayMs is 1; over this link it must be at least 1.001',
     );
     expect(() => configureNfdE({ ...example, detectionBeyondDelayMs: NaN })).toThrow('detectionBeyondDelayMs is NaN');
-    expect(() => configureNfdE({ ...example, delay: { varianceMs2: NaN } })).toThrow('from the second heartbeat on');
+    expect(() => configureNfdE({ ...example, delay: { varianceMs2: NaN } })).toThrow('needs two heartbeats');
     expect(() => configureNfdE({ ...example, mistakeDurationMs: 0.1 })).toThrow('mistakeDurationMs is 0.1');
   });
 });

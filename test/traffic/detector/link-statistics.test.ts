@@ -97,7 +97,7 @@ describe('LinkStatistics', () => {
     const ofS = configureNfdS({ ...wanted, detectionTimeMs: 1000, ...measured({ synchronisedClocks: true }) });
     expect(Math.abs(ofS.intervalMs / ofE.intervalMs - 1)).toBeLessThan(0.1);
     expect(() => configureNfdS({ ...wanted, detectionTimeMs: 1000, ...measured() })).toThrow(
-      'delay.meanMs is NaN; it must be a number from 0; measured it is known only when clocks are synchronised',
+      'delay.meanMs is NaN; it must be a number from 0; LinkStatistics measures it only with synchronisedClocks',
     );
   });
 
@@ -111,7 +111,7 @@ describe('LinkStatistics', () => {
     expect(() => configureNfdE({ ...wanted, ...link.estimate() })).toThrow('loss is NaN');
     link.heartbeat(7, 3, 2);
     expect(link.estimate()).toEqual({ loss: 0, delay: { meanMs: 5, varianceMs2: NaN } });
-    expect(() => configureNfdE({ ...wanted, ...link.estimate() })).toThrow('from the second heartbeat on');
+    expect(() => configureNfdE({ ...wanted, ...link.estimate() })).toThrow('needs two heartbeats');
   });
 
   it('count one as lost until it comes', () => {

@@ -230,7 +230,7 @@ describe('qualityOfNfdS', () => {
     expect(() => qualityOfNfdS({ ...any, loss: 1.1 })).toThrow('loss is 1.1; it must be a number from 0 to 1');
     expect(() => qualityOfNfdS({ ...any, delay: { exceeds: (ms) => ms } })).toThrow('is 199.9');
     expect(() => qualityOfNfdS({ ...any, delay: { exceeds: (ms) => 1 - Math.exp(-ms) } })).toThrow(
-      'the probability of more, 0 or less as for 0',
+      'at most delay.exceeds(0), which is 0',
     );
     expect(() => qualityOfNfdS({ ...any, delay: { meanMs: -1, varianceMs2: 1 } })).toThrow('delay.meanMs is -1');
     expect(() => exponentialDelay(0)).toThrow('meanMs is 0');
@@ -292,10 +292,10 @@ describe('guarantees for any distribution', () => {
   it('refuse what is not known', () => {
     const any = { intervalMs: 100, marginMs: 100, loss: 0.1, delay: { varianceMs2: NaN } };
     expect(() => qualityOfNfdE(any)).toThrow(
-      'delay.varianceMs2 is NaN; it must be a number from 0; measured it is known',
+      'delay.varianceMs2 is NaN; it must be a number from 0; LinkStatistics needs two heartbeats',
     );
     expect(() => qualityOfNfdE({ ...any, marginMs: NaN })).toThrow('marginMs is NaN');
     const moments = { meanMs: NaN, varianceMs2: 1 };
-    expect(() => qualityOfNfdS({ ...any, shiftMs: 1, delay: moments })).toThrow('only when clocks are synchronised');
+    expect(() => qualityOfNfdS({ ...any, shiftMs: 1, delay: moments })).toThrow('only with synchronisedClocks');
   });
 });

@@ -4,7 +4,7 @@ import { HealthChecks, type HealthChecksOptions } from 'quorate/health';
 import { VirtualClock } from 'quorate/testing';
 
 const guide = readFileSync(new URL('../../../docs/guide/health.md', import.meta.url), 'utf8');
-const section = guide.split('## When it is known')[1]!.split('\n## ')[0]!;
+const section = guide.split('## Detection time')[1]!.split('\n## ')[0]!;
 const rows = [...section.matchAll(/^\| `(.*)` +\| (.*) to (.*) +\| (.*) to (.*) +\| (.*) to (.*) +\|$/gm)].map(
   ([, options, ...seconds]) => ({ options: options!, seconds: seconds.map(Number) }),
 );

@@ -32,7 +32,7 @@ export interface FollowEndpointsOptions extends LogOptions {
    * @defaultValue false: an empty list more often means that discovery failed than that all servers are gone
    */
   readonly allowEmpty?: boolean;
-  /** How many servers a list may have; longer ones are not used. @defaultValue 65536 */
+  /** The maximum number of servers in a list. A longer list is rejected. @defaultValue 65536 */
   readonly maxNodes?: number;
 }
 
@@ -128,7 +128,7 @@ export class EndpointsRefusedError extends QuorateError {
   }
 
   constructor(message: string, options: { readonly cause?: unknown; readonly isEntry?: boolean } = {}) {
-    const what = options.isEntry ? 'an entry of a list of endpoints was left out' : 'a list of endpoints was refused';
+    const what = options.isEntry ? 'an entry in a server list was skipped' : 'a server list was rejected';
     super('endpoints-refused', `${what}: ${message}`, options);
   }
 }
@@ -136,10 +136,10 @@ export class EndpointsRefusedError extends QuorateError {
 const NAME = /^[\x21-\x7e]{1,512}$/;
 
 /** Why a list without servers is refused. */
-const IS_EMPTY = 'it is empty; set allowEmpty to take such lists';
+const IS_EMPTY = 'it is empty; set allowEmpty to accept empty lists';
 
 /** The remedy for a list of instances in place of servers. */
-export const USE_ENDPOINTS = '; of a registry pass endpoints(), not watch() or list()';
+export const USE_ENDPOINTS = '; with a registry, pass endpoints(), not watch() or list()';
 
 /** Whether the entries of a source come from different processes, so that an invalid one says nothing about the others. */
 export function skipsInvalid(source: object): boolean {
@@ -159,7 +159,7 @@ export function reasonForNone(error: unknown): string | undefined {
  * @throws EndpointsRefusedError when any of it is wrong: half a list would look as if the other half were gone
  */
 function checkEndpoints(list: unknown, maxNodes: number, skipped?: unknown[]): readonly Endpoint[] {
-  if (!Array.isArray(list)) throw new EndpointsRefusedError(`it must be an array, and is ${describeValue(list)}`);
+  if (!Array.isArray(list)) throw new EndpointsRefusedError(`it must be an array, but is ${describeValue(list)}`);
   if (list.length > maxNodes)
     throw new EndpointsRefusedError(`it has ${list.length} servers, more than maxNodes, which is ${maxNodes}`);
   const endpoints: Endpoint[] = [];
@@ -178,7 +178,7 @@ function readEndpoint(value: unknown, index: number): Endpoint | string {
   const { node, weight, priority, zone } = (fields ?? {}) as { readonly [Field in keyof Endpoint]?: unknown };
   if (typeof node !== 'string' || !NAME.test(node)) {
     const remedy = 'address' in Object(value) ? USE_ENDPOINTS : '';
-    return `number ${index} must have a name of 1 to 512 printable ASCII characters without spaces${remedy}`;
+    return `entry ${index} must have a name of 1 to 512 printable ASCII characters without spaces${remedy}`;
   }
   if (weight !== undefined && !(isNumber(weight) && weight >= 0))
     return `the weight of ${node} must be a number from 0`;

@@ -165,7 +165,7 @@ function parsePrefix(entry: string, i: number): Prefix {
   const bits = length === undefined ? width : Number(length) - mapped;
   if (bits < 0 || bits > width) throw invalid(i, entry, `a prefix with a length from ${mapped} to ${mapped + width}`);
   if (bytes.some((byte, i) => byte & ~mask(bits, i)))
-    throw invalid(i, entry, 'a prefix whose bits after its length are zero, such as 10.0.0.0/8');
+    throw invalid(i, entry, 'a prefix whose host bits are zero, such as 10.0.0.0/8');
   return { bytes, bits };
 }
 

@@ -9,7 +9,7 @@ export type HeaderFields =
     }
   | Readonly<Record<string, string | readonly string[] | undefined>>;
 
-/** A request: the `IncomingMessage` of Node.js and the `Request` of fetch fit. */
+/** An HTTP request, such as an `IncomingMessage` of Node.js or a `Request` of fetch. */
 export interface HttpRequest {
   /** The path with the query, or an absolute URL. */
   readonly url?: string | undefined;
@@ -46,8 +46,8 @@ export function isLookup(fields: HeaderFields): fields is { get(name: string): s
 /** Options of {@link headerKey}. */
 export interface HeaderKeyOptions {
   /**
-   * For host names: takes only the label before the last dot, `example` of `www.Example.com:8080`, as
-   * `use_domain_only` of HAProxy. Not for IP addresses or domains such as `co.uk`.
+   * Uses only the second-level domain of a host name, like HAProxy's `use_domain_only`: `www.Example.com:8080` gives
+   * `example`. Do not use it for IP addresses or domains such as `co.uk`.
    *
    * @defaultValue false
    */
@@ -80,7 +80,7 @@ function domainOf(host: string): string {
 }
 
 /**
- * Uses the value of a cookie as the key: `cookieKey('session')`. Of several cookies of that name it takes the first.
+ * Uses the value of a cookie as the key: `cookieKey('session')`. If several cookies have that name, the first is used.
  * Without the cookie there is no key.
  *
  * Clients can send any cookie, and so choose their server.
@@ -126,8 +126,8 @@ export interface UriKeyOptions {
 const SCHEME_AND_AUTHORITY = /^[a-z][a-z\d+.-]*:\/\/([^/?#]*)/i;
 
 /**
- * Uses the path of a request as the key, as HAProxy's `balance uri`: each object is in one cache. Nothing is decoded:
- * `/%61` and `/a` are two keys.
+ * Uses the path of a request as the key, like HAProxy's `balance uri`, so that each path is cached on one server.
+ * Nothing is decoded: `/%61` and `/a` are two keys.
  *
  * @throws InvalidOptionError; the function that it returns never throws
  */
@@ -175,8 +175,8 @@ function levels(text: string, depth: number): number {
 }
 
 /**
- * Uses a parameter of the query as the key, as HAProxy's `balance url_param`. Names and values are decoded, so
- * `a%20b` and `a+b` are one key. Of several parameters of that name it takes the first. Without the parameter there is no
+ * Uses a parameter of the query as the key, as HAProxy's `balance url_param`. Names and values are decoded, so `a%20b`
+ * and `a+b` are one key. If several parameters have that name, the first is used. Without the parameter there is no
  * key.
  *
  * @throws InvalidOptionError when the name is not a text; the function that it returns never throws

@@ -28,11 +28,11 @@ const UNIX = { addressBytes: 108, portBytes: 0, read: unixEndpoint };
 const FAMILIES = [undefined, IPV4, IPV6, UNIX];
 
 /**
- * Reads the PROXY protocol header, version 1 or 2, with which a connection from a proxy begins. Returns `'incomplete'`
- * while more bytes are needed.
+ * Parses the PROXY protocol header (version 1 or 2) at the start of a connection. Returns `'incomplete'` while more
+ * bytes are needed.
  *
- * Anyone can send one. Expect it only on ports that only your proxies reach, or pass it to `clientAddress`, which checks
- * the sender. Where you expect it, close connections without it.
+ * Anyone can forge this header. Accept it only on ports that only your proxies can reach, or pass it to
+ * `clientAddress`, which checks the sender. Where you expect it, close connections without it.
  *
  * @throws MalformedError as soon as it is certain that the header is invalid
  */
@@ -40,7 +40,7 @@ export function parseProxyHeader(bytes: Uint8Array): ProxyHeader | 'incomplete' 
   if (bytes.length === 0) return 'incomplete';
   if (begins(bytes, V1_START)) return parseV1(bytes);
   if (begins(bytes, V2_START)) return parseV2(bytes);
-  throw malformed('it begins neither as version 1 nor as version 2');
+  throw malformed('it does not start with the signature of version 1 or 2');
 }
 
 /** As far as both go. */
@@ -56,7 +56,7 @@ function parseV1(bytes: Uint8Array): ProxyHeader | 'incomplete' {
     throw malformed(`its line does not end within ${V1_MAX_BYTES} bytes`);
   }
   const match = V1_LINE.exec(text.slice(0, end));
-  if (match === null) throw malformed('its line is not one of version 1');
+  if (match === null) throw malformed('its line does not have the format of version 1');
   const length = end + 2;
   const [, family, source, destination, sourcePort, destinationPort] = match;
   if (family === undefined) return { source: null, destination: null, length };
@@ -119,5 +119,5 @@ function unixEndpoint(bytes: Uint8Array): ProxyEndpoint {
 }
 
 function malformed(what: string): MalformedError {
-  return new MalformedError(`not a header of the PROXY protocol: ${what}`);
+  return new MalformedError(`invalid PROXY protocol header: ${what}`);
 }

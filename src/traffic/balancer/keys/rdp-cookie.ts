@@ -9,11 +9,11 @@ const FIXED_BYTES = 11;
 const MAX_BYTES = 259; // TPKT_BYTES + 1 + 254: a sum would stay in every bundle
 
 /**
- * The cookie in the first packet of a Remote Desktop client (`Cookie: mstshash=USER`, MS-RDPBCGR 2.2.1.1): a key that
- * brings users back to their session, as HAProxy's `balance rdp-cookie`. Returns
- * `'incomplete'` while more of the packet is needed; `cookie` is null when there is none. Pass the packet on to the server.
+ * Reads the cookie from the first packet of a Remote Desktop client (`Cookie: mstshash=USER`, MS-RDPBCGR 2.2.1.1). Use
+ * it as a key that returns users to their session, like HAProxy's `balance rdp-cookie`. Returns `'incomplete'` while
+ * more of the packet is needed; `cookie` is null when there is none. Pass the packet on to the server.
  *
- * @param name - of the cookie, in any case. @defaultValue 'mstshash'
+ * @param name - the cookie's name, case-insensitive. @defaultValue 'mstshash'
  * @throws MalformedError when it is not a connection request
  */
 export function rdpCookie(bytes: Uint8Array, name = 'mstshash'): { readonly cookie: string | null } | 'incomplete' {
@@ -21,19 +21,19 @@ export function rdpCookie(bytes: Uint8Array, name = 'mstshash'): { readonly cook
   if (version !== TPKT_VERSION) throw malformed('its first byte is not 3');
   if (high === undefined || low === undefined) return 'incomplete';
   const length = high * 256 + low;
-  if (length < FIXED_BYTES || length > MAX_BYTES) throw malformed(`its length is ${length}`);
-  if (indicator !== undefined && indicator !== length - TPKT_BYTES - 1) throw malformed('its two lengths differ');
+  if (length < FIXED_BYTES || length > MAX_BYTES) throw malformed(`its length of ${length} is out of range`);
+  if (indicator !== undefined && indicator !== length - TPKT_BYTES - 1) throw malformed('its two length fields disagree');
   if (type !== undefined && type >> 4 !== CONNECTION_REQUEST) throw malformed('it is a packet of another type');
   if (bytes.length < length) return 'incomplete';
 
   const text = String.fromCharCode(...bytes.subarray(FIXED_BYTES, length));
   if (!/^cookie:/i.test(text)) return { cookie: null };
   const end = text.indexOf('\r\n');
-  if (end === -1) throw malformed('its cookie does not end');
+  if (end === -1) throw malformed('its cookie does not end with CRLF');
   const [, key, cookie] = /^cookie:[ \t]*([^= \t]+)=([^]*)$/i.exec(text.slice(0, end)) ?? [];
   return { cookie: key?.toLowerCase() === name.toLowerCase() ? cookie! : null };
 }
 
 function malformed(what: string): MalformedError {
-  return new MalformedError(`not a connection request of X.224: ${what}`);
+  return new MalformedError(`invalid RDP (X.224) connection request: ${what}`);
 }

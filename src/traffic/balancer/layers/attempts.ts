@@ -14,7 +14,7 @@ import type { CookiePick } from './sessions/cookie-sessions.js';
 
 /** One attempt to send a request. */
 export interface Attempt {
-  /** Its number, from 1. */
+  /** The number of this attempt, starting at 1. */
   readonly attempt: number;
   /** Aborts when the caller gives up, or another attempt was quicker. Pass it on, for instance to `fetch`. */
   readonly signal: AbortSignal;

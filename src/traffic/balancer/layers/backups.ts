@@ -9,7 +9,7 @@ export interface BackupsOptions<Context = void> extends GroupedOptions<Context> 
   /** Whether a server is a backup. Called when it is added. */
   readonly isBackup: (node: string) => boolean;
   /**
-   * Whether all backups share the requests, as `allbackups` of HAProxy, or the first one gets all.
+   * Whether all backups share the requests, like HAProxy's `allbackups`. Otherwise the first backup gets them all.
    *
    * @defaultValue false, as in HAProxy
    */

@@ -18,26 +18,29 @@ const TRY_EVERY_MS = 100;
 
 /** Options of {@link ConnectionLimits}. */
 export interface ConnectionLimitsOptions {
-  /** How many requests a server may have at a time. */
+  /** The maximum number of concurrent requests per server. */
   readonly maxPerNode: number;
   /** How many requests may wait. @defaultValue 1000 */
   readonly maxQueued?: number;
-  /** How long a request waits at most. @defaultValue 5000: users seldom wait longer */
+  /**
+   * The longest time that a request waits in the queue, in milliseconds.
+   *
+   * @defaultValue 5000: users seldom wait longer
+   */
   readonly queueTimeoutMs?: number;
   /** @defaultValue `systemClock` */
   readonly clock?: Clock;
 }
 
 /**
- * Gives no server more than
- * `maxPerNode` requests at a time. Full servers are passed over, also by hashing. When all are full `acquire` waits, and
- * `pick` throws.
+ * Limits each server to `maxPerNode` concurrent requests. Every strategy skips full servers, including hashing. When
+ * all servers are full, `acquire` waits, and `pick` throws.
  *
  * Make it the outermost layer, or put it right inside sessions: only this layer has
  * `acquire`. To limit all servers together, or by priority, use `RequestScheduler`.
  *
- * O(1) a request; when a server becomes full or free, O(servers) for most strategies. So choose a limit that is seldom
- * reached.
+ * O(1) per request; when a server becomes full or free, O(servers) for most strategies. So choose a limit that is
+ * seldom reached.
  */
 export class ConnectionLimits<Context = void> extends Layer<Context> implements AsyncDisposable {
   /** Literal, since builds that minify rename classes. @internal */
@@ -64,7 +67,7 @@ export class ConnectionLimits<Context = void> extends Layer<Context> implements 
     checkOptions('options', options, 'an object with maxPerNode');
     const { maxPerNode, maxQueued = 1000, queueTimeoutMs = 5000 } = options;
     const clock = checkClock(options.clock);
-    refuseInside(ConnectionLimits, inner, ConnectionLimits, 'only the lower limit would count; use one of them');
+    refuseInside(ConnectionLimits, inner, ConnectionLimits, 'only the lower limit would apply; remove one of them');
     const harm = 'a server that was full for a moment would start slowly';
     refuseInside(ConnectionLimits, inner, SlowStart, `${harm}; use SlowStart around ConnectionLimits`);
     const within = [...withAllInside(inner)];
@@ -82,7 +85,7 @@ export class ConnectionLimits<Context = void> extends Layer<Context> implements 
     return this.#queue.length;
   }
 
-  /** How many requests a server has. */
+  /** The number of open requests on a server. */
   inFlight(node: string): number {
     return this.#inFlight.get(node)?.count ?? 0;
   }
@@ -100,7 +103,7 @@ export class ConnectionLimits<Context = void> extends Layer<Context> implements 
   }
 
   /**
-   * Picks a server as soon as there is one, after the requests that wait already.
+   * Waits in the queue until a server is free, and picks it.
    *
    * @throws NoNodeError when all are down; OverloadedError when the queue is full, or a more important request took the
    * place; TimeoutError with outcome `failed`; ClosedError; the reason of the signal
@@ -130,7 +133,7 @@ export class ConnectionLimits<Context = void> extends Layer<Context> implements 
     this.#serveSoon();
   }
 
-  /** Refuses all requests that wait. Open requests go on. May be called twice. */
+  /** Rejects all queued requests. Open requests continue. Safe to call twice. */
   close(): Promise<void> {
     this.#queue.close();
     this.#stopTrying?.();

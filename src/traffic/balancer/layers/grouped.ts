@@ -42,8 +42,8 @@ export abstract class Grouped<Key, Context> implements Balancer<Context> {
       if (!judgesHealth && !remembersNodes) continue;
       const [outer, inner] = [new.target.name, inside.constructor.name];
       const harm = judgesHealth
-        ? `${outer} would not know which servers are out`
-        : 'it would know the sessions of one group only';
+        ? `${outer} would not know which servers are down`
+        : 'each group would have its own sessions';
       throw new LayerOrderError(outer, inner, `${harm}; use ${inner} around ${outer}`);
     }
   }
@@ -145,7 +145,7 @@ export abstract class Grouped<Key, Context> implements Balancer<Context> {
     if (group?.setAvailable(node, available)) this.changed(group);
   }
 
-  /** Picks this server if it is available, in whatever group, also with weight 0. */
+  /** Picks this server if it is available, in any group, even with weight 0. */
   pickNode(node: string): Lease | undefined {
     const group = this.#groupOf.get(node);
     return group?.isAvailable(node) ? group.balancer.pickNode(node) : undefined;

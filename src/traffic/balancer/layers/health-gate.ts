@@ -56,12 +56,12 @@ export class HealthGate<Context = void> extends Layer<Context> implements Dispos
     if (recovers) this.#endEjection(node);
   }
 
-  /** Whether a server is healthy. Unknown ones are. */
+  /** Whether a server is healthy. Unknown servers count as healthy. */
   isHealthy(node: string): boolean {
     return !this.#unhealthy.has(node);
   }
 
-  /** Stops following the source. The last state stays. May be called twice. */
+  /** Stops following the source. The last state stays. Safe to call twice. */
   close(): void {
     for (const unsubscribe of this.#unsubscribe) unsubscribe?.();
   }

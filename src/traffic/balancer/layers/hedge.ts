@@ -41,14 +41,15 @@ export interface HedgeOptions {
 }
 
 /**
- * Sends a request to a server, and to another one when the first has not answered after `delayMs`, or has failed. The first
- * answer counts, and the other attempts are aborted (Dean & Barroso 2013, "The Tail at Scale"). It makes the slowest
- * requests quicker for little more load.
+ * Sends a request to a server, and to another one when the first has not answered after `delayMs`, or has failed. The
+ * first answer wins, and the other attempts are aborted (Dean & Barroso 2013, "The Tail at Scale"). This cuts tail
+ * latency for a little extra load.
  *
- * Only for idempotent requests, and while not all servers are slow. Takes the same arguments as `retrying`.
+ * Use it only for idempotent requests. It does not help when all servers are slow. Takes the same arguments as
+ * `retrying`.
  *
  * @param send - rejects when the server is at fault
- * @throws what the last attempt rejects with when all do; NoNodeError; the reason of the signal; InvalidOptionError
+ * @throws the error of the last attempt, if all fail; NoNodeError; the reason of the signal; InvalidOptionError
  */
 export function hedged<Context, T>(
   balancer: Balancer<Context>,

@@ -53,13 +53,13 @@ export abstract class Layer<Context = void> implements Balancer<Context> {
     return 1;
   }
 
-  /** A server was added. Its weight and availability follow. */
+  /** Called when a server was added, before `allows` and `factor` are applied to it. */
   protected added(_node: string): void {}
 
-  /** A server was removed. */
+  /** Called when a server was removed. */
   protected removed(_node: string): void {}
 
-  /** A server became available or unavailable; this is passed on afterwards. */
+  /** Called when a server's availability changes, before the inner balancer is updated. */
   protected availabilityChanged(_node: string, _available: boolean): void {}
 
   /** Does what is due by now; called before each request. @internal */
@@ -70,18 +70,18 @@ export abstract class Layer<Context = void> implements Balancer<Context> {
     return lease;
   }
 
-  /** Whether a server is there. */
+  /** Whether this layer has the server. */
   protected has(node: string): boolean {
     return this.#told.has(node);
   }
 
-  /** Whether a server is available and has a weight, as this layer was told. */
+  /** Whether a server is available and has a weight above 0, before this layer's own rules apply. */
   protected wasToldAvailable(node: string): boolean {
     const told = this.#told.get(node);
     return told !== undefined && told.available && told.weight > 0;
   }
 
-  /** Passes on weight and availability of a server. Ignored for unknown servers. */
+  /** Updates a server's weight and availability in the inner balancer. Ignored for unknown servers. */
   protected tell(node: string): void {
     const told = this.#told.get(node);
     if (told === undefined) return;
@@ -162,7 +162,7 @@ export function* withAllInside<Context>(balancer: Balancer<Context>): Generator<
   for (const inner of inside) yield* withAllInside(inner);
 }
 
-/** A layer is inside the wrong one. Code `layer-order`: the message says what to do. */
+/** Layers are nested in the wrong order. Code `layer-order`: the message says what to do. */
 export class LayerOrderError extends QuorateError {
   static override get name(): string {
     return 'LayerOrderError';

@@ -26,7 +26,7 @@ export class OutlierEjection<Context = void> extends Layer<Context> {
   readonly #detector: OutlierDetector;
 
   /**
-   * @param inner - without nodes yet
+   * @param inner - an empty balancer
    * @throws InvalidOptionError, LayerOrderError
    */
   constructor(inner: Balancer<Context>, options: OutlierDetectorOptions = {}) {

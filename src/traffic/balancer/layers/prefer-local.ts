@@ -20,29 +20,29 @@ export interface PreferLocalOptions<Context = void> extends GroupedOptions<Conte
    */
   readonly overprovisioning?: number;
   /**
-   * The part of all clients that is in this zone, from 0 to 1. Set it when zones have unequal numbers of clients, so that
-   * none is overloaded.
+   * The fraction of all clients that is in this zone, from 0 to 1. Set it when zones have unequal numbers of clients,
+   * so that none is overloaded.
    *
    * @defaultValue none: each zone can take the requests of its own clients
    */
   readonly localShareOfClients?: number;
-  /** Uniform in [0, 1). @defaultValue `Math.random` */
+  /** Returns a random number in [0, 1). @defaultValue `Math.random` */
   readonly random?: () => number;
 }
 
 /**
- * Prefers servers of the client's own zone while enough of them are available. This part of the requests stays there, and
- * the rest goes to other zones by available weight:
+ * Prefers servers of the client's own zone while enough of them are available. Other requests go to the other zones, by
+ * available weight. The fraction that stays in the zone is:
  *
  *     min(1, overprovisioning * available servers of the zone / its servers,
  *            weight available in the zone / weight available anywhere / localShareOfClients)
  *
- * So of 4 local servers 3 are enough for all requests; 2 keep 70 % and one 35 %.
+ * With 4 local servers, the zone keeps all requests while 3 are available, 70 % with 2, and 35 % with 1.
  *
- * Not for zones with very few servers, where one that is down is much of the zone. When the chosen zone has no free server
- * others are tried.
+ * Avoid it for very small zones, where one failed server moves much of the load. If the chosen zone has no free server,
+ * other zones are tried.
  *
- * One random number and a look at the zones; O(servers) at the first pick after a change.
+ * A pick takes one random number and O(zones), or O(servers) at the first pick after a change.
  */
 export class PreferLocal<Context = void> extends Grouped<string, Context> {
   /** Literal, since builds that minify rename classes. @internal */
@@ -75,7 +75,7 @@ export class PreferLocal<Context = void> extends Grouped<string, Context> {
     this.#random = checkFunction('random', random);
   }
 
-  /** The part of the requests that stays in the zone, from 0 to 1. */
+  /** The fraction of requests that stays in the zone, from 0 to 1. */
   get localShare(): number {
     this.#refresh();
     return this.#localShare;

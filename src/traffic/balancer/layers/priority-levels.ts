@@ -17,7 +17,7 @@ export interface PriorityLevelsOptions<Context = void> extends GroupedOptions<Co
    * @defaultValue 0.5, as in Envoy: otherwise the remaining servers would get twice their load and fail too
    */
   readonly panicThreshold?: number;
-  /** Uniform in [0, 1). @defaultValue `Math.random` */
+  /** Returns a random number in [0, 1). @defaultValue `Math.random` */
   readonly random?: () => number;
 }
 
@@ -25,7 +25,7 @@ export interface PriorityLevelsOptions<Context = void> extends GroupedOptions<Co
 export interface PriorityLevel {
   /** The level's number, as returned by `priorityOf`. */
   readonly priority: number;
-  /** How many servers have a weight. */
+  /** How many of its servers have a weight above 0. */
   readonly hosts: number;
   /** How many of these are available. */
   readonly available: number;
@@ -74,7 +74,7 @@ export class PriorityLevels<Context = void> extends Grouped<number, Context> {
     this.#panicThreshold = checkNumber('panicThreshold', panicThreshold, { min: 0, max: 1, integer: false });
     this.#random = checkFunction('random', random);
     for (const made of this.inside)
-      refuseInside(PriorityLevels, made, PriorityLevels, 'one of them can have all levels; number them by priorityOf');
+      refuseInside(PriorityLevels, made, PriorityLevels, 'use only one, and number all levels with priorityOf');
   }
 
   /** All levels that have servers, the most preferred first. O(levels). */

@@ -27,7 +27,7 @@ export interface LoadDivision {
  *
  * Use it to predict what `PriorityLevels` will do. O(levels).
  *
- * @param healthShares - the healthy part of each level, from 0 to 1
+ * @param healthShares - the healthy fraction of each level, from 0 to 1
  * @throws InvalidOptionError
  */
 export function priorityLoads(healthShares: readonly number[], options: PriorityLoadsOptions = {}): readonly number[] {

@@ -32,7 +32,7 @@ export interface RetryOptions extends RepeatRules {
   readonly onRetry?: (node: string, error: unknown, attempt: number) => void;
   /** Gives up when it aborts, once the current attempt has ended. */
   readonly signal?: AbortSignal | undefined;
-  /** Uniform in [0, 1). @defaultValue `Math.random` */
+  /** Returns a random number in [0, 1). @defaultValue `Math.random` */
   readonly random?: () => number;
   /** @defaultValue `systemClock` */
   readonly clock?: Clock;
@@ -41,12 +41,12 @@ export interface RetryOptions extends RepeatRules {
 const KEYS = 'idempotent wasNotDone budget maxAttempts isRetryable backoffMs maxBackoffMs onRetry signal random clock';
 
 /**
- * Sends a request to a server, and when that fails to others, if it is safe and the budget allows it. The balancer learns
- * how each attempt ended.
+ * Sends a request, and retries it on other servers if it fails. It retries only if that is safe and the budget allows
+ * it. The balancer learns how each attempt ended.
  *
- * `retrying(balancer, send)`, with a context for strategies that need one: `retrying(balancer, key, send)`. With
- * `CookieSessions` pass the request: `retrying(sessions, request, (node, { forward, respond }) =>
- * ...)`. When servers are slow rather than broken use `hedged`.
+ * Call `retrying(balancer, send)`, or `retrying(balancer, key, send)` if the strategy needs a key. With
+ * `CookieSessions`, pass the request: `retrying(sessions, request, (node, { forward, respond }) => ...)`. If servers
+ * are slow rather than broken, use `hedged`.
  *
  * @param send - rejects when the server is at fault
  * @throws what the last attempt rejects with; NoNodeError; the reason of the signal; InvalidOptionError

@@ -23,12 +23,12 @@ export interface SlowStartOptions {
    */
   readonly aggression?: number;
   /**
-   * The part of its weight with which a server begins, from 0.01 to 1.
+   * The fraction of its weight that a server starts with, from 0.01 to 1.
    *
    * @defaultValue 0.1, as in Envoy
    */
   readonly minWeight?: number;
-  /** Monotonic milliseconds. @defaultValue `performance.now` */
+  /** Returns the time of a monotonic clock, in milliseconds. @defaultValue `performance.now` */
   readonly now?: () => number;
 }
 

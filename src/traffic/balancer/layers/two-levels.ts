@@ -15,7 +15,7 @@ export interface TwoLevelsOptions<Context = void> extends GroupedOptions<Context
   /**
    * The weight of a group, from 0. Called when the group has changed.
    *
-   * @defaultValue the weight of its available servers together
+   * @defaultValue the total weight of its available servers
    */
   readonly weightOf?: (group: string) => number;
 }
@@ -48,10 +48,10 @@ export class TwoLevels<Context = void> extends Grouped<string, Context> {
     checkOptions('options', options, 'an object with make, groups and groupOf');
     const { make, groups, groupOf, weightOf } = options;
     super(make);
-    checkEmpty('groups', groups, 'an empty balancer: it gets the groups');
+    checkEmpty('groups', groups, 'an empty balancer; groups are added to it for you');
     checkFunction('groupOf', groupOf);
     const reason =
-      'in panic it chooses groups without servers; use PriorityLevels around TwoLevels, with levels of servers';
+      'in panic mode it would pick groups that have no available server; use PriorityLevels around TwoLevels';
     refuseInside(TwoLevels, groups, PriorityLevels, reason);
     this.#groups = groups;
     this.#groupOf = groupOf;

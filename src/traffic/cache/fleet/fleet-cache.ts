@@ -27,7 +27,7 @@ import {
   type Loader,
 } from '../options.js';
 
-/** Options of {@link FleetCache}. Those of `Cache` hold for the keys that this member owns. */
+/** Options of {@link FleetCache}. The options of `Cache` apply to the keys that this member owns. */
 export interface FleetCacheOptions<Value> extends Omit<CacheOptions<string, Value>, 'load' | 'onError'>, ReportOptions {
   /** Loads a value: plain data, which the transport can send. */
   readonly load: Loader<string, Value>;
@@ -62,7 +62,7 @@ export interface FleetCacheStatus {
   readonly members: readonly NodeId[];
   /** The cache of values that this member loaded: its own keys, and keys whose owner was unreachable. */
   readonly own: CacheStatus;
-  /** The cache of what it got from others. */
+  /** The cache of values fetched from other members. */
   readonly hot: CacheStatus;
   /** How often it loaded a value because the owner did not answer. */
   readonly ownersAway: number;
@@ -173,7 +173,7 @@ export class FleetCache<Value> implements AsyncDisposable {
     };
   }
 
-  /** Leaves the channel. Others load the keys of this member by themselves. Closing twice is harmless. */
+  /** Stops serving other members, which then load this member's keys themselves. Safe to call twice. */
   async close(): Promise<void> {
     this.#following.abort();
     this.#deletes.close();
@@ -241,7 +241,7 @@ export class FleetCache<Value> implements AsyncDisposable {
       return value === undefined ? {} : { value }; // an answer without a value says that there is none
     } catch (error) {
       if (!signal.aborted) this.#onError(error);
-      throw new QuorateError('load-failed', `${this.#id}, which owns the key, could not load it; its onError says why`);
+      throw new QuorateError('load-failed', `the key's owner, ${this.#id}, could not load it; see that member's log`);
     }
   }
 
@@ -277,13 +277,13 @@ function parseRequest(body: unknown): FleetRequest {
   if (type === 'fetch' && typeof key === 'string') return { type, key };
   if (type === 'forget' && (keys === null || (Array.isArray(keys) && keys.every((one) => typeof one === 'string'))))
     return { type, keys };
-  throw new MalformedError('it is not a request for a cache: other programs must use another channelName');
+  throw new MalformedError('the message is not a FleetCache request; give the cache its own channelName');
 }
 
 /** @throws MalformedError */
 function parseAnswer(body: unknown): unknown {
   if (typeof body === 'object' && body !== null) return (body as { readonly value?: unknown }).value;
-  throw new MalformedError('the owner of the key sent no answer of a cache');
+  throw new MalformedError("the key's owner sent an invalid answer; give the cache its own channelName");
 }
 
 /** Beyond so many a member forgets everything instead. */

@@ -3,19 +3,21 @@ import type { HeartbeatMetadata } from './messages.js';
 
 /** What the local host asks of a `HeartbeatMachine`. @group Machine */
 export type HeartbeatCommand =
-  /** Beat to this peer from now on. */
+  /** Start sending heartbeats to this peer. */
   | { readonly type: 'beatTo'; readonly peer: NodeId }
-  /** Beat to this peer no more. It is told nothing, and will suspect this process unless it has stopped watching. */
+  /** Stop sending heartbeats to this peer, without notice. It will suspect this process if it is still watching. */
   | { readonly type: 'stopBeatingTo'; readonly peer: NodeId }
   /** Watch the heartbeats of this peer from now on. */
   | { readonly type: 'watch'; readonly peer: NodeId }
   /** Forget this peer. */
   | { readonly type: 'unwatch'; readonly peer: NodeId }
-  /** What heartbeats say besides, from now on: what is left out stays as it was, `null` is said no more. */
+  /** Set the extra data in heartbeats. An omitted field keeps its value, and `null` clears it. */
   | ({ readonly type: 'report' } & HeartbeatReport)
-  /** The work gets on. */
+  /** The application is making progress. */
   | { readonly type: 'progress' }
-  /** Say to all that this run stops, and beat no more. Answered by `left`. Others are watched as before. */
+  /**
+   * Tell all peers that this run stops, and stop sending heartbeats. Answered by `left`. Others are watched as before.
+   */
   | { readonly type: 'stop' };
 
 /** Extra data to send in heartbeats. An omitted field keeps its value, and `null` clears it. */
@@ -33,22 +35,22 @@ export type HeartbeatOutput =
   | ({ readonly type: 'restarted' } & PeerRestarted)
   | ({ readonly type: 'stopped' } & PeerStopped)
   | ({ readonly type: 'paused' } & Paused)
-  /** This peer is neither watched nor beaten to, because `maxPeers` are already. */
+  /** This peer was not added, because `maxPeers` was reached. */
   | { readonly type: 'refused'; readonly peer: NodeId; readonly limit: number }
-  /** The command `stop` is carried out: all messages that say so have been given to the host. */
+  /** The command `stop` is complete: the host has all the messages that announce it. */
   | { readonly type: 'left' };
 
 /** A peer's first heartbeat arrived, or a suspected peer sent one without having restarted. */
 export interface PeerTrusted {
   readonly peer: NodeId;
-  /** The text of its gpid. */
+  /** The gpid of the peer's run, as a string. */
   readonly run: string;
 }
 
 /** A peer may be gone. */
 export interface PeerSuspected {
   readonly peer: NodeId;
-  /** The text of its gpid; `null` when no heartbeat ever came. */
+  /** The gpid of the peer's run, as a string; `null` when no heartbeat ever came. */
   readonly run: string | null;
   /** No heartbeat came for too long, or the connection was lost. */
   readonly reason: SuspicionReason;
@@ -74,6 +76,6 @@ export interface PeerStopped {
 
 /** This process was paused. No peer is suspected for heartbeats missed during the pause. */
 export interface Paused {
-  /** For how many milliseconds, at least. */
+  /** A lower bound on the length of the pause, in milliseconds. */
   readonly ms: number;
 }

@@ -42,11 +42,11 @@ export interface HeartbeatsOptions extends HeartbeatOptions, ReportOptions {
   readonly logger?: HeartbeatsLogger;
 }
 
-/** Takes lines for people to read: the type of the deprecated option `logger`. */
+/** Receives log lines. This is the type of the deprecated option `logger`. */
 export interface HeartbeatsLogger {
   /** A peer came, came back, or stopped. */
   info(line: string): void;
-  /** Something is wrong, here or there. */
+  /** A peer is suspected, this process was paused, or an error occurred. */
   warn(line: string): void;
 }
 
@@ -77,7 +77,7 @@ export interface HeartbeatsEvents {
   error: [error: QuorateError];
 }
 
-/** What {@link Heartbeats} have counted since they were opened. */
+/** The counters of {@link Heartbeats}. */
 export interface HeartbeatsStatus extends HeartbeatCounters {
   /** The error that ended the heartbeats; `null` if there was none. */
   readonly failed: QuorateError | null;
@@ -117,7 +117,7 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
 
   /**
    * @throws InvalidOptionError naming the option, the value and what is allowed
-   * @throws QuorateError with code `channel-in-use` when somebody listens to the channel already
+   * @throws QuorateError with code `channel-in-use` if the channel already has a listener
    */
   constructor(options: HeartbeatsOptions) {
     super();
@@ -208,17 +208,17 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
     this.#driver.input({ type: 'command', command: { type: 'progress' } });
   }
 
-  /** What is known of all peers that are watched. */
+  /** Returns the state of every watched peer. */
   peers(): HeartbeatPeer[] {
     return this.#machine.peers(this.#clock.now());
   }
 
-  /** What is known of a peer; `undefined` when it is not watched. */
+  /** Returns the state of a peer; `undefined` if it is not watched. */
   peer(id: NodeId): HeartbeatPeer | undefined {
     return this.#machine.peer(id, this.#clock.now());
   }
 
-  /** What was counted so far. */
+  /** Returns the counters. */
   status(): HeartbeatsStatus {
     return { failed: this.#failed, ...this.#machine.counters(), malformed: this.#malformed, dropped: this.#dropped };
   }
@@ -289,7 +289,7 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
         return tell(() => this.emit('suspected', output));
       }
       case 'restarted': {
-        const sentence = `${output.peer} was restarted as run ${output.run}, before that ${output.previous}`;
+        const sentence = `${output.peer} was restarted as run ${output.run}; its previous run was ${output.previous}`;
         this.#write('info', 'peer restarted', output, sentence);
         return tell(() => this.emit('restarted', output));
       }
@@ -297,10 +297,10 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
         this.#write('info', 'peer stopped', output, `${output.peer} has stopped, run ${output.run}`);
         return tell(() => this.emit('stopped', output));
       case 'paused':
-        this.#write('warn', 'process paused', output, `this process stood still for ${Math.round(output.ms)} ms`);
+        this.#write('warn', 'process paused', output, `this process was paused for ${Math.round(output.ms)} ms`);
         return tell(() => this.emit('paused', output));
       case 'refused':
-        return this.#error(new OverloadedError(`heartbeats with ${output.peer}: the number of peers`, output.limit));
+        return this.#error(new OverloadedError(`cannot add ${output.peer}: the number of heartbeat peers`, output.limit));
       case 'left':
         return this.#left.resolve();
     }

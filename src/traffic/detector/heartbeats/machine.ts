@@ -82,18 +82,18 @@ export class HeartbeatMachine implements Machine<
     };
   }
 
-  /** What is known of a peer that is watched; `undefined` for others. @param now - the host's monotonic time */
+  /** Returns the state of a peer; `undefined` if it is not watched. @param now - the host's monotonic time */
   peer(id: NodeId, now: number): HeartbeatPeer | undefined {
     const peer = this.#monitor.peer(id);
     return peer && statusOf(peer, now);
   }
 
-  /** What is known of all peers that are watched. @param now - the host's monotonic time */
+  /** Returns the state of every watched peer. @param now - the host's monotonic time */
   peers(now: number): HeartbeatPeer[] {
     return Array.from(this.#monitor.peers, (peer) => statusOf(peer, now));
   }
 
-  /** What was counted so far. */
+  /** Returns the counters. */
   counters(): HeartbeatCounters {
     return { ...this.#counters };
   }
@@ -148,7 +148,7 @@ export class HeartbeatMachine implements Machine<
   }
 }
 
-/** A machine that goes on from a state. @throws InvalidOptionError @group Machine */
+/** Creates a machine from a state. @throws InvalidOptionError @group Machine */
 export function create(options: HeartbeatOptions, state: HeartbeatState): HeartbeatMachine {
   return new HeartbeatMachine(options, state);
 }

@@ -1,10 +1,10 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { isPlain } from '../../../base/core/is-plain.js';
 
-/** What processes that beat and monitors send each other. @group Machine */
+/** A message from a process to its monitors. @group Machine */
 export type HeartbeatMessage = Heartbeat | Stopping;
 
-/** One heartbeat: this run of this process lives. @group Machine */
+/** A heartbeat, which shows that this run of the sender is alive. @group Machine */
 export interface Heartbeat {
   readonly type: 'beat';
   /** The text of the sender's gpid. */
@@ -13,26 +13,26 @@ export interface Heartbeat {
   readonly sequence: number;
   /** When it was sent, in milliseconds of the sender's monotonic clock: only differences mean something. */
   readonly sentAt: number;
-  /** How often the sender beats, in milliseconds. */
+  /** The sender's heartbeat interval, in milliseconds. */
   readonly intervalMs: number;
   /** How busy the sender is, on a scale of its own. */
   readonly load?: number;
-  /** What the sender says of itself besides. */
+  /** The sender's metadata. */
   readonly metadata?: HeartbeatMetadata;
 }
 
-/** This run ends, on purpose: expect no more heartbeats of it. @group Machine */
+/** Announces that this run stops on purpose, and sends no more heartbeats. @group Machine */
 export interface Stopping {
   readonly type: 'stopping';
   readonly run: string;
 }
 
-/** What a process says of itself in each heartbeat, for instance its version or its zone. */
+/** Strings that a process sends with each heartbeat, such as its version or its zone. */
 export type HeartbeatMetadata = Readonly<Record<string, string>>;
 
-/** How many entries metadata may have. */
+/** The maximum number of entries in heartbeat metadata. */
 export const MAX_METADATA_ENTRIES = 32;
-/** How many characters the names and values of metadata may have together: so that a heartbeat fits into a datagram. */
+/** The maximum total length of the names and values in heartbeat metadata, so that a heartbeat fits in a datagram. */
 export const MAX_METADATA_CHARACTERS = 512;
 
 /** A day: who beats less often needs no heartbeats. */

@@ -6,7 +6,7 @@ import type { FailureDetector } from '../failure-detector.js';
 import { FixedTimeout } from '../fixed-timeout.js';
 import { MAX_INTERVAL_MS } from './messages.js';
 
-/** Options of a `HeartbeatMachine`: of the process that beats, and of the monitor. */
+/** Options for sending and watching heartbeats, shared by `Heartbeats` and `HeartbeatMachine`. */
 export interface HeartbeatOptions {
   /** Identifies this run of this process in each heartbeat. Use `localGpid()` of `quorate/id/node`. */
   readonly gpid: Gpid;
@@ -79,7 +79,7 @@ export function resolveOptions(options: HeartbeatOptions): ResolvedHeartbeatOpti
   const { firstHeartbeatMs = Math.max(10_000, 10 * intervalMs), pauseToleranceMs = intervalMs } = options;
   const { detector = fiveIntervals(10 * intervalMs) } = options;
   const duration = { min: 0.001, integer: false };
-  if (typeof gpid !== 'object' || gpid === null) throw new InvalidOptionError('gpid', gpid, 'a Gpid');
+  if (typeof gpid !== 'object' || gpid === null) throw new InvalidOptionError('gpid', gpid, 'a Gpid from localGpid()');
   checkFunction('detector', detector, 'a function that makes a failure detector');
   return {
     run: formatGpid(gpid),
@@ -99,7 +99,7 @@ export function resolveOptions(options: HeartbeatOptions): ResolvedHeartbeatOpti
 function checkDetector(made: FailureDetector): FailureDetector {
   const { heartbeat, deadline } = Object(made) as Partial<FailureDetector>;
   if (typeof heartbeat === 'function' && typeof deadline === 'function') return made;
-  throw new InvalidOptionError('what detector returned', made, 'a failure detector, such as new NormalPhi()');
+  throw new InvalidOptionError('the result of detector()', made, 'a failure detector, such as new NormalPhi()');
 }
 
 function fiveIntervals(longestMs: number): ResolvedHeartbeatOptions['detector'] {

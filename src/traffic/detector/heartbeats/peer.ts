@@ -168,13 +168,13 @@ export class Peer {
   }
 }
 
-/** What a monitor knows of a peer, as of now. */
+/** The current state of a watched peer. */
 export interface HeartbeatPeer {
   readonly id: NodeId;
   readonly condition: PeerCondition;
   /** Why it is suspected; `null` when it is not. */
   readonly reason: SuspicionReason | null;
-  /** The text of its gpid; `null` before anything came. */
+  /** The gpid of the peer's run, as a string; `null` before its first message. */
   readonly run: string | null;
   /** How strongly its detector suspects it; 0 before the first heartbeat of the run. */
   readonly suspicion: number;
@@ -183,9 +183,9 @@ export interface HeartbeatPeer {
   /** The load in its last heartbeat; `null` if it reported none. */
   readonly load: number | null;
   readonly metadata: HeartbeatMetadata | null;
-  /** How often it beats, as it says; `null` before the first heartbeat. */
+  /** The heartbeat interval that the peer announces; `null` before the first heartbeat. */
   readonly intervalMs: number | null;
-  /** Heartbeats of this run that came. */
+  /** How many heartbeats of this run have arrived. */
   readonly heartbeats: number;
   /**
    * The approximate number of heartbeats of this run that were lost or never sent, from gaps in the sequence numbers.
@@ -193,9 +193,9 @@ export interface HeartbeatPeer {
   readonly lost: number;
   /** The number of the last heartbeat; `null` before the first. */
   readonly lastSequence: number | null;
-  /** When that was sent, by the peer's own monotonic clock; `null` before the first. */
+  /** When the last heartbeat was sent, by the peer's own monotonic clock; `null` before the first. */
   readonly lastSentAt: number | null;
-  /** How long ago it came, in milliseconds; `Infinity` before the first. */
+  /** The time since the last heartbeat arrived, in milliseconds; `Infinity` before the first. */
   readonly silentMs: number;
 }
 

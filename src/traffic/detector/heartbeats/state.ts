@@ -18,7 +18,7 @@ export interface HeartbeatState {
   left: boolean;
   load: number | null;
   metadata: HeartbeatMetadata | null;
-  /** Whom this process beats to. */
+  /** The peers that this process sends heartbeats to. */
   targets: NodeId[];
   peers: PeerState[];
   counters: HeartbeatCounters;
@@ -61,7 +61,7 @@ export interface PeerState {
    * otherwise `-Infinity`. It is the end of the first pause; each later pause adds its length minus one interval.
    */
   silentFrom?: number;
-  /** When it is suspected because its connection was lost right after this process had stood still; `Infinity` when it was not. */
+  /** When to suspect a peer whose connection was lost right after this process paused; otherwise `Infinity`. */
   lostUntil?: number;
   /** Whether the peer is watched only through `watchAll`. Such peers are forgotten some time after they are gone. */
   guest?: boolean;
@@ -73,7 +73,7 @@ export interface PeerState {
   detector: readonly number[] | null;
 }
 
-/** A run that another one took the place of, or that said it stops. @group Machine */
+/** A run that was replaced by another, or announced that it stops. @group Machine */
 export interface RetiredRun {
   readonly run: string;
   /**
@@ -87,7 +87,7 @@ export interface RetiredRun {
 export interface HeartbeatCounters {
   /** Heartbeats sent, to all peers together. */
   sent: number;
-  /** Times at which none were sent because of `progressTimeoutMs`. */
+  /** How often heartbeats were withheld because of `progressTimeoutMs`. */
   withheld: number;
   /** Heartbeats received from watched peers, and not dropped for one of the reasons below. */
   received: number;
@@ -103,7 +103,7 @@ export interface HeartbeatCounters {
   badRuns: number;
   /** Messages of peers that are not watched. */
   unwatched: number;
-  /** How often a peer was not taken because of `maxPeers`. */
+  /** How often a peer was not added because of `maxPeers`. */
   refused: number;
   /** How often this process was paused. */
   pauses: number;

@@ -31,7 +31,7 @@ export function targetOf(address: ((node: string) => HostPort) | undefined): (no
   };
 }
 
-/** A server is unhealthy. Code `health-check-failed`; the message says what was expected, and what came. */
+/** A server is unhealthy. Code `health-check-failed`; the message has the expected and the actual result. */
 export class HealthCheckError extends QuorateError {
   static override get name(): string {
     return 'HealthCheckError';
@@ -49,8 +49,8 @@ export interface TcpCheckOptions {
 }
 
 /**
- * A server is healthy when it accepts a connection. A program that hangs still passes, since its kernel accepts: use
- * `httpCheck` if it speaks HTTP.
+ * Returns a check that passes if the server accepts a TCP connection. A hung program still passes, because its kernel
+ * accepts connections. For HTTP servers, use `httpCheck`.
  *
  * The check fails with {@link HealthCheckError}.
  *

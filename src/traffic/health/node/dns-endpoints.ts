@@ -47,8 +47,8 @@ export interface DnsEndpointsOptions extends LogOptions {
    */
   readonly maxIntervalMs?: number;
   /**
-   * The wait after a failure while there was no answer yet; it doubles each time, up to
-   * `maxIntervalMs`. After an answer the first wait is `minIntervalMs`.
+   * How long to wait before retrying a failed query, until DNS has answered once. The wait doubles each time, up to
+   * `maxIntervalMs`. After the first answer, retries start at `minIntervalMs`.
    *
    * @defaultValue 1000, as in gRPC
    */
@@ -69,7 +69,7 @@ export interface DnsEndpointsOptions extends LogOptions {
   readonly servers?: readonly string[];
   /** Answers the queries in place of `servers`. @defaultValue that of Node.js */
   readonly resolver?: DnsResolver;
-  /** Uniform in [0, 1). @defaultValue `Math.random` */
+  /** Returns a random number in [0, 1). @defaultValue `Math.random` */
   readonly random?: () => number;
   /** @defaultValue `systemClock` */
   readonly clock?: Clock;
@@ -90,7 +90,7 @@ export class DnsError extends QuorateError {
   }
 }
 
-/** Servers from DNS: see {@link dnsEndpoints}. For one consumer. */
+/** The server lists that {@link dnsEndpoints} gets from DNS. Only one consumer may iterate over it. */
 export class DnsEndpoints implements AsyncIterable<readonly Endpoint[]>, AsyncDisposable {
   readonly #name: string;
   readonly #questions: readonly DnsQuestion[];
@@ -140,7 +140,7 @@ export class DnsEndpoints implements AsyncIterable<readonly Endpoint[]>, AsyncDi
   }
 
   /**
-   * The newest list that differs from the one before. The first call sends the first query.
+   * Waits until the list changes, and returns the newest list. The first call sends the first query.
    *
    * @throws the reason of the signal
    */
@@ -161,8 +161,8 @@ export class DnsEndpoints implements AsyncIterable<readonly Endpoint[]>, AsyncDi
   }
 
   /**
-   * Asks again as soon as `minIntervalMs` have passed since the last answer. Call it when requests to the servers fail, as
-   * often as you like.
+   * Queries DNS again as soon as `minIntervalMs` have passed since the last answer. Call it when requests to the
+   * servers fail, as often as you like.
    */
   refresh(): void {
     if (this.#state === 'new') return this.#ask();
@@ -170,7 +170,7 @@ export class DnsEndpoints implements AsyncIterable<readonly Endpoint[]>, AsyncDi
     if (this.#state === 'waiting' && at < this.#wakeAt) this.#askAt(at);
   }
 
-  /** Ends all queries and timers. May be called twice. */
+  /** Ends all queries and timers. Safe to call twice. */
   close(): Promise<void> {
     this.#feed.end();
     return Promise.resolve();

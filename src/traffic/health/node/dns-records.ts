@@ -8,7 +8,7 @@ import { canonicalIp } from '../../../base/id/ip.js';
 import type { Endpoint } from '../endpoint.js';
 import { onFairTimeout } from '../fair-timeout.js';
 
-/** Answers DNS queries: a `Resolver` of `node:dns/promises` fits. */
+/** Answers DNS queries, like a `Resolver` of `node:dns/promises`. */
 export interface DnsResolver {
   /** A records, with their times to live in seconds. */
   resolve4(name: string, options: { readonly ttl: true }): Promise<readonly AddressRecord[]>;
@@ -108,9 +108,9 @@ function addresses(records: readonly AddressRecord[], { name, type, port }: DnsQ
   let fault: MalformedError | null = null;
   const endpoints = records.flatMap((record): Endpoint[] => {
     const ip = isAddress(record.address) ? canonicalIp(record.address) : null;
-    if (ip === null) throw new MalformedError(`an ${type} record of ${name} has no address`);
+    if (ip === null) throw new MalformedError(`an ${type} record of ${name} has an invalid address`);
     if (!UNSPECIFIED.has(ip)) return [{ node: formatAddress(ip, port) }];
-    const meaning = 'which no server can have; DNS filters answer so for names that they block';
+    const meaning = 'which no server can have; a DNS filter may be blocking this name';
     fault ??= new MalformedError(`an ${type} record of ${name} is ${ip}, ${meaning}`);
     return [];
   });

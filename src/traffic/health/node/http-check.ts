@@ -34,8 +34,9 @@ export interface HttpCheckOptions extends HttpExpectation {
 }
 
 /**
- * A server is healthy when it answers a request with an expected status, and the expected text if you give one. Each check
- * opens a connection: an old one would hide that new ones are refused. Redirects are not followed.
+ * Returns a check that passes if the server responds with an expected status, and with a body that matches `bodyMatch`
+ * if you set it. Each check opens a new connection, so it notices a server that refuses connections. Redirects are not
+ * followed.
  *
  * The check fails with {@link HealthCheckError}.
  *
@@ -92,7 +93,7 @@ function checkRequest(method: string, path: string, headers: Readonly<Record<str
 /** The answer of a healthy server. */
 export interface HttpExpectation {
   /**
-   * Statuses, as numbers or ranges.
+   * The status codes of a healthy server, as numbers or ranges.
    *
    * @defaultValue `[[200, 299]]`
    */
@@ -149,7 +150,7 @@ function checkPattern(bodyMatch: unknown): void {
     Object.prototype.toString.call(bodyMatch) === '[object RegExp]' // also one of another realm
       ? !(bodyMatch as RegExp).global && !(bodyMatch as RegExp).sticky // which would remember where the last search ended
       : bodyMatch === undefined || (typeof bodyMatch === 'string' && bodyMatch !== '');
-  const allowed = 'a text, or a regular expression without the flags g and y';
+  const allowed = 'a non-empty string, or a regular expression without the flags g and y';
   if (!right) throw new InvalidOptionError('bodyMatch', String(bodyMatch), allowed);
 }
 

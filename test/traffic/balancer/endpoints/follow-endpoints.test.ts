@@ -409,7 +409,7 @@ describe('a source with skipInvalid', () => {
       await follow(new RoundRobin(), [['a'], [{ node: 'b c' }, { node: 'd' }, { node: 'e', weight: -1 }]]),
     ).toEqual({
       nodes: ['d'],
-      errors: [expect.stringMatching(/entry .* was left out: number 0/), expect.stringContaining('weight of e')],
+      errors: [expect.stringMatching(/entry .* was skipped: entry 0/), expect.stringContaining('weight of e')],
     });
   });
 

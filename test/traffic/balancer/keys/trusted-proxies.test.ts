@@ -75,8 +75,8 @@ describe('trustedProxies', () => {
     ['10.0.0.0/33', 'a prefix with a length from 0 to 32'],
     ['fd00::/129', 'a prefix with a length from 0 to 128'],
     ['::ffff:10.0.0.0/8', 'a prefix with a length from 96 to 128'],
-    ['10.1.0.0/8', 'a prefix whose bits after its length are zero'],
-    ['fd00::1/8', 'a prefix whose bits after its length are zero'],
+    ['10.1.0.0/8', 'a prefix whose host bits are zero'],
+    ['fd00::1/8', 'a prefix whose host bits are zero'],
   ])('names the entry %j when it refuses it', (entry, allowed) => {
     expect(() => trustedProxies(['127.0.0.1', entry])).toThrow(
       `trustedProxies[1] is "${entry}"; it must be ${allowed}`,

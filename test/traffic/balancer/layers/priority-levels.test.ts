@@ -214,7 +214,7 @@ describe('PriorityLevels', () => {
     expect(() => levels({ make: () => levels() })).toThrow(LayerOrderError);
     const deep = (): TwoLevels =>
       new TwoLevels({ make: () => levels(), groups: new LeastConnections(), groupOf: () => 'group' });
-    expect(() => levels({ make: deep })).toThrow('number them by priorityOf');
+    expect(() => levels({ make: deep })).toThrow('number all levels with priorityOf');
   });
 
   it.each([

@@ -222,9 +222,9 @@ describe('heartbeats over a transport', () => {
     await processes.run(1500);
     expect(a.lines).toEqual([
       `b is trusted, run ${runOf(2, 1)}`,
-      '! heartbeats with c: the number of peers reached its limit of 1; try again later',
+      '! cannot add c: the number of heartbeat peers reached its limit of 1; try again later',
       `! b is suspected (disconnected), run ${runOf(2, 1)}`,
-      `b was restarted as run ${runOf(2, 2)}, before that ${runOf(2, 1)}`,
+      `b was restarted as run ${runOf(2, 2)}; its previous run was ${runOf(2, 1)}`,
       `b has stopped, run ${runOf(2, 2)}`,
     ]);
     expect(a.heard.find(([name]) => name === 'error')![1]).toMatchObject({ code: 'overloaded' });
@@ -306,7 +306,7 @@ describe('the life of heartbeats', () => {
       await clock.run(2000);
     });
     const { failed } = watching.status();
-    expect(failed?.message).toContain('what detector returned is undefined; it must be a failure detector');
+    expect(failed?.message).toContain('the result of detector() is undefined; it must be a failure detector');
     expect(errors).toEqual([failed]);
   });
 

@@ -11,9 +11,9 @@ import { checkWhenUnavailable, type WhenUnavailable } from './when-unavailable.j
  */
 export type CookieMode = 'insert' | 'rewrite' | 'prefix';
 
-/** Options of `CookieSessions`. Some are for mode `insert` only, and throw in others. */
+/** Options of `CookieSessions`. Some apply only to mode `insert`, and are rejected in other modes. */
 export interface CookieSessionsOptions {
-  /** The name of the cookie; in modes `rewrite` and `prefix` that of the application's cookie. */
+  /** The name of the cookie. In modes `rewrite` and `prefix`, use the name of the application's cookie. */
   readonly name: string;
   /** @defaultValue `'insert'`, which needs nothing of the application */
   readonly mode?: CookieMode;
@@ -30,7 +30,7 @@ export interface CookieSessionsOptions {
    * @defaultValue none: as long as the browser keeps the cookie
    */
   readonly maxIdleMs?: number;
-  /** How long a session lasts in all, in milliseconds, from 1000. Mode `insert` only. @defaultValue none */
+  /** The maximum lifetime of a session, in milliseconds, from 1000. Mode `insert` only. @defaultValue none */
   readonly maxLifeMs?: number;
   /**
    * Returns the id of a server in the cookie. It must be unique per server, and the same in all balancers. To hide
@@ -42,7 +42,7 @@ export interface CookieSessionsOptions {
   readonly idOf?: (node: string) => string;
   /**
    * What happens when the server of a session is down or full: the session moves to another one, or a
-   * `SessionUnavailableError` is thrown. If the server was removed the session always moves.
+   * `SessionUnavailableError` is thrown. If the server was removed, the session always moves.
    *
    * @defaultValue `'another'`, as `option redispatch` of HAProxy
    */
@@ -74,7 +74,7 @@ export interface CookieSessionsOptions {
    * @defaultValue none: the browser decides
    */
   readonly sameSite?: 'Strict' | 'Lax' | 'None';
-  /** Milliseconds since 1970. @defaultValue `Date.now` */
+  /** Returns the wall-clock time, in milliseconds since 1970. @defaultValue `Date.now` */
   readonly wall?: () => number;
 }
 
@@ -117,11 +117,11 @@ export function cookieAttributes(options: CookieSessionsOptions): string {
   if (sameSite !== undefined && !['Strict', 'Lax', 'None'].includes(sameSite))
     throw new InvalidOptionError('sameSite', sameSite, "'Strict', 'Lax' or 'None'");
   if (!secure && (sameSite === 'None' || /^__(Secure|Host|Http)-/i.test(name)))
-    throw new InvalidOptionError('secure', secure, 'true: browsers drop such a cookie otherwise');
+    throw new InvalidOptionError('secure', secure, 'true, or browsers reject a cookie with this name or sameSite');
   if (!httpOnly && /^__(Host-)?Http-/i.test(name))
-    throw new InvalidOptionError('httpOnly', httpOnly, 'true: browsers drop a cookie of that name otherwise');
+    throw new InvalidOptionError('httpOnly', httpOnly, 'true, or browsers reject a cookie with this name');
   if (/^__Host-/i.test(name) && (domain !== undefined || path !== '/'))
-    throw new InvalidOptionError('name', name, 'without __Host- when the cookie has a domain, or a path other than /');
+    throw new InvalidOptionError('name', name, 'a name without __Host- if you set domain, or a path other than /');
   const attributes = [`; Path=${path}`];
   if (domain !== undefined) attributes.push(`; Domain=${domain}`);
   if (secure) attributes.push('; Secure');

@@ -22,24 +22,23 @@ export interface CookiePick extends Lease {
   /** The `Cookie` field for the server: `headers: { cookie: forward }`. Empty when there are no cookies. */
   readonly forward: string;
   /**
-   * The
-   * `Set-Cookie` fields for the client. Call it once, when the server has answered. If the answer could be cached, send `Cache-Control:
-   * private` with a new cookie.
+   * Returns the `Set-Cookie` headers for the client. Call it once, when the server has answered. If the answer could be
+   * cached, send `Cache-Control: private` with a new cookie.
    *
-   * @param setCookies - those of the server, one element each: `getSetCookie()` of fetch, `headers['set-cookie']` of
-   * Node.js
+   * @param setCookies - the server's `Set-Cookie` headers, one per element: `getSetCookie()` of fetch,
+   * `headers['set-cookie']` of Node.js
    * @param node - the server that has answered. @defaultValue the one that was picked
    */
   respond(setCookies?: readonly string[], node?: string): string[];
 }
 
-/** What {@link CookieSessions} have counted. */
+/** The counters of {@link CookieSessions}. */
 export interface CookieSessionsStatus {
   /** Requests that went to the server of their session. */
   readonly kept: number;
   /** Requests without a valid session. */
   readonly started: number;
-  /** Requests that went to another server, since that of their session was down or full. */
+  /** Requests that went to another server, because their session's server was down or full. */
   readonly moved: number;
   /** Cookies of sessions that had expired. */
   readonly expired: number;
@@ -70,13 +69,14 @@ const MAX_COOKIES = 8;
  *
  * `const { node, done, forward, respond } = sessions.pick(request)`, or `retrying(sessions, request, ...)`.
  *
- * When the server of a session is down or full the session moves, in mode `insert` for good. Weight 0 drains a server: it
- * keeps its sessions and gets no new ones (as in HAProxy). Without a signer clients can choose their server. A signed
- * cookie does not prove who sends it.
+ * If a session's server is down or full, the session moves. In mode `insert`, it does not move back. Weight 0 drains a
+ * server: it keeps its sessions and gets no new ones (as in HAProxy). Without a signer, clients can choose their
+ * server. A signed cookie does not prove who sends it.
  *
- * Without cookies use `SessionTable`; if sessions may move when servers come and go, `ConsistentHashing` with `cookieKey`.
+ * If clients have no cookies, use `SessionTable`. If sessions may move when servers change, use `ConsistentHashing`
+ * with `cookieKey`.
  *
- * O(length of the fields), and a signature; O(servers) after servers came or went.
+ * A pick is O(header length), plus a signature check. It is O(servers) after the server list changes.
  *
  * @typeParam Context - the context of the balancer
  */
@@ -120,11 +120,12 @@ export class CookieSessions<Context = void> {
   }
 
   /**
-   * The server of the session that the cookies name, or one for a new session: `sessions.pick(request)`.
+   * Picks the server named in the request's cookie, or starts a new session: `sessions.pick(request)`.
    *
    * @param context - a request with its `headers`, or what the balancer inside needs
    * @param cookies - the `Cookie` field of the request, whatever it holds; null for none. @defaultValue that of `context.headers`
-   * @throws NoNodeError, SessionUnavailableError; InvalidOptionError when `idOf` makes what it must not, or `cookies` is not a text
+   * @throws NoNodeError, SessionUnavailableError; InvalidOptionError if `idOf` returns an invalid or duplicate id, or
+   * `cookies` is not a string
    */
   pick(context: Context, cookies?: string | null): CookiePick;
   pick(request: Pick<HttpRequest, 'headers'>): CookiePick;
@@ -145,7 +146,7 @@ export class CookieSessions<Context = void> {
 
   #visit(context: unknown, cookies: string | null = cookiesOf(context)): Visit {
     if (typeof cookies !== 'string' && cookies !== null)
-      throw new InvalidOptionError('cookies', cookies, 'the text of the Cookie field');
+      throw new InvalidOptionError('cookies', cookies, 'the Cookie header as a string');
     const field = cookies ?? '';
     const pairs = cookiePairs(field);
     return { field, pairs, found: this.#find(pairs) };
@@ -165,7 +166,7 @@ export class CookieSessions<Context = void> {
     };
   }
 
-  /** What was counted so far. Each attempt of a retried request counts. */
+  /** Returns the counters. Each attempt of a retried request counts. */
   status(): CookieSessionsStatus {
     return { ...this.#counters };
   }

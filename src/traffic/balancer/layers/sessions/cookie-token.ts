@@ -46,7 +46,7 @@ export class CookieTokens {
     if (this.#signer === undefined) return text;
     const signature = this.#signer.sign(this.#signed(text));
     if (isPart(signature)) return `${text}|${signature}`;
-    const allowed = 'one whose signatures have only characters that cookies may have';
+    const allowed = 'a signer whose signatures use only cookie-safe characters';
     throw new InvalidOptionError('signer', this.#signer, allowed);
   }
 
@@ -158,7 +158,7 @@ export class NodeIds {
   #checked(node: string): string {
     const id = this.#make(node);
     if (isPart(id)) return id;
-    throw new InvalidOptionError(`id of ${node}`, id, 'up to 1024 characters that cookies may have, except | and ~');
+    throw new InvalidOptionError(`id of ${node}`, id, '1 to 1024 cookie-safe characters, without | and ~');
   }
 }
 

@@ -34,18 +34,18 @@ export interface SessionTableOptions<Context> {
   readonly maxSessions?: number;
   /**
    * What happens when the server of a session is down or full: the session moves to another one, or a
-   * `SessionUnavailableError` is thrown. If the server was removed the session always moves.
+   * `SessionUnavailableError` is thrown. If the server was removed, the session always moves.
    *
    * @defaultValue `'another'`, as `option redispatch` of HAProxy
    */
   readonly whenUnavailable?: WhenUnavailable;
-  /** Monotonic milliseconds. @defaultValue `performance.now` */
+  /** Returns the time of a monotonic clock, in milliseconds. @defaultValue `performance.now` */
   readonly now?: () => number;
 }
 
 /** What a {@link SessionTable} has counted. */
 export interface SessionTableStatus {
-  /** Sessions now. */
+  /** The current number of sessions. */
   readonly sessions: number;
   /** Sessions that began. */
   readonly started: number;
@@ -130,7 +130,7 @@ export class SessionTable<Context> extends Layer<Context> {
   }
 
   /**
-   * The server of the session, or one for a new session.
+   * Picks the session's server, or starts a new session.
    *
    * @throws NoNodeError, SessionUnavailableError
    */
@@ -159,13 +159,13 @@ export class SessionTable<Context> extends Layer<Context> {
     return session !== undefined;
   }
 
-  /** How many sessions a server has. When a server that drains has 0, stop it. Amortised O(1). */
+  /** How many sessions a server has. You can stop a draining server when this reaches 0. Amortised O(1). */
   activeSessions(node: string): number {
     this.#expire(this.#now(), Infinity);
     return this.#counts.get(node) ?? 0;
   }
 
-  /** What was counted so far. */
+  /** Returns the counters. */
   status(): SessionTableStatus {
     this.#expire(this.#now(), Infinity);
     return { sessions: this.#size, ...this.#counters };

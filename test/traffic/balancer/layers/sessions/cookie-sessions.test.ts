@@ -233,7 +233,7 @@ describe('a signed cookie', () => {
 
   it('refuses a signer whose signatures can be in no cookie', () => {
     const bad = { sign: () => 'a b', verify: () => true };
-    expect(() => sessionsOf({ signer: bad }).pick().respond()).toThrow('signer is an object; it must be one whose');
+    expect(() => sessionsOf({ signer: bad }).pick().respond()).toThrow('signer is an object; it must be a signer');
   });
 });
 
@@ -415,7 +415,7 @@ describe('options of CookieSessions', () => {
     [{ name: '__Http-s' }, 'secure is false; it must be true'],
     [{ name: '__Http-s', secure: true, httpOnly: false }, 'httpOnly is false; it must be true'],
     [{ name: '__Host-Http-s', secure: true, httpOnly: false }, 'httpOnly is false; it must be true'],
-    [{ name: '__Host-s', secure: true, path: '/app' }, 'name is "__Host-s"; it must be without __Host-'],
+    [{ name: '__Host-s', secure: true, path: '/app' }, 'name is "__Host-s"; it must be a name without __Host-'],
     [{ whenUnavailable: 'wait' as never }, `whenUnavailable is "wait"; it must be 'another' or 'refuse'`],
   ])('%j: %s', (options, message) => {
     expect(() => sessionsOf(options)).toThrow(message);
