@@ -78,10 +78,10 @@ export class ConsistentHashing<Context> extends UncountedMembers<Context> {
     this.#hash = checkFunction('hash', hash)(list.map(([node, weight]) => [node, placed(weight)]));
     const made = 'a ConsistentHash with the given nodes, such as new HashRing(nodes)';
     if (typeof (this.#hash as Partial<ConsistentHash> | undefined)?.add !== 'function')
-      throw new InvalidOptionError('what hash returned', this.#hash, made);
+      throw new InvalidOptionError('the result of hash()', this.#hash, made);
     for (const [node, weight] of list) this.add(node, weight);
     if (this.#hash.nodes.length !== this.nodes.length)
-      throw new InvalidOptionError('what hash returned', this.#hash, made);
+      throw new InvalidOptionError('the result of hash()', this.#hash, made);
   }
 
   /** {@inheritDoc Balancer.add} */

@@ -18,7 +18,7 @@ it.each([HashRing, Maglev, RendezvousHash, JumpHash, AnchorHash, MementoHash, Mu
 
 it.each([undefined, 'x', {}])('ConsistentHashing says what hash must return when that is %j', (wrong) => {
   const make = (): unknown => new ConsistentHashing(nodes, { key: () => 'x', hash: () => wrong as never });
-  expect(make).toThrow(/^what hash returned is .*; it must be a ConsistentHash .* new HashRing\(nodes\)/);
+  expect(make).toThrow(/^the result of hash\(\) is .*; it must be a ConsistentHash .* new HashRing\(nodes\)/);
 });
 
 it.each([undefined, 1, null])('spreadOverZones says what zoneOf must return when that is %j', (wrong) => {

@@ -296,7 +296,7 @@ describe('ConsistentHashing', () => {
       'fallback is an object; it must be an empty balancer',
     );
     expect(() => hashing(['a'], { hash: () => new HashRing(['b']) })).toThrow(
-      'what hash returned is an object; it must be a ConsistentHash with the given nodes',
+      'the result of hash() is an object; it must be a ConsistentHash with the given nodes',
     );
   });
 });

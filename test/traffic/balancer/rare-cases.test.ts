@@ -17,7 +17,7 @@ describe('AgentWeights', () => {
 describe('ConsistentHashing', () => {
   it('refuses a hash that is none', () => {
     expect(() => new ConsistentHashing(['a'], { key: () => 'k', hash: () => ({}) as never })).toThrow(
-      'what hash returned',
+      'the result of hash()',
     );
   });
 });
