@@ -90,11 +90,11 @@ describe.each([Registry.PROMETHEUS_CONTENT_TYPE, Registry.OPENMETRICS_CONTENT_TY
         gauge('harmless', 'A.', () => 1),
         metric,
       );
-      expect(() => metrics.add(both)).toThrow('the registry has orders');
+      expect(() => metrics.add(both)).toThrow('the registry already has orders');
       expect(await registry.metrics()).toBe(before);
       unregister();
       metrics.add(both);
-      expect(() => registerMetrics(metrics, registry)).toThrow('the registry has orders');
+      expect(() => registerMetrics(metrics, registry)).toThrow('the registry already has orders');
       expect(registry.getMetricsAsArray()).toHaveLength(1);
     },
   );

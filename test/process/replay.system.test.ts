@@ -87,7 +87,7 @@ describe('npm run replay', () => {
     expect(help).toMatchObject({ code: 0, stdout: expect.stringContaining('Exit codes: 0') });
     expect(none).toMatchObject({ code: 2, stderr: expect.stringContaining('missing required argument') });
     expect(missing).toMatchObject({ code: 2, stderr: expect.stringContaining('cannot read') });
-    expect(malformed).toMatchObject({ code: 2, stderr: 'line 1 is no JSON\n' });
+    expect(malformed).toMatchObject({ code: 2, stderr: 'line 1 is not valid JSON\n' });
     expect(listen).toMatchObject({ code: 2, stderr: expect.stringContaining('PEER=HOST:PORT') });
     expect(taken).toMatchObject({ code: 2, stderr: expect.stringContaining('is in use') });
   });

@@ -56,13 +56,13 @@ export function parseCommand(args: readonly string[]): Command {
   if (noun !== 'journal')
     throw wrong(noun === undefined ? 'no command is given' : `there is no command ${shown(noun)}`);
   if (verb !== 'restore' && (values['as-new-cluster'] ?? values.member) !== undefined) {
-    throw wrong('--as-new-cluster and --member belong to restore');
+    throw wrong('--as-new-cluster and --member are only for journal restore');
   }
   if (verb !== 'restore' && verb !== 'backup' && journalKeysOf(values) !== null) {
-    throw wrong('--key-file belongs to restore and backup');
+    throw wrong('--key-file is only for journal restore and journal backup');
   }
   if (verb !== 'backup' && (values.every ?? values.keep) !== undefined) {
-    throw wrong('--every and --keep belong to backup');
+    throw wrong('--every and --keep are only for journal backup');
   }
   switch (verb) {
     case 'check': {
@@ -101,7 +101,7 @@ function expectPaths<N extends string[]>(paths: readonly string[], ...names: N):
 function newClusterOf(values: Values): Pick<RestoreCommand, 'cluster' | 'members' | 'keys'> {
   const { 'as-new-cluster': cluster, member = [] } = values;
   if (cluster === undefined) {
-    const why = 'a backup never goes back to the member that it came from, which would have forgotten what it promised';
+    const why = 'a member that is reset to a backup would forget its votes and the writes that it acknowledged';
     throw wrong(`--as-new-cluster must name a new cluster: ${why}`);
   }
   if (member.length === 0) throw wrong('--member must name at least one member of the new cluster');

@@ -31,10 +31,10 @@ export function placeOf(values: Values, environment: NodeJS.ProcessEnv): EngineP
   if (second !== undefined) throw wrong(`${first} and ${second} name two engines; give one of them as an option`);
   if (!/database/i.test(first)) {
     if (values.prefix !== undefined)
-      throw wrong('--prefix belongs to --database; other engines take ?prefix= in --store');
+      throw wrong('--prefix works only with --database; for other engines, add ?prefix= to --store');
     return storeChoice(values, environment);
   }
-  if (values.cluster !== undefined) throw wrong('--cluster belongs to --member');
+  if (values.cluster !== undefined) throw wrong('--cluster works only with --member');
   return { database: values.database ?? environment['QUORATE_DATABASE']!, prefix: values.prefix };
 }
 
@@ -85,7 +85,7 @@ async function requireTable(database: Database, table: string, kept: string): Pr
   const limit = { clock: database.clock, what: 'the database', ...LIMIT };
   const look = (query: Query): Promise<boolean> => hasTable(database.dialect, query, table);
   if (await withLimit(limit, () => database.connection(look))) return;
-  const remedy = `name the prefix of your ${kept} with --prefix, or start your program once`;
+  const remedy = `name the prefix of your ${kept} with --prefix, or run your program once to create the tables`;
   throw new QuorateError('missing-table', `the database has no table ${table}; ${remedy}`);
 }
 

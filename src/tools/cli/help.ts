@@ -1,36 +1,36 @@
 const CLUSTER = `  quorate cluster start --id ID --directory DIRECTORY --member ID=HOST:PORT ...
       Starts a member of a replicated store, and runs it until Ctrl-C or SIGTERM. Give the same members to each of them.
       --key-file FILE         encrypts its journal with the first key in the file, and reads it with all of them
-      --accept-plain          reads also what the journal got before it was encrypted
+      --accept-plain          also reads data that was written before the journal was encrypted
       --listen HOST:PORT      where to listen, when others reach it by another address
       --join                  waits for a running cluster to add it
-      --rejoin                returns under its old name after it has lost its directory. Harmless while it has one
-      --moved                 takes the addresses of --member for new ones, and has the cluster store its own
-      --stateful-set SERVICE  in a pod, in the place of --id and --member: its headless Service, or SERVICE:PORT
-      --founders NUMBER       how many of those pods begin the cluster, and are never scaled away; default 3
+      --rejoin                rejoins under its old name after losing its directory. Harmless if the directory is intact
+      --moved                 uses the addresses of --member instead of the stored ones, and tells the cluster its own
+      --stateful-set SERVICE  in a pod, instead of --id and --member: its headless Service, or SERVICE:PORT
+      --founders NUMBER       how many pods create the cluster; never scale below this; default 3
       --max-bytes NUMBER      how large the store may grow; default: what fits into the heap
       --http-port PORT        serves the page, /livez, /readyz and /metrics, on loopback
-      --http-host ADDRESS     serves them there, such as at 0.0.0.0; needs --token-file
-      --etcd-port PORT        answers clients of etcd too, by gRPC and JSON, on loopback
-      --etcd-host ADDRESS     answers them there, such as at 0.0.0.0; needs --token-file or --etcd-ca-file
-      --etcd-cert-file FILE   answers them over TLS with this certificate; needs --etcd-key-file
+      --http-host ADDRESS     serves them on this address, such as 0.0.0.0; needs --token-file
+      --etcd-port PORT        also serves etcd clients, by gRPC and JSON, on loopback
+      --etcd-host ADDRESS     serves them on this address, such as 0.0.0.0; needs --token-file or --etcd-ca-file
+      --etcd-cert-file FILE   serves them over TLS with this certificate; needs --etcd-key-file
       --etcd-key-file FILE    the private key of that certificate
       --etcd-ca-file FILE     clients of etcd need a certificate of this authority, in place of the token
       --token-file FILE       a token that the page and clients of etcd need; the page takes commands only with it
-      --allow-host NAME       a DNS name by which these ports are asked; repeated
+      --allow-host NAME       a DNS name that clients may use for these ports; repeated
   quorate cluster status
-      Says who leads, how far each member is, and what is wrong. Exits with 1 when something is.
+      Shows the leader, the lag of each member, and any problems. Exits with 1 if there is a problem.
   quorate cluster add ID=HOST:PORT [--learner] [--force]
-      Adds a member that was started with --join, and waits until it votes. For a member it changes the address or the role.
+      Adds a member that was started with --join, and waits until it votes. For an existing member, changes its address or role.
   quorate cluster remove ID [--force]
       Removes a member. add and remove refuse a change that would leave no live majority, unless it is forced.
   quorate cluster transfer [ID]
-      Hands leadership to a member; default the one that is furthest.
+      Hands leadership to a member; by default, to the one with the longest log.
   quorate cluster backup TARGET
       Copies the journal of the leader to a new directory on this machine, and verifies the copy.
 
-  --group NAME                with these five: the members replicate a state of yours, whose group is raft by default
-  --group jobs|streams        with all six: the members keep queues of jobs, or streams, in place of a store
+  --group NAME                for all but start: the members replicate your own state, whose group is raft by default
+  --group jobs|streams        for all cluster commands: the members keep job queues or streams instead of a store
 `;
 
 const KEYS = `  quorate kv get KEY | put KEY VALUE | delete KEY | list [PREFIX] | watch [PREFIX]
@@ -41,11 +41,11 @@ const KEYS = `  quorate kv get KEY | put KEY VALUE | delete KEY | list [PREFIX] 
 const LOCKS = `  quorate lock NAME -- COMMAND ...
       Waits for a lock, and runs the command while it is held, with the fencing token in QUORATE_TOKEN. When the lock is lost
       (exit code 75), or quorate is stopped or killed, the command gets SIGTERM, and SIGKILL after the grace period. After a loss
-      it can run beside the next owner for that long.
+      the command can overlap with the next owner for that long.
   quorate elect NAME -- COMMAND ...
-      As lock, and competes again after the loss, until the command ends by itself.
+      Like lock, but waits for the lock again after losing it, until the command ends by itself.
       --ttl SECONDS           how long the lock outlives a dead owner; default 15
-      --wait SECONDS          how long to wait for the lock (exit code 1); default: for ever, also while the store is away. With 0
+      --wait SECONDS          how long to wait for the lock (exit code 1); default: for ever, even while the store is down. With 0
                               the command runs only if the lock is free, as with flock -n
       --grace SECONDS         the time between SIGTERM and SIGKILL; default 5. With 0 the command is killed before the lock expires
       --unsafe                accepts Redis, where a failover can give the lock a second owner
@@ -67,21 +67,21 @@ const STORE = `  --member ID=HOST:PORT       a member of the store; repeated. Or
 
 const TRANSACTIONS = `  quorate transactions [--stuck] [--limit NUMBER]
       Lists the transactions that have not ended, the stuck ones first, and counts them by name. "overdue" is how long one of them
-      has waited for a coordinator: if that grows, none runs that has its function.
+      has waited for a coordinator. If that grows, no running coordinator defines that transaction.
   quorate transactions show ID
       Shows a transaction with the results of its steps.
   quorate transactions retry ID
-      Lets a transaction that waits for its next attempt go on at once.
+      Retries a waiting transaction now.
   quorate transactions abort ID [--reason TEXT]
-      Has the steps of a transaction undone. Refused when it was decided to commit it.
+      Undoes the steps of a transaction. Refused once the decision is to commit.
   quorate transactions settle ID
-      Ends a transaction as it was decided, without further attempts: when you have done by hand what it could not.
+      Marks a transaction as finished, with no further attempts. Use it after you have done its remaining steps by hand.
 
   quorate transactions --node ID=HOST:PORT ... --cluster NAME
-      Says for whom transactions of atomic commitment wait at these nodes, and which ones were ended there by hand.
+      Shows what the atomic commits at these nodes wait for, and which ones were ended there by hand.
   quorate transactions commit|abort ID --node ID=HOST:PORT ... --cluster NAME --reason TEXT
-      Ends a transaction by hand at those of these nodes where it is in doubt, which frees its locks. WARNING: it breaks the
-      transaction if other participants end it otherwise. Start its coordinator again if you can; else look at all others first.
+      Ends a transaction by hand at each given node where it is in doubt, and frees its locks. WARNING: this breaks atomicity
+      if other participants decide differently. Restart its coordinator if you can; otherwise check all participants first.
 
   --database URL              postgres://USER:PASSWORD@HOST/DATABASE, mysql://USER:PASSWORD@HOST/DATABASE or sqlite:FILE. Or
                               QUORATE_DATABASE, which keeps the password out of the list of processes
@@ -103,7 +103,7 @@ const engineHelp = (
   --secret-file FILE          the secret that members and clients share
   --database URL              postgres://USER:PASSWORD@HOST/DATABASE, mysql://USER:PASSWORD@HOST/DATABASE or sqlite:FILE. Or
                               QUORATE_DATABASE
-  --prefix TEXT               how the names of its tables begin; default ${prefix}
+  --prefix TEXT               the prefix of its table names; default ${prefix}
   --store URL                 ${stores}, with ?prefix= and TLS as for kv. Or QUORATE_STORE
 `;
 
@@ -116,7 +116,7 @@ const JOBS = `  quorate jobs [queues [QUEUE]]
   quorate jobs add QUEUE [JSON] [--id ID] [--key KEY] [--priority NUMBER] [--delay SECONDS] [--create]
       Adds a job. The schema of the queue is checked by its worker. Write a negative priority as --priority=-5.
   quorate jobs pause QUEUE [--create] | resume QUEUE
-      Lets no worker start a job, or ends that. Jobs that run will finish.
+      Pauses or resumes a queue. While it is paused, no job starts. Running jobs will finish.
   quorate jobs retry QUEUE ID ... | retry QUEUE --all
       Lets dead jobs run again, with all their attempts.
   quorate jobs remove QUEUE ID ...
@@ -134,11 +134,11 @@ const STREAM = `  quorate stream [list [STREAM]]
   quorate stream groups [STREAM [GROUP]]
       Lists groups with their consumers, lag and dead letters, or one with its partitions.
   quorate stream seek STREAM GROUP PLACE [--create]
-      Moves a group, also while it runs. Back, it handles records again; ahead, it skips them.
+      Moves a group, even while it runs. Moving back repeats records, and moving ahead skips them.
   quorate stream pause STREAM GROUP [--create] | resume STREAM GROUP
-      Lets no consumer of a group start a record, or ends that. Handlers that run will finish.
+      Pauses or resumes a group. While it is paused, no new record is handled. Running handlers will finish.
   quorate stream dead STREAM GROUP [--limit NUMBER | --drop]
-      Lists the oldest dead letters of a group, by default 100, or forgets them all.
+      Lists the oldest dead letters of a group, by default 100, or deletes them all.
 
   PLACE                       start, end, a day in UTC, a time such as 2030-01-31T12:00Z, or a position that tail --json prints
   --create                    accepts a group that has had no consumer yet
@@ -146,14 +146,14 @@ ${engineHelp('streams', 'quorate_stream', 'nats://, redis://, redis+cluster:// o
 
 const SUPERVISOR = `  quorate supervise [CONFIG]
       Runs the programs of a configuration, and starts them again when they end. SIGTERM stops them, SIGHUP reads the programs
-      again, SIGUSR2 ends the agent without them. CONFIG is a file with JSON; default supervisor.json.
+      again, SIGUSR2 stops only the agent. CONFIG is a file with JSON; default supervisor.json.
   quorate deploy VERSION
-      Upgrades the programs one after the other, and shows how it goes. When the version is bad they go back by themselves (exit
-      code 1). Ctrl-C ends what you see, not the upgrade.
+      Upgrades the programs one after the other, and shows the progress. Rolls back if the version is bad (exit code 1).
+      Ctrl-C stops only the output, not the upgrade.
   quorate deploy status | abort
       Shows the programs and the last upgrade, or undoes the upgrade that is under way.
   quorate deploy plan FILE
-      Says which programs run on which machines, when the configuration names a fleet: all these commands are for the fleet then.
+      Sets which programs run on which machines. Needs a fleet in the configuration; all deploy commands then act on the fleet.
 
   --config FILE               the configuration of the agent; default supervisor.json
 `;
@@ -162,29 +162,28 @@ const JOURNAL = `  quorate journal check DIRECTORY
       Reads and verifies everything in a journal or a backup, also while its server runs. Changes nothing.
   quorate journal backup DIRECTORY TARGET
       Copies a journal, also while its server runs, to a new directory, and verifies the copy.
-      --every SECONDS         goes on until Ctrl-C or SIGTERM: each copy gets a directory in TARGET, and is tried out for restore
+      --every SECONDS         repeats until Ctrl-C or SIGTERM: each copy gets a directory in TARGET, and a trial restore
       --keep NUMBER           how many of these copies to keep; default 7
-      --key-file FILE         the keys of the journal, if it is encrypted, for trying copies out
+      --key-file FILE         the keys of the journal, if it is encrypted, for the trial restores
   quorate journal restore BACKUP TARGET --as-new-cluster NAME --member ID[=ADDRESS] ...
-      Founds a new cluster on a backup, when the majority of the old one is lost for good: makes a journal for each
-      member in TARGET/ID. WARNING: what the backup lacks is lost, though it may have been acknowledged. A backup is
-      never given back to the member that it came from: that member would have forgotten what it voted and acknowledged
-      since, and acknowledged commands could be lost.
+      Creates a new cluster from a backup, when the majority of the old one is lost for good. Writes a journal for each
+      member to TARGET/ID. WARNING: writes after the backup are lost, even acknowledged ones. Never reset a member of the
+      old cluster to a backup: it would forget its later votes and acknowledgements, and the cluster could lose writes.
 
   --as-new-cluster NAME       the name of the new cluster; not that of the old one
   --member ID[=ADDRESS]       a member of the new cluster and where the others reach it; repeated
   --key-file FILE             the keys of the backup, if it is encrypted; the new journals are encrypted with the first one
-  --accept-plain              with --key-file: reads also what the journal got before it was encrypted
+  --accept-plain              with --key-file: also reads data that was written before the journal was encrypted
 `;
 
 const GENERAL = `  --json                      JSON on standard output, one object a line
   --help                      this text; or quorate help [COMMAND]
   --version                   the version of the package
 
-Exit codes: 0 as wished, 1 what was asked for is not so or could not be done, 2 the call or its input is wrong.
+Exit codes: 0 success, 1 the command failed or found a problem, 2 wrong arguments or input.
 `;
 
-const TITLE = `quorate: a store that several processes share, locks on it, transactions, jobs, streams, programs that run on, and the journals of servers
+const TITLE = `quorate: operate clusters, keys, locks, transactions, jobs, streams, supervised programs and journals
 `;
 
 /** What explains a command. */

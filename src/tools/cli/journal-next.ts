@@ -19,7 +19,7 @@ export async function afterBackupText({ directory, cluster }: JournalReport): Pr
   const restore = line('journal', 'restore', directory, name, '--as-new-cluster', name, ...memberOptions(members));
   const keys = voters.length === 0 ? ' Add --key-file if it is encrypted.' : '';
   const how =
-    'stop all its members, and found a new cluster on this backup. Members may get other names and addresses.';
+    'stop all members, and create a new cluster from this backup. Members may get other names and addresses.';
   return `\nIf the majority is lost for good, ${how}${keys}\n\n${restore}`;
 }
 
@@ -50,7 +50,7 @@ export function afterRestoreText(
   groups: readonly SeededGroup[],
 ): string {
   const end =
-    'Delete nothing of the old cluster until the new one serves. No server of the old cluster may run again.\n';
+    'Keep the old data until the new cluster works. No server of the old cluster may run again.\n';
   // `quorate cluster start` runs the store on Raft alone.
   if (!groups.some(({ group, protocol }) => group === GROUP && protocol === undefined)) {
     const how = `start your program there with the option cluster: ${asText(JSON.stringify(cluster))}`;

@@ -90,7 +90,7 @@ function checkRestore({ cluster, members }: RestoreCommand, backup: JournalBacku
   checkNodeId('--as-new-cluster', cluster);
   for (const id of Object.keys(members)) checkNodeId('--member', id);
   if (cluster !== backup.cluster) return;
-  const allowed = 'another name than that of the old cluster, whose members must not take it for one of theirs';
+  const allowed = 'different from the name of the old cluster, so that old members cannot join the new one';
   throw new InvalidOptionError('--as-new-cluster', cluster, allowed);
 }
 
@@ -118,7 +118,7 @@ async function makeEmpty(directory: string, layer: FileLayer): Promise<void> {
   await layer.makeDirectory(directory).catch((error: Error) => {
     const failure = copyFailure('The new cluster', directory, error);
     if (isQuorateError(failure, 'journal-full')) throw failure;
-    throw new InvalidOptionError('TARGET', directory, `one that can be made (${error.message})`);
+    throw new InvalidOptionError('TARGET', directory, `a directory that can be created (${error.message})`);
   });
   const names = await readdir(directory).catch(() => ['']);
   if (names.length > 0) throw new InvalidOptionError('TARGET', directory, 'a new or empty directory');

@@ -15,7 +15,7 @@ export function reportText(report: JournalReport): string {
   ];
   if (unfinished !== null) {
     const { path, offset, bytes: rest } = unfinished;
-    facts.push(['unfinished', `${rest} bytes at byte ${offset} of ${path}: a write cut short, or under way`]);
+    facts.push(['unfinished', `${rest} bytes at byte ${offset} of ${path}: a write was interrupted, or is still in progress`]);
   }
   const rows = [['group', 'entries', 'checkpoint', 'other records'], ...groups.map(groupRow)];
   return `${table(facts)}\n${groups.length === 0 ? 'nothing is stored yet\n' : table(rows)}`;
@@ -41,12 +41,12 @@ export function restoreText(
     `begins in term ${term}`,
   ]);
   return (
-    `Cluster ${cluster} is founded on what ${from.node} of ${from.cluster} had at ${asText(String(from.takenAt))}.\n\n` +
+    `Cluster ${cluster} was created from the data that ${from.node} of ${from.cluster} had at ${asText(String(from.takenAt))}.\n\n` +
     `${table(logs)}\n${table([['member', 'address', 'journal'], ...rows])}\n` +
-    `WARNING: commands may be lost although they were acknowledged: those that ${from.node} had not received by then. And ` +
-    'commands may come true that were never acknowledged. Tell the clients of the old cluster.\n\n' +
-    `When member ${Object.keys(members).sort()[0]} first starts, the numbers of a store or a state jump far ahead, by its clock: fencing tokens, ` +
-    'revisions, ids and context.index. So they are above all that the old cluster gave out. Watches list again.\n\n'
+    `WARNING: commands that ${from.node} had not received by then are lost, even if they were acknowledged. Also, ` +
+    'commands that were never acknowledged may take effect. Tell the clients of the old cluster.\n\n' +
+    `When member ${Object.keys(members).sort()[0]} first starts, it uses its clock to move these numbers far ahead: fencing tokens, ` +
+    'revisions, ids and context.index. They are then higher than any that the old cluster gave out. Watches start again with a full list.\n\n'
   );
 }
 

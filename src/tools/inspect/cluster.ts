@@ -134,7 +134,7 @@ const blinding: readonly string[] = ['not-a-member', 'failed', 'journal-lost'];
 
 function cannotSee({ id, problems }: LogStatus): Verdict {
   const is = problems.some(({ reason }) => reason === 'not-a-member') ? 'is not a member' : 'has failed';
-  return { level: 'down', verdict: `${id} ${is} and cannot see the cluster. Open the page of a member that runs.` };
+  return { level: 'down', verdict: `${id} ${is} and cannot see the cluster. Open the page of a running member.` };
 }
 
 function fromOutside({ id }: LogStatus, { level, verdict }: Verdict): Verdict {
@@ -203,17 +203,17 @@ function judge({ leader, seen, well, mayFail, members, store }: Findings): Verdi
   const total = seen.voters.length;
   if (seen.inSync === undefined && well < Math.floor(total / 2) + 1) {
     const are = well === 1 ? 'is' : 'are';
-    return { level: 'down', verdict: `The cluster stands still: only ${well} of ${total} voting members ${are} well.` };
+    return { level: 'down', verdict: `The cluster is down: only ${well} of ${total} voting members ${are} well.` };
   }
-  if (leader === null) return { level: 'down', verdict: 'The cluster stands still: no member leads.' };
+  if (leader === null) return { level: 'down', verdict: 'The cluster is down: there is no leader.' };
   const left = mayFail === 1 ? '1 more member may fail' : `${mayFail} more members may fail`;
-  if (seen.isChanging) return { level: 'warning', verdict: 'The members are changing: stop none of them now.' };
+  if (seen.isChanging) return { level: 'warning', verdict: 'The members are changing: do not stop any of them now.' };
   if (seen.problems.some(({ member, reason }) => member === seen.id && reason === 'unreachable'))
-    return { level: 'warning', verdict: 'The cluster works without its store, but stands still if a member fails.' };
+    return { level: 'warning', verdict: 'The cluster works without its store, but stops if a member fails.' };
   const others = members.filter(({ state }) => state !== 'well');
   if (others.length > 0) {
     const names = others.map(({ id }) => id).join(', ');
-    const rest = mayFail === 0 ? 'but stands still if one more fails' : `and ${left}`;
+    const rest = mayFail === 0 ? 'but stops if one more fails' : `and ${left}`;
     return { level: 'warning', verdict: `The cluster works without ${names}, ${rest}.` };
   }
   const used = store?.maxBytes ? store.bytes / store.maxBytes : 0;
@@ -225,6 +225,6 @@ function judge({ leader, seen, well, mayFail, members, store }: Findings): Verdi
     return { level: 'warning', verdict: 'The cluster works, but its members differ.' };
   if (total === 1) return { level: 'well', verdict: 'All is well, but there is only one voting member.' };
   if (mayFail === 0)
-    return { level: 'well', verdict: 'All is well, but the cluster stands still if one member fails.' };
+    return { level: 'well', verdict: 'All is well, but the cluster stops if one member fails.' };
   return { level: 'well', verdict: `All is well, and ${left}.` };
 }

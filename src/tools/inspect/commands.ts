@@ -54,7 +54,7 @@ export class Commands {
       throw new QuorateError('unknown-command', `${named.name} has no command ${command}; it has ${known}`);
     }
     const args = checkArguments(found, given);
-    if (this.#running >= MAX_RUNNING) throw new OverloadedError('commands that run', MAX_RUNNING);
+    if (this.#running >= MAX_RUNNING) throw new OverloadedError('the number of running commands', MAX_RUNNING);
     this.#running++;
     const at = new Date(this.#clock.wall()).toISOString();
     const began = this.#clock.now();
@@ -70,7 +70,7 @@ export class Commands {
     const { who, part, command, outcome, error } = record;
     const end = { done: 'done', failed: 'not done', unknown: 'perhaps done' }[outcome];
     const why = error === undefined ? '' : `: ${error.message}`;
-    this.#events.add(part, { name: 'command', message: `${who} gave the command ${command}: ${end}${why}` });
+    this.#events.add(part, { name: 'command', message: `${who} ran the command ${command}: ${end}${why}` });
     this.#onCommand(record);
   }
 
@@ -100,7 +100,7 @@ function checkArguments({ args = {} }: PartCommand, given: unknown): CommandArgu
   const values = given as Readonly<Record<string, unknown>>;
   for (const name of Object.keys(values)) {
     const known = Object.keys(args).join(', ') || 'none';
-    if (!Object.hasOwn(args, name)) throw new InvalidOptionError('an argument', name, `one of the command: ${known}`);
+    if (!Object.hasOwn(args, name)) throw new InvalidOptionError('an argument', name, `an argument of this command: ${known}`);
   }
   const checked = Object.entries(args).map(([name, argument]) => [name, checkArgument(name, argument, values[name])]);
   return Object.fromEntries(checked.filter(([, value]) => value !== undefined)) as CommandArguments;

@@ -48,7 +48,7 @@ function complete(name: string, part: Part | Jobs | Streams, clock: Clock): Comp
   if (isJobs(part)) return completed(jobsPart(part, clock), {});
   if (isStreams(part)) return completed(streamsPart(part, clock), {});
   if (!hasMethods<Part>(part, 'status')) {
-    throw new InvalidOptionError(`parts.${name}`, part, 'something that has status(), or a promise of that');
+    throw new InvalidOptionError(`parts.${name}`, part, 'an object with status(), or a promise of one');
   }
   for (const kind of kinds) {
     const found = kind.complete(part, clock);
@@ -109,7 +109,7 @@ export class NamedPart {
     }
     given.then(open).catch((error: unknown) => {
       this.failure = error instanceof Error ? error : new Error(reasonOf(error));
-      events.add(name, { name: 'not-opened', message: `it could not be opened: ${reasonOf(error)}` });
+      events.add(name, { name: 'not-opened', message: `the part could not be opened: ${reasonOf(error)}` });
       if (!this.#isClosed) failed(error, name);
     });
   }
@@ -118,7 +118,7 @@ export class NamedPart {
   require(): CompletePart {
     if (this.part !== null) return this.part;
     if (this.failure !== null) throw this.failure;
-    throw new QuorateError('opening', 'it is being opened; ask again in a moment');
+    throw new QuorateError('opening', 'the part is still opening; try again in a moment');
   }
 
   close(): void {
@@ -138,7 +138,7 @@ const NAME = /^[\w.-]{1,64}$/;
 
 /** Adds all parts to `named`, in their order, and `NAME.member` for queues and streams that this process keeps. @throws InvalidOptionError */
 export function openParts(parts: PartsOrEngines, named: Map<string, NamedPart>, listeners: PartListeners): void {
-  const entries = checkRecord('parts', parts, 'an object with what is to be shown by name, such as { member }');
+  const entries = checkRecord('parts', parts, 'an object of named parts, such as { member }');
   for (const [name] of entries) {
     if (!NAME.test(name)) throw new InvalidOptionError('parts', name, 'names of letters, digits, _, . and -');
   }

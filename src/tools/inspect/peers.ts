@@ -53,7 +53,7 @@ export class Peers {
     ) as Partial<PeerAnswer>;
     const isAnswer = Number.isInteger(status) && status! >= 200 && status! <= 599 && typeof body === 'string';
     if (isAnswer) return { status: status!, body };
-    throw new QuorateError('malformed', `${member} did not answer as an inspection does; upgrade it first`);
+    throw new QuorateError('malformed', `${member} did not send a valid inspection response; upgrade that member first`);
   }
 
   close(): Promise<void> {
@@ -65,7 +65,7 @@ function parseRequest(value: unknown): PeerRequest {
   const { method, path, authorization = null, body = '' } = Object(value) as Readonly<Record<string, unknown>>;
   const isText = [method, path, body].every((text) => typeof text === 'string');
   if (!isText || (authorization !== null && typeof authorization !== 'string')) {
-    throw new QuorateError('malformed', 'this is not a request of an inspection');
+    throw new QuorateError('malformed', 'the message is not a valid inspection request');
   }
   return { method, path, authorization, body } as PeerRequest;
 }

@@ -106,7 +106,7 @@ export class Metrics {
       checkMetric(metric);
       const { type } = metrics.find(({ name }) => name === metric.name)!;
       if (type !== metric.type)
-        throw new InvalidOptionError('type', metric.type, `${type}: ${metric.name} is there twice`);
+        throw new InvalidOptionError('type', metric.type, `${type}, because ${metric.name} is defined twice`);
       checkLabels([...Object.keys(entry.labels), ...metric.labels]);
       this.#checkOthers(metric, key);
     }
@@ -144,7 +144,7 @@ export class Metrics {
     const same = this.#named.get(name);
     if (same === undefined) return;
     if (same.metric.type !== type)
-      throw new InvalidOptionError('type', type, `${same.metric.type}: another collector has ${name}`);
+      throw new InvalidOptionError('type', type, `${same.metric.type}, because another collector defines ${name} with that type`);
     if (same.keys.has(key))
       throw new InvalidOptionError(
         'labels',
@@ -214,11 +214,11 @@ const RESERVED = /_(total|created|bucket|count|sum)$/;
 /** @throws InvalidOptionError when Prometheus would refuse the name of a metric or of its labels, or take it for another one */
 function checkMetric({ type, name, help, labels }: Metric): void {
   if (typeof help !== 'string') throw new InvalidOptionError('help', help, `a sentence about ${name}`);
-  if (!NAME.test(name)) throw new InvalidOptionError('name', name, 'letters, digits and _, the first one not a digit');
+  if (!NAME.test(name)) throw new InvalidOptionError('name', name, 'letters, digits and _, and not start with a digit');
   const [, ending] = RESERVED.exec(name) ?? [];
-  if (type === 'counter' && ending !== 'total') throw new InvalidOptionError('name', name, 'with the ending _total');
+  if (type === 'counter' && ending !== 'total') throw new InvalidOptionError('name', name, 'a name that ends in _total, as for every counter');
   if (type !== 'counter' && ending !== undefined) {
-    throw new InvalidOptionError('name', name, `without the ending _${ending}, which a ${type} must not have`);
+    throw new InvalidOptionError('name', name, `a name that does not end in _${ending}, since this is a ${type}`);
   }
   checkLabels(labels);
 }
@@ -227,7 +227,7 @@ function checkMetric({ type, name, help, labels }: Metric): void {
 function checkLabels(names: readonly string[]): void {
   for (const name of names) {
     if (!NAME.test(name) || name.startsWith('__') || name === 'le') {
-      throw new InvalidOptionError('labels', name, 'letters, digits and _, neither "le" nor with __ in front');
+      throw new InvalidOptionError('labels', name, 'letters, digits and _, not "le", and not start with __');
     }
   }
   if (new Set(names).size < names.length) throw new InvalidOptionError('labels', names.join(), 'different names');

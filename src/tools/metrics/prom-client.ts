@@ -69,7 +69,7 @@ function checkNames(added: readonly Named[], others: readonly Named[]): void {
   for (const metric of added) {
     const other = taken.get(namesOf(metric).find((name) => taken.has(name)) ?? '');
     if (other !== undefined)
-      throw new InvalidOptionError('name', metric.name, `another name: the registry has ${other}`);
+      throw new InvalidOptionError('name', metric.name, `a different name, because the registry already has ${other}`);
   }
 }
 

@@ -27,7 +27,7 @@ export function checkNotPromised<Value>(name: string, value: Value): Value {
   throw new InvalidOptionError(
     name,
     value,
-    'known at once, not a promise: load it in the background, and return the last result',
+    'a value, not a promise: load it in the background, and return the last result',
   );
 }
 

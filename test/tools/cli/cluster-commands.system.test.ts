@@ -70,7 +70,7 @@ describe('quorate cluster', { timeout: 120_000 }, () => {
   it('says that the cluster has a wrong address of a member', async () => {
     const operator = await onCall(program('main'));
     await operator.type('quorate cluster add c=10.0.0.9:4100');
-    const told = operator.here('the other members call it at 10.0.0.9:4100');
+    const told = operator.here('the other members connect to it at 10.0.0.9:4100');
     expect((await operator.run('quorate cluster status')).text).toContain(told);
     await expect.poll(() => operator.members.get('c')!.text, PATIENCE).toContain(told);
   });

@@ -26,9 +26,9 @@ it.each([
   ['jobs add mail {to:1} --store redis://x', 'the input must be JSON'],
   ['jobs add mail 1 --priority 1001 --store redis://x', '--priority must be'],
   ['jobs --store redis://x --database sqlite:x', 'name two engines'],
-  ['jobs --store redis://x --prefix t', '--prefix belongs to --database'],
+  ['jobs --store redis://x --prefix t', '--prefix works only with --database'],
   ['jobs --store etcd://user:hidden@x', 'must name Redis'],
-  ['cluster start --group raft --member a=x:1', 'except as --group jobs'],
+  ['cluster start --group raft --member a=x:1', 'accepts only --group jobs'],
   ['cluster start --group jobs --etcd-port 1 --member a=x:1', '--etcd-port needs a store'],
 ])('quorate %s is a wrong call', async (line, message) => {
   const [code, text] = await quorate(line);

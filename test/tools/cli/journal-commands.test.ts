@@ -54,7 +54,7 @@ describe('quorate', () => {
     { args: [''], why: 'no command ""' },
     { args: ['journal', ''], why: 'no command journal ""' },
     { args: ['journal', 'check', 'a', '--force'], why: "Unknown option '--force'" },
-    { args: ['journal', 'backup', 'a', 'b', '--member', 'c'], why: 'belong to restore' },
+    { args: ['journal', 'backup', 'a', 'b', '--member', 'c'], why: 'are only for journal restore' },
     { args: ['journal', 'check', 'a', '--accept-plain'], why: '--accept-plain needs --key-file' },
     { args: ['journal', 'restore', 'a', 'b', '--member', 'c'], why: '--as-new-cluster must name a new cluster' },
     { args: ['journal', 'restore', 'a', 'b', '--as-new-cluster', 'c'], why: '--member must name at least one' },
@@ -158,7 +158,7 @@ describe('quorate journal restore', () => {
     const same = ['--as-new-cluster', 'cluster', '--member', 'node'];
     const { code, error } = await quorate('journal', 'restore', join(root, 'backup'), join(root, 'new'), ...same);
     expect(code).toBe(2);
-    expect(error).toContain('another name than that of the old cluster');
+    expect(error).toContain('different from the name of the old cluster');
     expect((await readdir(root)).sort()).toEqual(['backup', 'journal']);
   });
 

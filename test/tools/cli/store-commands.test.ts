@@ -184,7 +184,7 @@ describe('the commands that use a store', () => {
     let error = '';
     const streams = { out: () => {}, error: (text: string) => void (error += text) };
     expect(await runCommand(['cluster', 'status', '--store', `etcd://${member.slice(2)}`], streams)).toBe(2);
-    expect(error).toContain('name them with --member');
+    expect(error).toContain('give the members with --member');
   });
 
   it('name the ways to say where the store is', async () => {

@@ -99,7 +99,7 @@ describe('quorate supervise', () => {
     await Promise.all([first.said('a is ready'), first.said('b is ready')]);
     const before = await pids();
     first.child.kill('SIGUSR2');
-    await first.said('the agent has ended, and its programs go on');
+    await first.said('the agent has stopped, and its programs keep running');
     await once(first.child, 'exit');
     const second = supervise(config);
     await Promise.all([second.said('a is ready'), second.said('b is ready')]);
@@ -194,7 +194,7 @@ describe('quorate deploy', () => {
     await supervise(config).said('b is ready');
     const { code, out } = await quorate('deploy', '2', '--config', config);
     expect(code).toBe(1);
-    expect(out).toMatch(/the upgrade to 2 is undone: the gate says that it is bad\n$/);
+    expect(out).toMatch(/the upgrade to 2 was rolled back: the gate reported that it is bad\n$/);
     expect((await quorate('deploy', 'status', '--config', config)).out).toMatch(/^a +ready +1 /m);
   });
 
@@ -203,7 +203,7 @@ describe('quorate deploy', () => {
     writeFileSync(join(folder, 'gate.sh'), '#!/bin/sh\n', { mode: 0o644 });
     await supervise(config).said('b is ready');
     const { out } = await quorate('deploy', '2', '--config', config);
-    expect(out).toMatch(/is undone: the gate failed 5 times in a row: .*gate.sh may not be executed \(EACCES\)/);
+    expect(out).toMatch(/was rolled back: the gate failed 5 times in a row: .*gate.sh is not executable \(EACCES\)/);
     expect(out).not.toContain('hunter2');
   });
 
@@ -233,7 +233,7 @@ describe('quorate deploy', () => {
     await said('change 1 of the options is under way');
     const status = async (): Promise<string> => (await quorate('deploy', 'status', '--config', config)).out;
     await expect.poll(status).toContain('change 1 of the options is under way; waits for the gate');
-    const out = expect.stringContaining('change 1 of the options is undone: an operator aborted it');
+    const out = expect.stringContaining('change 1 of the options was rolled back: an operator aborted it');
     expect(await quorate('deploy', 'abort', '--config', config)).toMatchObject({ code: 0, out });
   });
 
@@ -259,7 +259,7 @@ describe('quorate deploy', () => {
     const first = supervise(config);
     await first.said('b is ready');
     const lines = new EventEmitter();
-    const say = (text: string): void => void lines.emit(text.includes('stands still') ? 'still' : 'other', text);
+    const say = (text: string): void => void lines.emit(text.includes('; paused') ? 'still' : 'other', text);
     const standsStill = once(lines, 'still');
     const deployed = runCommand(['deploy', '2', '--config', config], { out: say, error: say });
     await first.said('a starts with version 2');
@@ -267,7 +267,7 @@ describe('quorate deploy', () => {
     await once(first.child, 'exit');
     const { code, out } = await quorate('deploy', 'status', '--config', config);
     expect({ code, out }).toEqual({ code: 1, out: expect.stringContaining('NO AGENT RUNS') });
-    expect(await standsStill).toEqual([expect.stringContaining('it stands still, since no agent runs')]);
+    expect(await standsStill).toEqual([expect.stringContaining('paused, because no agent is running')]);
     supervise(config);
     expect(await deployed).toBe(0);
   });

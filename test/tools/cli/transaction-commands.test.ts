@@ -86,7 +86,7 @@ describe.each(dialectsHere)('quorate transactions on %s', (dialect) => {
   it('lets a transaction go on at once', async () => {
     const { code, out } = await call('retry', 't2');
     expect(code).toBe(0);
-    expect(out).toMatch(/^retry transfer t2, open, 0 s old: it goes on at once.*\ndone: /);
+    expect(out).toMatch(/^retry transfer t2, open, 0 s old: it is retried now.*\ndone: /);
     const { attempts, dueInMs } = (await store.get('t2'))!;
     expect(attempts).toBe(0);
     expect(dueInMs).toBeLessThanOrEqual(0);
@@ -136,7 +136,7 @@ describe.each(dialectsHere)('quorate transactions on %s', (dialect) => {
   it('creates no table, and says what to do', async () => {
     const { code, error } = await call('--table', 'others');
     expect(code).toBe(1);
-    expect(error).toMatch(/the database has no table others; name that of your coordinators with --table/);
+    expect(error).toMatch(/the database has no table others; give the table of your coordinators with --table/);
     await expect(new TransactionTable(store.database, { table: 'others' }).count()).rejects.toMatchObject({
       code: 'missing-table',
     });
@@ -155,7 +155,7 @@ describe('quorate transactions', () => {
     await store.createTables();
     for (const id of ['a', 'b', 'c']) await store.create({ id, name: 'transfer', input: '{}', dueInMs: 0 });
     handle.close();
-    expect((await quorate('--database', `sqlite:${path}`, '--limit', '2')).out).toContain('\n2 of 3 that are open;');
+    expect((await quorate('--database', `sqlite:${path}`, '--limit', '2')).out).toContain('\nshowing 2 of 3 open transactions;');
     expect((await quorate('--database', `sqlite:${path}`, '--stuck')).out).toBe('no transaction is stuck\n');
   });
 
@@ -175,7 +175,7 @@ describe('quorate transactions', () => {
   it('makes no file of SQLite', async () => {
     const path = join(folder, 'absent.db');
     const { code, error } = await quorate('--database', `sqlite:${path}`);
-    expect({ code, error }).toEqual({ code: 2, error: expect.stringContaining(`is not there: ${path}`) as string });
+    expect({ code, error }).toEqual({ code: 2, error: expect.stringContaining(`does not exist: ${path}`) as string });
     expect(existsSync(path)).toBe(false);
   });
 
@@ -195,14 +195,14 @@ describe('quorate transactions', () => {
 
   it.each([
     [[], 'no store is given'],
-    [['--member', 'a=b:1', '--table', 'x'], 'has no --database or --table'],
-    [['--database', 'sqlite:x', '--secret-file', 'x'], '--secret-file belongs to --member'],
+    [['--member', 'a=b:1', '--table', 'x'], 'cannot be combined with --database or --table'],
+    [['--database', 'sqlite:x', '--secret-file', 'x'], '--secret-file works only with --member'],
     [['--database', 'oracle://ann:secret@bank/x'], 'found bank/x'],
     [['--database', 'sqlite:x', 'undo', 't1'], 'found undo'],
     [['--database', 'sqlite:x', 'abort'], 'transactions abort takes one id, found nothing'],
     [['--database', 'sqlite:x', 'show', 't1', 't2'], 'takes one id, found t1 t2'],
-    [['--database', 'sqlite:x', 'retry', 't1', '--reason', 'x'], '--reason belongs to abort'],
-    [['--database', 'sqlite:x', 'show', 't1', '--stuck'], '--stuck and --limit belong to the list'],
+    [['--database', 'sqlite:x', 'retry', 't1', '--reason', 'x'], '--reason is only for transactions abort'],
+    [['--database', 'sqlite:x', 'show', 't1', '--stuck'], '--stuck and --limit are only for listing transactions'],
     [['--database', 'sqlite:x', '--limit', '0'], '--limit must be a whole number'],
   ])('refuses %j, and says why', async (args, why) => {
     const { code, error } = await quorate(...args);

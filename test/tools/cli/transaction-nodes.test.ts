@@ -101,11 +101,11 @@ it('refuses to end by hand what is not in doubt', async () => {
 it.each([
   [['--node', 'a=b:1'], '--node needs --cluster'],
   [['--node', 'a', '--cluster', 'x'], '--node must be ID=HOST:PORT'],
-  [['--cluster', 'x', '--database', 'sqlite:x'], '--cluster belongs to --member or --node'],
-  [['--node', 'a=b:1', '--cluster', 'x', '--database', 'sqlite:x'], 'which have no --database'],
+  [['--cluster', 'x', '--database', 'sqlite:x'], '--cluster works only with --member or --node'],
+  [['--node', 'a=b:1', '--cluster', 'x', '--database', 'sqlite:x'], '--node cannot be combined with --database'],
   [['abort', 't1', '--node', 'a=b:1', '--cluster', 'x'], 'needs --reason'],
   [['retry', 't1', '--node', 'a=b:1', '--cluster', 'x'], 'takes commit, abort or nothing with --node'],
-  [['commit', 't1', '--database', 'sqlite:x'], 'commit belongs to --node'],
+  [['commit', 't1', '--database', 'sqlite:x'], 'commit needs --node'],
 ])('refuses %j, and says why', async (args, why) => {
   const { code, error } = await quorate(...args);
   expect({ code, error }).toEqual({ code: 2, error: expect.stringContaining(why) as string });

@@ -42,13 +42,13 @@ it('warns of a clock that differs, and counts its member as well', () => {
 it('says of two members that both are needed', () => {
   const two = { members: ['a', 'b'], addresses: { a: 'a:1', b: 'b:1' } };
   const view = viewOf('log', says('a', 'a', two), [says('b', 'a', two)]);
-  expect(view.verdict).toBe('All is well, but the cluster stands still if one member fails.');
+  expect(view.verdict).toBe('All is well, but the cluster stops if one member fails.');
 });
 
 it('names who is away, as the leader sees it, also to a follower that sees nothing', () => {
   const view = viewOf('log', says('a', 'b'), [says('b', 'b', away('c'))]);
   expect(view).toMatchObject({ level: 'warning', mayFail: 0 });
-  expect(view.verdict).toBe('The cluster works without c, but stands still if one more fails.');
+  expect(view.verdict).toBe('The cluster works without c, but stops if one more fails.');
   expect(view.members.find(({ id }) => id === 'c')).toMatchObject({
     state: 'away',
     problem: { message: 'c cannot be reached', remedy: 'start it' },
@@ -58,7 +58,7 @@ it('names who is away, as the leader sees it, also to a follower that sees nothi
 it('says that the cluster stands still while no member leads', () => {
   const view = viewOf('log', says('a', null), [says('b', null), says('c', null)]);
   expect(view).toMatchObject({ level: 'down', leader: null, mayFail: 0 });
-  expect(view.verdict).toBe('The cluster stands still: no member leads.');
+  expect(view.verdict).toBe('The cluster is down: there is no leader.');
 });
 
 it('says that the cluster stands still without a majority', () => {
@@ -67,7 +67,7 @@ it('says that the cluster stands still without a majority', () => {
     { member: 'a', reason: 'no-majority' },
   ];
   expect(viewOf('log', says('a', null, { problems }), []).verdict).toBe(
-    'The cluster stands still: only 1 of 3 voting members is well.',
+    'The cluster is down: only 1 of 3 voting members is well.',
   );
 });
 
@@ -130,7 +130,7 @@ it('shows on the page of a removed member what a member sees', () => {
   const removed = says('d', null, { problems: [{ member: 'd', reason: 'not-a-member' }] });
   const view = viewOf('log', removed, [says('a', null, away('c')), says('b', null, away('c'))]);
   expect(view.members.map(({ state }) => state)).toEqual(['well', 'well', 'away']);
-  expect(view.verdict).toBe('d is not a member. The cluster stands still: no member leads.');
+  expect(view.verdict).toBe('d is not a member. The cluster is down: there is no leader.');
 });
 
 it.each([

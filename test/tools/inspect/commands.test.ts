@@ -28,7 +28,7 @@ it('records who gave which command when, and that it was done', async () => {
   expect(records).toEqual([{ ...record, outcome: 'done' }]);
   expect([status, json]).toEqual([200, { ...record, outcome: 'done', result: { leader: 'b' } }]);
   const events = await ask(inspection, '/events', { headers: { authorization: `Bearer ${TOKEN}-2` } });
-  expect(events.json).toMatchObject([{ part: 'part', name: 'command', message: 'ann gave the command act: done' }]);
+  expect(events.json).toMatchObject([{ part: 'part', name: 'command', message: 'ann ran the command act: done' }]);
 });
 
 it.each([
@@ -51,7 +51,7 @@ it.each([
   [{ to: 'b', weight: -1 }, 'weight is -1; it must be a number from 0 to 9'],
   [{ to: 'b', weight: 10 }, 'weight is 10; it must be a number from 0 to 9'],
   [{ to: 'b', now: 'yes' }, 'now is "yes"; it must be true or false'],
-  [{ to: 'b', other: 1 }, 'an argument is "other"; it must be one of the command: to, weight, now'],
+  [{ to: 'b', other: 1 }, 'an argument is "other"; it must be an argument of this command: to, weight, now'],
   [['b'], 'the body is an array; it must be a JSON object with the arguments by name; {} for none'],
 ])('refuses the arguments %j before it does anything', async (args, message) => {
   const [inspection, records] = withCommand(() => 'done', {
@@ -73,7 +73,7 @@ it('refuses commands and parts that there are not, such as those of every object
 it('says of a command that is asked for by GET that it takes POST', async () => {
   const inspection = inspect({ part: { status: () => null } }, { token: TOKEN });
   const { status, json } = await ask(inspection, '/commands/part/pause', { headers: bearer });
-  expect([status, json.error.message]).toEqual([405, '/commands/part/pause takes no GET; commands take POST']);
+  expect([status, json.error.message]).toEqual([405, '/commands/part/pause does not accept GET; only commands use POST']);
 });
 
 it('runs no more commands at a time than it may', async () => {

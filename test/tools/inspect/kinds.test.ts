@@ -163,11 +163,11 @@ it.each([
   [{ programs: [{ name: 'a', state: 'waiting' }], rollout: null }, 'warning', 'Not ready: a.'],
   [{ missing: ['berlin/a'], rollout: null }, 'warning', 'Not ready: berlin/a.'],
   [{ programs: [], rollout: { to: '2', phase: 'forward' } }, 'well', 'Version 2 is being deployed.'],
-  [{ programs: [], rollout: { to: '2', phase: 'back' } }, 'warning', 'Version 2 is being taken back.'],
+  [{ programs: [], rollout: { to: '2', phase: 'back' } }, 'warning', 'Version 2 is being rolled back.'],
   [
     { programs: [], rollout: { to: '2', phase: 'reverted' } },
     'well',
-    'All programs are ready. Version 2 was taken back.',
+    'All programs are ready. Version 2 was rolled back.',
   ],
 ])('says of a supervisor with %j that it is %s', async (status, level, verdict) => {
   const agent = { status: () => ({ problem: null, ...status }), deploy: () => {} };

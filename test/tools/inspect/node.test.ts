@@ -25,7 +25,7 @@ it('listens on this machine alone, and shows the process besides the parts', asy
 
 it('wants a token before it listens for other machines', async () => {
   await expect(openInspection({ part }, { host: '0.0.0.0' })).rejects.toThrow(
-    'token is undefined; it must be set when other machines reach the inspection, as at 0.0.0.0',
+    'token is undefined; it must be set, because other machines can reach the inspection at 0.0.0.0',
   );
 });
 

@@ -114,7 +114,7 @@ describe.runIf(isInstalled('chromium'))('the page', () => {
     await inspections.get(leader)!.close();
     await members.get(leader)!.close();
     await members.get(leader)!.transport.close();
-    await heading(page, `The cluster works without ${leader}, but stands still if one more fails.`);
+    await heading(page, `The cluster works without ${leader}, but stops if one more fails.`);
     const next = members.get(watched)!.status().leader!;
     expect(next).not.toBe(leader);
     const says = (id: string): string => (id === leader ? 'Away' : id === next ? 'Well, leads' : 'Well, follows');
@@ -127,7 +127,7 @@ describe.runIf(isInstalled('chromium'))('the page', () => {
     await inspections.get(other)!.close();
     await members.get(other)!.close();
     await members.get(other)!.transport.close();
-    await heading(page, 'The cluster stands still: only 1 of 3 voting members is well.');
+    await heading(page, 'The cluster is down: only 1 of 3 voting members is well.');
     expect(members.get(watched)!.status().leader).toBeNull();
   });
 

@@ -153,7 +153,7 @@ describe('Metrics refuses', () => {
   });
 
   it('a counter without _total', () => {
-    expect(() => add(counter('x', 'X.', () => 1))).toThrow('name is "x"; it must be with the ending _total');
+    expect(() => add(counter('x', 'X.', () => 1))).toThrow('name is "x"; it must be a name that ends in _total, as for every counter');
   });
 
   it.each(['le', '__name__', 'a-b', ''])('the label %j', (label) => {
@@ -201,7 +201,7 @@ it('a name has one type, and a label stands once', () => {
     { queue: 'a' },
   );
   expect(() => metrics.add(collector(() => 1, [histogram('jobs', 'Jobs.', () => null)]))).toThrow(
-    'another collector has jobs',
+    'another collector defines jobs',
   );
   expect(() => metrics.add(collector(() => 1, [counter('runs_total', 'Runs.', ['worker'], () => [])]))).toThrow(
     'different names',

@@ -93,8 +93,8 @@ describe('an agent', () => {
 
   it.each([
     ['a program that does not exist', { command: ['no-such-program'] }, /no no-such-program on the PATH \(ENOENT\)/],
-    ['a file that may not be executed', { command: ['/etc/passwd'] }, /may not be executed \(EACCES\)/],
-    ['a folder', { command: ['/etc'] }, /may not be executed \(EACCES\)/],
+    ['a file that may not be executed', { command: ['/etc/passwd'] }, /is not executable \(EACCES\)/],
+    ['a folder', { command: ['/etc'] }, /is not executable \(EACCES\)/],
     [
       'a working folder that does not exist',
       { command: ['sh'], cwd: '/none' },
@@ -113,10 +113,10 @@ describe('an agent', () => {
     const program = (ready: string): ProgramOptions => ({ command: shell(SLEEP), ready });
     const agent = await agents.open({ programs: { a: program(`http://${at}/`), b: program(`http://me:word@${at}/`) } });
     const says = (name: string) => expect.poll(() => statusOf(agent, name).says);
-    await says('a').toBe('its address for ready answers with 302, not with 200 to 299');
-    await says('b').toBe('its address for ready must not have a user or a password');
+    await says('a').toBe('its ready URL answers with 302, not with 200 to 299');
+    await says('b').toBe('its ready URL must not have a user or a password');
     server.close().closeAllConnections();
-    await says('a').toBe('its address for ready does not answer: ECONNREFUSED');
+    await says('a').toBe('its ready URL does not answer: ECONNREFUSED');
   });
 
   it('does not take the exit code 125 of a program for a failure to start it', async () => {

@@ -72,7 +72,7 @@ describe('an agent that starts no process', () => {
     for (const version of ['..', '1/../2', '']) expect(() => agent.deploy(version)).toThrow('the name of a folder');
     expect(() => agent.restart('web')).toThrow('program is "web"');
     agent.setPrograms({}, {});
-    expect(() => agent.deploy('2')).toThrow('use deploy of the fleet');
+    expect(() => agent.deploy('2')).toThrow('deploy through the fleet');
   });
 
   it('leaves the last deployed version to the next agent', async () => {
@@ -171,7 +171,7 @@ describe('an agent that starts no process', () => {
   it.each(['./web --password hunter2', 'PASSWORD=hunter2'])('shows no secret of the program %s', async (name) => {
     const agent = await agents.open({ programs: { a: { command: [name] } } });
     const { message } = await next(agent, 'program-exited');
-    expect([message.includes('hunter2'), message]).toEqual([false, expect.stringContaining('a word of its own')]);
+    expect([message.includes('hunter2'), message]).toEqual([false, expect.stringContaining('its own element of command')]);
   });
 
   it('takes no programs once it is closed', async () => {

@@ -143,6 +143,6 @@ describe('a fleet', () => {
 
   it('lets no agent upgrade by itself', async () => {
     const { hosts } = await open();
-    expect(() => hosts.h1!.agent.deploy('2')).toThrow('use deploy of the fleet');
+    expect(() => hosts.h1!.agent.deploy('2')).toThrow('deploy through the fleet');
   });
 });

@@ -116,7 +116,7 @@ describe('a rollout', () => {
     expect(steps.filter((step) => step.includes('='))).toEqual(['a=2', 'c=2', 'b=2']);
     trial.rollout.measured('bad');
     expect([trial.after(0), trial.after(0), trial.after(0), trial.after(0)]).toEqual(['a=1', 'c=1', 'b=1', 'reverted']);
-    expect(trial.rollout.record.reason).toBe('the gate says that it is bad');
+    expect(trial.rollout.record.reason).toBe('the gate reported that it is bad');
   });
 
   it('takes no traffic for neither success nor failure', () => {
@@ -193,7 +193,7 @@ describe('a rollout', () => {
     for (const seconds of [0, 0, 60, 0, 10]) trial.after(seconds);
     trial.rollout.goBack('an operator aborted it', trial.now);
     expect(trial.after(0, false)).toBe('a=1');
-    expect(trial.after(0)).toBe('a to be ready, since c must not fail meanwhile');
+    expect(trial.after(0)).toBe('a to be ready, before c can be stopped');
   });
 
   it('goes back without a member that does not get ready, if a majority does', () => {
@@ -204,7 +204,7 @@ describe('a rollout', () => {
     trial.after(60); // c
     trial.rollout.goBack('an operator aborted it', trial.now);
     expect(trial.after(0, false)).toBe('a=1');
-    expect(trial.after(29)).toBe('a to be ready, since c must not fail meanwhile');
+    expect(trial.after(29)).toBe('a to be ready, before c can be stopped');
     expect(trial.after(1)).toBe('c=1');
   });
 
@@ -212,7 +212,7 @@ describe('a rollout', () => {
     const trial = new Trial();
     trial.change('a', { isReady: false, isAway: true });
     expect(trial.after(0, false)).toBe('a=2');
-    expect(trial.after(0)).toBe('a to be ready, since c must not fail meanwhile');
+    expect(trial.after(0)).toBe('a to be ready, before c can be stopped');
     for (const name of ['d', 'e']) trial.change(name, { ...trial.members.c!, name });
     expect(trial.after(0)).toBe('c=2');
   });
@@ -237,7 +237,7 @@ describe('a rollout', () => {
     const trial = new Trial();
     for (const name of ['d', 'e']) trial.change(name, { ...trial.members.a!, name, version: '2', isFinished: true });
     trial.change('a', { version: '2', isReady: false, isAway: true });
-    expect(trial.after(0)).toBe('a to be ready, since c must not fail meanwhile');
+    expect(trial.after(0)).toBe('a to be ready, before c can be stopped');
   });
 
   it('goes on from its record', () => {

@@ -82,7 +82,7 @@ describe('an upgrade by an agent', () => {
     const agent = await agents.open(versioned({ programs: { a: server } }));
     agent.deploy('2');
     agent.abort();
-    expect(() => agent.deploy('3')).toThrow('the upgrade to 2 is not over');
+    expect(() => agent.deploy('3')).toThrow('the upgrade to 2 is still running');
   });
 
   it('gives its version to programs that are added later, or again', async () => {

@@ -114,6 +114,6 @@ describe('the answer of a gate', () => {
 it('a way back gives way to another version only when it is stuck, and keeps the versions to go back to', () => {
   const back = { versions: {}, rollout: { to: '2', from: { a: '1' }, phase: 'back', reason: 'bad' } } as const;
   expect(withAbort(back)).toBe(back);
-  for (const to of ['2', '3']) expect(() => withRollout(back, to, { a: '2' }, false)).toThrow('is not over');
+  for (const to of ['2', '3']) expect(() => withRollout(back, to, { a: '2' }, false)).toThrow('is still running');
   expect(withRollout(back, '3', { a: '2', b: '2' }, true).rollout).toMatchObject({ to: '3', from: { a: '1', b: '2' } });
 });

@@ -72,11 +72,11 @@ async function act(queue: Queue, action: Exclude<QueueAction, { type: 'list' }>,
     }
     case 'add': {
       const added = await queue.add(action.input, action.options);
-      return done(added, added.isNew ? `added ${added.id}` : `${queue.name} has a job ${added.id} already; it stays`);
+      return done(added, added.isNew ? `added ${added.id}` : `${queue.name} already has a job ${added.id}; nothing was added`);
     }
     case 'pause':
       await queue.pause();
-      return done({ isPaused: true }, `${queue.name} is paused; jobs that run will finish`);
+      return done({ isPaused: true }, `${queue.name} is paused; running jobs will finish`);
     case 'resume':
       await queue.resume();
       return done({ isPaused: false }, `${queue.name} is resumed`);

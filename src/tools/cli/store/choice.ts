@@ -38,7 +38,7 @@ export function storeChoice(values: StoreValues, environment: NodeJS.ProcessEnv)
   const url = store ?? QUORATE_STORE;
   if (url === undefined) throw wrong('no store is given: use --member ID=HOST:PORT for each member, or --store URL');
   if (values.cluster !== undefined)
-    throw wrong('--cluster belongs to --member; other engines take ?prefix= in --store');
+    throw wrong('--cluster works only with --member; for other engines, add ?prefix= to --store');
   return { url, members: {}, secretFile };
 }
 

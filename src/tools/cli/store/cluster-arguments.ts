@@ -117,7 +117,7 @@ export function clusterCommand(
   const operation = operationOf(verb, operands, values);
   const store = storeChoice(values, environment);
   if (store.url !== null) {
-    const remedy = 'name them with --member ID=HOST:PORT, or ask the tools of the other engine';
+    const remedy = 'give the members with --member ID=HOST:PORT, or use the tools of the other engine';
     throw wrong(`cluster ${verb} is for members that quorate runs, not for --store or QUORATE_STORE: ${remedy}`);
   }
   return { type: 'operate', json: values.json ?? false, store, group: values.group ?? null, operation };
@@ -179,7 +179,7 @@ function keptBy(values: Values): StartCommand['keeps'] {
   if (values.group === undefined) return 'store';
   const group = KEPT.find((name) => name === values.group);
   if (group === undefined)
-    throw wrong(`--group is not an option of cluster start, except as --group ${KEPT.join(' or --group ')}`);
+    throw wrong(`cluster start accepts only --group ${KEPT.join(' or --group ')}`);
   if (values['etcd-port'] !== undefined) throw wrong(`--etcd-port needs a store, not --group ${group}`);
   if (group === STREAMS && values['max-bytes'] !== undefined)
     throw wrong(`--max-bytes is not for --group ${group}; give each stream its maxBytes`);

@@ -72,7 +72,7 @@ function inWords({ problems, ...status }: ClusterStatus): Status {
 function statusText({ leader, members, problems, revision, keys, leases, bytes, maxBytes }: Status): string {
   const rows = members.map(({ id, address, voter, lag, silentMs }) => {
     const role = id === leader ? 'leads' : voter ? 'follows' : 'learns';
-    return [id, role, address ?? '', id === leader ? '' : `${lag} entries behind, heard ${silentMs} ms ago`];
+    return [id, role, address ?? '', id === leader ? '' : `${lag} entries behind, last seen ${silentMs} ms ago`];
   });
   const limit = maxBytes === undefined ? '' : ` of at most ${maxBytes}`;
   const sizes =
@@ -86,7 +86,7 @@ function differences(given: Readonly<Record<string, string>>, members: readonly 
     const stored = members.find((member) => member.id === id)?.address;
     if (stored === undefined) return `${id} is in your list, but it is not a member ${seePage('lost-disk')}`;
     if (stored === null || stored === address) return [];
-    return `${id} is at ${address} in your list, but the other members call it at ${stored} ${seePage('new-addresses')}`;
+    return `${id} is at ${address} in your list, but the other members connect to it at ${stored} ${seePage('new-addresses')}`;
   });
   return notes.map((note) => `NOTE ${asText(note)}\n`).join('');
 }
@@ -125,7 +125,7 @@ function requireMember(id: string, members: readonly MemberStatus[]): void {
 
 async function backUp({ cluster, tell, progress }: Operator, target: string): Promise<void> {
   const signal = untilSignal();
-  let far = 'the leader reads its journal';
+  let far = 'the leader is reading its journal';
   const onProgress = (bytes: number, total: number): void => void (far = `${bytes} of ${total} bytes have arrived`);
   const stopTelling = every(systemClock, PROGRESS_MS, async () => progress(far));
   try {

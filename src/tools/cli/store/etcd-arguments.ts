@@ -29,6 +29,6 @@ export function etcdAccessOf(values: Values): EtcdAccess {
   if (host !== undefined && !hasToken && ca === undefined)
     throw wrong('--etcd-host needs --token-file or --etcd-ca-file, since other machines may reach the port');
   if (ca !== undefined && hasToken && !('http-port' in values))
-    throw wrong('with --etcd-ca-file, clients of etcd need a certificate and no token; leave out --token-file');
+    throw wrong('with --etcd-ca-file, etcd clients use a certificate instead of a token; leave out --token-file');
   return { host: host ?? '127.0.0.1', tls };
 }

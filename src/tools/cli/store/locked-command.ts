@@ -55,7 +55,7 @@ export async function runLocked(
     const code = await runUnder(grant, call, stopped, tell);
     await grant.release();
     if (code !== null) return code;
-    tell(`${call.name} was lost, and ${call.command[0]} ended`);
+    tell(`the lock ${call.name} was lost, and ${call.command[0]} ended`);
     if (call.type === 'lock' || stopped.aborted) return EXIT.lost;
   }
 }
@@ -84,7 +84,7 @@ async function runUnder(
   const ownGroup = process.stdin.isTTY !== true;
   // A lock is renewed after a third of its TTL, so it outlives this process by more than half of that.
   const watchdog = startWatchdog(Math.min(graceMs, ttlMs / 2), ({ message }) =>
-    tell(`WARNING: ${file} will run on if this process is killed: ${message}`),
+    tell(`WARNING: ${file} will keep running if this process is killed: ${message}`),
   );
   try {
     const child = spawn(file!, args, { stdio: 'inherit', env, detached: ownGroup });

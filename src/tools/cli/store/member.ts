@@ -41,7 +41,7 @@ export async function runMember(call: StartCommand, { out, error }: Streams): Pr
   const { id, rejoin, listen, store, tokenFile } = call;
   const token = tokenFile === null ? {} : { token: (await readTextFile(tokenFile)).trim() };
   const guards = { hosts: call.hosts, ...token };
-  if (rejoin) error(`quorate: ${id} asks the others to take it back, if its directory is empty\n`);
+  if (rejoin) error(`quorate: ${id} will ask to rejoin the cluster if its directory is empty\n`);
   const early = rejoin ? null : untilSignal(); // asking the others may take long, and a signal then ends the process at once
   const kept = await open(call);
   const member = memberOf(kept);
@@ -126,7 +126,7 @@ function addressProblems({ node }: Member, given: string | undefined): MemberPro
   const { id, addresses } = node.status();
   const stored = addresses[id];
   if (typeof stored !== 'string' || stored === given) return [];
-  const message = `${id} was started at ${given}, but the other members call it at ${stored}`;
+  const message = `${id} was started at ${given}, but the other members connect to it at ${stored}`;
   const remedy = `if it has moved, start it with --moved; otherwise correct its --member ${seePage('new-addresses')}`;
   return [{ member: id, reason: 'invalid-address', message, remedy }];
 }

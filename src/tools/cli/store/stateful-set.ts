@@ -21,7 +21,7 @@ export function podOf(
     throw wrong('--founders needs --stateful-set');
   }
   const replaced = REPLACED.find((name) => Object.hasOwn(values, name));
-  if (replaced !== undefined) throw wrong(`--stateful-set takes the place of --${replaced}; leave that out`);
+  if (replaced !== undefined) throw wrong(`--stateful-set replaces --${replaced}; leave out --${replaced}`);
   const [, name, port] = /^([^:]+)(?::(.*))?$/.exec(given) ?? [];
   if (name === undefined)
     throw wrong(`--stateful-set must be SERVICE or SERVICE:PORT, such as app:4100, found ${shown(given)}`);

@@ -96,7 +96,7 @@ function actionOf(type: Verb, [stream, group, place]: readonly string[], values:
     case 'dead':
       if (values.drop !== true)
         return { type, ...names, limit: countOf('--limit', values.limit ?? '100', MAX_RECORDS, 1) };
-      if (values.limit !== undefined) throw wrong('--drop forgets all dead letters; leave out --limit');
+      if (values.limit !== undefined) throw wrong('--drop deletes all dead letters; leave out --limit');
       return { type: 'drop', ...names };
     default:
       return { type, ...names };

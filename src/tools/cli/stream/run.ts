@@ -74,7 +74,7 @@ async function act(streams: Streams, action: GroupAction, tell: Tell, { error }:
     }
     case 'pause':
       await group.pause();
-      return done({ isPaused: true }, 'is paused; handlers that run will finish');
+      return done({ isPaused: true }, 'is paused; running handlers will finish');
     case 'resume':
       await group.resume();
       return done({ isPaused: false }, 'is resumed');

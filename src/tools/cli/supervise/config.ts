@@ -67,7 +67,7 @@ export async function readConfig(path: string, warn: Warn): Promise<Configuratio
   const config = withKnownKeys(file, warn);
   const { gate, fleet = null, programs, versions, directory, ...others } = config;
   if ((programs === undefined) === (fleet === null))
-    throw invalidSecret('programs', programs, 'set, or else fleet, which gives the agent its programs');
+    throw invalidSecret('programs', programs, 'set, unless fleet is set');
   const options = {
     ...others,
     directory: typeof directory === 'string' ? resolve(folder, directory) : directory,

@@ -13,7 +13,7 @@ const UNKNOWN_CODE = 75;
 
 /** What a shell means by these codes. */
 const SHELL_CODES: Readonly<Record<number, string | undefined>> = {
-  126: ' (a command in it may not be executed)',
+  126: ' (a command in it is not executable)',
   127: ' (a command in it was not found)',
 };
 

@@ -121,7 +121,7 @@ async function supervise(path: string, config: Configuration, say: Say, error: S
     await (keepsPrograms ? agent.leave() : agent.close()).finally(() => systemd.abort());
     process.off('SIGHUP', reload); // only now: without a handler it would kill the agent
   }
-  const message = keepsPrograms ? 'the agent has ended, and its programs go on' : 'all programs have stopped';
+  const message = keepsPrograms ? 'the agent has stopped, and its programs keep running' : 'all programs have stopped';
   say({ event: 'agent-ended', message }, message);
   return 0;
 }
@@ -164,7 +164,7 @@ function nextSignal(...names: readonly NodeJS.Signals[]): Promise<NodeJS.Signals
 function notifySystemd(assignment: string): void {
   if (process.env.NOTIFY_SOCKET === undefined) return;
   execFile('systemd-notify', [assignment], (error) => {
-    if (error !== null) warnOnce({}, 'not-notified', `systemd was not told ${assignment}: ${reasonOf(error)}`);
+    if (error !== null) warnOnce({}, 'not-notified', `could not send ${assignment} to systemd: ${reasonOf(error)}`);
   });
 }
 
@@ -187,7 +187,7 @@ async function follow(
 ): Promise<number> {
   for (let last = ''; ;) {
     const { [what]: rollout = null, running } = await deployer.look();
-    if (rollout === null) throw new QuorateError('no-rollout', 'the agent knows of no upgrade');
+    if (rollout === null) throw new QuorateError('no-rollout', 'the agent has no record of an upgrade');
     const text = (what === 'rollout' ? rolloutText : changeLine)(rollout, running);
     if (text !== last) say({ running, ...rollout }, text);
     last = text;
@@ -201,9 +201,9 @@ function rolloutText(rollout: RolloutStatus, running: boolean): string {
   const { to, phase, reason } = rollout;
   const texts = {
     forward: `upgrade to ${to}`,
-    back: `upgrade to ${to} goes back: ${reason}`,
+    back: `upgrade to ${to} is rolling back: ${reason}`,
     done: `all programs run ${to}`,
-    reverted: `the upgrade to ${to} is undone: ${reason}`,
+    reverted: `the upgrade to ${to} was rolled back: ${reason}`,
   };
   return asText(texts[phase] + progressText(rollout, running));
 }
@@ -216,7 +216,7 @@ function changeLine(change: RolloutStatus, running: boolean): string {
 function progressText(rollout: RolloutStatus, running: boolean): string {
   const { waitsFor, stuck } = rollout;
   if (!isUnderWay(rollout)) return '';
-  if (!running) return '; it stands still, since no agent runs';
+  if (!running) return '; paused, because no agent is running';
   return waitsFor === null ? '' : `; ${stuck ? 'STUCK, ' : ''}waits for ${waitsFor}`;
 }
 

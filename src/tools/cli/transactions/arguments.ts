@@ -70,11 +70,11 @@ export function parseTransactionCommand(args: readonly string[], environment: No
   if (values.help === true) return { type: 'help', json };
   const [verb = 'list', ...ids] = positionals;
   if (values.node !== undefined) return nodeCommand(verb, ids, values, values.node);
-  if (values.group !== undefined) throw wrong('--group belongs to --node');
+  if (values.group !== undefined) throw wrong('--group works only with --node');
   if (values.cluster !== undefined && values.member === undefined)
-    throw wrong('--cluster belongs to --member or --node');
-  if (verb !== 'list' && (stuck ?? limit) !== undefined) throw wrong('--stuck and --limit belong to the list');
-  if (verb !== 'abort' && reason !== undefined) throw wrong('--reason belongs to abort');
+    throw wrong('--cluster works only with --member or --node');
+  if (verb !== 'list' && (stuck ?? limit) !== undefined) throw wrong('--stuck and --limit are only for listing transactions');
+  if (verb !== 'abort' && reason !== undefined) throw wrong('--reason is only for transactions abort');
   switch (verb) {
     case 'list':
       if (ids.length > 0) throw wrong(`transactions list takes options only, found ${ids.map(shown).join(' ')}`);
@@ -87,7 +87,7 @@ export function parseTransactionCommand(args: readonly string[], environment: No
       return { type: verb, json, at: placeChoice(values, environment), id: idOf(verb, ids), reason };
     default:
       if (verb === 'commit')
-        throw wrong('commit belongs to --node; transactions of a store go on by themselves, or by retry');
+        throw wrong('transactions commit needs --node; for a transaction in a store, use transactions retry');
       throw wrong(`transactions takes show, retry, abort, settle or nothing, found ${shown(verb)}`);
   }
 }
@@ -97,8 +97,8 @@ type Values = ReturnType<typeof parseOptions<typeof TRANSACTION_OPTIONS>>['value
 function nodeCommand(verb: string, ids: readonly string[], values: Values, nodes: readonly string[]): NodeCommand {
   const { cluster, group = 'two-phase-commit', reason, json = false, 'secret-file': secretFile = null } = values;
   if ((values.database ?? values.table ?? values.member) !== undefined)
-    throw wrong('--node names nodes of atomic commitment, which have no --database, --table or --member');
-  if (cluster === undefined) throw wrong('--node needs --cluster: the name that the transports of the nodes have');
+    throw wrong('--node cannot be combined with --database, --table or --member');
+  if (cluster === undefined) throw wrong('--node needs --cluster, with the cluster name that the nodes use');
   const at = { nodes: Object.fromEntries(nodes.map((node) => memberOf(node, '--node'))), cluster, group, secretFile };
   if (verb === 'list' && ids.length === 0) return { type: 'waiting', json, at };
   if (verb !== 'commit' && verb !== 'abort')
@@ -113,10 +113,10 @@ function placeChoice(values: Values, environment: NodeJS.ProcessEnv): PlaceChoic
   const members = Object.fromEntries(member.map((text) => memberOf(text)));
   if (member.length > 0) {
     if ((database ?? table) !== undefined)
-      throw wrong('--member names a replicated store, which has no --database or --table');
+      throw wrong('--member cannot be combined with --database or --table');
     return { database: null, table: '', members, cluster: clusterOf(values, environment), secretFile };
   }
-  if (secretFile !== null) throw wrong('--secret-file belongs to --member');
+  if (secretFile !== null) throw wrong('--secret-file works only with --member');
   const address = database ?? environment['QUORATE_DATABASE'];
   if (address !== undefined) return { database: address, table: table ?? 'quorate_transactions', members, secretFile };
   throw wrong('no store is given: use --database postgres://HOST/DATABASE, or --member ID=HOST:PORT for each member');

@@ -60,7 +60,7 @@ function sqliteDriver(name: string, className = 'default'): Open {
   return async (address) => {
     const Sqlite = (await load<Record<string, SqliteClass>>(name))[className]!;
     const path = address.slice('sqlite:'.length);
-    if (!existsSync(path)) throw wrong(`--database names a file that is not there: ${path}`); // SQLite would make it
+    if (!existsSync(path)) throw wrong(`--database names a file that does not exist: ${path}`); // SQLite would make it
     const handle = new Sqlite(path);
     try {
       handle.exec('PRAGMA busy_timeout = 5000');

@@ -37,7 +37,7 @@ export async function runTransactionCommand(command: TransactionCommand, { out }
     return 0;
   } catch (error) {
     if (!isQuorateError(error, 'missing-table')) throw error;
-    const remedy = 'name that of your coordinators with --table, or create it with store.createTables()';
+    const remedy = 'give the table of your coordinators with --table, or create it with store.createTables()';
     throw new QuorateError('missing-table', `the database has no table ${command.at.table}; ${remedy}`, {
       cause: error,
     });
@@ -89,7 +89,7 @@ async function find(operator: TransactionOperator, id: string): Promise<Transact
   if (history !== null) return history;
   throw new QuorateError(
     'unknown-transaction',
-    `there is no transaction ${id}; it may have been deleted after its end`,
+    `there is no transaction ${id}; it may have finished and been deleted`,
   );
 }
 

@@ -22,7 +22,7 @@ export function listText(
   const totals = counts.map(({ name, open, stuck, oldestMs, overdueMs }) =>
     [name, String(open), String(stuck), duration(oldestMs), duration(overdueMs)].map(oneLine),
   );
-  const more = all > records.length ? `${records.length} of ${all} that are ${which}; --limit shows more\n` : '';
+  const more = all > records.length ? `showing ${records.length} of ${all} ${which} transactions; raise --limit to see more\n` : '';
   return [
     table([['name', 'id', 'state', 'age', 'attempts', 'problem'], ...rows]),
     more,
@@ -51,16 +51,16 @@ export function historyText(history: TransactionHistory): string {
 }
 
 function nextText(owner: string | null, dueInMs: number): string {
-  if (dueInMs <= 0) return `waits for a coordinator, for ${duration(-dueInMs)}`;
-  return owner === null ? `tried again in ${duration(dueInMs)}` : `coordinator ${owner} has it`;
+  if (dueInMs <= 0) return `has waited ${duration(-dueInMs)} for a coordinator`;
+  return owner === null ? `next attempt in ${duration(dueInMs)}` : `coordinator ${owner} is running it`;
 }
 
 /** What a change means, before it is made. */
 export function meaningText(type: ChangeCommand['type'], { id, name, state, ageMs }: TransactionRecord): string {
   const meaning = {
-    retry: 'it goes on at once, and its attempts are counted from 0',
+    retry: 'it is retried now, and its count of attempts is reset to 0',
     abort: 'its steps are undone',
-    settle: 'it ends as it was decided, without further attempts: you have done the rest by hand',
+    settle: 'it is marked as finished, with no further attempts; you must do its remaining steps by hand',
   }[type];
   return `${type} ${oneLine(name)} ${oneLine(id)}, ${state}, ${duration(ageMs)} old: ${meaning}\n`;
 }
@@ -69,10 +69,10 @@ export function meaningText(type: ChangeCommand['type'], { id, name, state, ageM
 export function outcomeText(type: ChangeCommand['type'], state: TransactionState, changed: boolean): string {
   if (type === 'retry') {
     return changed
-      ? 'done: the next coordinator that is free takes it\n'
-      : 'nothing changed: a coordinator is working at it\n';
+      ? 'done: the next free coordinator will run it\n'
+      : 'nothing changed: a coordinator is already running it\n';
   }
-  if (!changed) return `nothing changed: it was ${state} before\n`;
+  if (!changed) return `nothing changed: it was already ${state}\n`;
   return state === 'aborting' ? 'done: it is aborting, and coordinators undo its steps\n' : `done: it is ${state}\n`;
 }
 

@@ -30,7 +30,7 @@ export function balancerPart(balancer: Pick<Balancer, 'nodes' | 'add' | 'remove'
         run: ({ server: node, weight }) => balancer.add(node as string, weight as number),
       },
       'add-server': {
-        description: 'Gives requests to another server, too.',
+        description: 'Adds a server, which then gets requests.',
         args: {
           server: { type: 'text', description: 'the server, as the program names it' },
           weight: { type: 'number', description: 'its share; 1 if you leave it out', min: 0, optional: true },
@@ -38,7 +38,7 @@ export function balancerPart(balancer: Pick<Balancer, 'nodes' | 'add' | 'remove'
         run: ({ server: node, weight = 1 }) => balancer.add(node as string, weight as number),
       },
       'remove-server': {
-        description: 'Gives a server no further requests, and forgets it. Requests under way can finish.',
+        description: 'Removes a server. Its open requests can finish.',
         args: { server },
         run: ({ server: node }) => ({ removed: balancer.remove(node as string) }),
       },
@@ -65,12 +65,12 @@ export const serversKind: Kind = {
     return {
       commands: {
         drain: {
-          description: 'Gives a server no further requests, and waits until it has answered all. Then you can stop it.',
+          description: 'Sends a server no new requests, and waits for its open ones. Then you can stop it.',
           args: { server },
           run: ({ server: url }) => part.drain(url as string),
         },
         resume: {
-          description: 'Gives a drained server requests again.',
+          description: 'Sends requests to a drained server again.',
           args: { server },
           run: ({ server: url }) => part.resume(url as string),
         },

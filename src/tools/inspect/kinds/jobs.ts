@@ -124,7 +124,7 @@ function commandsOf(jobs: Jobs, changed: () => void): Readonly<Record<string, Pa
       run(await knownQueue(jobs, queue as string, { signal }), { signal }, id as string).finally(changed),
   });
   return {
-    pause: command('Lets no worker start a job of the queue. Running jobs finish.', {}, (queue, options) =>
+    pause: command('Pauses the queue: no new job starts. Running jobs finish.', {}, (queue, options) =>
       queue.pause(options),
     ),
     resume: command('Lets workers start jobs of the queue again.', {}, (queue, options) => queue.resume(options)),

@@ -89,7 +89,7 @@ function checksOf(node: LogNode): PartChecks {
       const { id, learners } = node.status();
       const hasRole = node.steward?.hasRole();
       if (hasRole === undefined && learners.includes(id)) {
-        throw new QuorateError('learner', `${id} is a learner, which gets the log and takes no part in decisions yet`);
+        throw new QuorateError('learner', `${id} is a learner: it receives the log, but does not vote yet`);
       }
       try {
         if (hasRole === false) throw new QuorateError('not-ready', `${id} is joining`);
@@ -104,7 +104,7 @@ function checksOf(node: LogNode): PartChecks {
 
 const FORCE: PartArgument = {
   type: 'boolean',
-  description: 'do it although the cluster may stop until the missing members are back',
+  description: 'do it even if the cluster stops until the missing members are back',
   optional: true,
   overrides: 'no-live-majority',
 };
@@ -171,7 +171,7 @@ function promotionOf(node: LogNode): PartCommand {
     args: {
       force: {
         type: 'boolean',
-        description: 'do it although acknowledged writes may be lost; stop the former primary first',
+        description: 'do it even if acknowledged writes are lost; stop the former primary first',
         optional: true,
       },
     },

@@ -17,7 +17,7 @@ export const membershipKind: Kind = {
       checks: { live: liveUnlessFailed(part) },
       commands: {
         leave: {
-          description: 'Tells the others that this process leaves, so that it gets no more work. It goes on running.',
+          description: 'Tells the others that this process leaves, so that it gets no more work. It keeps running.',
           run: () => part.leave(),
         },
       },

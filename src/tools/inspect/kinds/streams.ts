@@ -133,12 +133,12 @@ function commandsOf(streams: Streams, changed: () => void): Readonly<Record<stri
     },
   });
   return {
-    pause: command('Lets no consumer of the group start a record. Running handlers finish.', {}, (group, options) =>
+    pause: command('Pauses the group: no new record is handled. Running handlers finish.', {}, (group, options) =>
       group.pause(options),
     ),
     resume: command('Lets the consumers of the group go on.', {}, (group, options) => group.resume(options)),
     seek: command(
-      'Moves the group. Back, it handles records again; ahead, it skips them.',
+      'Moves the group. Moving back repeats records, and moving ahead skips them.',
       { to: TO },
       (group, options, to) => group.seek(parseFrom('to', to), options),
     ),

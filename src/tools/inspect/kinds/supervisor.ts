@@ -37,11 +37,11 @@ function judge(status: SupervisorStatus | null): Verdict | null {
   const missing = status.missing ?? programs.filter(({ state }) => !fine.includes(state)).map(({ name }) => name);
   const warning = (verdict: string): Verdict => ({ level: 'warning', verdict });
   if (problem !== null) return warning(`The supervisor cannot do its work: ${problem}.`);
-  if (rollout?.phase === 'back') return warning(`Version ${rollout.to} is being taken back.`);
+  if (rollout?.phase === 'back') return warning(`Version ${rollout.to} is being rolled back.`);
   if (rollout?.phase === 'forward') return { level: 'well', verdict: `Version ${rollout.to} is being deployed.` };
-  if (change?.phase === 'back') return warning('New options of the programs are being taken back.');
-  if (change?.phase === 'reverted') return warning('New options of the programs were taken back: correct them.');
+  if (change?.phase === 'back') return warning('New options of the programs are being rolled back.');
+  if (change?.phase === 'reverted') return warning('New options of the programs were rolled back: correct them.');
   if (missing.length > 0) return warning(`Not ready: ${missing.join(', ')}.`);
-  const reverted = rollout?.phase === 'reverted' ? ` Version ${rollout.to} was taken back.` : '';
+  const reverted = rollout?.phase === 'reverted' ? ` Version ${rollout.to} was rolled back.` : '';
   return { level: 'well', verdict: `All programs are ready.${reverted}` };
 }

@@ -5,7 +5,7 @@ import type { PartArgument } from '../part.js';
 import { hasMethods, liveUnlessFailed, type Kind } from './kind.js';
 
 const id: PartArgument = { type: 'text', description: 'the id of the transaction' };
-const reason: PartArgument = { type: 'text', description: 'why, for those who wait and for the record' };
+const reason: PartArgument = { type: 'text', description: 'the reason, for waiting callers and for the record' };
 
 /** Sagas: a `Coordinator`. */
 export const transactionsKind: Kind = {
@@ -16,7 +16,7 @@ export const transactionsKind: Kind = {
     return {
       commands: {
         retry: {
-          description: 'Lets a transaction that waits for its next attempt go on at once.',
+          description: 'Retries a waiting transaction now.',
           args: { id },
           run: (args) => operator.retry(args['id'] as string),
         },
@@ -27,7 +27,7 @@ export const transactionsKind: Kind = {
         },
         settle: {
           description:
-            'Ends a transaction as it was decided, without further attempts: you have done the rest by hand.',
+            'Marks a transaction as finished, with no further attempts. Do its remaining steps by hand first.',
           args: { id },
           run: (args) => operator.settle(args['id'] as string),
         },
@@ -45,8 +45,8 @@ export const commitKind: Kind = {
       checks: { live: liveUnlessFailed(part) },
       commands: {
         settle: {
-          description: 'Ends the part of this node in a transaction by hand. Others may decide otherwise.',
-          args: { id, decision: { type: 'text', description: 'the end', choices: () => ['commit', 'abort'] }, reason },
+          description: 'Commits or aborts a transaction on this node only. Other nodes may decide differently.',
+          args: { id, decision: { type: 'text', description: 'commit or abort', choices: () => ['commit', 'abort'] }, reason },
           run: (args) =>
             part.settle(args['id'] as string, args['decision'] as CommitDecision, args['reason'] as string),
         },

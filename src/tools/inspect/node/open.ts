@@ -55,7 +55,7 @@ export async function openInspection(
   const { host = '127.0.0.1', token } = options;
   const port = checkNumber('port', options.port ?? 0, { min: 0, max: 65_535 });
   if (token === undefined && !/^(localhost|127\.|::1$)/.test(host)) {
-    throw new InvalidOptionError('token', token, `set when other machines reach the inspection, as at ${host}`);
+    throw new InvalidOptionError('token', token, `set, because other machines can reach the inspection at ${host}`);
   }
   const { process = processPart(), disks = disksPart(parts) } = parts; // the program may have parts of these names
   const inspection = inspect({ ...parts, process, disks }, pickOptions(options, INSPECT_KEYS));

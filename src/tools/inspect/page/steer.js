@@ -19,7 +19,7 @@ const targets = new Map();
 const outcomes = {
   done: 'Done.',
   failed: 'Not done, and nothing has changed:',
-  unknown: 'It may have been done or not. Look before you repeat it:',
+  unknown: 'The outcome is unknown. Check before you repeat the command:',
 };
 
 /**

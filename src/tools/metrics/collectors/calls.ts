@@ -25,7 +25,7 @@ export function rpcMetrics(calls: {
     [
       gauge(
         'quorate_rpc_calls_running',
-        'Calls that have begun and not ended.',
+        'Calls in progress.',
         ['method'],
         each(({ running }) => running),
       ),
@@ -59,7 +59,7 @@ export function serverMetrics(balanced: { status(): readonly ServerStatus[] }): 
         (servers) => servers.flatMap(({ url, state }) => STATES.map((name): MetricRow => [url, name, name === state])),
       ),
       gauge('quorate_server_weight', 'The weight of the server.', ['server'], each('weight')),
-      gauge('quorate_server_requests_running', 'Requests that have begun and not ended.', ['server'], each('inFlight')),
+      gauge('quorate_server_requests_running', 'Requests in progress.', ['server'], each('inFlight')),
       counter('quorate_server_requests_total', 'Requests sent, with retries.', ['server'], each('requests')),
       counter('quorate_server_failures_total', 'Requests that failed.', ['server'], each('failures')),
     ],

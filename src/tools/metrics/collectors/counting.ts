@@ -70,7 +70,7 @@ export function countingMetrics(what: string): Metric<{ readonly ageMs: number }
     gauge(`quorate_${what}_up`, `Whether the ${what} could be counted.`, (reading) => reading !== null),
     gauge(
       `quorate_${what}_counts_age_seconds`,
-      'How long ago they were counted.',
+      'The age of the last count.',
       (reading) => reading && reading.ageMs / 1000,
     ),
   ];

@@ -19,7 +19,7 @@ const STATES = ['waiting', 'running', 'done', 'dead'] as const;
  * @throws InvalidOptionError
  */
 export function jobMetrics(jobs: Pick<Jobs, 'engine'>, options: CountingOptions = {}): Collector<JobsReading> {
-  const engine = checkOptions('jobs.engine', checkOptions('jobs', jobs, 'a Jobs').engine, 'that of a Jobs');
+  const engine = checkOptions('jobs.engine', checkOptions('jobs', jobs, 'a Jobs').engine, 'the engine of a Jobs');
   const count = async (signal: AbortSignal) => ({ queues: await countQueues(engine, signal) });
   const read = keepCounting({ call: 'jobMetrics', what: 'jobs', engine: engine.name, count }, options);
   return collector<JobsReading>(read, queueMetrics());
@@ -39,7 +39,7 @@ function queueMetrics(): Metric<JobsReading>[] {
     ),
     gauge(
       'quorate_jobs_delayed',
-      'Waiting jobs that wait for a time.',
+      'Waiting jobs that are not due yet.',
       ['queue'],
       each(({ delayed }) => delayed),
     ),

@@ -89,7 +89,7 @@ export function transactionMetrics(coordinator: { status(): CoordinatorStatus })
       gauge('quorate_transactions_waiting', 'Calls that wait for the end of a transaction.', ({ waiting }) => waiting),
       gauge(
         'quorate_transactions_missing',
-        'Kinds of transactions that are due, and that no process knows.',
+        'Kinds of transactions that are due, but that no process defines.',
         ({ missing }) => missing.length,
       ),
       gauge(

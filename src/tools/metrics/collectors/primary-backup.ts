@@ -19,7 +19,7 @@ export function primaryBackupMetrics(node: { status(): InSyncReading }): Collect
     [
       gauge(
         'quorate_primary_backup_in_sync_members',
-        'Members in sync. With 1 nobody can take over.',
+        'Members in sync. At 1, no backup can take over.',
         ({ inSync }) => inSync.length,
       ),
       gauge('quorate_primary_backup_is_in_sync', 'Whether this member is in sync.', ({ id, inSync }) =>

@@ -98,7 +98,7 @@ const metrics: readonly Metric<LogReading<AnyStatus>>[] = [
   ),
   counter(
     'quorate_raft_proposals_failed_total',
-    'Proposals made here that were rejected, also because another member leads.',
+    'Proposals made here that were rejected, including those sent to a follower.',
     ({ measured }) => measured.failedProposals,
   ),
   histogram(
@@ -169,7 +169,7 @@ export function sessionMetrics(member: {
     [
       gauge('quorate_sessions', 'Sessions of clients and members.', ({ sessions }) => sessions),
       gauge('quorate_sessions_max', 'The maximum number of sessions.', ({ limits }) => limits.maxSessions),
-      gauge('quorate_session_results', 'Answers kept for clients that ask again.', ({ results }) => results),
+      gauge('quorate_session_results', 'Results kept for clients that retry.', ({ results }) => results),
     ],
   );
 }

@@ -25,24 +25,24 @@ export function streamMetrics(
   options: CountingOptions = {},
 ): Collector<StreamsReading> {
   const { engine } = checkOptions('streams', streams, 'a Streams');
-  const { name } = checkOptions('streams.engine', engine, 'that of a Streams');
+  const { name } = checkOptions('streams.engine', engine, 'the engine of a Streams');
   const count = async (signal: AbortSignal) => ({ streams: await countStreams(engine, signal) });
   return collector<StreamsReading>(
     keepCounting({ call: 'streamMetrics', what: 'streams', engine: name, count }, options),
     [
       ...countingMetrics('streams'),
-      ofStreams('bytes', 'The size of its records, where the engine knows it.', ({ bytes }) => bytes),
-      ofStreams('max_bytes', 'Its maxBytes, if it has one.', ({ maxBytes }) => maxBytes),
-      ofStreams('records', 'Offsets that it keeps.', ({ records }) => records),
-      ofStreams('end', 'The sum of the ends of its partitions.', ({ bounds }) => sum(bounds.map(({ end }) => end))),
-      ofGroups('offset', 'The sum of its offsets.', ({ partitions }) =>
+      ofStreams('bytes', 'The size of the records in the stream, if the engine knows it.', ({ bytes }) => bytes),
+      ofStreams('max_bytes', 'The maxBytes of the stream, if it has one.', ({ maxBytes }) => maxBytes),
+      ofStreams('records', 'Offsets that the stream retains.', ({ records }) => records),
+      ofStreams('end', 'The sum of the end offsets of all partitions.', ({ bounds }) => sum(bounds.map(({ end }) => end))),
+      ofGroups('offset', 'The sum of the offsets of the group.', ({ partitions }) =>
         sum(partitions.map(({ offset }) => offset ?? 0)),
       ),
-      ofGroups('lag', 'Offsets that it is behind.', ({ lag }) => lag),
-      ofGroups('dead', 'Its dead letters.', ({ dead }) => dead),
-      ofGroups('members', 'Its consumers.', ({ members }) => members.length),
-      ofGroups('paused', 'Whether it is paused.', ({ isPaused }) => isPaused),
-      ofGroups('trimmed', 'Whether records were removed before it handled them.', isTrimmed),
+      ofGroups('lag', 'How many offsets the group is behind.', ({ lag }) => lag),
+      ofGroups('dead', 'Dead letters of the group.', ({ dead }) => dead),
+      ofGroups('members', 'Consumers in the group.', ({ members }) => members.length),
+      ofGroups('paused', 'Whether the group is paused.', ({ isPaused }) => isPaused),
+      ofGroups('trimmed', 'Whether records were removed before the group handled them.', isTrimmed),
     ],
   );
 }
@@ -75,13 +75,13 @@ export function consumerMetrics(consumer: Pick<Consumer, 'status'>): Collector<C
       counter('quorate_consumer_attempts_total', 'Attempts that ended: handled, retried or dead.', ['outcome'], (all) =>
         OUTCOMES.map((outcome): MetricRow => [outcome, all[outcome]]),
       ),
-      gauge('quorate_consumer_partitions', 'Partitions that it works on.', ({ partitions }) => partitions.length),
+      gauge('quorate_consumer_partitions', 'Partitions that the consumer works on.', ({ partitions }) => partitions.length),
       gauge(
         'quorate_consumer_stalled_seconds',
-        'The longest time for which one of them has had records and finished none.',
+        'The longest time that a partition has had records and made no progress.',
         ({ partitions }) => Math.max(0, ...partitions.map(({ stalledMs }) => stalledMs)) / 1000,
       ),
-      gauge('quorate_consumer_problems', 'Reasons why it cannot work.', ({ problems }) => problems.length),
+      gauge('quorate_consumer_problems', 'Problems that keep the consumer from working.', ({ problems }) => problems.length),
     ],
   );
 }

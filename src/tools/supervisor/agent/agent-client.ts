@@ -61,7 +61,7 @@ export class AgentClient {
   async #ask(request: object, options: CallOptions | undefined): Promise<void> {
     const signal = checkSignal(checkOptionKeys('AgentClient', options, 'signal')?.signal);
     if (!this.status().running)
-      throw new QuorateError('no-agent', `no agent uses ${this.#directory} now; start one, then ask again`);
+      throw new QuorateError('no-agent', `no agent uses ${this.#directory} now; start one, then try again`);
     const mailbox = new Mailbox(this.#directory);
     const id = randomBytes(8).toString('hex');
     const answered = mailbox.ask(id, request);

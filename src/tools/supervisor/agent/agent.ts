@@ -56,7 +56,7 @@ export async function openAgent(options: AgentOptions): Promise<Agent> {
   if (process.platform !== 'linux')
     throw new QuorateError(
       'unsupported-platform',
-      `the agent needs Linux, whose /proc tells processes apart; this is ${process.platform}`,
+      `the agent needs Linux, because it reads /proc; this platform is ${process.platform}`,
     );
   const given = readJson(join(state, GIVEN_FILE)) as Readonly<Record<string, ProgramOptions>> | null;
   const settings = checkAgent(options, given ?? {});
@@ -310,7 +310,7 @@ export class Agent implements AsyncDisposable {
       if (this.#lastStates.get(name) === state) continue;
       if (state === 'ready') this.#tell('program-ready', `${name} is ready`);
       if (state === 'failed')
-        this.#fail('program-failed', new QuorateError('program-failed', `${name} ended too often, and is given up`));
+        this.#fail('program-failed', new QuorateError('program-failed', `${name} ended too often, and will not be restarted`));
       if (name === ' rollout') this.#tell('rollout-changed', rolloutText(rollout!));
       if (name !== ' change') continue;
       if (change!.phase === 'reverted')

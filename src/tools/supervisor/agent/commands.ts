@@ -18,7 +18,7 @@ export function agentCommands(agent: Agent, versions: string | null): Readonly<R
   return {
     restart,
     deploy: {
-      description: 'Upgrades all programs one after the other. They go back by themselves if the version is bad.',
+      description: 'Upgrades all programs one after the other, and rolls back if the version is bad.',
       args: { version: { type: 'text', description: 'the new version', choices: () => readdirSync(versions).sort() } },
       run: ({ version }) => agent.deploy(String(version)),
     },

@@ -22,11 +22,11 @@ export function rolloutText({ phase, to, reason }: RolloutRecord): string {
     case 'forward':
       return `the upgrade to ${to} has begun`;
     case 'back':
-      return `the upgrade to ${to} goes back: ${reason}`;
+      return `the upgrade to ${to} is rolling back: ${reason}`;
     case 'done':
       return `all programs run ${to}`;
     case 'reverted':
-      return `the upgrade to ${to} is undone: ${reason}`;
+      return `the upgrade to ${to} was rolled back: ${reason}`;
   }
 }
 
@@ -36,10 +36,10 @@ export function changeText({ phase, to, reason }: RolloutRecord): string {
     case 'forward':
       return `change ${to} of the options is under way`;
     case 'back':
-      return `change ${to} of the options goes back: ${reason}`;
+      return `change ${to} of the options is rolling back: ${reason}`;
     case 'done':
       return `change ${to} of the options is done`;
     case 'reverted':
-      return `change ${to} of the options is undone: ${reason}`;
+      return `change ${to} of the options was rolled back: ${reason}`;
   }
 }

@@ -41,7 +41,7 @@ export function readJson(path: string): unknown {
     return JSON.parse(text);
   } catch {
     // Without the error of the parser, which quotes the file.
-    throw new QuorateError('state-damaged', `${path} is damaged (not JSON); remove it to begin without what it says`);
+    throw new QuorateError('state-damaged', `${path} is damaged (not JSON); delete it to start without that saved state`);
   }
 }
 

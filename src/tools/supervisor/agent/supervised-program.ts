@@ -76,7 +76,7 @@ export class SupervisedProgram {
   /** What it says of itself, or else why its address does not count as ready. */
   get says(): string {
     const problem = this.#run !== null && this.#answer?.run === this.#run ? this.#answer.problem : null;
-    return this.#notice.status || (problem === null ? '' : `its address for ready ${problem}`);
+    return this.#notice.status || (problem === null ? '' : `its ready URL ${problem}`);
   }
 
   /** Whether an agent before has started it, and its HTTP address has not yet said how it is. */

@@ -72,7 +72,7 @@ export class FleetMember implements AsyncDisposable {
     this.commands = {
       deploy: {
         description:
-          'Upgrades the programs of all hosts, one after the other. They go back by themselves if the version is bad.',
+          'Upgrades the programs of all hosts, one after the other, and rolls back if the version is bad.',
         args: { version },
         run: (args, signal) => fleet.deploy(String(args.version), { signal }),
       },

@@ -109,7 +109,7 @@ export class Fleet {
       if (members.length === 0 || without !== undefined)
         throw new QuorateError(
           'no-versions',
-          `${without?.name ?? 'the fleet'} has no version to go back to; set one in the plan`,
+          `${without?.name ?? 'the fleet'} has no version to roll back to; set one in the plan`,
         );
       const { change } = view.record;
       const record = withRollout(

@@ -183,7 +183,7 @@ export class Rollout {
       return `${unready.name} was not ready within ${this.#rules.readyMs} ms`;
     if (judge(this.#measures) !== 'back') return null;
     return this.#measures.includes('bad')
-      ? 'the gate says that it is bad'
+      ? 'the gate reported that it is bad'
       : `the gate failed ${TOO_MANY_ERRORS} times in a row${this.#gateFailure === undefined ? '' : `: ${this.#gateFailure}`}`;
   }
 
@@ -251,7 +251,7 @@ export class Rollout {
       const other = this.#inTheWayOf(next, members, chosen, now);
       if (other === undefined) chosen.push(next);
       else if (first === undefined) {
-        this.#waits(`${other.name} to be ready, since ${next.name} must not fail meanwhile`);
+        this.#waits(`${other.name} to be ready, before ${next.name} can be stopped`);
         break;
       }
     }

@@ -57,7 +57,7 @@ export function withRollout(
     return { ...record, rollout: { to, from: { ...members, ...rollout.from }, phase: 'forward', reason: null } };
   if (rollout !== null && isUnderWay(rollout)) {
     if (rollout.to === to && rollout.phase === 'forward') return record; // it was asked for twice
-    const message = `the upgrade to ${rollout.to} is not over; wait for its end, or abort it first`;
+    const message = `the upgrade to ${rollout.to} is still running; wait until it ends, or abort it first`;
     throw new QuorateError('rollout-running', message);
   }
   return { ...record, rollout: { to, from: members, phase: 'forward', reason: null } };
@@ -67,7 +67,7 @@ export function withRollout(
 export function withAbort<Kept extends VersionRecord>(record: Kept): Kept {
   const { rollout } = record;
   if (rollout === null || !isUnderWay(rollout))
-    throw new QuorateError('no-rollout', 'no upgrade is under way; to go back after its end, deploy the old version');
+    throw new QuorateError('no-rollout', 'no upgrade is under way; to undo a finished one, deploy the old version');
   if (rollout.phase === 'back') return record;
   return { ...record, rollout: { ...rollout, phase: 'back', reason: 'an operator aborted it' } };
 }

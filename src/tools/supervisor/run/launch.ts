@@ -70,11 +70,11 @@ export function findProgram(name: string, cwd: string, path = '/usr/bin:/bin'): 
   if (!denied && /[\s=]/.test(name))
     throw cannotStart(
       name,
-      'there is no such file (ENOENT); give each argument as a word of its own, and variables in env',
+      'there is no such file (ENOENT); put each argument in its own element of command, and variables in env',
     );
   const where = name.includes('/') ? resolve(cwd, name) : `${name} on the PATH`;
   if (denied)
-    throw cannotStart(name, `${where} may not be executed (EACCES); set its permissions, or start it as another user`);
+    throw cannotStart(name, `${where} is not executable (EACCES); set its permissions, or start it as another user`);
   throw cannotStart(name, `there is no ${where} (ENOENT)`);
 }
 

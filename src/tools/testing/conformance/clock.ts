@@ -70,7 +70,7 @@ function timeCases(test: ClockTest): ConformanceCase[] {
       for (let i = 0; i < 1000; i++) {
         if (i % 200 === 0) await pass(1);
         const now = clock.now();
-        holds(now >= last, `now() not to go back behind ${last}`, now);
+        holds(now >= last, `now() never to fall below ${last}`, now);
         last = now;
       }
     }),

@@ -40,15 +40,15 @@ function adding(test: JobTest): ConformanceCase[] {
     test('adds none beyond maxJobs, and counts only unfinished jobs', async (b) => {
       const side = b.beside('x');
       const add = (...ids: string[]) => b.add(...side.jobs('s'), ...ids.map((id) => ({ id, maxJobs: 2 })));
-      await rejects('three of two', 'queue-full', () => add('a', 'b', 'c'));
-      same('what it left', await b.engine.states(b.queue, ['a', 'b', 'c']), [null, null, null]);
-      same('two of two', await add('a', 'b', 'a'), [true, true, true, false]);
+      await rejects('adding three jobs with maxJobs 2', 'queue-full', () => add('a', 'b', 'c'));
+      same('the jobs after the refused add', await b.engine.states(b.queue, ['a', 'b', 'c']), [null, null, null]);
+      same('adding two jobs with maxJobs 2', await add('a', 'b', 'a'), [true, true, true, false]);
       same('a repeat in a full queue', await add('a', 'b'), [false, false, false]);
       const [first, second] = await b.only(['a', 'b']);
-      await rejects('beside running jobs', 'queue-full', () => add('c'));
+      await rejects('adding to a queue full of running jobs', 'queue-full', () => add('c'));
       await b.finish([first!]);
       await b.finish([second!], 'dead');
-      same('beside finished jobs', await add('c', 'd'), [false, true, true]);
+      same('adding to a queue of finished jobs', await add('c', 'd'), [false, true, true]);
       await b.engine.remove(b.queue, ['c']);
       const children = { group: `${b.queue}g`, jobs: b.jobs({ id: 'child', maxJobs: 2 }) };
       await rejects('with a child', 'queue-full', () => b.add({ id: 'parent', maxJobs: 2, children }));

@@ -138,8 +138,8 @@ function schedules(test: JobTest): ConformanceCase[] {
     test('changes a schedule and adds its jobs in one step, if it is as expected', async (b) => {
       const change = (expected: string | null, text: string | null, ...jobs: NewJob[]) =>
         b.engine.changeSchedule(b.queue, { name: 's', expected, text, jobs });
-      same('one that is not there', await change('a', 'b', ...b.jobs('no')), false);
-      same('none for none', await change(null, null), true);
+      same('a schedule that does not exist', await change('a', 'b', ...b.jobs('no')), false);
+      same('removing a schedule that does not exist', await change(null, null), true);
       same('a new one', await change(null, 'a', ...b.jobs('1')), true);
       for (const wrong of [null, 'A', 'a ', '']) same('another text', await change(wrong, 'b', ...b.jobs('no')), false);
       await rejects('a full queue', 'queue-full', () => change('a', 'b', ...b.jobs({ id: 'no', maxJobs: 1 })));
@@ -161,7 +161,7 @@ function schedules(test: JobTest): ConformanceCase[] {
       );
       same('of another queue', await read(b.beside('x'), null), []);
       for (const name of ['A', 'a ', '__proto__', '😀']) {
-        same('one that is not there', await read(b, name), []);
+        same('a schedule that does not exist', await read(b, name), []);
         await b.engine.changeSchedule(b.queue, { name, expected: null, text: name, jobs: [] });
         same('one by its name', await read(b, name), [[name, name]]);
       }

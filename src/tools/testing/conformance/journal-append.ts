@@ -10,8 +10,8 @@ export function appendCases(test: JournalTest): ConformanceCase[] {
 function storing(test: JournalTest): ConformanceCase[] {
   return [
     test('is empty at first', async (journal) => {
-      same('what it replays', await replayed(journal), []);
-      same('what it reads', await journal.read('g', 1, 10), []);
+      same('the replayed records', await replayed(journal), []);
+      same('the entries read', await journal.read('g', 1, 10), []);
       same('its checkpoint', await journal.readCheckpoint('g', 0, 10), null);
     }),
     test('replays records of several groups in the order of their appends', async (journal, bench) => {
@@ -19,8 +19,8 @@ function storing(test: JournalTest): ConformanceCase[] {
       await journal.append([]);
       await journal.append([entry('a', 2)]);
       const expected = ['a1:a1', 'b0:vote', 'b1:b1', 'a2:a2'];
-      same('what it replays', await replayed(journal), expected);
-      same('what it replays later', await replayed(await bench.reopen()), expected);
+      same('the replayed records', await replayed(journal), expected);
+      same('the records replayed after reopening', await replayed(await bench.reopen()), expected);
     }),
     test('carries out concurrent appends in the order of the calls', async (journal, bench) => {
       const settled: number[] = [];
@@ -30,18 +30,18 @@ function storing(test: JournalTest): ConformanceCase[] {
       await Promise.all(indexes.map(append));
       same('the order in which appends resolved', settled, indexes);
       const read = await (await bench.reopen()).read('g', 1, 200);
-      same('what it reads', shown(read), shown(entries('g', 1, 200)));
+      same('the entries read', shown(read), shown(entries('g', 1, 200)));
     }),
     test('resolves an append later, never within the call', async (journal) => {
       let resolved = false;
       const appended = journal.append([entry('g', 1)]).then(() => (resolved = true));
-      holds(!resolved, 'the promise of an append to be open when the call returns');
+      holds(!resolved, 'the promise of an append to be pending when the call returns');
       await appended;
     }),
     test('has what was appended once the append has resolved', async (journal) => {
       for (let index = 1; index <= 5; index++) {
         await journal.append([entry('g', index)]);
-        same('what it reads at once', shown(await journal.read('g', index, index)), [`g${index}:g${index}`]);
+        same('the entry read right after the append', shown(await journal.read('g', index, index)), [`g${index}:g${index}`]);
       }
     }),
   ];
@@ -61,7 +61,7 @@ function content(test: JournalTest): ConformanceCase[] {
     test('takes views of larger memory for what they show', async (journal, bench) => {
       const memory = new TextEncoder().encode('before-inside-behind');
       await journal.append([{ group: 'g', index: 1, data: memory.subarray(7, 13) }]);
-      same('what it reads', shown(await (await bench.reopen()).read('g', 1, 1)), ['g1:inside']);
+      same('the entries read', shown(await (await bench.reopen()).read('g', 1, 1)), ['g1:inside']);
     }),
     test('takes records of a megabyte, and thousands in one call', async (journal, bench) => {
       const large = 'x'.repeat(1024 * 1024);
@@ -78,7 +78,7 @@ function content(test: JournalTest): ConformanceCase[] {
       await journal.checkpoint(group.toLowerCase(), source('other'), { keepFrom: 1, carry: [] });
       const reopened = await bench.reopen();
       same(
-        'what it reads',
+        'the entries read',
         (await reopened.read(group, 1, 1)).map(({ data }) => text(data)),
         ['one'],
       );
@@ -90,7 +90,7 @@ function content(test: JournalTest): ConformanceCase[] {
       await journal.append(given);
       same('the data of a record', text(record.data), 'g1');
       await journal.append(given);
-      same('what it replays', await replayed(journal), ['g0:vote', 'g1:g1', 'g0:vote']);
+      same('the replayed records', await replayed(journal), ['g0:vote', 'g1:g1', 'g0:vote']);
     }),
   ];
 }
@@ -100,35 +100,35 @@ function truncating(test: JournalTest): ConformanceCase[] {
     test('replaces an entry and discards all behind it', async (journal, bench) => {
       await journal.append(entries('g', 1, 4));
       await journal.append([entry('g', 2, 'new')]);
-      same('what it replays', await replayed(journal), ['g1:g1', 'g2:new']);
+      same('the replayed records', await replayed(journal), ['g1:g1', 'g2:new']);
       await journal.append([entry('g', 3, 'newer')]);
       const reopened = await bench.reopen();
       const expected = ['g1:g1', 'g2:new', 'g3:newer'];
-      same('what it replays later', await replayed(reopened), expected);
-      same('what it reads later', shown(await reopened.read('g', 1, 9)), expected);
+      same('the records replayed after reopening', await replayed(reopened), expected);
+      same('the entries read after reopening', shown(await reopened.read('g', 1, 9)), expected);
     }),
     test('replaces entries within one call', async (journal, bench) => {
       await journal.append([...entries('g', 1, 3), entry('g', 2, 'new'), entry('g', 3, 'new'), entry('g', 3, 'newer')]);
-      same('what it replays', await replayed(await bench.reopen()), ['g1:g1', 'g2:new', 'g3:newer']);
+      same('the replayed records', await replayed(await bench.reopen()), ['g1:g1', 'g2:new', 'g3:newer']);
     }),
     test('replaces the first entry and so the whole log', async (journal, bench) => {
       await journal.append(entries('g', 1, 3));
       await journal.append([entry('g', 1, 'new')]);
       const reopened = await bench.reopen();
-      same('what it reads', shown(await reopened.read('g', 1, 9)), ['g1:new']);
-      await rejects('an append behind what was discarded', 'invalid-option', () => reopened.append([entry('g', 3)]));
+      same('the entries read', shown(await reopened.read('g', 1, 9)), ['g1:new']);
+      await rejects('an append after the discarded entries', 'invalid-option', () => reopened.append([entry('g', 3)]));
     }),
     test('replaces entries of one group only, and no records with index 0', async (journal, bench) => {
       await journal.append([...entries('g', 1, 2), loose('g', 'vote'), ...entries('h', 1, 2)]);
       await journal.append([entry('g', 1, 'new')]);
       const expected = ['g0:vote', 'h1:h1', 'h2:h2', 'g1:new'];
-      same('what it replays', await replayed(await bench.reopen()), expected);
+      same('the replayed records', await replayed(await bench.reopen()), expected);
     }),
     test('truncates in the order of concurrent calls', async (journal, bench) => {
       const calls = [entries('g', 1, 5), [entry('g', 3, 'new')], entries('g', 4, 6), [entry('g', 5, 'new')]];
       await Promise.all(calls.map((records) => journal.append(records)));
       const expected = ['g1:g1', 'g2:g2', 'g3:new', 'g4:g4', 'g5:new'];
-      same('what it reads', shown(await (await bench.reopen()).read('g', 1, 9)), expected);
+      same('the entries read', shown(await (await bench.reopen()).read('g', 1, 9)), expected);
     }),
   ];
 }
@@ -141,14 +141,14 @@ function refusing(test: JournalTest): ConformanceCase[] {
       const gap = [entry('h', 1), entry('g', 2), entry('g', 4)];
       await rejects('a gap within a call', 'invalid-option', () => journal.append(gap));
       await journal.append([entry('g', 2)]);
-      same('what it replays', await replayed(await bench.reopen()), ['g1:g1', 'g2:g2']);
+      same('the replayed records', await replayed(await bench.reopen()), ['g1:g1', 'g2:g2']);
     }),
     test('refuses a gap behind an append that is under way', async (journal, bench) => {
       const first = journal.append([entry('g', 1)]);
       const gap = rejects('a gap', 'invalid-option', () => journal.append([entry('g', 3)]));
       const second = journal.append([entry('g', 2)]);
       await Promise.all([first, gap, second]);
-      same('what it replays', await replayed(await bench.reopen()), ['g1:g1', 'g2:g2']);
+      same('the replayed records', await replayed(await bench.reopen()), ['g1:g1', 'g2:g2']);
     }),
     test('refuses what is no record, and goes on', async (journal) => {
       const data = new Uint8Array(1);
@@ -163,7 +163,7 @@ function refusing(test: JournalTest): ConformanceCase[] {
       for (const record of wrong) {
         await rejects('a wrong record', 'invalid-option', () => journal.append([entry('h', 1), record]));
       }
-      same('what it replays', await replayed(journal), []);
+      same('the replayed records', await replayed(journal), []);
       await journal.append([entry('g', 1)]);
     }),
   ];

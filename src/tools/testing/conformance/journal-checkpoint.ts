@@ -28,39 +28,39 @@ function replacing(test: JournalTest): ConformanceCase[] {
       await journal.append([loose('g', 'vote'), ...entries('g', 1, 3), loose('g', 'later vote')]);
       await journal.checkpoint('g', source('state'), NOTHING_ELSE);
       const expected = ['g=state', 'g1:g1', 'g2:g2', 'g3:g3'];
-      same('what it replays', await replayed(await bench.reopen()), expected);
+      same('the replayed records', await replayed(await bench.reopen()), expected);
     }),
     test('puts a newer checkpoint in the place of the older one and of what that carried', async (journal, bench) => {
       await journal.append(entries('g', 1, 4));
       await journal.checkpoint('g', source('first'), { keepFrom: 2, carry: [loose('g', 'one'), loose('g', 'two')] });
       await journal.checkpoint('g', source('second'), { keepFrom: 4, carry: [loose('g', 'three')] });
       const reopened = await bench.reopen();
-      same('what it replays', await replayed(reopened), ['g=second', 'g0:three', 'g4:g4']);
-      same('what it reads', shown(await reopened.read('g', 1, 9)), ['g4:g4']);
+      same('the replayed records', await replayed(reopened), ['g=second', 'g0:three', 'g4:g4']);
+      same('the entries read', shown(await reopened.read('g', 1, 9)), ['g4:g4']);
     }),
     test('leaves other groups alone', async (journal, bench) => {
       await journal.append([entry('g', 1), entry('h', 1), loose('h', 'vote')]);
       await journal.checkpoint('h', source('state of h'), { keepFrom: 1, carry: [loose('h', 'carried')] });
       await journal.checkpoint('g', source('state of g'), { keepFrom: Infinity, carry: [] });
       const items = await replayed(await bench.reopen());
-      same('what it replays', items.sort(), ['g=state of g', 'h0:carried', 'h1:h1', 'h=state of h']);
+      same('the replayed records', items.sort(), ['g=state of g', 'h0:carried', 'h1:h1', 'h=state of h']);
     }),
     test('takes a checkpoint of a group that has no records', async (journal, bench) => {
       await journal.checkpoint('g', source('state'), { keepFrom: 8, carry: [] });
       const reopened = await bench.reopen();
-      same('what it replays', await replayed(reopened), ['g=state']);
+      same('the replayed records', await replayed(reopened), ['g=state']);
       await rejects('an entry beyond keepFrom', 'invalid-option', () => reopened.append([entry('g', 9)]));
       await reopened.append([entry('g', 8)]);
-      same('what it reads', shown(await reopened.read('g', 1, 9)), ['g8:g8']);
+      same('the entries read', shown(await reopened.read('g', 1, 9)), ['g8:g8']);
     }),
     test('takes any next entry after keepFrom Infinity', async (journal, bench) => {
       await journal.append(entries('g', 1, 2));
       await journal.checkpoint('g', source('state'), { keepFrom: Infinity, carry: [] });
-      same('what it reads', await journal.read('g', 1, 9), []);
+      same('the entries read', await journal.read('g', 1, 9), []);
       const reopened = await bench.reopen();
       await reopened.append([entry('g', 500)]);
       await rejects('a gap', 'invalid-option', () => reopened.append([entry('g', 502)]));
-      same('what it replays', await replayed(await bench.reopen()), ['g=state', 'g500:g500']);
+      same('the replayed records', await replayed(await bench.reopen()), ['g=state', 'g500:g500']);
     }),
     test('takes an entry with the index keepFrom when that is above the last one', async (journal, bench) => {
       await journal.append(entries('g', 1, 2));
@@ -68,7 +68,7 @@ function replacing(test: JournalTest): ConformanceCase[] {
       const reopened = await bench.reopen();
       await rejects('a gap', 'invalid-option', () => reopened.append([entry('g', 11)]));
       await reopened.append([entry('g', 10)]);
-      same('what it replays', await replayed(await bench.reopen()), ['g=state', 'g10:g10']);
+      same('the replayed records', await replayed(await bench.reopen()), ['g=state', 'g10:g10']);
     }),
     test('still knows the last entry when a checkpoint has dropped it', async (journal, bench) => {
       await journal.append(entries('g', 1, 2));
@@ -77,15 +77,15 @@ function replacing(test: JournalTest): ConformanceCase[] {
       await rejects('a gap', 'invalid-option', () => reopened.append([entry('g', 4)]));
       await reopened.append([entry('g', 3)]);
       await reopened.append([entry('g', 2, 'below')]);
-      same('what it replays', await replayed(await bench.reopen()), ['g=state', 'g2:below']);
+      same('the replayed records', await replayed(await bench.reopen()), ['g=state', 'g2:below']);
     }),
     test('truncates among the entries that a checkpoint kept', async (journal, bench) => {
       await journal.append(entries('g', 1, 6));
       await journal.checkpoint('g', source('state'), { keepFrom: 3, carry: [] });
       await journal.append([entry('g', 4, 'new')]);
       const reopened = await bench.reopen();
-      same('what it reads', shown(await reopened.read('g', 1, 9)), ['g3:g3', 'g4:new']);
-      same('what it replays', await replayed(reopened), ['g=state', 'g3:g3', 'g4:new']);
+      same('the entries read', shown(await reopened.read('g', 1, 9)), ['g3:g3', 'g4:new']);
+      same('the replayed records', await replayed(reopened), ['g=state', 'g3:g3', 'g4:new']);
     }),
   ];
 }
@@ -95,11 +95,11 @@ async function replacesBelow(journal: Journal, bench: JournalBench): Promise<voi
   await journal.checkpoint('g', source('one ', 'state'), { keepFrom: 3, carry: [loose('g', 'carried')] });
   await journal.append([loose('g', 'new vote'), entry('g', 4)]);
   const expected = ['g=one state', 'g0:carried', 'g3:g3', 'other1:other1', 'g0:new vote', 'g4:g4'];
-  same('what it replays', await replayed(journal), expected);
-  same('what it reads', shown(await journal.read('g', 1, 9)), ['g3:g3', 'g4:g4']);
+  same('the replayed records', await replayed(journal), expected);
+  same('the entries read', shown(await journal.read('g', 1, 9)), ['g3:g3', 'g4:g4']);
   const reopened = await bench.reopen();
-  same('what it replays later', await replayed(reopened), expected);
-  same('what it reads later', shown(await reopened.read('g', 1, 9)), ['g3:g3', 'g4:g4']);
+  same('the records replayed after reopening', await replayed(reopened), expected);
+  same('the entries read after reopening', shown(await reopened.read('g', 1, 9)), ['g3:g3', 'g4:g4']);
 }
 
 function underWay(test: JournalTest): ConformanceCase[] {
@@ -109,11 +109,11 @@ function underWay(test: JournalTest): ConformanceCase[] {
       await journal.checkpoint('g', source('old'), { keepFrom: 1, carry: [loose('g', 'carried')] });
       const gate = gated('new');
       const done = journal.checkpoint('g', gate.chunks, { keepFrom: Infinity, carry: [] });
-      same('what it replays meanwhile', await replayed(journal), ['g=old', 'g0:carried', 'g1:g1']);
+      same('the records replayed meanwhile', await replayed(journal), ['g=old', 'g0:carried', 'g1:g1']);
       same('the checkpoint meanwhile', text((await journal.readCheckpoint('g', 0, 9))?.data), 'old');
       gate.open();
       await done;
-      same('what it replays', await replayed(journal), ['g=new']);
+      same('the replayed records', await replayed(journal), ['g=new']);
     }),
     test('keeps what is appended while a checkpoint is written', async (journal, bench) => {
       await journal.append([...entries('g', 1, 2), loose('g', 'vote')]);
@@ -124,9 +124,9 @@ function underWay(test: JournalTest): ConformanceCase[] {
       gate.open();
       await done;
       const expected = ['g=state', 'g3:g3', 'g0:vote meanwhile'];
-      same('what it replays', await replayed(journal), expected);
+      same('the replayed records', await replayed(journal), expected);
       await rejects('a gap', 'invalid-option', () => journal.append([entry('g', 5)]));
-      same('what it replays later', await replayed(await bench.reopen()), expected);
+      same('the records replayed after reopening', await replayed(await bench.reopen()), expected);
     }),
     test('keeps a truncation below keepFrom that comes while a checkpoint is written', async (journal, bench) => {
       await journal.append(entries('g', 1, 5));
@@ -137,7 +137,7 @@ function underWay(test: JournalTest): ConformanceCase[] {
       gate.open();
       await done;
       await journal.append([entry('g', 3, 'new')]);
-      same('what it replays', await replayed(await bench.reopen()), ['g=state', 'g2:new', 'g3:new']);
+      same('the replayed records', await replayed(await bench.reopen()), ['g=state', 'g2:new', 'g3:new']);
     }),
     test('has one checkpoint of a group at a time, whatever other groups do', async (journal) => {
       const gate = gated('state');
@@ -196,12 +196,12 @@ function pieces(test: JournalTest): ConformanceCase[] {
       const reopened = await bench.reopen();
       const piece = await reopened.readCheckpoint('g', 5, 5);
       same('the piece', [piece?.size, piece?.offset, piece?.data.length], [0, 0, 0]);
-      same('what it replays', await replayed(reopened), ['g=']);
+      same('the replayed records', await replayed(reopened), ['g=']);
     }),
     test('takes a checkpoint in many small chunks, empty ones among them', async (journal, bench) => {
       const chunks = Array.from({ length: 500 }, (_, i) => (i % 3 === 0 ? '' : `${i};`));
       await journal.checkpoint('g', source(...chunks), NOTHING_ELSE);
-      same('what it replays', await replayed(await bench.reopen()), [`g=${chunks.join('')}`]);
+      same('the replayed records', await replayed(await bench.reopen()), [`g=${chunks.join('')}`]);
     }),
   ];
 }
@@ -218,11 +218,11 @@ function failures(test: JournalTest): ConformanceCase[] {
       }
       await journal.append([entry('g', 2)]);
       const expected = ['g=first', 'g0:vote', 'g1:g1', 'g2:g2'];
-      same('what it replays', await replayed(journal), expected);
+      same('the replayed records', await replayed(journal), expected);
       const reopened = await bench.reopen();
-      same('what it replays later', await replayed(reopened), expected);
+      same('the records replayed after reopening', await replayed(reopened), expected);
       await reopened.checkpoint('g', source('second'), { keepFrom: 2, carry: [] });
-      same('what it replays in the end', await replayed(reopened), ['g=second', 'g2:g2']);
+      same('the records replayed in the end', await replayed(reopened), ['g=second', 'g2:g2']);
     }),
     test('has no checkpoint when the first one fails', async (journal, bench) => {
       const error = new Error('no state');

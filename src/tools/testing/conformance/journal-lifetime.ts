@@ -63,7 +63,7 @@ function reopening(test: JournalTest): ConformanceCase[] {
         const journal = await bench.reopen();
         await journal.append([entry('g', index), loose('g', `vote ${index}`)]);
         expected.push(`g${index}:g${index}`, `g0:vote ${index}`);
-        same('what it replays', await replayed(await bench.reopen()), expected);
+        same('the replayed records', await replayed(await bench.reopen()), expected);
       }
     }),
     test('knows after an opening which entry may come next', async (journal, bench) => {
@@ -72,19 +72,19 @@ function reopening(test: JournalTest): ConformanceCase[] {
       await rejects('a gap', 'invalid-option', () => reopened.append([entry('g', 5)]));
       await rejects('a gap in another group', 'invalid-option', () => reopened.append([entry('h', 3)]));
       await reopened.append([entry('g', 4), entry('h', 2)]);
-      same('what it reads', shown(await reopened.read('g', 3, 9)), ['g3:g3', 'g4:g4']);
+      same('the entries read', shown(await reopened.read('g', 3, 9)), ['g3:g3', 'g4:g4']);
     }),
     test('replaces by a checkpoint what was stored before an opening', async (journal, bench) => {
       await journal.append([...entries('g', 1, 3), loose('g', 'vote')]);
       await journal.checkpoint('g', source('old'), { keepFrom: 2, carry: [loose('g', 'carried')] });
       const reopened = await bench.reopen();
       await reopened.checkpoint('g', source('new'), { keepFrom: 3, carry: [] });
-      same('what it replays', await replayed(await bench.reopen()), ['g=new', 'g3:g3']);
+      same('the replayed records', await replayed(await bench.reopen()), ['g=new', 'g3:g3']);
     }),
     test('finds nothing of what it refused', async (journal, bench) => {
       await journal.append([entry('g', 1)]);
       await rejects('a gap', 'invalid-option', () => journal.append([loose('g', 'vote'), entry('g', 7)]));
-      same('what it replays', await replayed(await bench.reopen()), ['g1:g1']);
+      same('the replayed records', await replayed(await bench.reopen()), ['g1:g1']);
     }),
   ];
 }
@@ -98,7 +98,7 @@ async function opensOnce(journal: Journal, bench: JournalBench): Promise<void> {
   holds(second === null, 'a second opening to reject while the journal is open');
   await journal.append([entry('g', 2)]);
   const reopened = await bench.reopen();
-  same('what it replays', await replayed(reopened), ['g1:g1', 'g2:g2']);
+  same('the replayed records', await replayed(reopened), ['g1:g1', 'g2:g2']);
 }
 
 function crashing(test: JournalTest): ConformanceCase[] {

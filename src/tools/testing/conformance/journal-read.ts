@@ -41,7 +41,7 @@ function reading(test: JournalTest): ConformanceCase[] {
     }),
     test('reads no records with index 0', async (journal) => {
       await journal.append([loose('g', 'vote'), entry('g', 1), loose('g', 'other vote')]);
-      same('what it reads', shown(await journal.read('g', 0, 9)), ['g1:g1']);
+      same('the entries read', shown(await journal.read('g', 0, 9)), ['g1:g1']);
     }),
     test('reads across other groups and large records', async (journal, bench) => {
       for (let index = 1; index <= 20; index++) {
@@ -113,7 +113,7 @@ function replaying(test: JournalTest): ConformanceCase[] {
     test('replays several times at once', async (journal) => {
       await journal.append([...entries('g', 1, 50), loose('h', 'vote')]);
       const all = await Promise.all([replayed(journal), replayed(journal), replayed(journal)]);
-      for (const items of all) same('what it replays', items, [...shown(entries('g', 1, 50)), 'h0:vote']);
+      for (const items of all) same('the replayed records', items, [...shown(entries('g', 1, 50)), 'h0:vote']);
     }),
     test('replays on when the chunks of a checkpoint are not taken', async (journal, bench) => {
       await journal.append([entry('g', 1), entry('h', 1)]);
@@ -122,7 +122,7 @@ function replaying(test: JournalTest): ConformanceCase[] {
       for await (const item of (await bench.reopen()).replay()) {
         items.push(item.type === 'checkpoint' ? `${item.group}=?` : (shown([item.record])[0] ?? ''));
       }
-      same('what it replays', items, ['g=?', 'g0:carried', 'g1:g1', 'h1:h1']);
+      same('the replayed records', items, ['g=?', 'g0:carried', 'g1:g1', 'h1:h1']);
     }),
     test('replays one group as it does among all', replaysOneGroup),
     test('replays the checkpoint of each group, then what it carried, before the records of the group', replaysGroups),
@@ -142,7 +142,7 @@ async function replaysGroups(journal: Journal, bench: JournalBench): Promise<voi
   for (const items of [await replayed(journal), await replayed(await bench.reopen())]) {
     for (const [group, wanted] of Object.entries(expected)) {
       const ofGroup = items.filter((item) => item.startsWith(group));
-      same(`what it replays of ${group}`, ofGroup, wanted);
+      same(`the replayed records of ${group}`, ofGroup, wanted);
     }
   }
 }
@@ -155,7 +155,7 @@ async function replaysAsOfItsBegin(journal: Journal, options: ReplayOptions): Pr
   await journal.append([entry('g', 2, 'new'), loose('g', 'later')]);
   await journal.checkpoint('g', source('new'), { keepFrom: Infinity, carry: [] });
   const items = [await shownItem(first.value as ReplayItem), ...(await rest(replay))];
-  same('what it replays', items, ['g=old', 'g0:carried', 'g2:g2', 'g3:g3']);
+  same('the replayed records', items, ['g=old', 'g0:carried', 'g2:g2', 'g3:g3']);
 }
 
 /** Items of other groups may come as well: a journal may ignore the option. */
@@ -174,7 +174,7 @@ async function replaysOneGroup(journal: Journal, bench: JournalBench): Promise<v
     for (const [group, wanted] of Object.entries(expected)) {
       const items = await rest(open.replay({ group })[Symbol.asyncIterator]());
       const ofGroup = items.filter((item) => item.startsWith(group));
-      same(`what it replays of ${group}`, ofGroup, wanted);
+      same(`the replayed records of ${group}`, ofGroup, wanted);
     }
   };
   await check(journal);

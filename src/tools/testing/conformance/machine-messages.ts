@@ -52,21 +52,21 @@ export function parsingCases<Message, Command, Output, Write, State>(
           { type: null },
           [{ type: 'x' }],
         ];
-        for (const value of garbage) same('what parseMessage makes of garbage', parse(value), undefined);
+        for (const value of garbage) same('the result of parseMessage for garbage', parse(value), undefined);
       },
     },
     each('accepts each message that the machine sends, as it is', (message) => {
-      same('what parseMessage makes of a message', parse(structuredClone(message)), message);
+      same('the result of parseMessage', parse(structuredClone(message)), message);
     }),
     each('ignores unknown fields of messages', (message) => {
       if (typeof message !== 'object' || message === null) return;
-      same('what parseMessage makes of a message with a field more', parse({ ...message, unheardOf: 1 }), message);
+      same('the result of parseMessage for an unknown field', parse({ ...message, unheardOf: 1 }), message);
     }),
     each('never throws at a damaged message, and is idempotent on what it accepts', (message) => {
       for (const damaged of damages(message)) {
         const before = structuredClone(damaged);
         const parsed = parse(damaged);
-        holds(findDifference(before, damaged) === null, 'parseMessage to leave what it is given as it is', damaged);
+        holds(findDifference(before, damaged) === null, 'parseMessage not to change its argument', damaged);
         if (parsed !== undefined) same('a message that is parsed again', parse(parsed), parsed);
       }
     }),

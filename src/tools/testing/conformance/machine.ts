@@ -66,7 +66,7 @@ function firstWake<M, C, O, W, S>({ seed }: AnyRun<M, C, O, W, S>, setup: AnySet
   same('wakeAt of a new machine', machine.wakeAt, -Infinity);
   machine.step({ type: 'wake' }, 5000);
   takeAll(machine);
-  holds(machine.wakeAt > 5000, 'wakeAt behind the time of the first wake', machine.wakeAt);
+  holds(machine.wakeAt > 5000, 'wakeAt to be later than the first wake', machine.wakeAt);
 }
 
 function takesUntilNothing<M, C, O, W, S>(
@@ -145,7 +145,7 @@ function onlyLooks<M, C, O, W, S>({ seed, steps }: AnyRun<M, C, O, W, S>, setup:
     for (let i = 0; i < 3; i++) void [machine.wakeAt, machine.state()];
     machine.step(structuredClone(step.input), step.now);
     void machine.wakeAt;
-    expectStep(`seed ${seed}, step ${number} of one that is looked at`, step, takeAll(machine), machine);
+    expectStep(`seed ${seed}, step ${number} of a machine whose state is read`, step, takeAll(machine), machine);
   }
 }
 
@@ -177,7 +177,7 @@ function earlyWakes<M, C, O, W, S>({ seed, steps }: AnyRun<M, C, O, W, S>, setup
     if (wakeAt <= now) continue;
     const machine = setup.resume(structuredClone(state), seed);
     machine.step({ type: 'wake' }, now);
-    const what = `seed ${seed}: an early wake behind step ${number}`;
+    const what = `seed ${seed}: an early wake after step ${number}`;
     same(`${what}: effects`, takeAll(machine), []);
     same(`${what}: the state`, machine.state(), state);
     same(`${what}: wakeAt`, machine.wakeAt, wakeAt);

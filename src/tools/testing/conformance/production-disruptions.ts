@@ -44,7 +44,7 @@ export async function survives(
   const { grant, overlapMs } = await next;
 
   if (!losesData && other.caps.keepsTtl !== false)
-    holds(overlapMs <= 0, 'validUntil of the old owner to be over when the next one has the lock; ms left', overlapMs);
+    holds(overlapMs <= 0, 'no ms left of the validUntil of the old owner when the next owner has the lock', overlapMs);
   if (other.caps.fencing !== 'none') checkTokens(owner, grant, losesData);
   await grant.release();
   await lockInTurn([exposed, other, await bench.open(), exposed], bench.ttlMs);
@@ -94,5 +94,5 @@ async function checkWatch(writer: CoordinationStore, follower: Follower): Promis
   await retryCall(writer, undefined, () => writer.put('watched/z', 'after'));
   const there = texts((await retryCall(writer, undefined, () => writer.list('watched/'))).entries).join();
   const shown = (): string[] => Array.from(follower.state, ([key, text]) => `${key}=${text}`).sort();
-  await follower.until(() => shown().join() === there, 'a watch that began before to show what is there');
+  await follower.until(() => shown().join() === there, 'an earlier watch to show the current keys');
 }

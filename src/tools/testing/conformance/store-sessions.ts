@@ -26,14 +26,14 @@ function endings(test: StoreTest): ConformanceCase[] {
       await store.put('mine', '1', { session: await store.openSession({ ttlMs: bench.ttlMs }) });
       const follower = await bench.follow(other, 'mine');
       await store.close();
-      await follower.until(() => follower.state.size === 0, 'the key to go');
+      await follower.until(() => follower.state.size === 0, 'the key to be deleted');
     }),
     test('refuses a write with a session that the engine has ended', async (store, bench) => {
       const silent = await bench.openSilent();
       const session = await silent.openSession({ ttlMs: bench.ttlMs });
       await silent.put('mine', '1', { session });
       const follower = await bench.follow(store, 'mine');
-      await follower.until(() => follower.state.size === 0, 'the key of a silent owner to go');
+      await follower.until(() => follower.state.size === 0, 'the key of a silent owner to expire');
       await rejects('a write with it', 'session-lost', () => silent.put('again', '1', { session }));
     }),
   ];
@@ -48,7 +48,7 @@ function lifetimes(test: StoreTest): ConformanceCase[] {
       const session = await silent.openSession({ ttlMs });
       await silent.put('mine', '1', { session });
       const follower = await bench.follow(store, 'mine');
-      await follower.until(() => follower.state.size === 0, 'the key of a silent owner to go');
+      await follower.until(() => follower.state.size === 0, 'the key of a silent owner to expire');
       const livedMs = systemClock.now() - openedAt;
       holds(livedMs >= ttlMs * 0.99, `the session to live for ${ttlMs} ms`, livedMs);
       holds(livedMs <= ttlMs + maxExpiryDelayMs, `the session to end within ${ttlMs + maxExpiryDelayMs} ms`, livedMs);
@@ -62,8 +62,8 @@ function lifetimes(test: StoreTest): ConformanceCase[] {
       // The sessions of two silent owners, one after the other, outlast what a session without renewals can live.
       for (const key of ['clock/1', 'clock/2']) {
         await silent.put(key, '1', { session: await silent.openSession({ ttlMs: ttlMs + maxExpiryDelayMs / 2 }) });
-        await follower.until(() => follower.state.has(key), 'a watch to tell of a key');
-        await follower.until(() => follower.state.size === 0, 'the key of a silent owner to go');
+        await follower.until(() => follower.state.has(key), 'a watch to report a key');
+        await follower.until(() => follower.state.size === 0, 'the key of a silent owner to expire');
       }
       session.requireValid();
       same('the key of the owner that is alive', (await store.get('alive'))?.text, '1');

@@ -20,12 +20,12 @@ function changes(test: StoreTest): ConformanceCase[] {
     test('tells each change under a prefix, in order', async (store, bench) => {
       const follower = await bench.follow(store, 'a/');
       await store.put('a/1', 'one');
-      await follower.until(() => follower.state.get('a/1') === 'one', 'a watch to tell of a new key');
+      await follower.until(() => follower.state.get('a/1') === 'one', 'a watch to report a new key');
       await store.put('b', 'other');
       await store.put('a/1', 'two');
-      await follower.until(() => follower.state.get('a/1') === 'two', 'a watch to tell of a new value');
+      await follower.until(() => follower.state.get('a/1') === 'two', 'a watch to report a new value');
       await store.delete('a/1');
-      await follower.until(() => follower.state.size === 0, 'a watch to tell of a deletion');
+      await follower.until(() => follower.state.size === 0, 'a watch to report a deletion');
       same('the events', follower.events.map(shown), ['resync', 'put a/1=one', 'put a/1=two', 'delete a/1']);
     }),
     test('tells what other clients change, until the same is seen everywhere', async (store, bench) => {
@@ -39,11 +39,11 @@ function changes(test: StoreTest): ConformanceCase[] {
         else await client.put(key, `${round}`);
       }
       await store.put('a/last', 'done');
-      await follower.until(() => follower.state.has('a/last'), 'a watch to tell of the last change');
+      await follower.until(() => follower.state.has('a/last'), 'a watch to report the last change');
       const { entries } = await store.list('a/');
       const told = [...follower.state].sort(([a], [b]) => (a < b ? -1 : 1));
       same(
-        'what the watch told',
+        'the state that the watch reported',
         told,
         entries.map(({ key, text }) => [key, text]),
       );
@@ -56,7 +56,7 @@ function ends(test: StoreTest): ConformanceCase[] {
     test('gives a put the revision that the writer got', async (store, bench) => {
       const follower = await bench.follow(store, 'a');
       const revision = await store.put('a', '1');
-      await follower.until(() => follower.events.length > 1, 'a watch to tell of a new key');
+      await follower.until(() => follower.events.length > 1, 'a watch to report a new key');
       const event = follower.events[1]!;
       holds(event.type === 'put' && event.entry.revision === revision, `the revision ${revision}`, event);
     }),

@@ -36,8 +36,8 @@ async function bothWays(bench: TransportBench): Promise<void> {
     () => atA.messages.length > 0,
     () => a.channel('c').send('b', 'question'),
   );
-  same('what the asked one got', atB.messages[0], { from: 'a', message: 'question' });
-  same('what the asking one got', atA.messages[0], { from: 'b', message: 'answer' });
+  same('the message at the receiver', atB.messages[0], { from: 'a', message: 'question' });
+  same('the reply at the sender', atA.messages[0], { from: 'b', message: 'answer' });
   if (bench.exact) holds(a.channel('c').send('b', 1), 'send to a connected peer to return true');
 }
 
@@ -146,7 +146,7 @@ async function keepsOrder(bench: TransportBench): Promise<void> {
   for (const message of atB.contents as number[]) {
     const inOrder = bench.supports.duplicates ? message >= last : message > last;
     if (!inOrder)
-      throw new ConformanceError(`expected messages in the order of sending; saw ${message} behind ${last}`);
+      throw new ConformanceError(`expected messages in the order of sending; saw ${message} after ${last}`);
     last = message;
   }
 }
@@ -173,7 +173,7 @@ async function handsOutCopies(bench: TransportBench): Promise<void> {
   const expected = structuredClone(message);
   await bench.deliver(a, 'c', atB, 'b', message);
   const seen = atB.contents[0] as typeof message;
-  holds(seen !== message && seen.inner !== inner, 'an object of its own at the receiver');
+  holds(seen !== message && seen.inner !== inner, 'the receiver to get a copy');
   inner.list.push(3);
   inner.bytes[0] = 9;
   same('what arrived, after the sender changed what it sent', seen, expected);

@@ -25,7 +25,7 @@ async function closesTwice(bench: TransportBench): Promise<void> {
   const [a] = await bench.openAll('a', 'b');
   const { address } = a.status();
   holds(typeof address === 'string' || address === null, 'an address, or null', address);
-  if (bench.supports.addresses) holds(address !== null, 'an address that others can be told');
+  if (bench.supports.addresses) holds(address !== null, 'an address that peers can connect to');
   await Promise.all([a.close(), a.close()]);
   await a.close();
   await a[Symbol.asyncDispose]();
@@ -64,7 +64,7 @@ async function forgetsAddresses(bench: TransportBench): Promise<void> {
   await bench.deliver(a, 'c', atB, 'b', 'still here');
   a.setAddress('b', null);
   const peer = a.status().peers.find(({ id }) => id === 'b');
-  same('the address of a peer whose address it was to forget', peer?.address ?? null, null);
+  same('the address of a peer after setAddress(id, null)', peer?.address ?? null, null);
 }
 
 async function comingAndGoing(bench: TransportBench): Promise<void> {

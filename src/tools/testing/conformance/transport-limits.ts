@@ -50,10 +50,10 @@ async function nobodyListens(bench: TransportBench): Promise<void> {
   for (const channel of ['silent', 'unknown', 'stopped']) a.channel(channel).send('b', 1);
   await bench.deliver(a, 'c', atB, 'b', 'last');
   if (bench.supports.ordered && bench.exact) same('the number of refused messages', refusedBy(b) - before, 3);
-  same('what a listener got that had stopped', stopped.messages, []);
+  same('the messages of a stopped listener', stopped.messages, []);
   const late = bench.watch(b, 'silent');
   await bench.meanwhile(a, b);
-  if (bench.supports.ordered) same('what a listener got that came too late', late.messages, []);
+  if (bench.supports.ordered) same('the messages of a listener that was added too late', late.messages, []);
 }
 
 async function unknownPeers(bench: TransportBench): Promise<void> {
@@ -119,7 +119,7 @@ async function countsByPeer(bench: TransportBench): Promise<void> {
 async function refusesIds(bench: TransportBench): Promise<void> {
   const a = await bench.open('a');
   for (const id of ['', 'with space', 'x'.repeat(129)]) {
-    throws('setAddress of what is no node id', 'invalid-option', () => a.setAddress(id, null));
+    throws('setAddress with an invalid node id', 'invalid-option', () => a.setAddress(id, null));
   }
 }
 

@@ -46,8 +46,8 @@ function checkModel<State, Action>(model: Model<State, Action>): void {
 
 /** A function without `return` must not look like a property that holds. */
 function checked<State>({ kind, name, holds }: Property<State>): Property<State> {
-  checkSynchronous(`holds of ${name}`, holds);
-  const answer = (state: State): boolean => checkBoolean(`what holds of ${name} returned`, holds(state));
+  checkSynchronous(`the property ${name}`, holds);
+  const answer = (state: State): boolean => checkBoolean(`the result of the property ${name}`, holds(state));
   return { kind, name, holds: answer };
 }
 

@@ -12,7 +12,7 @@ export function formatPath<State>(path: readonly Step<State>[], loopsTo: number 
     const changes = describeChanges(i === 0 ? undefined : path[i - 1]!.state, state);
     return [`${String(i + 1).padStart(width)}. ${action}`, ...changes.map((line) => indent + line)].join('\n');
   });
-  if (loopsTo !== null) lines.push(`and from there to ${loopsTo + 1} again, for ever`);
+  if (loopsTo !== null) lines.push(`then back to step ${loopsTo + 1}, in an endless loop`);
   return lines.join('\n');
 }
 

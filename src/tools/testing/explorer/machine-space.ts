@@ -137,7 +137,7 @@ export class MachineSpace<Message, Command, Output, Write, State, History> imple
           found();
         }
         if (!maySpare || unchanged(words[place]!, outcome)) continue;
-        this.#label = () => `${this.#describe(envelope)}, which stays under way`;
+        this.#label = () => `${this.#describe(envelope)}, which also stays in flight`;
         this.#apply(words, place, outcome, network, envelope);
         if (this.found[this.#network] === withoutCopy) continue; // the copy would do nothing
         this.#counting('duplications', found)();
@@ -168,7 +168,7 @@ export class MachineSpace<Message, Command, Output, Write, State, History> imple
     for (const notice of this.#nodes.notices(place, words[place]!)) {
       const label = (): string => {
         const { id, up } = this.#nodes.peerOf(notice);
-        return `${this.#model.nodes[place]!}: notices that ${id} ${up ? 'came' : 'went'}`;
+        return `${this.#model.nodes[place]!}: notices that ${id} ${up ? 'connected' : 'disconnected'}`;
       };
       this.#step(words, place, { type: 'peer', notice }, label, this.#counting('notices', found));
     }
@@ -204,7 +204,7 @@ export class MachineSpace<Message, Command, Output, Write, State, History> imple
     const underWay = this.#nodes.node(words[place]!).pending.flat().length;
     for (let keep = 0; keep <= underWay; keep++) {
       const label = (): string => {
-        const kept = underWay === 0 ? '' : `, ${keep} of ${underWay} writes under way kept`;
+        const kept = underWay === 0 ? '' : `, ${keep} of ${underWay} pending writes kept`;
         return `${this.#model.nodes[place]!}: crash and restart${kept}`;
       };
       this.#step(words, place, { type: 'crash', keep }, label, this.#counting('crashes', found), true);
@@ -325,7 +325,7 @@ export class MachineSpace<Message, Command, Output, Write, State, History> imple
       const visit = (): void => this.#represent(compare);
       if (from === undefined) this.#starts(visit);
       else this.#expand(from, visit);
-      if (action === undefined) throw new QuorateError('not-deterministic', 'a step of a machine cannot be repeated');
+      if (action === undefined) throw new QuorateError('not-deterministic', 'a machine gave different results for the same step; it must be deterministic');
       return { action, state: this.state(actual!) };
     });
   }

@@ -78,7 +78,7 @@ export class ModelSpace<State, Action> implements Space<State> {
       this.#model.next(steps.at(-1)!.state, (action, state) => {
         if (step === undefined && this.#matches(state, target)) step = { action: this.#describe(action), state };
       });
-      if (step === undefined) throw new QuorateError('not-deterministic', 'a step of the model cannot be repeated');
+      if (step === undefined) throw new QuorateError('not-deterministic', 'the model gave different results for the same step; it must be deterministic');
       steps.push(step);
     }
     return steps;
@@ -131,5 +131,5 @@ function checkFields(state: Record<string, unknown>, names: readonly string[]): 
   }
   if (count === names.length) return;
   const found = `${Object.keys(state).join(', ')} instead of ${names.join(', ')}`;
-  throw new QuorateError('not-plain-data', `every state of a model has the same fields; one has ${found}`);
+  throw new QuorateError('not-plain-data', `every state of a model must have the same fields; one has ${found}`);
 }

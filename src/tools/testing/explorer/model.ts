@@ -96,7 +96,7 @@ export function eventually<State = any>(name: string, holds: (state: State) => b
 /** All properties of a model in one list. */
 export function propertiesOf<State>(model: Properties<State>): readonly Property<State>[] {
   const named = (['always', 'sometimes', 'eventually'] as const).flatMap((kind) =>
-    checkRecord(kind, model[kind] ?? {}, 'an object that names functions').map(([name, holds]) => ({
+    checkRecord(kind, model[kind] ?? {}, 'an object of named functions').map(([name, holds]) => ({
       kind,
       name,
       holds,

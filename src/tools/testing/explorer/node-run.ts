@@ -77,7 +77,7 @@ export class NodeRun<Message, Command, Output, Write, State, History> {
       if (++turns > MAX_TURNS)
         throw new QuorateError(
           'does-not-rest',
-          `${this.#id} does not come to rest; take() must return NOTHING in the end`,
+          `${this.#id} keeps producing effects; take() must return NOTHING in the end`,
         );
       this.#machine.step(next, this.now);
       this.#drain();
@@ -136,7 +136,7 @@ export class NodeRun<Message, Command, Output, Write, State, History> {
       if (++turns > MAX_TURNS)
         throw new QuorateError(
           'does-not-rest',
-          `${this.#id} does not come to rest; take() must return NOTHING in the end`,
+          `${this.#id} keeps producing effects; take() must return NOTHING in the end`,
         );
       if (effects.writes.length > 0) this.#write(effects.writes);
       for (const { to, message, after } of effects.messages) {

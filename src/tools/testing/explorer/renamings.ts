@@ -161,7 +161,7 @@ function arrangements(
   if (group === undefined) return orders;
   const all = permutations(group);
   if (all.length * orders.length > MAX_RENAMINGS) {
-    throw new InvalidOptionError('symmetry.groups', groups, `groups with ${MAX_RENAMINGS} orders at most`);
+    throw new InvalidOptionError('symmetry.groups', groups, `groups with at most ${MAX_RENAMINGS} permutations`);
   }
   const arranged = orders.flatMap((order) => {
     return all.map((permuted) => order.map((source, place) => permuted[group.indexOf(place)] ?? source));

@@ -35,7 +35,7 @@ export class SymmetryCheck {
     for (const words of starts) {
       for (let way = 0; way < this.#renamings.count; way++) {
         const renamed = this.#renamings.renamed(way, words);
-        if (!texts.has(renamed.join())) this.#refuse('an initial state', words, renamed, 'which is none');
+        if (!texts.has(renamed.join())) this.#refuse('an initial state', words, renamed, 'is not an initial state');
       }
     }
   }
@@ -46,7 +46,7 @@ export class SymmetryCheck {
     if (this.#renamings.count === 0 || (count >= ALL_OF && count % ONE_OF !== 0)) return;
     const renamed = this.#renamings.renamed(count % this.#renamings.count, words);
     const [one, other] = [words, renamed].map((from) => this.#successors(from, expand));
-    if (one !== other) this.#refuse('a state', words, renamed, 'which leads elsewhere');
+    if (one !== other) this.#refuse('a state', words, renamed, 'leads to different states');
   }
 
   /** What a state leads to, but for names, as text. */
@@ -64,7 +64,7 @@ export class SymmetryCheck {
   #refuse(what: string, words: Uint32Array, renamed: Uint32Array, problem: string): never {
     const path = [
       { action: what, state: this.#space.state(words) },
-      { action: `is called, with other names, ${problem}`, state: this.#space.state(renamed) },
+      { action: `the same state with renamed nodes, which ${problem}`, state: this.#space.state(renamed) },
     ];
     throw new QuorateError('not-symmetric', `symmetry does not hold:\n${formatPath(path)}`);
   }

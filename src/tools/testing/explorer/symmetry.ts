@@ -85,7 +85,7 @@ function twinsOf<State>(
       orders *= (i + 1) / count;
     });
     if (orders <= MOST_ORDERS * 1.001) continue; // it may be rounded
-    const allowed = `a function that tells parts apart: a state has ${alike.length} that are alike, with too many orders`;
+    const allowed = `a function that tells parts apart: a state has ${alike.length} parts with equal keys, too many to permute`;
     throw new InvalidOptionError('symmetry.key', 'key' in symmetry ? 'too coarse' : undefined, allowed);
   }
   return twins;

@@ -20,7 +20,7 @@ export function canonicalText(value: unknown): string {
       return value === null ? 'null' : canonicalObject(value);
     case 'function':
     case 'symbol':
-      throw new MalformedError(`a ${typeof value} is no plain data`);
+      throw new MalformedError(`a ${typeof value} is not plain data`);
     default:
       return Object.is(value, -0) ? '0' : String(value); // -0 and 0 are one value; NaN and infinities keep their names
   }
@@ -35,7 +35,7 @@ export function isSame(a: unknown, b: unknown): boolean {
 function canonicalObject(value: object): string {
   if (Array.isArray(value)) return `[${value.map(canonicalText).join(',')}]`;
   if (isBytes(value)) return `bytes(${Array.from(value, hex).join('')})`;
-  if (!isPlain(value)) throw new MalformedError('a class instance is no plain data');
+  if (!isPlain(value)) throw new MalformedError('a class instance is not plain data');
   const fields = Object.entries(value).filter(([, content]) => content !== undefined);
   fields.sort(([a], [b]) => (a < b ? -1 : 1));
   return `{${fields.map(([name, content]) => `${JSON.stringify(name)}:${canonicalText(content)}`).join(',')}}`;

@@ -34,15 +34,15 @@ export function parseKeyValueHistory(lines: Iterable<string>): KeyValueOperation
     if (line.trim() === '') continue;
     const fields = parseLine(line, number);
     const { type, id, timeNs } = fields;
-    if (typeof id !== 'number') throw malformed(number, 'has no "id" that is a number');
+    if (typeof id !== 'number') throw malformed(number, 'needs a number as "id"');
     if (typeof timeNs !== 'number' || !Number.isFinite(timeNs)) {
-      throw malformed(number, 'has no "timeNs" that is a number');
+      throw malformed(number, 'needs a number as "timeNs"');
     }
     const at: number = Math.max(timeNs / NS_PER_MS, after(last));
     last = at;
     if (type === 'call') open.set(id, operations.push(parseCall(fields, at, number)) - 1);
     else if (type === 'return') applyReturn(operations, open, { id, fields, at, number });
-    else throw malformed(number, 'has no "type" that is "call" or "return"');
+    else throw malformed(number, 'needs "call" or "return" as "type"');
   }
   return operations;
 }
@@ -60,16 +60,16 @@ function parseLine(line: string, number: number): Fields {
   } catch {
     // told below
   }
-  throw malformed(number, 'is no JSON object');
+  throw malformed(number, 'is not a JSON object');
 }
 
 function parseCall(fields: Fields, calledAt: number, number: number): KeyValueOperation {
   const { op, key, value, process, replica } = fields;
   const by = typeof replica === 'string' ? replica : process;
   if (typeof by !== 'number' && typeof by !== 'string') throw malformed(number, 'has no "process"');
-  if (typeof key !== 'string') throw malformed(number, 'has no "key" that is a string');
+  if (typeof key !== 'string') throw malformed(number, 'needs a string as "key"');
   if (op === 'put' && value === undefined) throw malformed(number, 'has no "value" to put');
-  if (op !== 'put' && op !== 'get') throw malformed(number, 'has no "op" that is "put" or "get"');
+  if (op !== 'put' && op !== 'get') throw malformed(number, 'needs "put" or "get" as "op"');
   const input: KeyValueInput = op === 'put' ? { op, key, value } : { op, key };
   return { process: by, input, calledAt, outcome: 'unknown', returnedAt: null };
 }
@@ -85,15 +85,15 @@ interface ReturnLine {
 function applyReturn(operations: KeyValueOperation[], open: Map<number, number>, line: ReturnLine): void {
   const { id, fields, at, number } = line;
   const index = open.get(id);
-  if (index === undefined) throw malformed(number, `returns from ${id}, which was not called or has returned`);
+  if (index === undefined) throw malformed(number, `returns from call ${id}, which was never made or has already returned`);
   open.delete(id);
   const { process, input, calledAt } = operations[index]!;
   const common = { process, input, calledAt, returnedAt: at };
   const { outcome, found, value } = fields;
   if (outcome === 'failed' || outcome === 'unknown') operations[index] = { ...common, outcome };
-  else if (outcome !== 'ok') throw malformed(number, 'has no "outcome" that is "ok", "failed" or "unknown"');
+  else if (outcome !== 'ok') throw malformed(number, 'needs "ok", "failed" or "unknown" as "outcome"');
   else if (input.op !== 'get') operations[index] = { ...common, outcome, output: undefined };
-  else if (typeof found !== 'boolean') throw malformed(number, 'does not say what was "found"');
+  else if (typeof found !== 'boolean') throw malformed(number, 'needs true or false as "found"');
   else operations[index] = { ...common, outcome, output: { found, value } };
 }
 

@@ -108,13 +108,13 @@ function summaryOf<Input, Output>(
   }
   if (result.verdict === 'unknown') {
     const named = result.undecided.slice(0, 5).map((name) => `<code>${escaped(JSON.stringify(name))}</code>`);
-    return `After ${result.steps} steps there was neither an order nor the certainty that there is none in ${named.join(', ')}${result.undecided.length > 5 ? ' and others' : ''}.`;
+    return `After ${result.steps} steps the search had neither found an order nor ruled one out in ${named.join(', ')}${result.undecided.length > 5 ? ' and others' : ''}.`;
   }
   const { culprit, prefix, state } = result;
   const { process } = history[culprit]!;
   return (
     `Operation <a href="#culprit">#${culprit}</a>, <code>${escaped(shortened(describe(history[culprit]!), STATE_LENGTH))}</code> ` +
-    `of process ${escaped(String(process))}, cannot be placed: no order holds it together with everything that returned ` +
+    `of process ${escaped(String(process))}, cannot be placed: no valid order contains both it and everything that returned ` +
     `before it. The longest order without it has ${prefix.length} operations, numbered here, and leaves the state ` +
     `<code>${escaped(shortened(state, STATE_LENGTH))}</code>.`
   );

@@ -81,7 +81,7 @@ export function parseRecording(text: string | Uint8Array): Recording {
     else if (fields.type === CUT.type) cut = true;
     else events.push(parseEvent(fields, events.at(-1)?.at ?? 0, where));
   }
-  if (node === undefined) throw new MalformedError('the recording is empty: it has not even a header');
+  if (node === undefined) throw new MalformedError('the recording is empty: it must begin with a header line');
   return { node, events, cut };
 }
 
@@ -92,9 +92,9 @@ function parseLine(line: string, where: string): Fields {
     const value: unknown = JSON.parse(line);
     if (typeof value === 'object' && value !== null && !Array.isArray(value)) return value as Fields;
   } catch (cause) {
-    throw new MalformedError(`${where} is no JSON`, { cause });
+    throw new MalformedError(`${where} is not valid JSON`, { cause });
   }
-  throw new MalformedError(`${where} is no JSON object`);
+  throw new MalformedError(`${where} is not a JSON object`);
 }
 
 function parseHeader({ recording, node }: Fields, where: string): NodeId {

@@ -239,7 +239,7 @@ export class SimulatedNode<Message, Command, Output, Write, State, Application, 
     let takes = 0;
     for (let effects = machine.take(); effects !== NOTHING; effects = machine.take()) {
       if (++takes > MAX_TAKES)
-        throw new InvariantViolation(`${this.id} does not come to rest; take() must return NOTHING in the end`);
+        throw new InvariantViolation(`${this.id} keeps producing effects; take() must return NOTHING in the end`);
       if (effects.writes.length > 0) this.#store(effects.writes);
       for (let i = 0; i < effects.messages.length; i++) {
         const { to, message, after } = effects.messages[i]!;

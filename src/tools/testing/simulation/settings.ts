@@ -36,7 +36,7 @@ export function settingsOver<Settings extends { readonly [Name in keyof Settings
 function checkRange(name: string, value: unknown): void {
   const [least, most] = Array.isArray(value) ? (value as unknown[]) : [];
   const right = typeof least === 'number' && typeof most === 'number' && 0 <= least && least <= most && most < Infinity;
-  if (!right) throw new InvalidOptionError(name, value, 'the least and the most in milliseconds, such as [1, 10]');
+  if (!right) throw new InvalidOptionError(name, value, 'a minimum and a maximum in milliseconds, such as [1, 10]');
 }
 
 /** Returns a delay that is a number, of whatever size. @throws InvalidOptionError */

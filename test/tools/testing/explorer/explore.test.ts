@@ -202,7 +202,7 @@ describe('mistakes', () => {
 
   it('refuses a property that forgets to return, which would seem to hold', () => {
     const model: Model<number> = { initial: [0], next: () => {}, properties: [always('mutex', (() => {}) as never)] };
-    expect(() => explore(model)).toThrow('what holds of mutex returned is undefined; it must be true or false');
+    expect(() => explore(model)).toThrow('the result of the property mutex is undefined; it must be true or false');
   });
 
   it('refuses async functions, whose steps would come too late', () => {

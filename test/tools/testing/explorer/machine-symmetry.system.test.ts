@@ -176,12 +176,12 @@ describe('a symmetry that does not hold', () => {
 
   it('is refused when one node may do what another may not', () => {
     const commands: TokenModel['commands'] = (id, { has }) => (has ? [id === 'a' ? 'keep' : 'pass'] : []);
-    expect(() => exploreMachines(tokenModel({ commands }))).toThrow(/with other names, which leads elsewhere/);
+    expect(() => exploreMachines(tokenModel({ commands }))).toThrow(/with renamed nodes, which leads to different states/);
   });
 
   it('is refused when the boundary prefers a node', () => {
     const within: TokenModel['within'] = ({ nodes }) => !nodes['b']!.state.kept;
-    expect(() => exploreMachines(tokenModel({ within }))).toThrow(/which leads elsewhere/);
+    expect(() => exploreMachines(tokenModel({ within }))).toThrow(/which leads to different states/);
   });
 
   it('is refused for clients that ask different servers', () => {
@@ -206,7 +206,7 @@ describe('a symmetry that does not hold', () => {
     const eight = { nodes, symmetry: { groups: [nodes.slice(1)] } };
     expect(() => exploreMachines(tokenModel(eight))).toThrow(/groups of 7 nodes at most/);
     const pairs = { nodes, symmetry: { groups: [nodes.slice(0, 7), nodes.slice(7)] } };
-    expect(() => exploreMachines(tokenModel(pairs))).toThrow(/5040 orders at most/);
+    expect(() => exploreMachines(tokenModel(pairs))).toThrow(/at most 5040 permutations/);
   });
 });
 

@@ -330,7 +330,7 @@ describe('storage and crashes', () => {
     const result = exploreMachines(sum());
     expect(result.properties.map(({ outcome }) => outcome)).toEqual(['holds', 'holds', 'holds', 'holds']);
     expect(result.complete).toBe(true);
-    expect(formatPath(result.properties[2]!.path!)).toMatch(/n: crash and restart, \d of 2 writes under way kept/);
+    expect(formatPath(result.properties[2]!.path!)).toMatch(/n: crash and restart, \d of 2 pending writes kept/);
   });
 
   it('catches a machine that tells too early', () => {
@@ -338,7 +338,7 @@ describe('storage and crashes', () => {
     expect(violation!.path!.map(({ action }) => action)).toEqual([
       'start',
       'n: command 1',
-      'n: crash and restart, 0 of 2 writes under way kept',
+      'n: crash and restart, 0 of 2 pending writes kept',
     ]);
   });
 
@@ -391,7 +391,7 @@ describe('mistakes', () => {
   });
 
   it('says when a machine does not come to rest', () => {
-    expect(() => exploreMachines(sum({ storage: 'atOnce', answer: () => [1] }))).toThrow(/n does not come to rest/);
+    expect(() => exploreMachines(sum({ storage: 'atOnce', answer: () => [1] }))).toThrow(/n keeps producing effects/);
   });
 });
 

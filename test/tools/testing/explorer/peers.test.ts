@@ -101,7 +101,7 @@ describe('notices of peers', () => {
     const { violation } = exploreMachines(lock({ peerNotices: 1 }));
     const actions = violation!.path!.map(({ action }) => action);
     expect(actions).toHaveLength(6);
-    expect(actions).toContain('server: notices that c1 went');
+    expect(actions).toContain('server: notices that c1 disconnected');
   });
 
   it('are those that the model allows', () => {

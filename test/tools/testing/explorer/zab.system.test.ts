@@ -71,7 +71,7 @@ describe('Zab with a planted bug', () => {
 
   it.runIf(isThorough)('loses what was delivered when NEWLEADER is acknowledged before it is durable', () => {
     const steps = stepsAgainst('prefix', zab({ ...inTurn, ...slowDisk, bug: broadcastBugs.earlyAck }));
-    expect(steps).toMatch(/crash and restart, 0 of 1 writes under way kept/);
+    expect(steps).toMatch(/crash and restart, 0 of 1 pending writes kept/);
   });
 
   it('delivers an update without the refused one before it when the order is not checked', () => {

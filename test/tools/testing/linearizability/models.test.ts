@@ -313,7 +313,7 @@ describe('canonicalText', () => {
     expect(canonicalText(foreign)).toBe(canonicalText({ a: Uint8Array.of(1, 2) }));
   });
 
-  it.each([[new Map()], [() => 0], [Symbol('s')], [new Date(0)]])('refuses what is no plain data', (value) => {
-    expect(() => canonicalText(value)).toThrow('no plain data');
+  it.each([[new Map()], [() => 0], [Symbol('s')], [new Date(0)]])('refuses what is not plain data', (value) => {
+    expect(() => canonicalText(value)).toThrow('not plain data');
   });
 });

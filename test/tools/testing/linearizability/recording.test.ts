@@ -108,19 +108,19 @@ describe('parseKeyValueHistory', () => {
   });
 
   it.each([
-    ['{"type"', 'is no JSON object'],
-    ['7', 'is no JSON object'],
-    ['{"type":"call","timeNs":1}', 'no "id"'],
-    ['{"type":"call","id":1}', 'no "timeNs"'],
-    ['{"type":"call","id":1,"timeNs":1e999}', 'no "timeNs"'],
-    ['{"type":"note","id":1,"timeNs":1}', 'no "type"'],
+    ['{"type"', 'is not a JSON object'],
+    ['7', 'is not a JSON object'],
+    ['{"type":"call","timeNs":1}', 'as "id"'],
+    ['{"type":"call","id":1}', 'as "timeNs"'],
+    ['{"type":"call","id":1,"timeNs":1e999}', 'as "timeNs"'],
+    ['{"type":"note","id":1,"timeNs":1}', 'as "type"'],
     ['{"type":"call","id":1,"timeNs":1,"op":"get","key":"a"}', 'no "process"'],
-    ['{"type":"call","id":1,"timeNs":1,"op":"get","process":1}', 'no "key"'],
+    ['{"type":"call","id":1,"timeNs":1,"op":"get","process":1}', 'as "key"'],
     ['{"type":"call","id":1,"timeNs":1,"op":"put","process":1,"key":"a"}', 'no "value"'],
-    ['{"type":"call","id":1,"timeNs":1,"op":"drop","process":1,"key":"a"}', 'no "op"'],
-    ['{"type":"return","id":7,"timeNs":1,"outcome":"ok"}', 'has returned'],
-    ['{"type":"return","id":10,"timeNs":1,"outcome":"perhaps"}', 'no "outcome"'],
-    ['{"type":"return","id":10,"timeNs":1,"outcome":"ok"}', 'was "found"'],
+    ['{"type":"call","id":1,"timeNs":1,"op":"drop","process":1,"key":"a"}', 'as "op"'],
+    ['{"type":"return","id":7,"timeNs":1,"outcome":"ok"}', 'has already returned'],
+    ['{"type":"return","id":10,"timeNs":1,"outcome":"perhaps"}', 'as "outcome"'],
+    ['{"type":"return","id":10,"timeNs":1,"outcome":"ok"}', 'as "found"'],
   ])('refuses the line %s', (line, message) => {
     expect(() => parseKeyValueHistory([...lines, line])).toThrow(message);
     expect(() => parseKeyValueHistory([...lines, line])).toThrow('line 9');

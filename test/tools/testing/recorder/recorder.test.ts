@@ -150,21 +150,21 @@ function stuck(journal: Journal): Journal {
 describe('parseRecording', () => {
   const header = '{"recording":1,"node":"a"}';
   it.each([
-    ['', 'not even a header'],
+    ['', 'must begin with a header'],
     ['{"node":"a"}', 'line 1 must be the header'],
     ['{"recording":2,"node":"a"}', 'the recording has version 2, and this version of quorate reads version 1'],
-    [`${header}\nhello`, 'line 2 is no JSON'],
-    [`${header}\n[]`, 'line 2 is no JSON object'],
+    [`${header}\nhello`, 'line 2 is not valid JSON'],
+    [`${header}\n[]`, 'line 2 is not a JSON object'],
     [`${header}\n{"type":"send","channel":"c","peer":"b"}`, 'line 2: "message" is missing'],
     [`${header}\n{"type":"send","channel":"c","peer":"b","message":1,"at":-1}`, '"at" must be a number'],
     [`${header}\n{"type":"send","channel":"c","peer":"b","message":1,"at":1e999}`, '"at" must be a number'],
-    [`${header}\n{"type":"send","channel":"c","peer":"b","message":[1e999]}`, 'a number is beyond all range'],
+    [`${header}\n{"type":"send","channel":"c","peer":"b","message":[1e999]}`, 'a number in a message is not finite'],
     [`${header}\n{"type":"send","channel":"c","peer":"b","message":1,"taken":1}`, '"taken" must be'],
     [`${header}\n{"type":"peer","channel":"c","peer":"b"}`, '"up" must be'],
     [`${header}\n{"type":"hm","channel":"c","peer":"b"}`, '"type" must be'],
     [`${header}\n{"type":"send","channel":"","peer":"b","message":1}`, '"channel" must be'],
     [`${header}\n{"type":"send","channel":"c","peer":"","message":1}`, '"peer" must be'],
-    [`${header}\n{"type":"send","channel":"c","peer":"b","message":{"$bytes":"?"}}`, '$bytes is no base64'],
+    [`${header}\n{"type":"send","channel":"c","peer":"b","message":{"$bytes":"?"}}`, '$bytes is not valid base64'],
   ])('refuses %j', (text, problem) => {
     expect(() => parseRecording(text)).toThrow(problem);
   });

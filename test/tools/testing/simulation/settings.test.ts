@@ -31,7 +31,7 @@ it('the time of a simulation never goes back, whatever the delay', () => {
 });
 
 it.each([
-  [{ latencyMs: 5 }, 'conditions.latencyMs is 5; it must be the least and the most in milliseconds, such as [1, 10]'],
+  [{ latencyMs: 5 }, 'conditions.latencyMs is 5; it must be a minimum and a maximum in milliseconds, such as [1, 10]'],
   [{ diskMs: [5, 1] }, 'conditions.diskMs'],
   [{ delayMs: [0, NaN] }, 'conditions.delayMs'],
   [{ loss: '0.1' }, 'conditions.loss is "0.1"; it must be a number from 0 to 1'],
@@ -45,7 +45,7 @@ it.each([
 it.each([
   [{ cutEveryMs: 0 }, 'weights.cutEveryMs is 0; it must be a number from 0.001 to Infinity'],
   [{ crashEveryMs: NaN }, 'weights.crashEveryMs'],
-  [{ downMs: 5 }, 'weights.downMs is 5; it must be the least and the most'],
+  [{ downMs: 5 }, 'weights.downMs is 5; it must be a minimum and a maximum'],
 ] as [Partial<NemesisWeights>, string][])(
   'nemesis refuses the weights %o, which would never end',
   (weights, message) => {

@@ -63,7 +63,7 @@ it('stops at the step after which something does not hold', () => {
 it('finds a machine that never comes to rest', () => {
   const probes = new Probes();
   probes.command('a', { type: 'spin' });
-  expect(() => probes.simulation.run(10)).toThrow('a does not come to rest');
+  expect(() => probes.simulation.run(10)).toThrow('a keeps producing effects');
 });
 
 it('lets no fault happen after healing, and starts what is down', () => {

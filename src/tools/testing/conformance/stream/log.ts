@@ -250,7 +250,7 @@ export function retentionCases(given: StreamTest): ConformanceCase[] {
         );
       await untilSwept(bench, stream, start);
       const kept = idsOf(await bench.all(stream));
-      holds(kept.length >= 9, 'at least 100,000 bytes, but for one record, to be kept', kept.length);
+      holds(kept.length >= 9, 'at least 100,000 bytes, less one record, to be kept', kept.length);
       same('the records that are kept', kept, ids.slice(-kept.length));
     }),
     test('maxAgeMs drops old records, also of a stream that gets no more', async (bench) => {
