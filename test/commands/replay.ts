@@ -36,7 +36,7 @@ const program = new Command('npm run replay --')
     'Plays all the peers of a node over TCP, from a recording or a script, against a node in any language,\n' +
       'and compares what the node sends with what was recorded.',
   )
-  .argument('<recording>', 'JSON lines: {"recording":1,"node":ID}, then an event a line (see docs/guide/recorder.md)')
+  .argument('<recording>', 'JSON lines: {"recording":1,"node":ID}, then an event a line (see docs/guide/testing.md)')
   .option('--node <id>', 'the id of the node under test (default: that of the recording)')
   .option('--cluster <name>', 'the name of its cluster', 'test')
   .option('--listen <peer=host:port>', 'where a peer listens; repeat it (default: a free port)', listenAt, {})
