@@ -1,5 +1,6 @@
 /**
- * Tools to test protocol state machines and any code that takes a clock: a virtual clock and a seeded simulation.
+ * Tools to test distributed code: a virtual clock, seeded simulations, a model checker, a linearizability checker,
+ * message replay and conformance kits.
  *
  * @module testing
  */

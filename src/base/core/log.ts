@@ -18,7 +18,12 @@ export type Logger = Log | Readonly<Record<'warn' | 'error', (...values: never[]
 type Fields = Readonly<Record<string, unknown>>;
 type Methods = Partial<Record<LogLevel, (...values: unknown[]) => unknown>>;
 
-/** For a logger of pino, or another one that takes the fields before the text. Pino shows an `Error` by the name `err`. */
+/**
+ * Adapts a logger of pino, or another one that takes the fields before the text. An `Error` goes into the field `err`.
+ * The option `log` does this by itself.
+ *
+ * @group Inner
+ */
 export function pinoLog(logger: Readonly<Record<LogLevel, (fields: object, text: string) => void>>): Log {
   return (level, event, { error, err = error, ...others } = {}) => {
     const fields = visibleFields(err === error || error === undefined ? others : { ...others, error }, 'msg');
@@ -26,7 +31,11 @@ export function pinoLog(logger: Readonly<Record<LogLevel, (fields: object, text:
   };
 }
 
-/** For a logger of winston with its own levels, which has neither `fatal` nor `trace`. */
+/**
+ * Adapts a logger of winston, which has neither `fatal` nor `trace`. The option `log` does this by itself.
+ *
+ * @group Inner
+ */
 export function winstonLog(logger: { log(level: string, text: string, fields?: object): unknown }): Log {
   const levels: Partial<Record<LogLevel, string>> = { fatal: 'error', trace: 'silly' };
   return (given, message, fields) => {

@@ -9,7 +9,7 @@ import { Tokens, type Token } from '../../traffic/http/tokens.js';
 import type { CommandRecord } from './commands.js';
 import { hasMethods } from './kinds/kind.js';
 
-/** What writes metrics as text, such as `Metrics` of `quorate/metrics`. */
+/** An object that renders metrics as text, such as `Metrics` of `quorate/metrics`. */
 export interface MetricsSource {
   /** Writes all metrics, in the form that the header `Accept` of the request prefers. */
   render(accept: string | null): { readonly contentType: string; readonly body: string };

@@ -58,7 +58,7 @@ export interface ClusterModel<Message, Command, Output, Write, State> extends Pr
   readonly sometimes?: Predicates<ClusterState<State>>;
 }
 
-/** Returns the model as it is. The call lets TypeScript find all types by itself. */
+/** Defines a model for `simulate` and `exploreMachines`. Returns it unchanged, with its types inferred. */
 export function defineModel<Message, const Command, Output, Write, State>(
   model: ClusterModel<Message, Command, Output, Write, State>,
 ): ClusterModel<Message, Command, Output, Write, State> {

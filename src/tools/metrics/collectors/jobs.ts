@@ -6,7 +6,7 @@ import { counter, gauge, histogram, type Metric, type MetricRow } from '../metri
 import { collector, type Collector } from '../metrics.js';
 import { countingMetrics, keepCounting, type CountingOptions } from './counting.js';
 
-/** The last counts of all queues; `null` while there are none that can be trusted. */
+/** The last counts of all queues; `null` if there is no recent count. */
 export type JobsReading = { readonly queues: readonly QueueCounts[]; readonly ageMs: number } | null;
 
 const STATES = ['waiting', 'running', 'done', 'dead'] as const;

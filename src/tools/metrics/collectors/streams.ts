@@ -8,7 +8,7 @@ import { counter, gauge, type Metric, type MetricRow } from '../metric.js';
 import { collector, type Collector } from '../metrics.js';
 import { countingMetrics, keepCounting, type CountingOptions } from './counting.js';
 
-/** The last counts of all streams; `null` while there are none that can be trusted. */
+/** The last counts of all streams; `null` if there is no recent count. */
 export type StreamsReading = { readonly streams: readonly StreamCounts[]; readonly ageMs: number } | null;
 
 const sum = (numbers: readonly number[]): number => numbers.reduce((all, one) => all + one, 0);

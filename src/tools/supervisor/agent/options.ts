@@ -19,7 +19,7 @@ import type { Gate, UpgradeRules } from '../rollout/upgrades.js';
 export interface ProgramOptions {
   /** The program and its arguments. A name without `/` is looked for on the PATH. */
   readonly command: readonly string[];
-  /** The working directory. @defaultValue the folder of its version; without versions that of the agent */
+  /** The working directory. @defaultValue the folder of its version; without versions, the same as for the agent */
   readonly cwd?: string;
   /** Environment variables, in addition to the agent's. @defaultValue none */
   readonly env?: Readonly<Record<string, string>>;

@@ -45,7 +45,7 @@ export class SimulatedDisk<Write, Checkpoint> {
     return this.#queue.length === 0;
   }
 
-  /** The records that are on their way and not durable yet. */
+  /** The records that were appended, but are not durable yet. */
   pending(): readonly Write[] {
     return this.#queue.flatMap((operation) => operation.writes ?? []);
   }

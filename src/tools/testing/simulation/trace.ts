@@ -10,7 +10,7 @@ export interface TraceEvent {
   readonly what: { readonly type: string };
 }
 
-/** An event as one line of text. */
+/** Formats an event of a simulation as one line of text. */
 export function formatEvent({ at, node, what }: TraceEvent): string {
   return `${at.toFixed(3)} ${node} ${JSON.stringify(what, brief)}`;
 }
