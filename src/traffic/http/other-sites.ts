@@ -33,5 +33,5 @@ export function checkOrigin(request: Request): void {
 }
 
 function crossSite(): QuorateError {
-  return new QuorateError('cross-site', 'a page of another site must not give commands');
+  return new QuorateError('cross-site', 'cross-site requests from browsers are not allowed');
 }

@@ -54,7 +54,7 @@ function pathOf(url: string, origin: string | undefined): string {
     if (path.startsWith('?')) return `/${path}`;
   }
   const allowed =
-    origin === undefined ? '; for whole URLs set the option origin' : `, or a URL that begins with ${origin}/`;
+    origin === undefined ? '; to pass full URLs, set the option origin' : `, or a URL that begins with ${origin}/`;
   throw new InvalidOptionError('the URL of the request', url, `a path that begins with /${allowed}`);
 }
 

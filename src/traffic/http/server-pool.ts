@@ -187,7 +187,7 @@ export class ServerPool {
       const why = state === 'up' && weight === 0 ? 'is draining or has weight 0' : `is ${state}`;
       return `${url} ${why}${state === 'draining' || lastError === null ? '' : ` (${reasonOf(innermost(lastError))})`}`;
     });
-    return `no server can be given a request: ${reasons.join('; ')}`;
+    return `no server is available: ${reasons.join('; ')}`;
   }
 
   /** Gives a server no further requests. Resolves when it has none in flight. @throws InvalidOptionError */

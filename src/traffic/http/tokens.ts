@@ -23,8 +23,8 @@ export class Tokens {
     const isRight = (token: unknown): boolean =>
       typeof token === 'string' && token.length >= MIN_LENGTH && /^[\x21-\x7e]+$/.test(token);
     if (option === undefined || (this.exist && this.#byName.every(([, token]) => isRight(token)))) return;
-    const allowed = `a text of at least ${MIN_LENGTH} printable characters without spaces, or a record of such texts by name`;
-    throw new InvalidOptionError('token', 'too short, or of another form', allowed);
+    const allowed = `at least ${MIN_LENGTH} printable ASCII characters without spaces, or an object that maps names to such tokens`;
+    throw new InvalidOptionError('token', 'too short or malformed', allowed);
   }
 
   /** Whether there are any. */

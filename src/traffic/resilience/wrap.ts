@@ -36,15 +36,15 @@ const RANKS: Readonly<Record<PolicyKind, number>> = {
 
 /** What goes wrong when a policy is further in than it may. */
 const TOO_FAR_IN: Readonly<Partial<Record<PolicyKind, string>>> = {
-  fallback: 'it would hide failures from what is around it',
-  'total-time-limit': "it would begin again for each attempt (if you want that, use scope: 'attempt')",
-  retry: 'several attempts would look like one call from outside',
-  throttle: 'calls that it refuses would use up what is around it',
-  breaker: 'calls that hang, or are refused, would be judged wrongly',
-  'rate-limit': 'calls that wait for it would look slow, or take up places',
-  'attempt-time-limit': 'a place would be free while its call goes on',
+  fallback: 'it would hide failures from the outer policies',
+  'total-time-limit': "the time limit would restart for each attempt (if you want that, use scope: 'attempt')",
+  retry: 'the outer policy would count several attempts as one call',
+  throttle: 'throttled calls would count against the outer limit',
+  breaker: 'the breaker would miss hanging calls, or its refusals would count against the outer limit',
+  'rate-limit': 'calls that wait for the rate limit would look slow, or occupy slots',
+  'attempt-time-limit': 'a timeout would free the slot while its call is still running',
 };
-const SHARED_TIME = "all attempts would share its time (if you want that, use scope: 'total')";
+const SHARED_TIME = "all attempts would share one time limit (if you want that, use scope: 'total')";
 
 /** Several policies around each call, made by {@link wrap}. */
 export class WrappedPolicy implements Policy {

@@ -51,7 +51,7 @@ export const COMMON_CODECS: ReadonlyMap<string, Codec> = new Map([
 /** What a caller is told whose codec is not among those of a method. */
 export function unsupported(type: string, known: ReadonlyMap<string, unknown>): RequestError {
   const remedy = `use ${[...known.keys()].join(' or ')}`;
-  return new RequestError('unsupported-type', `the content type ${type.slice(0, 80)} is not known here; ${remedy}`);
+  return new RequestError('unsupported-type', `the content type ${type.slice(0, 80)} is not supported; ${remedy}`);
 }
 
 /** The option `codecs` of servers and clients. @throws InvalidOptionError */
@@ -60,7 +60,7 @@ export function checkCodecs(codecs: Iterable<CallCodec> = []): readonly CallCode
   for (const codec of all) {
     const { type, of } = Object(codec) as Partial<CallCodec>;
     if (typeof of !== 'function')
-      throw new InvalidOptionError('a codec in codecs', codec, 'one such as jsonCodec() returns');
+      throw new InvalidOptionError('a codec in codecs', codec, 'a codec, such as jsonCodec()');
     if (typeof type !== 'string' || !CONTENT_TYPE.test(type))
       throw new InvalidOptionError(
         'the type of a codec',
@@ -81,7 +81,7 @@ export function encodeValue(codec: Codec, value: unknown): Uint8Array | null {
 /** @throws MalformedError */
 export function decodeValue(codec: Codec, value: unknown): unknown {
   if (value === null) return null;
-  if (!isBytes(value)) throw new MalformedError('a value that a codec wrote must be bytes');
+  if (!isBytes(value)) throw new MalformedError('the encoded value is not bytes');
   try {
     return codec.decode(value);
   } catch (cause) {

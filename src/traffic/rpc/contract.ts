@@ -122,7 +122,7 @@ export function method<
   const { input, output, idempotent = false, timeoutMs } = checkOptions('options', options);
   checkOptionKeys('method', options, 'input output idempotent timeoutMs stream');
   const stream = options.stream ?? ('none' as Stream);
-  if (!STREAMS.includes(stream)) throw new InvalidOptionError('stream', stream, STREAMS.join(', '));
+  if (!STREAMS.includes(stream)) throw new InvalidOptionError('stream', stream, `one of ${STREAMS.join(', ')}`);
   return Object.freeze({
     input: input === undefined ? (NO_INPUT as Input) : checkSchema('input', input),
     output: output === undefined ? (NO_OUTPUT as Output) : checkSchema('output', output),
@@ -196,7 +196,7 @@ export async function* checkedItems(
 function valueOf(result: SchemaResult<unknown>, side: Side, outcome: Outcome): unknown {
   if (result.issues === undefined) return result.value;
   const { issues } = result;
-  throw new RequestError(`invalid-${side}`, `the ${side} of the call is wrong: ${describeIssues(issues)}`, {
+  throw new RequestError(`invalid-${side}`, `the ${side} of the call is invalid: ${describeIssues(issues)}`, {
     outcome,
     details: { issues: issues.map(plainIssue) },
   });

@@ -63,7 +63,7 @@ export class Endpoint {
   /** @throws RequestError with code `not-served` */
   get server(): RpcServer {
     if (this.#server !== null) return this.#server;
-    throw new RequestError('not-served', 'this node serves no calls');
+    throw new RequestError('not-served', 'this node has no RPC server; call server.listen(transport) on it');
   }
 
   /** False once another server has taken the place of this one. */

@@ -28,7 +28,7 @@ export function errorOfHandler(error: unknown): unknown {
     const isPassedOn = error.code === 'dependency-failed' && typeof inner === 'string';
     const message = isPassedOn
       ? error.message
-      : `a call that the handler made has failed (${error.code}): ${error.message}`;
+      : `a nested call failed (${error.code}): ${error.message}`;
     const details = { code: isPassedOn ? inner : error.code };
     const retryAfterMs = retryAfterOf(error);
     return new RequestError('dependency-failed', message, { outcome: 'unknown', cause: error, details, retryAfterMs });
@@ -48,11 +48,11 @@ export function afterEffect(error: unknown): unknown {
 
 /** What logs, metrics and spans say of a call whose caller has left. */
 export function cancelled(): RequestError {
-  return new RequestError('cancelled', 'the caller has given up', { outcome: 'unknown' });
+  return new RequestError('cancelled', 'the caller cancelled the call', { outcome: 'unknown' });
 }
 
 /** The error for an output that cannot be written. The call has happened all the same. */
 export function notEncodable(what: string, cause: unknown): RequestError {
-  const message = `the handler returned what ${what} cannot hold: ${reasonOf(cause)}`;
+  const message = `the handler returned a value that ${what} cannot hold: ${reasonOf(cause)}`;
   return new RequestError('internal', message, { outcome: 'unknown', cause });
 }

@@ -26,7 +26,7 @@ export const exactJson: Codec = {
     if (!/\d{16}/.test(text)) return value;
     for (const [token] of text.matchAll(TOKENS)) {
       const isRounded = /^-?\d{16,20}$/.test(token) && BigInt(Number(token)) !== BigInt(token);
-      if (isRounded) throw new MalformedError('the JSON has an integer that a number cannot hold; send it as a string');
+      if (isRounded) throw new MalformedError('the JSON has an integer that is too large for a number; send it as a string');
     }
     return value;
   },
@@ -79,7 +79,7 @@ function explain(whole: unknown, cause: unknown): NotEncodableError {
   } catch {
     // as the first time
   }
-  return error ?? new NotEncodableError('', 'holds itself, is nested too deep, or has a toJSON that throws', cause);
+  return error ?? new NotEncodableError('', 'is circular, is nested too deeply, or has a toJSON that throws', cause);
 }
 
 /** @param value - what `toJSON` has returned, so a `Buffer` or a `Date` shows only in its holder */
@@ -91,7 +91,7 @@ function problemOf(holder: Holder, key: string, value: unknown): string | undefi
     case 'number':
       return Number.isFinite(value) ? undefined : `is ${value}; numbers must be finite`;
     case 'undefined':
-      return Array.isArray(holder) ? 'is undefined; only fields of objects may be, and those are left out' : undefined;
+      return Array.isArray(holder) ? 'is undefined, which an array cannot hold; use null' : undefined;
     case 'function':
       return Array.isArray(holder) || key === '' ? 'is a function, which JSON cannot hold' : undefined;
     case 'object':

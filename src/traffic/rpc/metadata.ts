@@ -61,7 +61,7 @@ function checkEntry(name: string, value: string): void {
     throw new InvalidOptionError('a name in metadata', shown, 'lower-case letters, digits and -._');
   }
   if (VALUE.test(value)) return;
-  const found = /[\r\n]/.test(value) ? 'a text with a line break' : 'a text with other characters';
+  const found = /[\r\n]/.test(value) ? 'a string with a line break' : 'a string with other characters';
   const allowed = 'printable ASCII text; trim it, or encode it, for instance as base64';
   throw new InvalidOptionError(`metadata.${name}`, found, allowed);
 }

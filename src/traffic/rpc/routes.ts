@@ -78,7 +78,7 @@ export function routesOf(
   for (const { service, handlers } of implementations) {
     for (const [name, method] of Object.entries(service.methods)) {
       const path = `${service.name}/${name}`;
-      if (routes.has(path)) throw new InvalidOptionError('services', path, 'there once');
+      if (routes.has(path)) throw new InvalidOptionError('services', path, 'listed only once');
       const handler = compose(middleware, checked(method, handlers[name] as Handler<CallContext>));
       const own = codecsOf([...ownCodecsOf(service), ...codecs], service.name, name);
       const [stream, takesInput] = [method.stream, method.input !== NO_INPUT];
@@ -136,7 +136,7 @@ function streaming({ input: schema, stream }: Method, handler: Handler<CallConte
     const call = served(context);
     const { streams } = call;
     if (streams === undefined) {
-      throw new RequestError('not-supported', 'this method sends or takes a stream, which the caller did not open');
+      throw new RequestError('not-supported', 'this method uses a stream, but was called without one; compare the contracts of both sides');
     }
     const given = stream === 'server' ? await checkValue(schema, input, 'input') : checkedItems(streams, schema);
     const { signal } = context;
@@ -157,5 +157,5 @@ function streaming({ input: schema, stream }: Method, handler: Handler<CallConte
 
 function served(context: CallContext): ServedCall {
   if (context instanceof ServedCall) return context;
-  throw new QuorateError('invalid-middleware', 'a middleware gave on another context; it must pass on the one it got');
+  throw new QuorateError('invalid-middleware', 'a middleware replaced the context; pass the original context to next');
 }

@@ -97,7 +97,7 @@ export class RpcServer implements AsyncDisposable {
   constructor(options: RpcServerOptions) {
     checkOptions('options', options, 'an object with services');
     checkOptionKeys('rpcServer', options, 'services middleware codecs onError log clock');
-    const services = checkList('services', options.services, 'what implement returned');
+    const services = checkList('services', options.services, 'results of implement()');
     this.clock = checkClock(options.clock);
     const named = ({ service, method }: CallContext): Record<string, string> => ({ service, method });
     this.#report = reporter<[CallContext]>(options, 'a call failed on the server', named);
@@ -138,7 +138,7 @@ export class RpcServer implements AsyncDisposable {
 
   /** The same, with what `deliver` makes of the output. @internal */
   answerBy(deliver: Deliver, path: string, input: unknown, call: ArrivedCall): unknown {
-    if (this.#state === 'closed') throw new RequestError('draining', 'the server stops; call another one');
+    if (this.#state === 'closed') throw new RequestError('draining', 'the server is shutting down; call another server');
     const route = this.route(path);
     const context = new ServedCall(route, call, this.#signals, this.#report);
     this.#running++;

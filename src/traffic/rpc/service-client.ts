@@ -47,7 +47,7 @@ export function serviceClient<M extends Methods>(
   service: ServiceDefinition<M>,
   settings: ClientSettings,
 ): ServiceClient<M> {
-  const { methods } = checkOptions('service', service, 'what defineService returned');
+  const { methods } = checkOptions('service', service, 'a result of defineService()');
   const calls = Object.entries(methods).map(([name, method]) => [name, callOf(service.name, name, method, settings)]);
   return Object.freeze(Object.fromEntries(calls)) as ServiceClient<M>;
 }
@@ -121,7 +121,7 @@ async function* itemsOf(
     throw error;
   } finally {
     read.resolve();
-    left.abort(new ClosedError('the stream, whose reader has left,'));
+    left.abort(new ClosedError('the reader of the stream'));
   }
 }
 

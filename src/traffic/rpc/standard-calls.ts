@@ -34,5 +34,5 @@ export function encodeAnswer(codecs: MethodCodecs, value: unknown, contentType: 
 export function isGzip(encoding: string | null | undefined): boolean {
   const name = encoding?.toLowerCase() ?? '';
   if (name === '' || name === 'identity' || name === 'gzip') return name === 'gzip';
-  throw new RequestError('unsupported-type', `the compression ${name.slice(0, 40)} is not known here; use gzip`);
+  throw new RequestError('unsupported-type', `the compression ${name.slice(0, 40)} is not supported; use gzip`);
 }

@@ -4,7 +4,7 @@ import { losesSurrogate } from '../../base/codec/utf8.js';
 import type { Codec } from '../../base/core/codec.js';
 
 /** What is wrong with a text that UTF-8 cannot hold. */
-export const LONE_SURROGATE = 'has a lone surrogate; cut texts between characters, or use toWellFormed()';
+export const LONE_SURROGATE = 'has a lone surrogate; cut strings between characters, or use toWellFormed()';
 
 /** As deep as MessagePack goes by default. */
 const MAX_DEPTH = 64;

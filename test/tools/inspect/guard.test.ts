@@ -63,7 +63,7 @@ it.each(['short', 'with a space in it', '', 7, {}, { ann: 'short' }])(
   'refuses the token %j, and does not repeat it',
   (token) => {
     const open = (): unknown => inspect({ part }, { token: token as string });
-    expect(open).toThrow(/^token is "too short, or of another form"; it must be a text of at least 16/);
+    expect(open).toThrow(/^token is "too short or malformed"; it must be at least 16/);
   },
 );
 

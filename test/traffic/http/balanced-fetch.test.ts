@@ -515,7 +515,7 @@ describe('servers that are not well', () => {
     expect(await failure(api.fetch('/'))).toMatchObject({
       code: 'no-server',
       outcome: 'failed',
-      message: 'no server can be given a request: http://a is down (answered GET /health with 500)',
+      message: 'no server is available: http://a is down (answered GET /health with 500)',
     });
   });
 
@@ -523,7 +523,7 @@ describe('servers that are not well', () => {
     const refused = new Error('connect ECONNREFUSED');
     const { api, clock } = bench(() => refused, { servers: ['http://a'], checks: { path: '/', intervalMs: 1000 } });
     await clock.run(4000);
-    const message = 'no server can be given a request: http://a is down (connect ECONNREFUSED)';
+    const message = 'no server is available: http://a is down (connect ECONNREFUSED)';
     expect(await failure(api.fetch('/'))).toMatchObject({ message });
   });
 });

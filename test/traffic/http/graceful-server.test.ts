@@ -133,7 +133,7 @@ it('reports requests that it cuts without an answer', async () => {
   const closed = web.close();
   await clock.run(10_000);
   await closed;
-  expect(String(onError.mock.calls[0]![0])).toContain('1 of its requests had no answer within 10000 ms');
+  expect(String(onError.mock.calls[0]![0])).toContain('1 of the open requests had no answer within 10000 ms');
 });
 
 it('refuses what is not a server, such as the app of Express', () => {

@@ -36,8 +36,8 @@ describe('requestHeaders', () => {
     ['a plain object', () => Promise.reject(new Error('too late'))],
     ['a plain object', () => new Headers({ a: '1' })],
     ['a plain object', () => undefined],
-    ['up to the proxy', () => ({ 'Transfer-Encoding': 'chunked' })],
-    ['up to the proxy', () => ({ host: null })],
+    ['managed by the proxy', () => ({ 'Transfer-Encoding': 'chunked' })],
+    ['managed by the proxy', () => ({ host: null })],
     ['JSON', () => JSON.parse('{') as unknown],
   ])('that goes wrong is reported: %s', async (reason, requestHeaders) => {
     const bench = await ProxyBench.before(echo, { requestHeaders: requestHeaders as () => HeaderChanges });

@@ -77,7 +77,7 @@ describe('wrap', () => {
       'a breaker outside of a retry',
       [total, breaker, retry],
       'wrap(total time limit, retry, breaker)',
-      'like one call',
+      'as one call',
     ],
     [
       'a time limit for each attempt outside of a retry',

@@ -181,7 +181,7 @@ describe('the codec of a call', () => {
 
   it.each([
     ['codecs is a codec', { codecs: jsonCodec() as never }, /codecs is an object; it must be a list/],
-    ['one is none', { codecs: [{}] as never }, /a codec in codecs is an object; it must be one such as jsonCodec/],
+    ['one is none', { codecs: [{}] as never }, /a codec in codecs is an object; it must be a codec, such as jsonCodec/],
     ['its type is none', { codecs: [{ ...jsonCodec(), type: 'JSON' }] }, /"JSON"; it must be a content type/],
   ])('is refused when %s', (_, options, message) => {
     expect(() => rpcServer({ services: [], ...options })).toThrow(message);
@@ -220,10 +220,10 @@ describe('protobufCodec', () => {
   });
 
   it('refuses bytes that are no message, and messages that are nested too deep', () => {
-    expect(() => codecs.decode(new Uint8Array([10, 200]))).toThrow('not the message that it must be');
+    expect(() => codecs.decode(new Uint8Array([10, 200]))).toThrow('does not match its Protobuf type');
     let nested = new Uint8Array(0);
     for (let i = 0; i < 10_000; i++) nested = protobuf.Writer.create().uint32(50).bytes(nested).finish().slice();
-    expect(() => codecs.decode(nested)).toThrow('not the message that it must be');
+    expect(() => codecs.decode(nested)).toThrow('does not match its Protobuf type');
   });
 
   it('says what it takes', () => {

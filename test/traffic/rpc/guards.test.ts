@@ -161,7 +161,7 @@ describe('authentication that answers later', () => {
   });
 
   it('knows nobody in a call that did not pass it', () => {
-    expect(() => users.of({} as CallContext)).toThrow('does not know who calls');
+    expect(() => users.of({} as CallContext)).toThrow('not authenticated');
   });
 });
 

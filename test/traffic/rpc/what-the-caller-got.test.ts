@@ -191,7 +191,7 @@ describe('an error of a further call', () => {
     expect(await time.rejection((await clientOf(`s${hops}`)).get())).toMatchObject({
       code: 'dependency-failed',
       details: { code: 'sold-out' },
-      message: 'a call that the handler made has failed (sold-out): none is left',
+      message: 'a nested call failed (sold-out): none is left',
     });
     expect(codes).toEqual(['sold-out', ...Array<string>(hops).fill('dependency-failed')]);
   });

@@ -154,7 +154,7 @@ export class Call {
     this.isTooLarge = code === 'HPE_HEADER_OVERFLOW';
     if (this.isTooLarge) {
       const limit = this.#agent.settings.maxHeaderBytes;
-      this.fail(new MalformedError(`the head of the answer has more than ${limit} bytes; raise maxHeaderBytes`));
+      this.fail(new MalformedError(`the response headers have more than ${limit} bytes; raise maxHeaderBytes`));
     } else if (code.startsWith('HPE_')) {
       this.fail(new MalformedError(`the answer is not valid HTTP/1.1 (${error!.message})`, { cause: error }));
     } else if (error === undefined || (this.isSent && code === 'ECONNRESET' && syscall === undefined)) {
@@ -178,7 +178,7 @@ export class Call {
 }
 
 function unasked(): MalformedError {
-  return new MalformedError('the server has sent an answer or changed to a protocol that nobody asked for');
+  return new MalformedError('the server sent a response or a protocol upgrade that was not requested');
 }
 
 /** A connection has ended before the answer. Code `connection-lost`. */

@@ -35,7 +35,7 @@ export function failureOf(error: unknown): ProxyFailure {
 export function checkPage(page: ErrorPage): ErrorPage {
   const { type, body } = Object(page) as Partial<ErrorPage>;
   if (typeof type === 'string' && /^[\t -~]+$/.test(type) && typeof body === 'string') return page;
-  throw new InvalidOptionError('what errorPage returned', page, "like { type: 'text/html', body: '<h1>Sorry</h1>' }");
+  throw new InvalidOptionError('the result of errorPage', page, "like { type: 'text/html', body: '<h1>Sorry</h1>' }");
 }
 
 /** A page in HTML for people, and JSON for programs that ask for it. Names no server. */

@@ -17,7 +17,7 @@ export function toRequest(incoming: IncomingMessage, upload: Upload, signal: Abo
   const { method = 'GET', socket } = incoming;
   const { authority, path } = splitTarget(incoming.url ?? '/');
   if (!path.startsWith('/') || path.includes('#') || CHANGED_BY_URL.test(path.split('?', 1)[0]!)) {
-    throw new TypeError('the target must be a path without a backslash, a fragment and the segments . and ..');
+    throw new TypeError('the request target must be a path with no backslash, fragment, or . or .. segment');
   }
   const host = authority ?? hostOf(incoming);
   if (!AUTHORITY.test(host)) throw new TypeError('the host must be one name or address, with or without a port');

@@ -47,7 +47,7 @@ export function addField(fields: string[], name: string, value: unknown, source:
 function whyNotSendable(value: unknown): string {
   if (typeof value !== 'string') {
     const kind = value === undefined || value === null || typeof value === 'number' ? value : `of type ${typeof value}`;
-    return `is ${kind}; give a text, or remove the header`;
+    return `is ${kind}; give a string, or remove the header`;
   }
   const code = value.codePointAt(value.search(NOT_SENDABLE))!.toString(16).toUpperCase().padStart(4, '0');
   return `has the character U+${code}, which cannot be sent; encode the value, for instance with encodeURIComponent`;
@@ -77,7 +77,7 @@ function checkChanges(source: string, given: unknown): Changes {
   for (const [name, value] of Object.entries(given as HeaderChanges)) {
     const key = checkToken(`a name in ${source}`, name).toLowerCase();
     if (OF_CONNECTION.has(key) || key === 'expect' || (key === 'host' && typeof value !== 'string'))
-      throw new QuorateError('invalid-option', `the header ${name} in ${source} is up to the proxy; leave it out`);
+      throw new QuorateError('invalid-option', `the header ${name} in ${source} is managed by the proxy; leave it out`);
     removed.add(key);
     if (value !== null) addField(added, name, value, source);
   }

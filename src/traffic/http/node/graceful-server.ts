@@ -198,7 +198,7 @@ export class GracefulServer implements AsyncDisposable {
 
   #cut(): void {
     const { length } = this.#responses.filter(({ headersSent }) => !headersSent);
-    if (length > 0) this.#report(new TimeoutError(`${length} of its requests`, this.#timeoutMs));
+    if (length > 0) this.#report(new TimeoutError(`${length} of the open requests`, this.#timeoutMs));
     this.#server.closeAllConnections();
     for (const socket of this.#sockets) socket.destroy(); // those that were upgraded
   }

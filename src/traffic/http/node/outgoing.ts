@@ -28,7 +28,7 @@ export function hasLeft(response: ServerResponse): boolean {
  */
 export function cutShort(response: ServerResponse, cause?: unknown): void {
   if (http2StreamOf(response) === undefined) response.destroy();
-  else setImmediate(() => response.destroy(new Error('the answer broke off', { cause })));
+  else setImmediate(() => response.destroy(new Error('the response was cut off', { cause })));
 }
 
 /**

@@ -152,7 +152,7 @@ function add(fields: string[], { rawHeaders }: IncomingMessage, name: string, va
     addField(fields, name, value, 'request.headers');
   } catch (error) {
     if (!rawHeaders.some((sent) => NOT_SENDABLE.test(sent))) throw error;
-    throw new MalformedError('the request has a control character in a field');
+    throw new MalformedError('the request has a control character in a header');
   }
 }
 

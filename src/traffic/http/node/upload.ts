@@ -69,7 +69,7 @@ export class Upload {
     if (!this.mayBeTooLong) await tooLong.promise;
     const hasEnded = await waitAtMost({ clock: systemClock, timeoutMs: LINGER_MS }, ended.promise);
     socket.off('close', end);
-    this.#fail('the rest of the body did not come in time after the answer');
+    this.#fail('the response was sent, and the rest of the request body did not arrive in time');
     return hasEnded ?? false;
   }
 
@@ -103,7 +103,7 @@ export class Upload {
     if (target !== null && target.controller.desiredSize! > 0) return;
     if (!this.#isDraining) this.#incoming.pause();
     else if (target?.stream.locked === false)
-      this.#fail('the body was dropped, since nothing read it before the answer');
+      this.#fail('the request body was discarded; start reading it before you return the response');
   }
 
   #fail(message: string): void {

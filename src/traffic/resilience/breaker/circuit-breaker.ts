@@ -70,13 +70,13 @@ function checkBreaker(options: CircuitBreakerOptions): BreakerSettings {
   checkOptionKeys('CircuitBreaker', options, KEYS);
   const { windowMs, windowCalls, onStateChange } = options;
   if (windowMs !== undefined && windowCalls !== undefined)
-    throw new InvalidOptionError('windowCalls', windowCalls, 'left out when there is windowMs');
+    throw new InvalidOptionError('windowCalls', windowCalls, 'left out if windowMs is set');
   const positive = { min: 1, integer: false };
   const most = checkNumber('windowCalls', windowCalls ?? 1_000_000, { min: 1, max: 1_000_000 });
   const openMs = checkNumber('openMs', options.openMs ?? 5000, positive);
   const failureRate = checkNumber('failureRate', options.failureRate ?? 0.5, { min: 0, max: 1, integer: false });
   if (failureRate === 0)
-    throw new InvalidOptionError('failureRate', failureRate, 'more than 0, or it opens without a failure');
+    throw new InvalidOptionError('failureRate', failureRate, 'more than 0');
   return {
     failureRate,
     window:

@@ -65,7 +65,7 @@ export class ConcurrencyLimiter implements Policy {
     checkOptionKeys('ConcurrencyLimiter', options, 'algorithm windowMs minCalls isDrop clock');
     this.#algorithm = options.algorithm ?? gradient2();
     if (typeof (this.#algorithm as Partial<ConcurrencyAlgorithm>).update !== 'function')
-      throw new InvalidOptionError('algorithm', this.#algorithm, 'what aimd(), vegas() or gradient2() returns');
+      throw new InvalidOptionError('algorithm', this.#algorithm, 'a result of aimd(), vegas() or gradient2()');
     this.#windowMs = checkNumber('windowMs', options.windowMs ?? 1000, { min: 0, integer: false });
     this.#minCalls = checkNumber('minCalls', options.minCalls ?? 10, { min: 1 });
     this.#isDrop = checkFunction('isDrop', options.isDrop ?? isOverload);

@@ -46,7 +46,7 @@ export class DividedRateLimiter implements Policy {
     checkOptionKeys('DividedRateLimiter', options, DIVIDED_KEYS);
     const { members = 1, maxMembers = 1000 } = options;
     this.#maxMembers = checkNumber('maxMembers', maxMembers, { min: 1 });
-    this.#report = reporter(options, 'a shared rate limit keeps its last share');
+    this.#report = reporter(options, 'the rate limiter keeps its previous member count');
     const own = pickOptions(options, 'limit windowMs burst maxKeys clock');
     this.#limiter = new RateLimiter({ ...own, algorithm: (rule) => this.#shared(rule) });
     this.#clock = checkClock(options.clock);

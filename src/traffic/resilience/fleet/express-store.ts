@@ -52,9 +52,9 @@ export function expressRateLimitStore(limiter: SharedRateLimiter): ExpressRateLi
     prefix,
     init({ limit, windowMs }) {
       if (typeof limit === 'number') most = limit;
-      if (limit !== rule.limit) throw new InvalidOptionError('limit', limit, `${rule.limit}, as that of the limiter`);
+      if (limit !== rule.limit) throw new InvalidOptionError('limit', limit, `${rule.limit}, as in the limiter`);
       if (windowMs !== rule.windowMs)
-        throw new InvalidOptionError('windowMs', windowMs, `${rule.windowMs}, as that of the limiter`);
+        throw new InvalidOptionError('windowMs', windowMs, `${rule.windowMs}, as in the limiter`);
     },
     async increment(key) {
       const { allowed, remaining, resetMs, retryAfterMs } = await limiter.consume(key);

@@ -47,7 +47,7 @@ export function debtAfter(debt: number, charge: Charge, capacity: number): numbe
 /** What keeps the keys of a limiter apart from those of others. @throws InvalidOptionError */
 export function prefixOf({ limit, windowMs, burst }: RateRule, name = 'default'): string {
   if (typeof name === 'string' && /^[\w./-]{1,64}$/.test(name)) return `${name}:${limit}/${windowMs}/${burst}:`;
-  throw new InvalidOptionError('name', name, '1 to 64 letters, digits and the signs _ . / -');
+  throw new InvalidOptionError('name', name, '1 to 64 letters, digits and the characters _ . / -');
 }
 
 /** A key in visible ASCII, which each store keeps as it is, whatever its encoding. Different keys stay different. */

@@ -97,8 +97,8 @@ class RedisStore implements LimitStore {
   constructor(options: RedisRateLimiterOptions, rule: RateRule) {
     const { redis, name, keyPrefix = 'quorate:limit:', batchSize = 32 } = options;
     if (typeof (redis as Partial<ScriptClient> | undefined)?.eval !== 'function')
-      throw new InvalidOptionError('redis', redis, 'a client of Redis with eval, such as that of ioredis');
-    if (typeof keyPrefix !== 'string') throw new InvalidOptionError('keyPrefix', keyPrefix, 'a text');
+      throw new InvalidOptionError('redis', redis, 'a Redis client with eval, such as an ioredis client');
+    if (typeof keyPrefix !== 'string') throw new InvalidOptionError('keyPrefix', keyPrefix, 'a string');
     this.#redis = redis;
     this.#isVerbatim = options.keyPrefix !== undefined && name === undefined;
     this.prefix = this.#isVerbatim ? keyPrefix : keyPrefix + prefixOf(rule, name);
@@ -141,6 +141,6 @@ function warnOfOtherRule(options: RedisRateLimiterOptions, keyPrefix: string, ru
   if (rules.size === MAX_RULES) rules.clear();
   rules.set(keyPrefix, own);
   if (other === own) return;
-  const problem = `two limiters with the keyPrefix "${keyPrefix}" use up each other's calls: ${other}, and ${own}`;
+  const problem = `two limiters with the keyPrefix "${keyPrefix}" share their counts but have different limits: ${other}, and ${own}`;
   warn(options, 'invalid-option', `${problem}; give each a name`);
 }

@@ -104,7 +104,7 @@ export abstract class SharedRateLimiter implements Policy {
       timeoutMs: checkNumber('timeoutMs', timeoutMs, { min: 1, integer: false }),
       retryMs,
       clock: this.#clock,
-      report: reporter(options, `${store.name} is away, and its rate limit applies whenAway: '${whenAway}'`),
+      report: reporter(options, `${store.name} is unavailable, so the rate limiter follows whenAway: '${whenAway}'`),
     });
   }
 
@@ -160,7 +160,7 @@ export abstract class SharedRateLimiter implements Policy {
   async run<T>(task: Task<T>, options?: CallOptions): Promise<T> {
     const signal = signalOf(options);
     const { allowed, retryAfterMs } = await this.#consume(options?.key ?? '', 1, signal);
-    if (!allowed) throw new RefusedError('rate-limited', 'there are too many calls', retryAfterMs);
+    if (!allowed) throw new RefusedError('rate-limited', 'the rate limit was exceeded', retryAfterMs);
     signal?.throwIfAborted();
     return await task(signal);
   }
@@ -230,6 +230,6 @@ export abstract class SharedRateLimiter implements Policy {
   /** @throws RefusedError if calls are refused instead */
   #sharesWhileAway(): boolean {
     if (this.#whenAway !== 'refuse') return this.#whenAway === 'share';
-    throw new RefusedError('limit-unavailable', `${this.#storeName}, which has the limit, is away`, this.#retryMs);
+    throw new RefusedError('limit-unavailable', `cannot check the rate limit: ${this.#storeName} is unavailable`, this.#retryMs);
   }
 }

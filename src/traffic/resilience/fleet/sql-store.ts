@@ -59,7 +59,7 @@ export class SqlStore implements LimitStore {
     this.#table = table;
     this.#upserts = { one: upsertOf(table.name, afterOne), many: upsertOf(table.name, afterMany) };
     this.#clock = checkClock(options.clock);
-    this.#report = reporter(options, `old rows of ${table.name} were not removed`);
+    this.#report = reporter(options, `could not delete expired rows from ${table.name}`);
   }
 
   async charge(charges: readonly Charge[], capacity: number): Promise<readonly number[]> {

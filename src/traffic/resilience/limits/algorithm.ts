@@ -36,5 +36,5 @@ export interface LimitAlgorithm {
 
 /** For algorithms that allow the whole limit at once. @throws InvalidOptionError */
 export function refuseBurst({ limit, burst }: RateRule): void {
-  if (burst !== limit) throw new InvalidOptionError('burst', burst, 'left out: only gcra has one');
+  if (burst !== limit) throw new InvalidOptionError('burst', burst, 'left out, since only gcra supports it');
 }

@@ -125,7 +125,7 @@ export class LeakyQueue implements Policy, AsyncDisposable {
     if (waitMs > this.#maxWaitMs || this.#queued >= this.#maxQueued) {
       this.#refused++;
       if (waitMs <= this.#maxWaitMs) throw new OverloadedError('the leaky queue', this.#maxQueued);
-      throw new RefusedError('rate-limited', 'too many calls wait', waitMs - this.#maxWaitMs);
+      throw new RefusedError('rate-limited', 'the call would wait longer than maxWaitMs', waitMs - this.#maxWaitMs);
     }
     const waiter = deferred();
     const unwatch = watchLimit({ clock: this.#clock, signal }, () => {}, waiter.reject);

@@ -154,7 +154,7 @@ export class RateLimiter implements Policy {
     const { key = '' } = options ?? {};
     const now = this.#clock.now();
     if (this.allow(key, 1, now)) return await task(signal);
-    throw new RefusedError('rate-limited', 'there are too many calls', this.look(key, now).retryAfterMs);
+    throw new RefusedError('rate-limited', 'the rate limit was exceeded', this.look(key, now).retryAfterMs);
   }
 
   /** Gives calls back. Only `gcra` can count them so. @internal */

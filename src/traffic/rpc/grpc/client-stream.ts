@@ -43,7 +43,7 @@ export interface StreamOwner {
   release(stream: ClientStream): void;
 }
 
-const REMEDY = 'ask for less at once, or raise maxMessageBytes of the client';
+const REMEDY = 'request less data, or raise maxMessageBytes of the client';
 
 /** One attempt of a call on a stream of HTTP/2, from its wait for a connection to its status. */
 export class ClientStream implements Carried {
@@ -90,7 +90,7 @@ export class ClientStream implements Carried {
       this.#stream = session.request(fields, this.#reset && { signal: this.#reset.signal });
     } catch (cause) {
       this.#cancel(
-        new QuorateError('unreachable', `no stream to ${this.#request.attempt.to} can be opened`, { cause }),
+        new QuorateError('unreachable', `cannot open a stream to ${this.#request.attempt.to}`, { cause }),
       );
       return undefined;
     }
@@ -120,7 +120,7 @@ export class ClientStream implements Carried {
     const { attempt, target, connection } = this.#request;
     const [what, ms] = [`${target.path} on ${attempt.to}`, attempt.call.timeoutMs];
     if (this.#stream !== undefined) return new TimeoutError(what, ms);
-    const why = connection.isReady ? 'the server took no more streams at once' : 'there was no connection yet';
+    const why = connection.isReady ? 'the server was at its limit of concurrent streams' : 'there was no connection yet';
     return new TimeoutError(what, ms, { outcome: 'failed', cause: new Error(why) });
   }
 
@@ -197,7 +197,7 @@ export class ClientStream implements Carried {
     if (bytes !== undefined && (await answer.next()) === undefined) return decodeOutput(target.codecs.output, bytes);
     if (this.#failure !== undefined) throw this.#failure.reason;
     const found = `${attempt.to} answered ${target.path} with ${bytes === undefined ? 'no message' : 'several messages'}`;
-    throw new RequestError('not-supported', `${found} in place of one; compare the contracts of both sides`);
+    throw new RequestError('not-supported', `${found} instead of one; compare the contracts of both sides`);
   }
 
   /** Those that came before an error of the server are read first. */

@@ -58,7 +58,7 @@ export class GrpcClient implements AsyncDisposable {
 
   /** The functions of a service: `await client.service(stock).reserve({ item: 'a' })`. Make them once, not for each call. */
   service<M extends Methods>(definition: ServiceDefinition<M>): ServiceClient<M> {
-    const { name, methods, codec } = checkOptions('service', definition, 'what defineService returned');
+    const { name, methods, codec } = checkOptions('service', definition, 'a result of defineService()');
     const { middleware, timeoutMs, codecs: given, ...rules } = this.#rules;
     const codecs = codec === undefined ? given : [codec, ...given];
     const targets = new Map(Object.keys(methods).map((method) => [method, targetOf(codecs, name, method)]));

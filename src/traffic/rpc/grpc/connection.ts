@@ -187,12 +187,12 @@ export class Connection {
     this.goAway = { code, lastStreamId };
     if (data?.toString('latin1') === 'too_many_pings') {
       settings.keepAliveMs = Math.max(settings.keepAliveMs, 2 * this.#keepAliveMs);
-      const remedy = `the pause is now ${settings.keepAliveMs} ms; raise keepAliveMs`;
+      const remedy = `the ping interval is now ${settings.keepAliveMs} ms; raise keepAliveMs`;
       report(
         new QuorateError('connection-lost', `${this.address} closed a connection for too many pings, and ${remedy}`),
       );
     }
-    this.drain('takes no more calls on this connection');
+    this.drain('accepts no more calls on this connection');
   }
 
   #lost(cause?: unknown): void {
@@ -202,7 +202,7 @@ export class Connection {
     const found = cause === undefined ? 'it closed the connection' : reasonOf(cause).trim();
     const { code = 'ECONNRESET' } = Object(cause) as { readonly code?: unknown };
     const isOtherProtocol = /^(ERR_HTTP2_|ERR_SSL_|ECONNRESET|EPIPE)/.test(String(code));
-    const remedy = isOtherProtocol ? '; check that it speaks gRPC, and that the option tls fits it' : '';
+    const remedy = isOtherProtocol ? '; check that the server speaks gRPC, and that both sides agree on tls' : '';
     this.#retire(new QuorateError('dial-failed', `cannot connect to ${this.address}: ${found}${remedy}`, { cause }));
   }
 

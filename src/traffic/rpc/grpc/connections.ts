@@ -71,7 +71,7 @@ export class Connections {
     for (const [address, { connection }] of this.#servers) {
       if (kept.has(address)) continue;
       this.#servers.delete(address);
-      connection?.drain('is no longer among the servers');
+      connection?.drain('was removed from the list of servers');
     }
   }
 

@@ -25,7 +25,7 @@ export interface CallSettings {
   readonly hold: (bytes: number) => boolean;
 }
 
-const REMEDY = 'send less at once, or raise maxMessageBytes of the server';
+const REMEDY = 'send smaller messages, or raise maxMessageBytes of the server';
 
 /** One call on a stream of HTTP/2, from its header fields to its trailers. */
 export class IncomingCall implements ArrivedCall, ServedStreams {
@@ -135,7 +135,7 @@ export class IncomingCall implements ArrivedCall, ServedStreams {
     const change = Math.max(bytes, -this.#heldBytes);
     this.#heldBytes += change;
     if (this.#settings.hold(change) || change <= 0) return;
-    throw new RequestError('overloaded', 'the server has too many bytes of messages that wait; try again later');
+    throw new RequestError('overloaded', 'the server's message buffers are full; try again later');
   }
 
   /** A client that streams both ways may wait for the headers before it sends. */

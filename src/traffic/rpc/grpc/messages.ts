@@ -120,11 +120,11 @@ export class IncomingMessages {
 
   async #decompress(flags: number, bytes: Uint8Array): Promise<Uint8Array> {
     const [encoding = 'identity', { maxBytes, remedy }] = [this.#encoding as string | undefined, this.#limits];
-    if (flags !== COMPRESSED) throw new MalformedError(`a message has the flags ${flags}, which gRPC does not know`);
+    if (flags !== COMPRESSED) throw new MalformedError(`a message has the flags ${flags}, which are invalid in gRPC`);
     if (encoding === 'identity')
-      throw new MalformedError('a message is compressed, but grpc-encoding does not say how');
+      throw new MalformedError('a message is compressed, but grpc-encoding names no compression');
     if (encoding !== 'gzip')
-      throw new MalformedError(`a message has the compression ${encoding.slice(0, 40)}, which was not offered`);
+      throw new MalformedError(`a message uses the unsupported compression ${encoding.slice(0, 40)}; use gzip`);
     try {
       return await promisify(gunzip)(bytes, { maxOutputLength: maxBytes });
     } catch (cause) {

@@ -39,7 +39,7 @@ export function errorOfHead(fields: IncomingHttpHeaders, sentType: string, addre
     return unknown(HTTP_CODES[status] ?? 'not-rpc', `${address} answered with the HTTP status ${status}; ${remedy}`);
   }
   if (type === sentType || type === 'application/grpc' || codecTypeOf(type) === codecTypeOf(sentType)) return undefined;
-  const found = `${address} answered ${sentType} with ${type?.slice(0, 80) ?? 'no content type'}`;
+  const found = `${address} answered a call in ${sentType} with ${type?.slice(0, 80) ?? 'no content type'}`;
   if (codecTypeOf(type) === undefined) return unknown('not-rpc', `${found}; ${remedy}`);
   return unknown('internal', `${found}; give client and server the same codec`);
 }
@@ -53,7 +53,7 @@ export function refusalOf(
   { goAway, address }: Connection,
 ): QuorateError | undefined {
   if (goAway !== undefined && goAway.code !== constants.NGHTTP2_INTERNAL_ERROR && id! > goAway.lastStreamId) {
-    return new QuorateError('draining', `${address} closed the connection before it took the call`);
+    return new QuorateError('draining', `${address} closed the connection before it accepted the call`);
   }
   // Node.js gives the code of a GOAWAY to all streams, also to those that the server has taken.
   if (rstCode !== constants.NGHTTP2_REFUSED_STREAM || goAway?.code === rstCode) return undefined;

@@ -71,7 +71,7 @@ class Catalog {
     }
     if (question.listServices !== undefined) return { listServicesResponse: { service: this.#services() } };
     return {
-      errorResponse: { errorCode: INVALID_ARGUMENT, errorMessage: 'the request asks for nothing that is known here' },
+      errorResponse: { errorCode: INVALID_ARGUMENT, errorMessage: 'the reflection request is empty or not supported' },
     };
   }
 

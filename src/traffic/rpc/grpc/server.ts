@@ -136,7 +136,7 @@ export class GrpcServer implements AsyncDisposable {
     if (this.#listener instanceof SecureServer && !context.ca === !this.#settings.tls?.ca) {
       return this.#listener.setSecureContext(context);
     }
-    const allowed = 'of the kind that the server was opened with; open another server to change that';
+    const allowed = 'of the same kind as at the start; to turn TLS or ca on or off, open a new server';
     throw new InvalidOptionError('tls', context.ca === undefined ? 'without ca' : 'with ca', allowed);
   }
 
@@ -159,7 +159,7 @@ export class GrpcServer implements AsyncDisposable {
     const closed = this.#graceful.close();
     await waitAtMost({ clock: this.#server.clock, timeoutMs: delayMs + timeoutMs }, closed);
     const { size } = this.#calls;
-    if (this.status().state !== 'closed' && size > 0) this.#report(new TimeoutError(`${size} of its calls`, timeoutMs));
+    if (this.status().state !== 'closed' && size > 0) this.#report(new TimeoutError(`${size} of the open calls`, timeoutMs));
     this.#calls.close(new ClosedError('the gRPC server'));
     await closed;
   }
@@ -177,7 +177,7 @@ function servicesOf({ routes }: RpcServer): string[] {
 }
 
 function notGrpc(): Response {
-  const text = 'This port takes calls of gRPC: POST over HTTP/2, with the content type application/grpc.\n';
+  const text = 'This port serves only gRPC: POST over HTTP/2, with the content type application/grpc.\n';
   return new Response(text, { status: 415 });
 }
 
@@ -189,7 +189,7 @@ function notGrpc(): Response {
  * @throws QuorateError with code `address-in-use` or `address-unavailable`
  */
 export async function openGrpcServer(server: RpcServer, options: GrpcServerOptions): Promise<GrpcServer> {
-  if (!(server instanceof RpcServer)) throw new InvalidOptionError('server', server, 'what rpcServer returned');
+  if (!(server instanceof RpcServer)) throw new InvalidOptionError('server', server, 'a result of rpcServer()');
   if (server.status().state !== 'open') throw new ClosedError('the RPC server');
   return GrpcServer.open(server, options);
 }

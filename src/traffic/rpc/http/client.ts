@@ -226,7 +226,7 @@ function linesOf(
 ): ReadableStream {
   if (!canStreamBodies()) {
     const remedy = 'use rpcClient with WebSockets, or a method that takes a list';
-    throw new QuorateError('not-supported', `fetch of this platform cannot send a stream; ${remedy}`);
+    throw new QuorateError('not-supported', `this platform's fetch cannot send a stream; ${remedy}`);
   }
   const sending = new Interruptible();
   const stopped = new ClosedError('the stream');
@@ -282,7 +282,7 @@ async function* itemsOf(
       count++;
       yield decodeItem(mapping, result);
     }
-    throw new QuorateError('connection-lost', 'the stream broke off', { outcome: 'unknown' });
+    throw new QuorateError('connection-lost', 'the stream was cut off before its end', { outcome: 'unknown' });
   } catch (cause) {
     const error = callError(cause, signal);
     failed(error);

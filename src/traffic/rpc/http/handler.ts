@@ -68,7 +68,7 @@ export function httpHandler(
     throw new InvalidOptionError('challenge', challenge, 'one line of ASCII, such as Basic realm="shop"');
   }
   const maxBodyBytes = checkNumber('maxBodyBytes', options.maxBodyBytes ?? 8 << 20, { min: 1 });
-  const report = reporter(options, 'an HTTP request could not be made into a call');
+  const report = reporter(options, 'httpHandler could not read a request');
   const tell = (error: unknown, request: Request): QuorateError => {
     if (!isQuorateError(error) && !request.signal.aborted && meaningOf(error).kind === 'other') report(error);
     return toldOf(error);
@@ -87,7 +87,7 @@ export function httpHandler(
   };
 }
 
-const NOT_GRPC = 'httpHandler cannot speak gRPC or gRPC-Web; call by Connect, or serve gRPC with openGrpcServer';
+const NOT_GRPC = 'httpHandler cannot speak gRPC or gRPC-Web; use Connect, or serve gRPC with openGrpcServer';
 
 /** @param ownTypes - the content types of the server's codecs, which mean what they did before it knew Connect */
 function protocolOf(request: Request, ownTypes: ReadonlySet<string>): 'own' | 'connect' | 'grpc' {
@@ -102,7 +102,7 @@ function protocolOf(request: Request, ownTypes: ReadonlySet<string>): 'own' | 'c
 async function answer(server: RpcServer, request: Request, prefix: string, maxBodyBytes: number): Promise<Response> {
   const path = pathOf(request, prefix);
   if (request.method !== 'POST' && request.method !== 'PUT') {
-    throw new RequestError('method-not-allowed', 'calls are POST requests');
+    throw new RequestError('method-not-allowed', 'calls must be POST requests');
   }
   const route = server.route(path);
   const { codecs, stream } = route;

@@ -107,7 +107,7 @@ export class LineReader implements AsyncIterable<unknown> {
 }
 
 function tooLarge(maxBytes: number): QuorateError {
-  const remedy = 'send smaller items, or for those of clients raise maxBodyBytes of httpHandler';
+  const remedy = 'send smaller items, or raise maxBodyBytes of httpHandler if a client sends them';
   const message = `an item of the stream has more than ${maxBytes} bytes; ${remedy}`;
   return new QuorateError('too-large', message, { outcome: 'unknown' });
 }

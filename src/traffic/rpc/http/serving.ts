@@ -20,7 +20,7 @@ export function pathOf(request: Request, prefix: string): string {
   const [, service = '', method = '', more] = pathname.startsWith(`${prefix}/`)
     ? pathname.slice(prefix.length).split('/')
     : [];
-  if (more !== undefined || method === '') throw new RequestError('unknown-method', 'paths are /service/method');
+  if (more !== undefined || method === '') throw new RequestError('unknown-method', 'the path must be /service/method');
   return `${service}/${method}`;
 }
 

@@ -56,5 +56,5 @@ function refusal(error: unknown): unknown {
 }
 
 function unauthenticated(cause?: unknown): RequestError {
-  return new RequestError('unauthenticated', 'the server does not know who calls', { cause });
+  return new RequestError('unauthenticated', 'the caller is not authenticated; send valid credentials', { cause });
 }

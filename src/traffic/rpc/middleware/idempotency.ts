@@ -57,7 +57,7 @@ function ordered(value: unknown): unknown {
 /** The answer of the first call. The server tells of its error as it did then. */
 function answerAgain(first: Kept, call: ServedCall): Promise<unknown> {
   if (streamsOutput(call.stream)) {
-    const message = 'a stream with this idempotency key has begun before, and its items are not kept; use a new key';
+    const message = 'this idempotency key was already used for a stream, which cannot be replayed; use a new key';
     throw new RequestError('result-not-kept', message, { outcome: 'unknown' });
   }
   return first.answer.finally(() => (call.hasBegun = first.hasBegun));
@@ -89,7 +89,7 @@ export function idempotencyKeys(options: IdempotencyKeysOptions = {}): Middlewar
       if (until > now && calls.size < maxKeys) break;
       if (until <= now || isOver) calls.delete(name);
     }
-    if (calls.size >= maxKeys) throw new OverloadedError('calls with an idempotency key', maxKeys);
+    if (calls.size >= maxKeys) throw new OverloadedError('the store of idempotency keys', maxKeys);
   };
 
   return (next) => (input, context) => {
@@ -101,7 +101,7 @@ export function idempotencyKeys(options: IdempotencyKeysOptions = {}): Middlewar
     const known = calls.get(name);
     if (known !== undefined && known.until > now) {
       if (known.inputSum === inputSum) return answerAgain(known, context as ServedCall);
-      throw new RequestError('key-reused', 'the idempotency key belongs to a call with another input; use a new one');
+      throw new RequestError('key-reused', 'this idempotency key was already used with another input; use a new key');
     }
     makeRoom(now);
     const answer = Promise.resolve().then(() => next(input, context));

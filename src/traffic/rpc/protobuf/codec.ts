@@ -66,7 +66,7 @@ function guess(root: ProtobufRoot, name: string, services: readonly Service[]): 
   warn(
     {},
     'invalid-option',
-    `the service ${name} can be ${all}, and is taken for ${nameOf(taken)}; give its full name`,
+    `the service name ${name} can mean ${all}, and ${nameOf(taken)} is used; give the full name`,
   );
   return taken;
 }
@@ -117,7 +117,7 @@ export function methodCodecs(method: ServiceMethod, form: ValueForm, onRead?: (v
         onRead?.(values);
         return values;
       } catch (cause) {
-        throw new MalformedError(`the value is not the message that it must be: ${reasonOf(cause)}`, { cause });
+        throw new MalformedError(`the value does not match its Protobuf type: ${reasonOf(cause)}`, { cause });
       }
     },
   });

@@ -84,7 +84,7 @@ function checkField(field: Field, message: Fields, path: string): void {
     for (let i = 0; i < value.length; i++) checkValue(field, value[i], pathTo(path, i));
   } else {
     const rival = partOf?.oneof.find((other) => other !== name && (message[other] ?? null) !== null);
-    if (rival !== undefined) throw new NotEncodableError(path, `is in one oneof with ${rival}; set only one of them`);
+    if (rival !== undefined) throw new NotEncodableError(path, `is in the same oneof as ${rival}; set only one of them`);
     checkValue(field, value, path);
   }
 }
@@ -120,7 +120,7 @@ function problemOfEnum({ values, valuesById, _features }: Enum, value: unknown):
   if (typeof value === 'string' && Object.hasOwn(values, value)) return undefined;
   const isInt32 = problemOfScalar('int32', value) === undefined;
   if (isInt32 && (_features['enum_type'] !== 'CLOSED' || (value as number) in valuesById)) return undefined;
-  return `must be one of the texts ${Object.values(valuesById).join(', ')}`;
+  return `must be one of the strings ${Object.values(valuesById).join(', ')}`;
 }
 
 function problemOfScalar(type: string, value: unknown): string | undefined {

@@ -134,7 +134,7 @@ function read(fields: Fields, wire: WireReader): Values {
     const list = repeated && ((values[name] ??= []) as unknown[]);
     if (list !== undefined && form === DELIMITED && isVarint(type))
       for (const items = wire.items(); items.hasMore;) list.push(readValue(type, items));
-    else if (form !== (isVarint(type) ? VARINT : DELIMITED)) throw malformed(`has another type for ${name}`);
+    else if (form !== (isVarint(type) ? VARINT : DELIMITED)) throw malformed(`has the wrong wire type for ${name}`);
     else if (list === undefined) values[name] = readValue(type, wire);
     else list.push(readValue(type, wire));
   }

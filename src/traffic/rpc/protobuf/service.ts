@@ -107,7 +107,7 @@ function typesOf(declared: ServiceMethod): Record<'input' | 'output', MessageTyp
     const { resolvedRequestType, resolvedResponseType } = declared.resolve();
     return { input: prepare(resolvedRequestType), output: prepare(resolvedResponseType) };
   } catch (cause) {
-    const allowed = `complete (${reasonOf(cause)}); use protobuf.load, which follows imports, and not protobuf.parse`;
+    const allowed = `fully defined (${reasonOf(cause)}); use protobuf.load, since protobuf.parse ignores imports`;
     throw new InvalidOptionError('the method', nameOf(declared), allowed);
   }
 }

@@ -55,7 +55,7 @@ export class WireReader {
     else if (form === DELIMITED) this.bytes();
     else if (form === FIXED_64 || form === FIXED_32) this.#take(form === FIXED_64 ? 8 : 4);
     else if (form === GROUP) this.group(tag, (inner) => this.skip(inner));
-    else throw malformed(`has a field of the wire type ${form}`);
+    else throw malformed(`has a field with the invalid wire type ${form}`);
   }
 
   /** They share their memory with the input. */
@@ -68,7 +68,7 @@ export class WireReader {
     try {
       return decoder.decode(bytes);
     } catch {
-      throw malformed('has a text that is not UTF-8');
+      throw malformed('has a string that is not UTF-8');
     }
   }
 
@@ -111,7 +111,7 @@ export class WireReader {
 }
 
 function checkDepth(depth: number): number {
-  if (depth > MAX_DEPTH) throw malformed(`is nested more than ${MAX_DEPTH} times`);
+  if (depth > MAX_DEPTH) throw malformed(`is nested more than ${MAX_DEPTH} levels deep`);
   return depth;
 }
 

@@ -10,7 +10,7 @@ export function writeMessage(type: MessageType, given: unknown): Uint8Array {
     return type.encode(type.fromObject(value as object)).finish();
   } catch (cause) {
     if (isQuorateError(cause)) throw cause;
-    const message = `the value does not fit its message: ${(cause as Error).message}`;
+    const message = `the value does not match its Protobuf type: ${(cause as Error).message}`;
     throw new QuorateError('not-encodable', message, { cause });
   }
 }

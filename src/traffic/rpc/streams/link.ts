@@ -141,7 +141,7 @@ export class Link implements ServedStreams {
     if (n > this.#received) return this.fail(lost(this.peer));
     if (this.#allowed <= 0)
       return this.fail(
-        new QuorateError('overloaded', `${this.peer} sends more than was asked for`, { outcome: 'unknown' }),
+        new QuorateError('overloaded', `${this.peer} sent more stream data than flow control allows`, { outcome: 'unknown' }),
       );
     const bytes = ITEM_BYTES + item.length;
     this.#allowed -= bytes;
@@ -198,7 +198,7 @@ function lost(peer: NodeId): QuorateError {
 /** The outcome is unknown, since the handler has begun. */
 function tooLarge(bytes: number, channel: Channel, peer: NodeId): QuorateError {
   const maxBytes = channel.maxBytesTo?.(peer) ?? channel.supports.maxBytes;
-  const found = `an item of the stream has ${bytes} bytes, and a message to ${peer} at most ${maxBytes} with its header`;
+  const found = `an item of the stream has ${bytes} bytes, but the limit for ${peer} is ${maxBytes}, including the header`;
   const remedy = 'send smaller items, or raise maxFrameBytes (TCP, WebSocket) or maxMessageBytes of both transports';
   return new QuorateError('too-large', `${found}; ${remedy}`, { outcome: 'unknown' });
 }

@@ -22,7 +22,7 @@ export async function sendEach(
   } catch (error) {
     // Not waited for: a generator that is stuck ends when it goes on.
     new Promise((resolve) => resolve(iterator.return?.())).catch(
-      report ?? reporter({}, 'the source of a stream failed as it was ended'),
+      report ?? reporter({}, 'the source of a stream threw an error while closing'),
     );
     throw error;
   }

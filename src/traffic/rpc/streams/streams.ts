@@ -93,7 +93,7 @@ export class Streams {
   accept(from: NodeId, stream: unknown, codecs?: MethodCodecs): Link {
     const { id, window } = Object(stream) as Readonly<Record<string, unknown>>;
     if (!isCount(id) || !isCount(window) || this.#links.has(id))
-      throw new MalformedError('the stream of a call is wrong');
+      throw new MalformedError('the call has an invalid stream id or window');
     return this.#add(new Link(id, from, this.#optionsWith(codecs?.output, codecs?.input), { credit: window }));
   }
 

@@ -109,7 +109,7 @@ describe('Failover', () => {
     expect(() => new Regions({ targets: [] })).toThrow('targets is an array; it must be a list of at least one name');
     expect(() => new Regions({ mode: 'both' as 'active' })).toThrow('mode is "both"');
     expect(() => new Regions().failover.setAvailable('mars', true)).toThrow('one of: eu, us, asia');
-    expect(() => new Regions().failover.switchTo('us')).toThrow("only failback: 'manual'");
+    expect(() => new Regions().failover.switchTo('us')).toThrow("and failback: 'manual'");
   });
 });
 

@@ -43,7 +43,7 @@ describe('Retry', () => {
     const retry = new Retry({ random: () => 0, clock });
     for (const [windowMs, result] of [
       [1500, 'done at 1550'],
-      [3000, 'there are too many calls; try again after 3000 ms'],
+      [3000, 'the rate limit was exceeded; try again after 3000 ms'],
     ] as const) {
       const limiter = new RateLimiter({ limit: 1, windowMs, clock });
       const begunAt = clock.now();

@@ -129,7 +129,7 @@ describe('RateLimiter', () => {
       code: 'rate-limited',
       outcome: 'failed',
       retryAfterMs: 1000,
-      message: 'there are too many calls; try again after 1000 ms',
+      message: 'the rate limit was exceeded; try again after 1000 ms',
     });
     expect(await limiter.run(() => 8, { key: 'b' })).toBe(8);
     await expect(limiter.run(() => 9, { signal: AbortSignal.abort(new Error('enough')) })).rejects.toThrow('enough');

@@ -190,6 +190,6 @@ describe('TLS, against grpc-js', () => {
       await refusalOf(connect((await start()).server)),
       await refusalOf(connect(await grpcJsServer(), { tls: {} })),
     ];
-    for (const error of errors) expect(error?.message).toContain('the option tls');
+    for (const error of errors) expect(error?.message).toContain('agree on tls');
   });
 });

@@ -77,7 +77,7 @@ describe('a value arrives as it is, or is refused with its path', () => {
   it.each([...COMMON_CODECS.values()])('if it holds itself', (codec) => {
     const value: Record<string, unknown> = {};
     Object.assign(value, { a: value, b: value });
-    expect(() => codec.encode(value)).toThrow('holds itself');
+    expect(() => codec.encode(value)).toThrow('is circular');
   });
 });
 
@@ -186,14 +186,14 @@ describe('Protobuf', () => {
   it('names the path of a nested field, and not its value', () => {
     const codec = codecOf('repeated Outer parts = 1; Role role = 2;');
     expect(() => codec.encode({ parts: [{}, { role: 'secret' }] })).toThrow(
-      /^parts\[1\]\.role must be one of the texts ADMIN, GUEST$/,
+      /^parts\[1\]\.role must be one of the strings ADMIN, GUEST$/,
     );
   });
 
   it('takes one field of a oneof', () => {
     const codec = codecOf('oneof by { string card = 1; int32 account = 2; }');
     expect(codec.decode(codec.encode({ card: null, account: 0, other: undefined }))).toEqual({ account: 0 });
-    expect(() => codec.encode({ card: '', account: 0 })).toThrow('card is in one oneof with account');
+    expect(() => codec.encode({ card: '', account: 0 })).toThrow('card is in the same oneof as account');
   });
 
   it('keeps the rules of proto2', () => {

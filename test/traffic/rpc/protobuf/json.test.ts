@@ -38,11 +38,11 @@ describe('ProtoJSON', () => {
     ['{"oneString":"\\ud83d"}', 'lone surrogate'],
     ['{"oneBytes":"a"}', 'base64'],
     ['{"oneBytes":[1]}', 'base64'],
-    ['{"color":"GREEN"}', 'one of the texts'],
+    ['{"color":"GREEN"}', 'one of the strings'],
     ['{"manyInt32":[null]}', 'manyInt32[0]'],
     ['{"byInt64":{"x":"1"}}', 'key that is not of type int64'],
     ['{"oneInt32":1,"one_int32":2}', 'twice'],
-    ['{"cardNumber":"","account":1}', 'one oneof'],
+    ['{"cardNumber":"","account":1}', 'same oneof'],
     ['{"record":{}}', 'is required'],
     ['{"knownTimestamp":"2030-02-30T00:00:00Z"}', 'must be a time'],
     ['{"knownTimestamp":"0001-01-01T00:00:00+01:00"}', 'must be a time'],
@@ -68,7 +68,7 @@ describe('ProtoJSON', () => {
   });
 
   it('refuses JSON that is nested too deep', () => {
-    expect(() => read(`{"knownValue":${'['.repeat(1000)}${']'.repeat(1000)}}`)).toThrow('nested more than 100 times');
+    expect(() => read(`{"knownValue":${'['.repeat(1000)}${']'.repeat(1000)}}`)).toThrow('nested more than 100 levels');
   });
 
   it('does not round for a service that reads numbers', () => {

@@ -75,16 +75,16 @@ describe('messageCodec', () => {
     );
   });
 
-  it('reads a message that is nested 100 times, and none deeper', () => {
+  it('reads a message that is nested 100 levels, and none deeper', () => {
     const deepest = Array.from({ length: 100 }).reduce<object>((inner) => ({ inner }), {});
     expect(codec.decode(codec.encode(deepest))).toEqual(deepest);
-    expect(() => codec.decode(codec.encode({ inner: deepest }))).toThrow('nested more than 100 times');
+    expect(() => codec.decode(codec.encode({ inner: deepest }))).toThrow('nested more than 100 levels');
   });
 
   it.each([
     ['an integer of 65 bits', '20ffffffffffffffffff02', 'more than 64 bits'],
     ['the field number 0', '0001', 'out of range'],
-    ['another wire type', '0a00', 'another type for flag'],
+    ['another wire type', '0a00', 'wrong wire type for flag'],
     ['a text that is not UTF-8', '820101ff', 'not UTF-8'],
     ['a length beyond its end', '4205', 'cut short'],
     ['the end of a group that has not begun', '4c', 'wire type 4'],

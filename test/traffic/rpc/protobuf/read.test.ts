@@ -97,12 +97,12 @@ describe('a message that arrives', () => {
     expect(Buffer.from(input.encode({ a })).includes('__proto__')).toBe(true);
   });
 
-  it('may be nested 100 times', () => {
+  it('may be nested 100 levels', () => {
     const { input } = codecsOf('Outer inner = 1;');
     const wrap = (bytes: Uint8Array) => protobuf.Writer.create().uint32(10).bytes(bytes).finish();
     const deepest = Array.from({ length: 100 }).reduce<Uint8Array>(wrap, hex(''));
     expect(input.decode(deepest)).toHaveProperty('inner');
-    expect(() => input.decode(wrap(deepest))).toThrow('nested more than 100 times');
-    expect(() => input.decode(hex('13'.repeat(10_000)))).toThrow('nested more than 100 times');
+    expect(() => input.decode(wrap(deepest))).toThrow('nested more than 100 levels');
+    expect(() => input.decode(hex('13'.repeat(10_000)))).toThrow('nested more than 100 levels');
   });
 });

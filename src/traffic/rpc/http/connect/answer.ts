@@ -55,7 +55,7 @@ export function answerConnect(request: Request, settings: ConnectSettings): Resp
 function notAllowed(method: string, { stream }: Route): QuorateError {
   const needs =
     method === 'GET' && stream === 'none' ? '; GET needs idempotency_level = NO_SIDE_EFFECTS in the .proto file' : '';
-  return new RequestError('method-not-allowed', `calls are POST requests${needs}`);
+  return new RequestError('method-not-allowed', `calls must be POST requests${needs}`);
 }
 
 /** @throws MalformedError; RequestError with code `unsupported-type` */

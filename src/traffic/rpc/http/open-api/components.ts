@@ -55,7 +55,7 @@ export class Components {
 function takenApart(whole: Part, root: string, prefix: string): (readonly [string, unknown])[] {
   const { $schema, $id, $defs = {}, ...schema } = whole;
   if (typeof $schema === 'string' && !$schema.includes('2020-12')) {
-    throw new TypeError(`it follows ${$schema}, and OpenAPI 3.1 needs draft 2020-12`);
+    throw new TypeError(`the schema uses ${$schema}, but OpenAPI 3.1 needs draft 2020-12`);
   }
   const [names, taken] = [new Map<string, string>(), new Set([root])];
   for (const key of Object.keys($defs as Part)) {
@@ -97,7 +97,7 @@ function moved(schema: unknown, move: (reference: string) => string): unknown {
   if (Array.isArray(schema)) return schema.map((one) => moved(one, move));
   if (typeof schema !== 'object' || schema === null) return schema;
   return mapValues(schema as Part, (value, keyword) => {
-    if (SCOPES.test(keyword)) throw new TypeError(`it uses ${keyword}; refer by pointers such as #/$defs/name`);
+    if (SCOPES.test(keyword)) throw new TypeError(`${keyword} is not supported; use references such as #/$defs/name`);
     if (keyword === '$ref') return move(String(value));
     if (BY_NAME.test(keyword)) return mapValues(value as Part, (one) => moved(one, move));
     return NESTED.test(keyword) ? moved(value, move) : value;

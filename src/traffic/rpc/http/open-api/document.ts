@@ -71,7 +71,7 @@ export function openApiOf(
       const described = { service, name, method, input, output };
       const protobuf = codec?.of(service, name);
       const path = `${prefix}/${protobuf?.path ?? `${service}/${name}`}`;
-      if (path in paths) throw new InvalidOptionError('services', path, 'there once');
+      if (path in paths) throw new InvalidOptionError('services', path, 'listed only once');
       paths[path] =
         protobuf?.path === undefined
           ? ownOperations(described)
@@ -103,14 +103,14 @@ function checkOpenApiOptions(
 
 function checkText(option: string, text: unknown): string {
   if (typeof text === 'string' && text !== '') return text;
-  throw new InvalidOptionError(option, text, 'a text that is not empty');
+  throw new InvalidOptionError(option, text, 'a non-empty string');
 }
 
 function definitionOf(given: ServiceDefinition | Implementation): ServiceDefinition {
   const { service = given } = Object(given) as Partial<Implementation>;
   const { name, methods } = Object(service) as Partial<ServiceDefinition>;
   if (typeof name === 'string' && typeof methods === 'object') return service as ServiceDefinition;
-  throw new InvalidOptionError('a service in services', given, 'what defineService or implement returned');
+  throw new InvalidOptionError('a service in services', given, 'a result of defineService() or implement()');
 }
 
 /** What Standard JSON Schema adds to a schema. */
@@ -139,6 +139,6 @@ function plain(value: object): Part {
 function notDescribed(problems: ReadonlyMap<string, string>): Error {
   const error = new InvalidOptionError('services', [...problems.keys()], 'described by JSON Schema');
   const list = [...problems].map(([name, reason]) => `\n- ${name}: ${reason}`).join('');
-  error.message = `these schemas cannot give JSON Schema; change them, or describe them by the option toJsonSchema:${list}`;
+  error.message = `these schemas cannot be converted to JSON Schema; change them, or use the option toJsonSchema:${list}`;
   return error;
 }

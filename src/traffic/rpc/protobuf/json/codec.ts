@@ -26,7 +26,7 @@ export function protoJsonCodec(type: MessageType, binary: Codec): Codec & JsonMa
       try {
         bytes = writeMessage(type, fromJson(prepare(type), value));
       } catch (cause) {
-        throw new MalformedError(`the JSON is not the message that it must be: ${reasonOf(cause)}`, { cause });
+        throw new MalformedError(`the JSON does not match its Protobuf type: ${reasonOf(cause)}`, { cause });
       }
       return binary.decode(bytes);
     },

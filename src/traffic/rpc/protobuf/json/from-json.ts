@@ -22,7 +22,7 @@ import { hasOwnJson } from './to-json.js';
  * @throws NotEncodableError
  */
 export function fromJson(type: MessageType, json: unknown, path = '', depth = 0): Values {
-  if (depth > MAX_DEPTH) refuse('', `is nested more than ${MAX_DEPTH} times`);
+  if (depth > MAX_DEPTH) refuse('', `is nested more than ${MAX_DEPTH} levels deep`);
   const name = wellKnownName(type);
   const only = (field: Field): Values => ({ [field.name]: fieldFromJson(field, json, path, depth) });
   if (isWrapper(name) || name === 'Struct' || name === 'ListValue') return only(type.fieldsById[1]!);
@@ -68,7 +68,7 @@ function fieldsFromJson(type: MessageType, json: Values, path: string, depth: nu
     const field = fields.get(key);
     if (field === undefined) continue;
     const inner = pathTo(path, key);
-    if (field.name in values) refuse(inner, 'is there twice, by both of its names');
+    if (field.name in values) refuse(inner, 'is set twice, under its JSON name and its .proto name');
     values[field.name] = value === null && !holdsNull(field) ? undefined : fieldFromJson(field, value, inner, depth);
   }
   return values;
