@@ -160,7 +160,7 @@ export class BalancedFetch implements AsyncDisposable {
     }
   }
 
-  /** What is known of each server, in the order of the list. */
+  /** Returns the status of each server, in the order of the list. */
   status(): ServerStatus[] {
     return this.#pool.status();
   }

@@ -79,7 +79,7 @@ export interface HttpChecks extends Partial<HealthChecksOptions> {
   readonly path: string;
 }
 
-/** What the balanced `fetch` and the reverse proxy share: which servers there are, and how they are chosen. */
+/** The options that `balancedFetch` and `reverseProxy` share: the servers, and how to choose among them. */
 export interface ServersOptions extends LogOptions {
   /**
    * The servers: a list, or an async iterable that yields the whole list on each change, such as `dnsEndpoints`.

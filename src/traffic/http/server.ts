@@ -5,7 +5,7 @@ import type { HttpRequest } from '../balancer/keys/http-request.js';
 import type { HealthChecks } from '../health/health-checks.js';
 import { parseOrigin } from './server-options.js';
 
-/** What is known of a server. */
+/** The state and counters of one server. */
 export interface ServerStatus {
   readonly url: string;
   readonly weight: number;

@@ -15,10 +15,7 @@ export interface CallOptions {
   readonly key?: string | undefined;
 }
 
-/**
- * Guards calls: lets each through, makes it wait, or refuses it. All policies of `quorate/resilience` have this shape, and
- * `wrap` puts them together.
- */
+/** A policy lets each call through, delays it, or refuses it. Combine policies with `wrap`. */
 export interface Policy {
   /** The kind of policy, which `wrap` uses to check the order. Omit it in your own policies; they may go anywhere. */
   readonly kind?: PolicyKind;
@@ -80,7 +77,7 @@ export class RefusedError extends QuorateError {
     return 'RefusedError';
   }
 
-  /** After how many milliseconds a call may pass; undefined where that is not known. */
+  /** How long to wait before trying again, in milliseconds; `undefined` if that is unknown. */
   readonly retryAfterMs: number | undefined;
 
   constructor(code: RefusalCode, message: string, retryAfterMs?: number) {

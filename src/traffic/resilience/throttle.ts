@@ -103,7 +103,7 @@ export class AdaptiveThrottle implements Policy {
     }
   }
 
-  /** What it has counted in the window. */
+  /** Returns the counters of the current window. */
   status(): AdaptiveThrottleStatus {
     const refusing = this.#refusing(this.#clock.now());
     return { calls: this.#calls.calls, accepted: this.#accepted.calls, refusing };

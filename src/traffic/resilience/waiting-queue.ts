@@ -22,6 +22,8 @@ interface Waiter<Request, T> {
 /**
  * A bounded queue, ordered by priority and then by arrival. When it is full, a more important call displaces the newest
  * call of the lowest priority. No call waits beyond its deadline. O(log n), with one timer for all calls.
+ *
+ * @group Inner
  */
 export class WaitingQueue<Request, T> {
   readonly #what: string;
@@ -48,12 +50,12 @@ export class WaitingQueue<Request, T> {
     });
   }
 
-  /** How many wait. */
+  /** The number of waiting requests. */
   get length(): number {
     return this.#length;
   }
 
-  /** How long anybody has been waiting, in milliseconds; 0 when nobody is. */
+  /** How long the oldest request has been waiting, in milliseconds; 0 if the queue is empty. */
   get delayMs(): number {
     const now = this.#clock.now();
     let since = now;
@@ -62,9 +64,10 @@ export class WaitingQueue<Request, T> {
   }
 
   /**
-   * Waits until it is served, and keeps the process alive meanwhile.
+   * Queues a request, and resolves when it is served. Keeps the process alive meanwhile.
    *
-   * @throws OverloadedError, TimeoutError with outcome `failed`, ClosedError, the reason of the signal, InvalidOptionError
+   * @throws OverloadedError, TimeoutError with outcome `failed`, ClosedError, the reason of the signal,
+   * InvalidOptionError
    */
   wait(request: Request, options: WaitOptions = {}): Promise<T> {
     const { priority = 0, timeoutMs = this.#timeoutMs, signal } = options;
@@ -85,10 +88,10 @@ export class WaitingQueue<Request, T> {
   }
 
   /**
-   * Serves those that are next, in order, as long as they can be.
+   * Offers the waiting requests to a function, in order.
    *
-   * @param serve - undefined when nothing can be served by now, null when only this request cannot; what it throws is the answer
-   * to that request
+   * @param serve - returns the request's result, `null` to skip this request, or `undefined` to stop. If it throws, the
+   * request is rejected with that error.
    */
   serve(serve: (request: Request) => T | undefined | null): void {
     if (this.#length === 0) return;
@@ -109,9 +112,10 @@ export class WaitingQueue<Request, T> {
   }
 
   /**
-   * Refuses the newest of the least important requests, if they are less important than that. Returns whether there was one.
+   * Rejects the newest request of the lowest priority, if it is less important than `priority`. Returns whether a
+   * request was rejected.
    *
-   * @param error - what it is told. @defaultValue that the queue is full
+   * @param error - the reason for the rejection; by default, that the queue is full
    */
   shed(priority: number, error = new OverloadedError(this.#what, this.#limit)): boolean {
     for (let least = PRIORITIES - 1; least > priority; least--) {
@@ -123,7 +127,7 @@ export class WaitingQueue<Request, T> {
     return false;
   }
 
-  /** Refuses all, from now on too. */
+  /** Rejects all waiting and future requests. */
   close(): void {
     this.#closed = true;
     this.#deadlines.close();

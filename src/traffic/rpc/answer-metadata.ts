@@ -2,8 +2,8 @@ import { ServedCall, type CallContext } from './call-context.js';
 import type { AnswerMetadata } from './metadata.js';
 
 /**
- * The metadata that a handler or middleware sends back: `answerMetadata(context).trailers['cost'] = '3'`. gRPC and Connect carry it, and
- * other ways of calling drop it.
+ * Returns the response metadata of a call, for a handler or middleware to fill in:
+ * `answerMetadata(context).trailers['cost'] = '3'`. Only gRPC and Connect send it to the caller.
  */
 export function answerMetadata(context: CallContext): AnswerMetadata {
   return (context instanceof ServedCall ? context.answerMetadata : undefined) ?? { headers: {}, trailers: {} };

@@ -12,7 +12,7 @@ import type { RetryBudget } from '../resilience/retry-budget.js';
 import { afterEffect, noteCallError } from './errors.js';
 import type { OutgoingCall } from './outgoing-call.js';
 
-/** A balancer of any kind; the key of the call is its context. */
+/** Any balancer. It gets the call's `key` as its context. */
 // eslint-disable-next-line @typescript-eslint/no-explicit-any -- most take no context, others a text
 export type AnyBalancer = Balancer<any>;
 

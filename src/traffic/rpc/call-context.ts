@@ -20,7 +20,7 @@ export interface CallContext extends Call {
   readonly timeLeftMs: number;
 }
 
-/** The streams of a call, as a server has them. */
+/** The server's end of a call's streams. Only needed with `RpcServer.answer`. @group Inner */
 export interface ServedStreams extends AsyncIterable<unknown> {
   /** How many items were sent. */
   readonly sent: number;
@@ -32,7 +32,7 @@ export interface ServedStreams extends AsyncIterable<unknown> {
   fail(reason: unknown): void;
 }
 
-/** A call as it arrives at a server. */
+/** A call that arrived over your own protocol. Only needed with `RpcServer.answer`. @group Inner */
 export interface ArrivedCall {
   /** The id of the caller. */
   readonly from: string;
@@ -42,9 +42,9 @@ export interface ArrivedCall {
   readonly timeoutMs: number;
   /** Holds the caller's signal, which may be created lazily. */
   readonly caller: { readonly signal: AbortSignal };
-  /** Its streams, when the caller wants any. */
+  /** The call's streams, if the caller opened any. */
   readonly streams?: ServedStreams;
-  /** Where handlers put the metadata of the answer, if it can carry any. */
+  /** Where handlers put response metadata, if the protocol can send it. */
   readonly answerMetadata?: AnswerMetadata;
 }
 

@@ -57,7 +57,7 @@ export interface RpcClientOptions extends LogOptions {
   readonly onError?: ((error: unknown) => void) | undefined;
   /** @defaultValue `systemClock` */
   readonly clock?: Clock;
-  /** Spreads the pauses between attempts, uniform in [0, 1). @defaultValue `systemRandom` */
+  /** The source of jitter for retries: uniform in [0, 1). @defaultValue `systemRandom` */
   readonly random?: () => number;
 }
 
@@ -109,7 +109,10 @@ export class RpcClient implements AsyncDisposable {
     this.#servers.leaves(server);
   }
 
-  /** Ends the client. Calls under way reject when no other client or server uses the transport. Closing twice is harmless. */
+  /**
+   * Closes the client. Open calls are rejected, unless another client or server still uses the transport. Safe to call
+   * twice.
+   */
   async close(): Promise<void> {
     this.#servers.close();
     this.#addresses.close();

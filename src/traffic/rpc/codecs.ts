@@ -9,7 +9,7 @@ import { json } from './json.js';
 import type { ServiceMethod } from './protobuf/reflected.js';
 import { messagePack } from './whole-texts.js';
 
-/** A way to write the values of calls as bytes, such as {@link protobufCodec}. */
+/** Encodes the inputs and outputs of calls as bytes, as {@link protobufCodec} does. */
 export interface CallCodec {
   /** The content type, such as `application/json`. Client and server must use it for the same format. */
   readonly type: string;
@@ -21,9 +21,9 @@ export interface CallCodec {
 export interface MethodCodecs {
   readonly input: Codec;
   readonly output: Codec;
-  /** The name that a `.proto` file gives the method, such as `shop.Stock/Reserve`. gRPC and Connect call it so. */
+  /** The method's name in its `.proto` file, such as `shop.Stock/Reserve`. gRPC and Connect use this name. */
   readonly path?: string;
-  /** Protobuf's own form of JSON, which gRPC and Connect use for such a method in place of plain JSON. */
+  /** The ProtoJSON codecs of the method. gRPC and Connect use them instead of plain JSON. */
   readonly json?: MethodCodecs;
   /** The method in its `.proto` file, which reflection describes. @internal */
   readonly declared?: ServiceMethod;

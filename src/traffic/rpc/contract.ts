@@ -32,9 +32,13 @@ export interface MethodOptions<Input extends AnySchema, Output extends AnySchema
    * @defaultValue false: clients retry only calls that certainly had no effect
    */
   readonly idempotent?: boolean;
-  /** How long a call may take with all its attempts, in milliseconds. @defaultValue that of the client; none for streams */
+  /**
+   * The timeout of a call across all attempts, in milliseconds.
+   *
+   * @defaultValue the client's timeout; none for streams
+   */
   readonly timeoutMs?: number;
-  /** Which side sends a stream: each value of it is checked as `input` or `output` says. @defaultValue `'none'` */
+  /** Which side sends a stream. Each item is validated by `input` or `output`. @defaultValue `'none'` */
   readonly stream?: Stream;
 }
 
@@ -101,8 +105,8 @@ export function isUnchecked(schema: AnySchema): boolean {
 }
 
 /**
- * A schema that checks nothing: it only tells the compiler what a value is. For values from processes that you trust; a schema of zod,
- * valibot or arktype also checks them.
+ * A schema that gives a value its TypeScript type, and validates nothing. Use it between processes that you trust. To
+ * validate values, use a schema from zod, valibot or arktype.
  */
 export function type<T>(): StandardSchema<T> {
   return UNCHECKED as StandardSchema<T>;

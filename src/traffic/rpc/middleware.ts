@@ -3,7 +3,7 @@ import { isQuorateError } from '../../base/core/errors.js';
 import { isPromise } from '../../io/driver/check-methods.js';
 import type { Metadata } from './metadata.js';
 
-/** What is known of a call on both sides. */
+/** The part of a call that both client and server middleware can see. */
 export interface Call {
   readonly service: string;
   readonly method: string;
@@ -11,7 +11,7 @@ export interface Call {
   readonly metadata: Metadata;
 }
 
-/** Answers a call: by a value, a promise of one, or by throwing. */
+/** Handles a call: returns a value or a promise, or throws. */
 export type Handler<Context extends Call> = (input: unknown, context: Context) => unknown;
 
 /**
@@ -20,7 +20,7 @@ export type Handler<Context extends Call> = (input: unknown, context: Context) =
  */
 export type Middleware<Context extends Call> = (next: Handler<Context>) => Handler<Context>;
 
-/** A {@link Middleware} that servers and clients can have. */
+/** A {@link Middleware} that works on both servers and clients. */
 export type CommonMiddleware = <Context extends Call>(next: Handler<Context>) => Handler<Context>;
 
 /** The handler with all middleware around it. */

@@ -12,7 +12,7 @@ export interface CallOptions {
   /**
    * How long the call may take with all its attempts, in milliseconds. The server learns how much is left.
    *
-   * @defaultValue that of the method, or of the client
+   * @defaultValue the method's timeout, or else the client's
    */
   readonly timeoutMs?: number | undefined;
   /** Metadata to send with the input: see {@link Metadata}. @defaultValue none */
@@ -28,8 +28,8 @@ export interface CallOptions {
   /** The key that a hashing balancer uses to pick the server. @defaultValue none */
   readonly key?: string | undefined;
   /**
-   * Gets the metadata of the answer over gRPC: first its headers, if it has any, then its trailers, also with an error. If the call is
-   * repeated, the last ones belong to its result. Other clients never call it.
+   * Called with the response metadata: first the headers, if there are any, then the trailers, even after an error. If
+   * the call is retried, the last ones belong to its result. Only `grpcClient` calls it.
    *
    * @defaultValue none
    */
@@ -60,7 +60,7 @@ export interface ItemReader {
   readonly done: Promise<void>;
 }
 
-/** A call on its way out, as the middleware of a client sees it. */
+/** An outgoing call, as client middleware sees it. */
 export class OutgoingCall implements Call {
   readonly service: string;
   readonly method: string;
@@ -81,7 +81,11 @@ export class OutgoingCall implements Call {
   /** Whether a server has begun with its streams, so that it cannot be repeated. @internal */
   isTaken = false;
 
-  /** Of two signals it takes that of the options. @throws TimeoutError with outcome `failed` when no time is left; the reason of the signal; InvalidOptionError */
+  /**
+   * Prefers `options.signal` to the signal of `within`.
+   *
+   * @throws TimeoutError with outcome `failed` if no time is left; the reason of the signal; InvalidOptionError
+   */
   constructor({ service, name, head, method }: CalledMethod, defaultMs: number, options: CallOptions = NO_OPTIONS) {
     const { within, metadata, key } = options;
     this.stream = method.stream;

@@ -21,8 +21,8 @@ import { exactJson, json } from './json.js';
 import { compose, type Handler, type Middleware } from './middleware.js';
 
 /**
- * Answers a method. Throw a `RequestError` to answer with a code of your own; its outcome `failed`, the default, says that the call had
- * no effect. Other errors reach the caller as `internal`, without their text.
+ * The handler of a method. To return your own error code, throw a `RequestError`. Its default outcome, `failed`, tells
+ * the caller that the call had no effect. Other errors reach the caller as `internal`, without their message.
  */
 export type MethodHandler<M extends Method> = M['stream'] extends 'none'
   ? (input: CheckedInputOf<M>, context: CallContext) => OutputOf<M> | Promise<OutputOf<M>>
@@ -42,11 +42,15 @@ export type Handlers<M extends Methods> = { readonly [Name in keyof M]: MethodHa
 /** A service with its handlers. Made by {@link implement}. */
 export interface Implementation {
   readonly service: ServiceDefinition;
-  /** By the names of the methods. */
+  /** The handlers, by method name. */
   readonly handlers: Readonly<Record<string, (input: never, context: CallContext) => unknown>>;
 }
 
-/** Gives each method of a service its handler. @throws InvalidOptionError when one is missing */
+/**
+ * Binds a handler to each method of a service. Pass the result to `rpcServer`.
+ *
+ * @throws InvalidOptionError if a handler is missing
+ */
 export function implement<M extends Methods>(service: ServiceDefinition<M>, handlers: Handlers<M>): Implementation {
   checkOptions('handlers', handlers, 'an object with a function for each method');
   for (const name of Object.keys(service.methods)) {

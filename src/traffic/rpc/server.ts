@@ -20,14 +20,14 @@ import { parseCall, type ParsedCall } from './wire.js';
 
 /** What {@link rpcServer} takes. */
 export interface RpcServerOptions extends LogOptions {
-  /** The services, each as `implement` returned it. */
+  /** The services to serve, each made by `implement`. */
   readonly services: Iterable<Implementation>;
   /** Wraps each call. The first middleware is the outermost. @defaultValue none */
   readonly middleware?: Iterable<Middleware<CallContext>>;
-  /** How values may be written besides JSON and MessagePack, such as `protobufCodec(root)`. @defaultValue none */
+  /** Codecs to support besides JSON and MessagePack, such as `protobufCodec(root)`. @defaultValue none */
   readonly codecs?: Iterable<CallCodec>;
   /**
-   * Called for each error that callers get as `internal`, without its text.
+   * Called with each error that is hidden from callers behind the code `internal`.
    *
    * @defaultValue `log` gets it; without `log` and without the middleware `logging`, it is a warning of the process
    */
@@ -38,11 +38,11 @@ export interface RpcServerOptions extends LogOptions {
 
 /** Options of `close` of {@link RpcServer}. */
 export interface CloseOptions {
-  /** How long calls that are under way may go on, in milliseconds. @defaultValue 10000: orchestrators often kill after 30 s */
+  /** How long open calls get to finish, in milliseconds. @defaultValue 10000: orchestrators often kill after 30 s */
   readonly timeoutMs?: number;
 }
 
-/** What an {@link RpcServer} does now. */
+/** The state and counts of an {@link RpcServer}. */
 export interface RpcServerStatus {
   /** Calls that have begun and not ended. */
   readonly running: number;
@@ -107,7 +107,7 @@ export class RpcServer implements AsyncDisposable {
     this.#signals = new Signals(this.clock);
   }
 
-  /** What the server does now. */
+  /** Returns the current state and the number of running calls. */
   status(): RpcServerStatus {
     return { running: this.#running, state: this.#state };
   }

@@ -16,8 +16,9 @@ import { noteCallError } from './errors.js';
 import type { ClientSettings } from './service-client.js';
 
 /**
- * The servers of a client: the ids of nodes that the transport can reach; a record of their addresses by id; or a source that lists them
- * again after each change, such as `registry.endpoints('stock')`. In a source the name of a server is its address and its id.
+ * The servers of a client, in one of three forms: a list of node ids that the transport can reach, an object that maps
+ * ids to addresses, or a source of changing lists, such as `registry.endpoints('stock')`. Each entry of a source is
+ * both the address and the id of a server.
  */
 export type RpcServers =
   Iterable<NodeId> | Readonly<Record<NodeId, string>> | AsyncIterable<readonly Endpoint[] | readonly string[]>;

@@ -1,10 +1,10 @@
 import type { Metadata } from './metadata.js';
 
-/** Where a call belongs in a trace, as the header field `traceparent` of W3C Trace Context says it. */
+/** A call's position in a trace, as in the `traceparent` header of W3C Trace Context. */
 export interface TraceContext {
   /** 32 hexadecimal digits, the same for all calls of a trace. */
   readonly traceId: string;
-  /** 16 hexadecimal digits: the call itself. */
+  /** 16 hexadecimal digits that identify this call. */
   readonly spanId: string;
   /** Whether the trace is recorded. */
   readonly sampled: boolean;

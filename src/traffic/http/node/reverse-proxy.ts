@@ -14,7 +14,7 @@ export interface ReverseProxy extends AsyncDisposable {
   (request: IncomingMessage | Http2ServerRequest, response: ServerResponse | Http2ServerResponse): void;
   /** Passes on WebSockets and other protocols: `server.on('upgrade', proxy.upgrade)`. */
   readonly upgrade: (request: IncomingMessage, socket: Duplex, head: Buffer) => void;
-  /** What is known of each server, in the order of the list. */
+  /** Returns the status of each server, in the order of the list. */
   status(): ServerStatus[];
   /** Replaces the list of servers. Open requests finish. @throws InvalidOptionError when an entry is wrong */
   setServers(servers: Iterable<HttpServer>): void;

@@ -23,7 +23,7 @@ export interface FailoverOptions extends RepeatRules {
   readonly failback?: 'automatic' | 'manual';
   /** When a target counts as down, and when it is tried again. @defaultValue the defaults of `CircuitBreaker` */
   readonly breaker?: CircuitBreakerOptions;
-  /** Called when calls go to another target from now on. Only for `standby`. */
+  /** Called when the active target changes. Only for `standby`. */
   readonly onSwitch?: (target: string, before: string) => void;
 }
 

@@ -244,7 +244,7 @@ export class CircuitBreaker implements Policy {
     this.#enterState(state ?? 'closed');
   }
 
-  /** Its state, and what it has counted. */
+  /** Returns the current state and counters. */
   status(): CircuitBreakerStatus {
     const now = this.#clock.now();
     const { window } = this.#settings;

@@ -21,7 +21,8 @@ export interface FallbackOptions<T> {
    */
   readonly applies?: (error: unknown) => boolean;
   /**
-   * How many asynchronous fallbacks may run at a time, for those that could overload something else. Further calls fail.
+   * The maximum number of asynchronous fallbacks that run at once. Set it if your fallback could overload another
+   * service. Further calls fail with their original error.
    *
    * @defaultValue any number, since calls fail in bursts
    */

@@ -112,7 +112,7 @@ export class Retry implements Policy {
     }
   }
 
-  /** Counts since it was made, and the budget as of now. */
+  /** Returns the number of retries so far, and the remaining budget. */
   status(): RetryStatus {
     return { retries: this.#retries, budget: this.#budget.balance };
   }

@@ -3,11 +3,11 @@ import { systemRandom } from '../../../base/core/system.js';
 
 /** Measurements of the calls in one window. */
 export interface ConcurrencySample {
-  /** How long they took on average. */
+  /** The average duration of the calls. */
   readonly rttMs: number;
-  /** How many were open at the same time, at most. */
+  /** The highest number of concurrent calls. */
   readonly inFlight: number;
-  /** Whether the server refused some, or did not answer in time. */
+  /** Whether any call was refused or timed out. */
   readonly dropped: boolean;
 }
 
@@ -15,7 +15,7 @@ export interface ConcurrencySample {
 export interface ConcurrencyAlgorithm {
   /** The current limit on concurrent calls. A fraction is rounded down. */
   readonly limit: number;
-  /** Learns from a window. */
+  /** Adjusts the limit after a window of calls. */
   update(sample: ConcurrencySample): void;
 }
 

@@ -82,7 +82,7 @@ export class Bulkhead implements Policy {
     }
   }
 
-  /** What is open, and what was refused. */
+  /** Returns the numbers of open and refused calls. */
   status(): BulkheadStatus {
     return { inFlight: this.#inFlight, keys: this.#perKey.size, refused: this.#refused };
   }

@@ -11,7 +11,7 @@ import type { CallOptions, Policy, Task } from '../policy.js';
 
 /** Options of {@link DividedRateLimiter}. */
 export interface DividedRateLimiterOptions extends Omit<RateLimiterOptions, 'algorithm'>, ReportOptions {
-  /** How many members share the limit, until `setMembers` says another number. @defaultValue 1 */
+  /** The initial number of members that share the limit. Change it with `setMembers`. @defaultValue 1 */
   readonly members?: number;
   /** The maximum number of members. @defaultValue 1000 */
   readonly maxMembers?: number;
@@ -64,19 +64,19 @@ export class DividedRateLimiter implements Policy {
     else this.#share = this.#shareOf(count);
   }
 
-  /** Whether a call may pass here; if so it is counted. As `RateLimiter.allow`. */
+  /** Like `RateLimiter.allow`, but checks this member's share. */
   allow(key?: string, calls?: number, now?: number): boolean {
     return this.#limiter.allow(key, calls, now);
   }
 
-  /** As `RateLimiter.consume`. All its numbers are about the share of this member. */
+  /** Like `RateLimiter.consume`. The result describes this member's share. */
   consume(key?: string, calls?: number): RateLimitResult {
     const now = this.#clock.now();
     const { limit, windowMs } = this.#share;
     return resultOf(this.allow(key, calls, now), this.look(key, now, calls), windowMs / limit);
   }
 
-  /** The share of this member, and what is left of it. As `RateLimiter.look`. */
+  /** Like `RateLimiter.look`. The result describes this member's share. */
   look(key?: string, now?: number, calls?: number): RateLimitState {
     return { ...this.#limiter.look(key, now, calls), limit: this.#share.burst };
   }
@@ -91,7 +91,7 @@ export class DividedRateLimiter implements Policy {
     this.#limiter.refund(key, calls);
   }
 
-  /** Counts since the limiter was made. */
+  /** Returns the counters. */
   status(): RateLimiterStatus {
     return this.#limiter.status();
   }

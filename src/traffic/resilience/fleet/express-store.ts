@@ -30,8 +30,8 @@ const [COUNT, UNTIL] = [0, 1];
 const MAX_KEYS = 1_000_000;
 
 /**
- * Lets `express-rate-limit` count by a `RedisRateLimiter` or `SqlRateLimiter`. Give both the same `limit` and `windowMs`. A `limit` that is
- * a function is not supported: use one limiter for each value.
+ * Creates a store for `express-rate-limit` from a `RedisRateLimiter` or `SqlRateLimiter`. Give the middleware and the
+ * limiter the same `limit` and `windowMs`. `limit` cannot be a function: use one limiter for each value.
  *
  * @throws InvalidOptionError
  */

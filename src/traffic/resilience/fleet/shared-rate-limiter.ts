@@ -62,12 +62,14 @@ const [UNTIL, FULL_AT] = [0, 1];
  * While the store is unavailable, each member allows its share, like `DividedRateLimiter`. If `members` is correct, the
  * fleet keeps to the limit. In the window in which the outage starts, up to twice the limit may pass, because members
  * do not know the store's counts. The start of each outage is reported.
+ *
+ * @group Inner
  */
 export abstract class SharedRateLimiter implements Policy {
   readonly kind = 'rate-limit';
-  /** How many calls may pass in which time. */
+  /** The limit, its window and its burst. */
   readonly rule: RateRule;
-  /** What its keys in the store begin with. */
+  /** The prefix of this limiter's keys in the store. */
   readonly prefix: string;
   readonly #storeName: string;
   /** The cost of one call and the greatest debt, in microseconds. */
@@ -114,9 +116,9 @@ export abstract class SharedRateLimiter implements Policy {
   }
 
   /**
-   * Whether calls may pass; if so they are counted. Says what is left, also as HTTP headers.
+   * Checks whether the calls are allowed, and counts them if so. Also returns the remaining quota and its HTTP headers.
    *
-   * @throws RefusedError with code `limit-unavailable` while the store is away, with `whenAway: 'refuse'`
+   * @throws RefusedError with code `limit-unavailable` while the store is unavailable, with `whenAway: 'refuse'`
    * @throws OverloadedError when 10,000 calls with different keys or costs wait for a database; InvalidOptionError
    */
   consume(key = '', calls = 1): Promise<RateLimitResult> {
@@ -128,7 +130,9 @@ export abstract class SharedRateLimiter implements Policy {
     return (await this.#consume(key, calls)).allowed;
   }
 
-  /** What is left for a key. Counts nothing. Rejects as {@link SharedRateLimiter.consume} does. */
+  /**
+   * Returns the remaining quota of a key without counting a call. Rejects as {@link SharedRateLimiter.consume} does.
+   */
   async look(key = ''): Promise<RateLimitState> {
     const answer = await this.#ask(key, 0);
     if (answer !== undefined) return this.#stateOf(answer.debt, 1);
@@ -136,7 +140,8 @@ export abstract class SharedRateLimiter implements Policy {
   }
 
   /**
-   * Gives back calls that were allowed, for instance because they failed. While the store is away, only this member learns of it.
+   * Refunds calls that were allowed, for instance because they failed. While the store is unavailable, the refund
+   * applies only to this member.
    *
    * @throws OverloadedError, InvalidOptionError
    */
@@ -147,7 +152,7 @@ export abstract class SharedRateLimiter implements Policy {
     this.#forget(key); // a refusal may have been under way
   }
 
-  /** Gives a key its whole limit again, as {@link SharedRateLimiter.refund} of all its calls. */
+  /** Restores the full limit of a key, like a {@link SharedRateLimiter.refund} of all its calls. */
   reset(key = ''): Promise<void> {
     return this.refund(key, this.rule.burst + 1);
   }
@@ -165,7 +170,7 @@ export abstract class SharedRateLimiter implements Policy {
     return await task(signal);
   }
 
-  /** Counts since it was made, and whether the store answers. */
+  /** Returns the counters, and whether the store is unavailable. */
   status(): SharedRateLimiterStatus {
     const { isAway, lastError } = this.#requests;
     return { allowed: this.#allowed, refused: this.#refused, isAway, lastError };

@@ -7,9 +7,9 @@ import { limitTable, SqlStore } from './sql-store.js';
 
 /** Options of {@link SqlRateLimiter}. */
 export interface SqlRateLimiterOptions extends SharedRateLimiterOptions {
-  /** What `postgresDatabase`, `mysqlDatabase` or `sqliteDatabase` returns. */
+  /** A database from `postgresDatabase`, `mysqlDatabase` or `sqliteDatabase`. */
   readonly database: Database;
-  /** Any number of limiters may share it. @defaultValue `'quorate_rate_limits'` */
+  /** The name of the table. Any number of limiters may share it. @defaultValue `'quorate_rate_limits'` */
   readonly table?: string;
 }
 

@@ -1,6 +1,6 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
 
-/** How many calls may pass in which time. */
+/** A rate limit: `limit` calls per `windowMs`. */
 export interface RateRule {
   readonly limit: number;
   readonly windowMs: number;

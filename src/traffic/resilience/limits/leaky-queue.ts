@@ -14,7 +14,11 @@ export interface LeakyQueueOptions {
   readonly windowMs: number;
   /** A call that would have to wait longer is refused at once. */
   readonly maxWaitMs: number;
-  /** How many calls may wait, of all keys together. @defaultValue as many as one key passes in `maxWaitMs`, from 1000 to 100000 */
+  /**
+   * The maximum number of waiting calls, across all keys.
+   *
+   * @defaultValue the calls that one key may make in `maxWaitMs`, but from 1000 to 100000
+   */
   readonly maxQueued?: number;
   /** How many keys are kept. @defaultValue 1000000 */
   readonly maxKeys?: number;
@@ -91,7 +95,7 @@ export class LeakyQueue implements Policy, AsyncDisposable {
     return await task(signal);
   }
 
-  /** Counts since the queue was made, and how many calls wait now. */
+  /** Returns the counters, and how many calls are waiting. */
   status(): LeakyQueueStatus {
     return { queued: this.#queued, passed: this.#passed, refused: this.#refused };
   }

@@ -69,8 +69,8 @@ export class RateLimiter implements Policy {
   }
 
   /**
-   * Changes the limit, and keeps what each key has used: one that has used 4 of 10 calls has 16 left of 20, and none of 3. As in the
-   * constructor, `burst` is `limit` when it is left out.
+   * Changes the limit. Earlier calls still count: after 4 calls, a key has 16 left under a new limit of 20, and none
+   * under a limit of 3. As in the constructor, `burst` defaults to `limit`.
    *
    * O(keys), and O(1) when the limit is the same as before.
    *
@@ -164,7 +164,7 @@ export class RateLimiter implements Policy {
     this.#algorithm.count(this.#keys.numbers, at, -calls, now);
   }
 
-  /** Counts since the limiter was made. */
+  /** Returns the counters. */
   status(): RateLimiterStatus {
     const { size: keys, forgotten } = this.#keys;
     return { allowed: this.#allowed, refused: this.#refused, keys, forgotten: this.#forgotten + forgotten };

@@ -1,4 +1,4 @@
-/** What a limit has left for a key. */
+/** The remaining quota of a key. */
 export interface RateLimitState {
   /** How many calls may pass at once, at most. */
   readonly limit: number;

@@ -8,46 +8,66 @@ import type { CallCodec } from '../codecs.js';
 import { checkCompression, checkMaxMessageBytes } from './server-options.js';
 import { checkGrpcTls, type GrpcTlsOptions } from './tls.js';
 
-/** Options of {@link grpcClient}. Those that `rpcClient` has too mean the same. */
+/** Options of {@link grpcClient}. Options shared with `rpcClient` have the same meaning. */
 export interface GrpcClientOptions extends Omit<RpcClientOptions, 'transport' | 'servers' | 'codecs' | 'onError'> {
-  /** Addresses as `host:port`, or a source that lists them again after each change, such as `dnsEndpoints` or a registry. */
+  /** Addresses as `host:port`, or a source of changing lists, such as `dnsEndpoints` or a registry. */
   readonly servers: Iterable<string> | AsyncIterable<readonly Endpoint[] | readonly string[]>;
-  /** Turns TLS on. `{}` trusts the authorities of the system; `cert` and `key` are for mutual TLS. @defaultValue none: plain text */
+  /**
+   * Turns TLS on. `{}` trusts the system's certificate authorities; add `cert` and `key` for mutual TLS.
+   *
+   * @defaultValue none: plain text
+   */
   readonly tls?: GrpcTlsOptions | undefined;
   /**
-   * The name that the certificates of the servers must have, and that calls carry as `:authority`: `host` or `host:port`. Give it when the
-   * servers are IP addresses.
+   * The name to expect in server certificates, as `host` or `host:port`. Calls also send it as `:authority`. Set it if
+   * the servers are IP addresses.
    *
    * @defaultValue the address of each server
    */
   readonly authority?: string | undefined;
   /**
-   * How values are written, such as `protobufCodec(root)`. A method takes the codec of its service, or else the first of these that knows
-   * it, or else MessagePack. The server must know that one.
+   * Codecs such as `protobufCodec(root)`. A method uses its service's codec, or else the first of these that supports
+   * it, or else MessagePack. The server must support that codec: the client tries no other.
    *
    * @defaultValue none
    */
   readonly codecs?: Iterable<CallCodec>;
-  /** Compresses what it sends; the servers must read gzip. It always reads gzip. @defaultValue none */
+  /**
+   * Compresses requests; the servers must support gzip. Compressed responses are always accepted.
+   *
+   * @defaultValue none
+   */
   readonly compression?: 'gzip' | undefined;
-  /** The largest message that it takes, in bytes, also once it is decompressed. @defaultValue 4 MiB, as in all of gRPC */
+  /**
+   * The maximum size of a received message in bytes, before and after decompression.
+   *
+   * @defaultValue 4 MiB, as usual in gRPC
+   */
   readonly maxMessageBytes?: number;
-  /** How many calls may be open or wait for a connection. More are refused with the code `overloaded`. @defaultValue 10000 */
+  /**
+   * The maximum number of open and waiting calls. Further calls fail with the code `overloaded`.
+   *
+   * @defaultValue 10000
+   */
   readonly maxCalls?: number;
-  /** How long a server has to accept a connection and to speak HTTP/2, in milliseconds. @defaultValue 3000: a call then has time for another */
+  /**
+   * The timeout for connecting, including the TLS and HTTP/2 handshakes, in milliseconds.
+   *
+   * @defaultValue 3000, which leaves a call time to try another server
+   */
   readonly connectTimeoutMs?: number;
   /**
-   * The pause between two pings on a connection with open calls, in milliseconds; `Infinity` for none. It doubles when a server answers
-   * `too_many_pings`.
+   * The interval between pings on a connection with open calls, in milliseconds; `Infinity` disables pings. It doubles
+   * when a server answers `too_many_pings`.
    *
-   * @defaultValue 300000: the least that servers in Go, Java and C++ accept by default
+   * @defaultValue 300000: the shortest interval that servers in Go, Java and C++ accept by default
    */
   readonly keepAliveMs?: number;
   /** How long a server has to answer a ping, in milliseconds. Then its calls fail with `connection-lost`. @defaultValue 20000 */
   readonly keepAliveTimeoutMs?: number;
   /**
-   * Called when a source of `servers` fails or gives a list that is refused, when a server stays unreachable, and when one complains of
-   * pings.
+   * Called when a source of `servers` fails or gives an invalid list, when a server stays unreachable, and when a
+   * server answers `too_many_pings`.
    *
    * @defaultValue `log` gets it
    */

@@ -19,15 +19,15 @@ import { grpcTypeOf } from './fields.js';
 import { OutgoingItems } from './outgoing-items.js';
 import type { GrpcTlsOptions } from './tls.js';
 
-/** What a {@link GrpcClient} does now. */
+/** The state and counts of a {@link GrpcClient}. */
 export interface GrpcClientStatus {
   /** `closed` once `close` was called. */
   readonly state: 'open' | 'closed';
-  /** The calls that were sent and have not ended, and those that wait for a connection. */
+  /** The number of open calls, including those that wait for a connection. */
   readonly calls: number;
-  /** The open connections, also those that only finish their calls. */
+  /** The number of open connections, including those that are draining. */
   readonly connections: number;
-  /** The servers of the balancer. */
+  /** The state of each server. */
   readonly servers: readonly GrpcConnectionStatus[];
 }
 
@@ -56,7 +56,10 @@ export class GrpcClient implements AsyncDisposable {
     this.#servers = new Servers(options, addressesOf(servers, this.#connections), balancer, clock);
   }
 
-  /** The functions of a service: `await client.service(stock).reserve({ item: 'a' })`. Make them once, not for each call. */
+  /**
+   * Returns the functions of a service: `await client.service(stock).reserve({ item: 'a' })`. Create them once and
+   * reuse them.
+   */
   service<M extends Methods>(definition: ServiceDefinition<M>): ServiceClient<M> {
     const { name, methods, codec } = checkOptions('service', definition, 'a result of defineService()');
     const { middleware, timeoutMs, codecs: given, ...rules } = this.#rules;
@@ -71,7 +74,7 @@ export class GrpcClient implements AsyncDisposable {
     return serviceClient(definition, { middleware, timeoutMs, send });
   }
 
-  /** What it does now. */
+  /** Returns the current state and counts. */
   status(): GrpcClientStatus {
     return {
       state: this.#closing === undefined ? 'open' : 'closed',
@@ -81,12 +84,12 @@ export class GrpcClient implements AsyncDisposable {
     };
   }
 
-  /** Uses other certificates for the connections to come. @throws InvalidOptionError */
+  /** Replaces the certificates. Only new connections use them. @throws InvalidOptionError */
   setTls(tls: GrpcTlsOptions): void {
     this.#settings.secureContext = secureContextOf(tls);
   }
 
-  /** Cancels the open calls, which reject with the code `closed`, and closes all connections. Closing twice is harmless. */
+  /** Cancels open calls with the code `closed`, and closes all connections. Safe to call twice. */
   close(): Promise<void> {
     this.#servers.close();
     this.#streams.close();
@@ -149,8 +152,8 @@ function targetOf(all: readonly CallCodec[], service: string, method: string): T
 }
 
 /**
- * A client of services over gRPC, for servers in any language. As `rpcClient` does, it chooses a server for each call, and repeats on another
- * one what is safe to repeat. It connects when a call needs it, and keeps the process alive only while a call is open.
+ * Creates a gRPC client for servers in any language. Like `rpcClient`, it picks a server for each call, and retries on
+ * another server when that is safe. It connects on demand, and keeps the process alive only while a call is open.
  *
  * @throws InvalidOptionError
  */

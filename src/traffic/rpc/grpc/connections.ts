@@ -2,12 +2,12 @@ import { ClosedError, type QuorateError } from '../../../base/core/errors.js';
 import { backOffMs } from '../../../base/waiting/index.js';
 import { Connection, type ConnectionOptions } from './connection.js';
 
-/** What a client knows of one server. */
+/** The state of a client's connection to one server. */
 export interface GrpcConnectionStatus {
   readonly address: string;
-  /** `idle` until a call needs it; `failing` from a connection that failed to the next one that is ready. */
+  /** `idle` until a call needs the server. `failing` after a failed connection, until a new one is ready. */
   readonly state: 'idle' | 'connecting' | 'ready' | 'failing';
-  /** Why it is `failing`. */
+  /** The last error, if the state is `failing`. */
   readonly error?: QuorateError;
 }
 

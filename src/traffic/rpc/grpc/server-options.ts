@@ -10,40 +10,55 @@ import { checkGrpcTls, type GrpcTlsOptions, type TlsContext } from './tls.js';
 
 /** Options of {@link openGrpcServer}. */
 export interface GrpcServerOptions extends ReportOptions {
-  /** Where it listens, such as `{ host: '0.0.0.0', port: 50051 }`. Port 0 takes a free one. */
+  /** The address to listen on, such as `{ host: '0.0.0.0', port: 50051 }`. Port 0 picks a free port. */
   readonly listen: HostPort;
-  /** Its certificate and key; with `ca`, clients need a certificate too. @defaultValue none: plain text */
+  /** The server's certificate and key. With `ca`, clients need a certificate too. @defaultValue none: plain text */
   readonly tls?: GrpcTlsOptions | undefined;
   /**
-   * Answers all other requests on the same port, by HTTP/1.1 or HTTP/2: such as `httpHandler(server)`, which speaks Connect.
+   * Handles all non-gRPC requests on the same port, over HTTP/1.1 or HTTP/2. Pass `httpHandler(server)` to serve
+   * Connect.
    *
-   * @defaultValue they get the status 415
+   * @defaultValue such requests get status 415
    */
   readonly http?: FetchHandler | undefined;
-  /** The largest message that it takes, in bytes, also once it is decompressed. @defaultValue 4 MiB, as in all of gRPC */
+  /**
+   * The maximum size of a received message in bytes, before and after decompression.
+   *
+   * @defaultValue 4 MiB, as usual in gRPC
+   */
   readonly maxMessageBytes?: number;
-  /** How many calls may be open, or cancelled with their handlers still at work. More are refused with the code `overloaded`. @defaultValue 10000 */
+  /**
+   * The maximum number of open calls. A cancelled call counts until its handler ends. Further calls fail with the code
+   * `overloaded`.
+   *
+   * @defaultValue 10000
+   */
   readonly maxCalls?: number;
-  /** Compresses what it sends to clients that take gzip. It always reads gzip. @defaultValue none */
+  /** Compresses responses to clients that accept gzip. Compressed requests are always accepted. @defaultValue none */
   readonly compression?: 'gzip' | undefined;
   /**
-   * Whether tools such as grpcurl may ask for the services that have a `.proto` file. Their questions pass the middleware of the server.
+   * Whether to serve gRPC reflection, which lets tools such as grpcurl discover the services that have a `.proto` file.
+   * Reflection calls pass through the server's middleware.
    *
    * @defaultValue true
    */
   readonly reflection?: boolean;
-  /** The pause between two pings to a client, in milliseconds; `Infinity` for none. @defaultValue 60000 */
+  /** The interval between pings to a client, in milliseconds; `Infinity` disables pings. @defaultValue 60000 */
   readonly keepAliveMs?: number;
   /** How long a client has to answer a ping, in milliseconds. Then its calls are cancelled. @defaultValue 20000 */
   readonly keepAliveTimeoutMs?: number;
   /**
-   * How long `close` goes on taking calls while the health says `NOT_SERVING`, in milliseconds: the time that your load balancer needs to
-   * notice.
+   * How long `close` keeps accepting calls while health checks report `NOT_SERVING`, in milliseconds. Set it to the
+   * time that your load balancer needs to notice.
    *
    * @defaultValue 0
    */
   readonly delayMs?: number;
-  /** How long open calls have after that, in milliseconds. Then they end with `UNAVAILABLE`. @defaultValue 10000 */
+  /**
+   * How long open calls get to finish after `delayMs`, in milliseconds. Then they end with `UNAVAILABLE`.
+   *
+   * @defaultValue 10000
+   */
   readonly timeoutMs?: number;
 }
 

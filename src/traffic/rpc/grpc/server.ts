@@ -19,13 +19,13 @@ import { checkServerOptions, type GrpcServerOptions, type ServerSettings } from 
 import { Sessions } from './sessions.js';
 import { checkGrpcTls, type GrpcTlsOptions } from './tls.js';
 
-/** What a {@link GrpcServer} does now. */
+/** The state and counts of a {@link GrpcServer}. */
 export interface GrpcServerStatus {
   /** `closing` once `close` was called. */
   readonly state: 'open' | 'closing' | 'closed';
-  /** The open connections, also idle ones. */
+  /** The number of open connections, including idle ones. */
   readonly connections: number;
-  /** The calls that have begun and not ended. */
+  /** The number of open calls. */
   readonly calls: number;
 }
 
@@ -35,9 +35,9 @@ const MAX_CONNECTIONS = 50_000;
 /** How long the status of calls that were cut has to reach their clients. */
 const LAST_WORDS_MS = 250;
 
-/** Answers calls of gRPC on a port: see {@link openGrpcServer}. */
+/** A listening gRPC server. Create one with {@link openGrpcServer}. */
 export class GrpcServer implements AsyncDisposable {
-  /** For `inspect`: `/readyz` fails while the server closes. */
+  /** The readiness check that `inspect` uses: `/readyz` fails once the server starts to close. */
   readonly checks: {
     /** @throws ClosedError once `close` was called */
     readonly ready: () => void;
@@ -98,31 +98,31 @@ export class GrpcServer implements AsyncDisposable {
     return opened;
   }
 
-  /** The port on which it listens. */
+  /** The port that the server listens on. */
   get port(): number {
     return this.#port;
   }
 
-  /** The same as `host:port`. */
+  /** The address that the server listens on, as `host:port`. */
   get address(): string {
     return formatAddress(this.#settings.listen.host, this.#port);
   }
 
-  /** Aborts when the server takes no more connections. End your streams then, or they are cut after `timeoutMs`. */
+  /** Aborts when the server stops accepting connections. End your streams then, or they are cut after `timeoutMs`. */
   get signal(): AbortSignal {
     return this.#stopped.signal;
   }
 
-  /** What it does now. */
+  /** Returns the current state and counts. */
   status(): GrpcServerStatus {
     const { state, connections } = this.#graceful.status();
     return { state, connections, calls: this.#calls.size };
   }
 
   /**
-   * Sets what `grpc.health.v1` answers. Calls are served either way.
+   * Sets the status that the health service (`grpc.health.v1`) reports. Calls are served either way.
    *
-   * @param service - its full name, such as `shop.Stock`; without one, the server with all its services
+   * @param service - a full name, such as `shop.Stock`; omit it for the whole server
    * @throws InvalidOptionError
    */
   setServing(isServing: boolean, service = ''): void {
@@ -130,7 +130,7 @@ export class GrpcServer implements AsyncDisposable {
     this.#health.set(service, checkBoolean('isServing', isServing));
   }
 
-  /** Uses other certificates for the connections to come. @throws InvalidOptionError */
+  /** Replaces the certificates. Only new connections use them. @throws InvalidOptionError */
   setTls(tls: GrpcTlsOptions): void {
     const context = checkGrpcTls(tls, 'server');
     if (this.#listener instanceof SecureServer && !context.ca === !this.#settings.tls?.ca) {
@@ -141,8 +141,8 @@ export class GrpcServer implements AsyncDisposable {
   }
 
   /**
-   * Stops without failing a call: says `NOT_SERVING` for `delayMs`, tells all clients to go elsewhere, and waits for the open calls, at most
-   * `timeoutMs`. The RPC server stays yours to close, afterwards. Closing twice is harmless.
+   * Shuts down gracefully: reports `NOT_SERVING` for `delayMs`, sends GOAWAY to all clients, and waits up to
+   * `timeoutMs` for open calls. Close the RPC server yourself afterwards. Safe to call twice.
    */
   close(): Promise<void> {
     return (this.#closing ??= this.#close());
@@ -182,8 +182,8 @@ function notGrpc(): Response {
 }
 
 /**
- * Serves the services of an RPC server over gRPC, with its middleware, and `grpc.health.v1` and reflection beside them. Methods that have a
- * `.proto` file speak Protobuf; all speak `application/grpc+json` and `application/grpc+msgpack`.
+ * Serves an RPC server over gRPC, and adds the standard health and reflection services. Methods with a `.proto` file
+ * support Protobuf. All methods support `application/grpc+json` and `application/grpc+msgpack`.
  *
  * @throws InvalidOptionError
  * @throws QuorateError with code `address-in-use` or `address-unavailable`

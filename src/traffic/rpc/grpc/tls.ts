@@ -1,16 +1,16 @@
 import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { checkAuthorities, checkIdentity, usable, type Pem } from '../../../io/transport/tcp/tls-options.js';
 
-/** The certificates of a server or client of gRPC. TLS 1.2 and 1.3 are spoken. */
+/** The certificates of a gRPC server or client. TLS 1.2 and 1.3 are supported. */
 export interface GrpcTlsOptions {
-  /** Its own certificate, followed by those between it and the authority. A client needs it only for servers that ask for one. */
+  /** This side's certificate, followed by any intermediate certificates. A client needs it only for mutual TLS. */
   readonly cert?: Pem | undefined;
-  /** The private key of that certificate, not encrypted. */
+  /** The unencrypted private key of `cert`. */
   readonly key?: Pem | undefined;
   /**
-   * The authorities whose certificates are accepted. A server that has them takes only clients with such a certificate.
+   * The trusted certificate authorities. If a server sets this, each client needs a certificate from one of them.
    *
-   * @defaultValue for a client those of the system
+   * @defaultValue for a client, the system's authorities
    */
   readonly ca?: Pem | readonly Pem[] | undefined;
 }

@@ -31,7 +31,7 @@ import {
 export interface HttpClientOptions {
   /** Sends a request to a path. Pass the `fetch` of `balancedFetch({ servers })` to get balancing and retries. */
   readonly fetch: Fetch;
-  /** What paths begin with: the `prefix` of the server. @defaultValue `''` */
+  /** The path prefix under which the server is mounted, such as `/api`. @defaultValue `''` */
   readonly prefix?: string;
   /** Wraps each call. The first middleware is the outermost. @defaultValue none */
   readonly middleware?: Iterable<Middleware<OutgoingCall>>;
@@ -52,7 +52,7 @@ export interface HttpClientOptions {
 
 /** Calls services over HTTP. Made by {@link httpClient}. */
 export interface HttpClient {
-  /** The functions of a service. Make them once, not for each call. */
+  /** Returns the functions of a service. Create them once and reuse them. */
   service<M extends Methods>(definition: ServiceDefinition<M>): ServiceClient<M>;
 }
 

@@ -10,11 +10,11 @@ import {
 
 /** Routes requests to a group of servers. A request must match every condition that the rule sets. */
 export interface ContentRule<Group> {
-  /** The host without its port: `shop.example`, or `*.example` for all below it. */
+  /** The host without its port: `shop.example`, or `*.example` for all subdomains. */
   readonly host?: string;
-  /** What the path begins with, such as `/v2/`. `/café/` also fits `/caf%C3%A9/` and `/a/../café/`. */
+  /** A path prefix, such as `/v2/`. `/café/` also matches `/caf%C3%A9/` and `/a/../café/`. */
   readonly path?: string;
-  /** Header fields by name, each with its whole value. */
+  /** Headers by name. Each value must match exactly. */
   readonly headers?: Readonly<Record<string, string>>;
   /** Matches if the client prefers this language among those in the rules. `de` also matches `de-CH`. */
   readonly language?: string;

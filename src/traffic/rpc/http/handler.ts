@@ -26,15 +26,15 @@ import { answerType, hasNoValue, parseTimeout, TIMEOUT, toldOf, typeOf, writeErr
 
 /** Options of {@link httpHandler}. */
 export interface HttpHandlerOptions extends LogOptions {
-  /** What paths begin with before the name of the service, such as `/api`. @defaultValue `''` */
+  /** The path prefix before the service name, such as `/api`. @defaultValue `''` */
   readonly prefix?: string;
   /** The maximum size of a body, or of one item of a stream, in bytes. @defaultValue 8 MiB, as for messages over TCP */
   readonly maxBodyBytes?: number;
   /** The header field `WWW-Authenticate` of answers with status 401. @defaultValue `'Bearer'` */
   readonly challenge?: string;
   /**
-   * Called when a request cannot be made into a call through no fault of the client, as when a framework has read the
-   * body. Errors of calls go to the `onError` of the server.
+   * Called when the handler cannot read a request because of a server-side mistake, as when a framework has already
+   * read the body. Errors of calls go to the `onError` of the server.
    *
    * @defaultValue `log` gets it
    */

@@ -4,7 +4,7 @@ import { RequestError } from '../../../io/requests/request.js';
 import type { CallContext } from '../call-context.js';
 import type { Handler } from '../middleware.js';
 
-/** Middleware that knows who calls. Made by {@link authentication}. */
+/** Middleware that identifies the caller. Made by {@link authentication}. */
 export interface Authentication<Identity> {
   (next: Handler<CallContext>): Handler<CallContext>;
   /** Returns the caller's identity from `identify`. Use it in handlers and inner middleware. */

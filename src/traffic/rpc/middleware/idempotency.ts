@@ -14,14 +14,14 @@ import type { Middleware } from '../middleware.js';
 
 /** Options of {@link idempotencyKeys}. */
 export interface IdempotencyKeysOptions {
-  /** How long an answer is kept after the call has begun, in milliseconds. @defaultValue 86400000: a day, so that people can try again */
+  /** How long a response is kept, in milliseconds from the start of its call. @defaultValue 86400000 (one day) */
   readonly ttlMs?: number;
-  /** How many answers are kept; beyond it the oldest are forgotten. @defaultValue 10000 */
+  /** The maximum number of stored responses. Beyond it, the oldest are dropped. @defaultValue 10000 */
   readonly maxKeys?: number;
   /**
    * Returns the owner of a key. Calls of different owners never share an answer, even with the same key.
    *
-   * @defaultValue the metadata `authorization`, and the node that calls
+   * @defaultValue the calling node together with its `authorization` metadata
    */
   readonly owner?: (context: CallContext) => string;
   /** @defaultValue `systemClock` */

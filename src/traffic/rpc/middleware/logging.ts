@@ -15,7 +15,7 @@ export interface CallRecord {
   readonly traceparent?: string;
   /** What the call was rejected with. */
   readonly error?: unknown;
-  /** The message of `error`, which a logger of JSON would leave out. */
+  /** The message of `error`, since JSON loggers omit it from an `Error`. */
   readonly message?: string;
   /** The stack of `error`, if the code is `internal`. */
   readonly stack?: string;
@@ -28,8 +28,8 @@ export interface LoggingOptions {
 }
 
 /**
- * Writes a line for each call when it ends. For servers and clients. Inputs, outputs and other metadata are left out, since they may hold
- * secrets.
+ * Middleware that logs each call when it ends, on servers and clients. Records omit inputs, outputs and all metadata
+ * except the trace, since these may hold secrets.
  *
  * @param write - for instance `(record) => logger.info(record)`
  */

@@ -4,15 +4,15 @@ import { checkOptionKeys } from '../../../base/core/options.js';
 import { checkClock } from '../../../base/core/system.js';
 import { whenEnded, type Call, type CommonMiddleware } from '../middleware.js';
 
-/** What {@link callMetrics} counted of one method. */
+/** The counters of {@link callMetrics} for one method. */
 export interface MethodMetrics {
   /** Calls that have begun and not ended. */
   readonly running: number;
   /** Calls that have ended. */
   readonly calls: number;
-  /** Those of them that were rejected, by the code that the caller got. */
+  /** The number of failed calls for each error code. */
   readonly errors: Readonly<Record<string, number>>;
-  /** How long all of them took together, in milliseconds. */
+  /** The total duration of all ended calls, in milliseconds. */
   readonly totalMs: number;
   /** How many calls took at most each duration in {@link DURATIONS_MS}. */
   readonly within: readonly number[];
@@ -21,7 +21,7 @@ export interface MethodMetrics {
 /** Codes come from servers, too. Further ones count as `other`. */
 const MAX_CODES = 64;
 
-/** Middleware that counts. Made by {@link callMetrics}. */
+/** Middleware that counts calls. Made by {@link callMetrics}. */
 export interface CallMetrics extends CommonMiddleware {
   /** What was counted so far, by `service/method`. */
   status(): Readonly<Record<string, MethodMetrics>>;
@@ -56,8 +56,8 @@ class Counts {
 }
 
 /**
- * Counts calls, errors and durations of each method, for servers and clients: give it as middleware, and read `status()` when your
- * monitoring asks.
+ * Middleware that counts the calls, errors and durations of each method, on servers and clients. Read the counters with
+ * `status()`.
  */
 export function callMetrics(options: { readonly clock?: Clock } = {}): CallMetrics {
   const clock = checkClock(checkOptionKeys('callMetrics', options, 'clock').clock);

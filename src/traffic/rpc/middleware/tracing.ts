@@ -18,7 +18,7 @@ export interface Span extends TraceContext {
   readonly error: unknown;
   /** The code of the error that the caller got. Absent when the call was answered. */
   readonly code?: string;
-  /** The message of `error`, which JSON would leave out. */
+  /** The message of `error`, since JSON omits it from an `Error`. */
   readonly message?: string;
 }
 
@@ -28,7 +28,7 @@ export interface TracingOptions {
   readonly onSpan?: (span: Span) => void;
   /** Whether a trace that begins here is recorded. @defaultValue always true */
   readonly isSampled?: (call: Call) => boolean;
-  /** Draws the ids, uniform in [0, 1). @defaultValue `systemRandom` */
+  /** The source of random ids: uniform in [0, 1). @defaultValue `systemRandom` */
   readonly random?: () => number;
   /** @defaultValue `systemClock` */
   readonly clock?: Clock;

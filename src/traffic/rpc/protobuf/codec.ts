@@ -17,16 +17,17 @@ import {
 } from './reflected.js';
 import { writeMessage } from './write.js';
 
-/** What the package `protobufjs` makes of `.proto` files: `protobuf.parse(text).root`, or `await protobuf.load(file)`. */
+/** The `.proto` files as parsed by `protobufjs`: `protobuf.parse(text).root`, or `await protobuf.load(file)`. */
 export interface ProtobufRoot {
-  /** Finds a service or a type of messages by its name. */
+  /** Finds a service or a message type by name. */
   lookup(name: string): unknown;
 }
 
 /** What {@link protobufCodec} takes. */
 export interface ProtobufOptions {
   /**
-   * What 64-bit integers are read as. A message with one that a number cannot hold is refused, unless this is `'bigint'`.
+   * The JavaScript type of received 64-bit integers. With `'number'`, a message is rejected if it has an integer
+   * outside the safe range.
    *
    * @defaultValue `'number'`
    */
@@ -34,12 +35,15 @@ export interface ProtobufOptions {
 }
 
 /**
- * Writes the values of calls as Protocol Buffers, by the types that a `.proto` file gives to its methods. The package `protobufjs` 8 reads the
- * file. A service and its methods are found by their names; their first letters may be capital there: `stock/reserve` is `rpc Reserve` of
- * `service Stock`. If two packages have such a service, give yours its full name, or you get the first and a warning. Other methods go on with JSON or MessagePack.
+ * Encodes calls as Protocol Buffers, using the message types in a `.proto` file that `protobufjs` 8 has parsed. Use it
+ * for a service made by `defineService`.
  *
- * Handlers and clients get plain objects: enums are texts, and 64-bit integers are as `int64` says. A value that would
- * arrive with another meaning is refused with the code `not-encodable` and the path of its field.
+ * Services and methods are matched by name, and the file may capitalize the first letter: `stock/reserve` matches
+ * `rpc Reserve` in `service Stock`. If several packages have that service, the first is used with a warning; give your
+ * service its full name to choose. Methods that are not in the file keep using JSON or MessagePack.
+ *
+ * Handlers and clients get plain objects: enums are strings, and the option `int64` sets the type of 64-bit integers.
+ * If encoding would change a value, it is rejected with the code `not-encodable` and the path of its field.
  *
  * @throws InvalidOptionError
  */

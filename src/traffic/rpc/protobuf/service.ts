@@ -28,7 +28,8 @@ import { nameOf, prepare, type MessageType, type Service, type ServiceMethod } f
 /** What {@link protobufService} takes. */
 export interface ProtobufServiceOptions<M extends Methods> extends ProtobufOptions {
   /**
-   * The methods that you use, with their types, schemas and time limits, as for `defineService`. `stream` must be as the `.proto` file says.
+   * The methods that you use, with their types, schemas and timeouts, as for `defineService`. `stream` must match the
+   * `.proto` file.
    *
    * @defaultValue all methods, with values of the type `any`
    */
@@ -36,12 +37,14 @@ export interface ProtobufServiceOptions<M extends Methods> extends ProtobufOptio
 }
 
 /**
- * Defines a service by a `.proto` file that `protobufjs` 8 has read. Its methods have their names in lower camel case, and are idempotent if
- * they have an `idempotency_level`. Servers and clients send Protobuf for it, and need no option `codecs`.
+ * Defines a service from a `.proto` file that `protobufjs` 8 has parsed. Method names are in lower camel case. A method
+ * with an `idempotency_level` is idempotent. Servers and clients use Protobuf for this service without the option
+ * `codecs`.
  *
- * Values are as with {@link protobufCodec}, but an optional field that is not set is always missing, also in proto2 and in editions.
+ * Values have the same form as with {@link protobufCodec}, except that an unset optional field is always missing, even
+ * in proto2 and editions.
  *
- * @param name - with its package, such as `shop.Stock`
+ * @param name - the service's name with its package, such as `shop.Stock`
  * @throws InvalidOptionError
  */
 export function protobufService<M extends Methods = Readonly<Record<string, Method<AnySchema, AnySchema, 'none'>>>>(

@@ -77,7 +77,7 @@ describe('a value arrives as it is, or is refused with its path', () => {
   it.each([...COMMON_CODECS.values()])('if it holds itself', (codec) => {
     const value: Record<string, unknown> = {};
     Object.assign(value, { a: value, b: value });
-    expect(() => codec.encode(value)).toThrow('is circular');
+    expect(() => codec.encode(value)).toThrow(/circular|itself/);
   });
 });
 

@@ -13,13 +13,13 @@ import { connectOperations, errorSchemas, ownOperations } from './operations.js'
 export interface OpenApiOptions {
   /** The name of your API. */
   readonly title: string;
-  /** Its version, such as `1.4.0`. */
+  /** The version of your API, such as `1.4.0`. */
   readonly version: string;
-  /** What it is for, in Markdown. @defaultValue none */
+  /** A description of your API, in Markdown. @defaultValue none */
   readonly description?: string;
-  /** What paths begin with, as clients see them, such as `/api`. @defaultValue `''` */
+  /** The path prefix as clients see it, such as `/api`. @defaultValue `''` */
   readonly prefix?: string;
-  /** Where it is served, such as `['https://shop.example']`. @defaultValue where the document is */
+  /** The base URLs of your API, such as `['https://shop.example']`. @defaultValue the origin of the document */
   readonly servers?: Iterable<string>;
   /**
    * Converts a schema to the JSON Schema (draft 2020-12) of the values that it accepts. Return `undefined` to use the
@@ -30,22 +30,22 @@ export interface OpenApiOptions {
   readonly toJsonSchema?: (schema: AnySchema, name: string) => object | undefined;
 }
 
-/** A document of OpenAPI 3.1: plain data, which is yours to change and to serve as JSON. */
+/** An OpenAPI 3.1 document as plain data. You can change it, and serve it as JSON. */
 export interface OpenApiDocument {
   openapi: string;
   info: { title: string; version: string; description?: string };
   servers?: { url: string }[];
-  /** The operations, by path and by method of HTTP. */
+  /** The operations, by path and HTTP method. */
   paths: Record<string, Record<string, Record<string, unknown>>>;
   components: { schemas: Record<string, Record<string, unknown>> };
 }
 
 /**
- * Describes what `httpHandler` answers for services, as a document of OpenAPI 3.1. A service from a `.proto` file is described as clients
- * of Connect call it. Authentication is middleware, so the document does not know of it.
+ * Creates an OpenAPI 3.1 document for services that `httpHandler` serves. A service from a `.proto` file is described
+ * as a Connect API. The document does not cover middleware, such as authentication.
  *
- * @param services - each as `defineService`, `protobufService` or `implement` returned it
- * @throws InvalidOptionError, also when schemas cannot give JSON Schema: it names them all
+ * @param services - results of `defineService`, `protobufService` or `implement`
+ * @throws InvalidOptionError, also if schemas cannot be converted to JSON Schema; the message lists them
  */
 export function openApiOf(
   services: Iterable<ServiceDefinition | Implementation>,
