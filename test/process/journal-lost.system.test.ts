@@ -29,7 +29,7 @@ it.runIf(isThorough)(
     const back = start(gone);
     const { failed, message } = await back.line((line) => 'failed' in line);
     expect(failed).toBe('journal-lost');
-    expect(message).toMatch(/give it that journal back/);
+    expect(message).toMatch(/put that journal back/);
     expect(back.lines.every(({ admitted = false }) => admitted === false)).toBe(true);
     expect(await servers.get(leader)!.ask('two')).toEqual({ stored: 2 });
   },

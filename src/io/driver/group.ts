@@ -38,8 +38,8 @@ export function requireOwn(identity: string | null, member: NodeId): void {
 
 /** The journal is that of another member. */
 export function notOwn(member: NodeId): QuorateError {
-  const remedy = 'give each member a journal of its own, and replace one that lost its journal by a new member';
-  return new QuorateError('journal-mismatch', `the journal belongs to another member than ${member}; ${remedy}`);
+  const remedy = 'give each member a journal of its own; if this member lost its journal, replace it with a new member';
+  return new QuorateError('journal-mismatch', `the journal belongs to another member, not to ${member}; ${remedy}`);
 }
 
 function checksumOf(member: NodeId): string {

@@ -216,7 +216,7 @@ export class ChannelRequests implements Requests {
     this.#server = new Server(handler && checkHandler(handler), {
       channel: channel.name,
       maxServing,
-      onError: reporter(options, 'a handler of requests failed', about),
+      onError: reporter(options, 'a request handler failed', about),
       maxServingPerPeer: checkNumber('maxServingPerPeer', maxServingPerPeer, { min: 1 }),
       send: (to, envelope) => (this.#closed ? 'closed' : trySend(channel, to, envelope)),
     });
@@ -360,7 +360,7 @@ export class ChannelRequests implements Requests {
     this.#server.gone(id);
     this.#rejectAll(
       this.#pending.values().filter(({ to }) => to === id),
-      () => new QuorateError('connection-lost', `${id} went away before it answered`, { outcome: 'unknown' }),
+      () => new QuorateError('connection-lost', `${id} disconnected before it answered`, { outcome: 'unknown' }),
     );
   }
 
@@ -390,10 +390,10 @@ function notSent(channel: Channel, to: NodeId, reason: DropReason): QuorateError
     case 'too-large':
       return new QuorateError(
         'too-large',
-        `the request does not fit into a message to ${to}, which takes ${channel.maxBytesTo?.(to) ?? channel.supports.maxBytes} bytes; cut it into several, or raise the limit of the transports (maxFrameBytes over TCP)`,
+        `the request does not fit into a message to ${to}, which takes ${channel.maxBytesTo?.(to) ?? channel.supports.maxBytes} bytes; split the request, or raise the limit of the transports (maxFrameBytes over TCP)`,
       );
     case 'queue-full':
-      return new QuorateError('overloaded', `too much waits to be sent to ${to}; try again later`);
+      return new QuorateError('overloaded', `the send queue to ${to} is full; try again later`);
     case 'closed':
       return new ClosedError('the transport');
     case 'unreachable':

@@ -163,7 +163,7 @@ export class Server {
       const reason = this.#options.send(from, { type: 'reply', run, id, body: value ?? null });
       if (reason !== null) this.#send(from, unsent(reason, run, id));
     } catch (cause) {
-      const message = 'the handler returned what the codec of the channel cannot encode; it must return plain data';
+      const message = 'the handler returned a value that the codec cannot encode; it must return plain data';
       this.#sendError(served, new QuorateError('internal', message, { cause, outcome: 'unknown' }));
     }
   }
@@ -236,14 +236,14 @@ class Served implements RequestContext {
 /** Tells the requester that there was an answer. Clients know by `reason` whether it makes sense to ask again. */
 export function unsent(reason: DropReason, run: number, id: number): ErrorEnvelope {
   const why =
-    reason === 'too-large' ? 'it is too large for a message' : 'too much waits to be sent, or it is too large';
+    reason === 'too-large' ? 'it is too large for a message' : 'the send queue is full, or the answer is too large';
   const message = `the request was served, but its answer was not sent: ${why}`;
   return { type: 'error', run, id, code: 'reply-dropped', message, outcome: 'unknown', details: { reason } };
 }
 
 function describe(error: unknown, run: number, id: number): ErrorEnvelope {
   if (!isQuorateError(error)) {
-    const message = 'the handler threw an error, whose text is not sent; the node that serves can log it by onError';
+    const message = 'the handler threw an error; its message is not sent, so see onError or the log of the serving node';
     return { type: 'error', run, id, code: 'internal', message, outcome: 'unknown' };
   }
   const { code, message, outcome } = error;

@@ -54,7 +54,7 @@ export class Channels<Channel extends Port> {
   attach(channel: Channel): void {
     const { name } = channel;
     if (this.#listening.has(name)) {
-      const remedy = 'close that one first, or give the second node a group of its own (option group)';
+      const remedy = 'close that listener first, or give the second node a group of its own (option group)';
       throw new QuorateError('channel-in-use', `channel ${name} of this transport has a listener already; ${remedy}`);
     }
     if (this.#listening.size >= MAX_LISTENING) {

@@ -94,7 +94,7 @@ export class MemoryNetwork {
       throw new InvalidOptionError('codec', undefined, 'a Codec of the network when a node has maxMessageBytes');
     }
     if (this.#nodes.has(id)) {
-      const remedy = 'close that one first';
+      const remedy = 'close that transport first';
       throw new QuorateError('address-in-use', `node ${id} has an open transport on this network; ${remedy}`);
     }
     const node = new MemoryNode(id, this.#core, maxMessageBytes ?? Number.POSITIVE_INFINITY, features);

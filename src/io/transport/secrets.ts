@@ -41,6 +41,6 @@ export function checkSecret(secret: unknown): Uint8Array<ArrayBuffer> {
   const bytes = typeof secret === 'string' ? new TextEncoder().encode(secret) : secret;
   if (isBytes(bytes) && bytes.length >= MIN_BYTES) return new Uint8Array(bytes);
   const given = isBytes(bytes) ? `${bytes.length} bytes long` : `of type ${typeof secret}`;
-  const allowed = `a string or bytes, at least ${MIN_BYTES} bytes long: draw 32 at random`;
+  const allowed = `a string or bytes, at least ${MIN_BYTES} bytes long: use 32 random bytes`;
   throw new InvalidOptionError('secret', given, allowed);
 }

@@ -86,7 +86,7 @@ export function encodeEntryData({ type, data }: AnyEntry): Uint8Array {
 export function decodeEntryData(kind: number, bytes: Uint8Array): unknown {
   if (kind === COMMAND) return bytes;
   if (kind === MEMBERS) return general.decode(bytes);
-  if (kind !== NOOP) throw new MalformedError(`no entry has the kind ${kind}`);
-  if (bytes.length > 0) throw new MalformedError('an entry without content has data');
+  if (kind !== NOOP) throw new MalformedError(`an entry has the unknown kind ${kind}`);
+  if (bytes.length > 0) throw new MalformedError('a no-op entry must not have data');
   return null;
 }

@@ -19,7 +19,7 @@ export class NotLeaderError extends QuorateError {
       'not-leader',
       leader === null
         ? 'no leader is known now; try again soon, or see why in status().problems'
-        : `this node does not lead; ${leader} does`,
+        : `this node is not the leader; the leader is ${leader}`,
       options,
     );
     this.leader = leader;
@@ -97,7 +97,7 @@ export function silentSuccessorError(id: NodeId): QuorateError {
 export function invalidChangeError(): QuorateError {
   return new QuorateError(
     'invalid-change',
-    `a cluster has 1 to ${MAX_MEMBERS} members, each named once, and at least one of them votes`,
+    `the change is invalid: a cluster needs 1 to ${MAX_MEMBERS} members, each named once, and at least one voter`,
   );
 }
 
@@ -113,11 +113,11 @@ export function refusedError(reason: Exclude<Refusal, 'overloaded'>, leader: Nod
     case 'invalidChange':
       return invalidChangeError();
     case 'noSuccessor':
-      return new QuorateError('no-successor', 'no voter can take over: name one that is up, or start one');
+      return new QuorateError('no-successor', 'no voter can take over: name a voter that is up, or start one');
     case 'timeout':
       return new QuorateError(
         'transfer-timeout',
-        'no new leader appeared in time; the successor may still become one',
+        'no new leader appeared in time; the successor may still become the leader',
         {
           outcome: 'unknown',
         },
@@ -137,9 +137,9 @@ export function applyError(cause: unknown, commands: readonly CommittedCommand[]
 
 /** Another member knows this one with another journal. Code `journal-lost`. */
 export function journalLostError(id: NodeId, by: NodeId): QuorateError {
-  const found = `${id} has a new journal, but ${by} knows it by another one`;
-  const why = 'that one holds its votes and acknowledgements, and the member must not forget them';
-  const remedy = `give it that journal back; if it is lost, ${rejoinRemedy(id, 'lost-disk')}`;
+  const found = `${id} has a new journal, but ${by} remembers a different journal for it`;
+  const why = 'the old journal holds votes and acknowledgements that the member must not forget';
+  const remedy = `put that journal back; if it is lost, ${rejoinRemedy(id, 'lost-disk')}`;
   return new QuorateError('journal-lost', `${found}: ${why}; ${remedy}`);
 }
 

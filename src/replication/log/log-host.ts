@@ -401,7 +401,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
       while (!end.signal.aborted) {
         if (await this.log.reads.read({ signal: end.signal }).then(isMember, () => false)) return;
         const cause = this.driver.failed;
-        if (cause !== null) throw new NotReadyError(`${transport.id} is over`, this.#problems(), { cause });
+        if (cause !== null) throw new NotReadyError(`${transport.id} has failed`, this.#problems(), { cause });
         this.driver.requireOpen();
         await this.heartbeat(end.signal);
       }

@@ -117,7 +117,7 @@ function notAMember(id: NodeId, members: readonly Member[]): MemberProblem {
   const remedy =
     members.length === 0
       ? `${add}; the members of a new cluster need the option members`
-      : `if it is new, ${add}; if it was removed and is to return, ${rejoinRemedy(id, 'lost-disk')}`;
+      : `if it is new, ${add}; if it was removed and should return, ${rejoinRemedy(id, 'lost-disk')}`;
   return { member: id, reason: 'not-a-member', message: found, remedy };
 }
 
@@ -127,12 +127,12 @@ function clusterProblem(standing: Standing, reached: readonly NodeId[]): MemberP
   if (isFollowing(standing)) return null;
   if (!isQuorum(reached)) {
     const message = `${id} reaches ${reached.length} of ${members.length} members, too few to decide anything`;
-    const remedy = `start or repair those that it cannot reach ${seePage('lost-majority')}`;
+    const remedy = `start or repair the members that it cannot reach ${seePage('lost-majority')}`;
     return { member: id, reason: 'no-majority', message, remedy };
   }
   if (state.leader !== null) return null;
   const remedy = 'an election takes a few seconds; if it lasts, look at the status of the other members';
-  return { member: id, reason: 'no-leader', message: 'no member leads', remedy };
+  return { member: id, reason: 'no-leader', message: 'there is no leader', remedy };
 }
 
 /** Followers need only their leader, and some transports know only of peers that they hear. */
@@ -177,10 +177,10 @@ function addressProblem(
   if (isReachedById || typeof peer?.address === 'string') return null;
   if (address !== null) {
     const message = `this transport cannot use its address, ${JSON.stringify(address)}`;
-    const remedy = `give it another one with changeMembers ${seePage('new-addresses')}`;
+    const remedy = `give it another address with changeMembers ${seePage('new-addresses')}`;
     return { reason: 'invalid-address', message, remedy };
   }
-  const remedy = 'give it in the option members or by setAddress, or have the member connect';
+  const remedy = 'set its address in the option members or with setAddress, or have the member connect';
   return { reason: 'no-address', message: 'no address is known for it here, and it has not connected', remedy };
 }
 
@@ -205,9 +205,9 @@ export function failureProblem(member: NodeId, { message, cause }: Error): Membe
     return { member, reason: 'failed', message, remedy };
   }
   if (!isQuorateError(cause, 'journal-lost')) {
-    return { member, reason: 'failed', message, remedy: 'mend what failed, then restart this server' };
+    return { member, reason: 'failed', message, remedy: 'fix the cause, then restart this server' };
   }
-  const found = `the others know ${member} with another journal than it has`;
+  const found = `the other members remember a different journal for ${member}`;
   const remedy = `give it its own journal back, or ${rejoinRemedy(member, 'lost-disk')}; if two processes run as ${member}, stop one`;
   return { member, reason: 'journal-lost', message: found, remedy };
 }

@@ -34,7 +34,7 @@ export class NotReadyError extends QuorateError {
 
 /** Each remedy once, behind all that it is for. */
 function explain(problems: readonly MemberProblem[]): string {
-  if (problems.length === 0) return 'nothing is known to be wrong; try again';
+  if (problems.length === 0) return 'no cause is known; try again';
   const messages = new Map<string, string[]>();
   for (const { message, remedy } of problems) messages.set(remedy, [...(messages.get(remedy) ?? []), message]);
   return Array.from(messages, ([remedy, wrong]) => `${wrong.join(', ')}; ${remedy}`).join('. ');

@@ -83,7 +83,7 @@ export async function restoreFrom(stateMachine: StateMachine, chunks: AsyncItera
   } catch (cause) {
     if (!(cause instanceof Error && MISTAKE.test(cause.name))) throw cause;
     const found = `the state machine threw in restore: ${cause.message}`;
-    const remedy = 'restore must read the chunks by `for await`, and they may be cut elsewhere than snapshot cut them';
+    const remedy = 'restore must read the chunks by `for await`, and their boundaries may differ from those of snapshot';
     throw new QuorateError('state-machine', `${found}; ${remedy}`, { cause });
   }
 }

@@ -112,7 +112,7 @@ export class Witness<Message> {
   }
 
   #report(member: NodeId, index: number): void {
-    const message = `${member} had confirmed the log up to entry ${index} and came back with less, as from an old copy of its folder`;
+    const message = `${member} had confirmed the log up to entry ${index} and came back with less, probably from an old copy of its folder`;
     const problem = { member, reason: 'journal-reverted', message, remedy: rejoinRemedy(member, 'old-copy') } as const;
     this.#problems.set(member, problem);
     this.#options.reverted(problem);

@@ -44,15 +44,15 @@ export type SessionAnswer<Result = unknown> =
     };
 
 const reasons: Readonly<Record<SessionRefusal, string>> = {
-  'session-expired': 'the session is not open any more: it was closed, idle for too long, or gave way to others',
+  'session-expired': 'the session is not open any more: it was closed, idle for too long, or evicted for a new session',
   'already-answered': 'the command was answered before: another client uses the same session',
-  overloaded: 'too many commands of the session are without an answer; try again later',
+  overloaded: 'too many commands of the session are waiting for an answer; try again later',
   'result-not-kept':
-    'the command was applied once, but its result is too large or no value of the codec; read the state',
+    'the command was applied once, but its result is too large or cannot be encoded; read the state instead',
   malformed:
-    'the state machine could not read the command: propose it through a session or by plainCommand, and with the same version',
+    'the state machine could not read the command: propose it through a session or plainCommand, with the same version of quorate',
   'too-many-sessions':
-    'all sessions that there may be are in use: close those that are not needed, or propose sessionLimits with more maxSessions',
+    'the limit of open sessions is reached: close unused sessions, or propose sessionLimits with a higher maxSessions',
 };
 
 /** The session is not open any more. Code `session-expired`. Open another one. */
@@ -81,7 +81,7 @@ export function refusalError(code: SessionRefusal, outcome: Outcome): QuorateErr
 
 /** The error for an answer to another kind of command. */
 export function strange({ type }: SessionAnswer): QuorateError {
-  return new QuorateError('malformed', `the state machine answered with ${type}`, { outcome: 'unknown' });
+  return new QuorateError('malformed', `the state machine gave an answer of the unexpected type ${type}`, { outcome: 'unknown' });
 }
 
 /**
@@ -112,7 +112,7 @@ export function parseAnswer<Result>(value: unknown): SessionAnswer<Result> {
     return { type, session: session as number, used, limits, ...(isCount(rules) && { rules }) };
   }
   if (type === 'refused' && isRefusal(code)) return { type, code: isRefusal(reason) ? reason : code };
-  throw new MalformedError('the answer is none of a state machine with sessions: wrap it by withSessions', {
+  throw new MalformedError('the state machine does not support sessions: wrap it in withSessions', {
     outcome: 'unknown',
   });
 }

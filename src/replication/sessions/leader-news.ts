@@ -61,7 +61,7 @@ export class LeaderNews {
   }
 
   async #changes(signal: AbortSignal | undefined): Promise<boolean> {
-    if (this.#waiting >= this.#mostWaiting) throw new OverloadedError('questions for the leader', this.#mostWaiting);
+    if (this.#waiting >= this.#mostWaiting) throw new OverloadedError('pending leader lookups', this.#mostWaiting);
     if (this.#change === null) this.#cancelTimer = this.#clock.after(QUESTION_MS, () => this.#release(false));
     this.#waiting++;
     try {

@@ -170,11 +170,11 @@ export class LeaderSearch {
   async #question(id: NodeId, known: NodeId | null): Promise<NodeId | null> {
     this.#route.learn(await this.#request(id, 'members', MEMBERS_TIMEOUT_MS));
     this.#askAll(); // there may be new members
-    if (!this.#route.hasNews(id)) throw new Error(`${id} does not tell who leads`);
+    if (!this.#route.hasNews(id)) throw new Error(`${id} did not name a leader`);
     const question: LeaderQuestion = { $leader: known };
     const { leader } = Object(await this.#request(id, question, QUESTION_MS + SILENT_MS)) as Partial<LeaderAnswer>;
     if (leader === null || (typeof leader === 'string' && leader !== known)) return leader;
-    throw new Error(`${id} does not tell who leads`);
+    throw new Error(`${id} did not name a leader`);
   }
 
   /** An answer may be lost in a cut, and a transport notices a dead connection only when it has sent something. */

@@ -256,7 +256,7 @@ class ClientSession<Result> implements Session<Result> {
       const { maxWaiting } = this.#options;
       const mayBegin = this.#mayBegin();
       if (!mayBegin && this.#waiting.size >= maxWaiting) {
-        throw new OverloadedError('commands that wait in the session', maxWaiting);
+        throw new OverloadedError('the command queue of the session', maxWaiting);
       }
       const call = new Call(this.#owner, payload, options, resolve, reject);
       call.unwatch = signal && onAbort(signal, () => this.#reject(call, signal.reason));
@@ -413,7 +413,7 @@ class ClientSession<Result> implements Session<Result> {
     if (this.#expired) return;
     const { clock } = this.#options.rules;
     const command = { type: 'close', stampMs: stampMs(clock), session: this.number } as const;
-    const limit = { clock, timeoutMs: CLOSE_WITHIN_MS, what: 'the end of the session' };
+    const limit = { clock, timeoutMs: CLOSE_WITHIN_MS, what: 'closing the session' };
     await withLimit(limit, (signal) => proposeOnce(this.#proposer, command, signal)).catch(itExpires);
   }
 

@@ -54,5 +54,5 @@ export class SnapshotReader {
 
 /** The error for a snapshot that is none. */
 export function malformed(why: string): MalformedError {
-  return new MalformedError(`the snapshot is none of a state machine with sessions: ${why}`);
+  return new MalformedError(`the snapshot was not written by a state machine with sessions: ${why}`);
 }

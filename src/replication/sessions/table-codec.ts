@@ -63,11 +63,11 @@ function encodeResult(ahead: number, bytes: Uint8Array | null): Uint8Array {
  */
 export async function readTable(reader: SnapshotReader): Promise<SessionTable> {
   const magic = await reader.bytes('its beginning', MAGIC.length);
-  if (!MAGIC.every((byte, i) => magic[i] === byte)) throw malformed('it does not begin like one');
+  if (!MAGIC.every((byte, i) => magic[i] === byte)) throw malformed('its header is missing');
   const table = new SessionTable();
   table.rules = await reader.count('its version');
   if (table.rules < FIRST_RULES || table.rules > NEWEST_RULES) {
-    throw malformed(`its version is ${table.rules}, and this is ${NEWEST_RULES}; install the version that wrote it`);
+    throw malformed(`its version is ${table.rules}, and this server reads up to ${NEWEST_RULES}; install the version that wrote it`);
   }
   table.time.nowMs = await reader.count('its time');
   const counts: number[] = [];
@@ -88,7 +88,7 @@ async function readSession(reader: SnapshotReader, rules: number): Promise<Sessi
   const lowest = await reader.count('the lowest sequence of a session');
   const remembered = await reader.count('the number of results', MOST_RESULTS);
   const length = await reader.count('the length of an id', MOST_ID_BYTES);
-  const id = idOf(await reader.bytes('an id', length)) ?? fail('an id is none');
+  const id = idOf(await reader.bytes('an id', length)) ?? fail('a session id is invalid');
   const clock = rules > FIRST_RULES ? await readClock(reader, usedAtMs) : unknownClock(usedAtMs);
   const session = newSession(number, id, clock);
   session.lowest = lowest;

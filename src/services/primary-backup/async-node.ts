@@ -265,7 +265,7 @@ async function* chunksOf(chunks: readonly Uint8Array[]): AsyncGenerator<Uint8Arr
 
 function rewindingError(member: NodeId, timeoutMs: number): NotReadyError {
   const message = 'it is restoring its state machine, to drop commands that a failover lost';
-  const problem = { member, reason: 'no-leader', message, remedy: 'wait for that' } as const;
+  const problem = { member, reason: 'no-leader', message, remedy: 'wait until that is done' } as const;
   return new NotReadyError(`${member} is not ready after ${timeoutMs} ms`, [problem]);
 }
 

@@ -72,7 +72,7 @@ export function resolveNodeOptions<Result>(options: PrimaryBackupNodeOptions<Res
 export function requireSafe({ engine, caps }: CoordinationStore): void {
   if (caps.fencing !== 'none' && caps.linearizable) return;
   const found = caps.fencing === 'none' ? 'may lose writes, and gives no fencing tokens' : 'is not linearizable';
-  const why = 'two members could become the primary, or one that lacks acknowledged commands';
+  const why = 'two members could become the primary, or the new primary could lack acknowledged commands';
   throw new QuorateError(
     'no-fencing',
     `the store ${engine} ${found}: ${why}; use another engine, such as etcd or PostgreSQL`,

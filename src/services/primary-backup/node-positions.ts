@@ -56,6 +56,6 @@ export class AppliedPosition {
 
 /** A call has changed something by the primary, and this member cannot catch up. Code `replica-behind`, outcome `unknown`. */
 export function noTokenError(cause: unknown): QuorateError {
-  const message = 'the call was made, but this member cannot catch up with it to give a token; read from the primary';
+  const message = 'the call ran, but this member cannot catch up to issue a session token; read from the primary';
   return new QuorateError('replica-behind', message, { cause, outcome: 'unknown' });
 }

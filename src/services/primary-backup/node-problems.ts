@@ -20,7 +20,7 @@ export interface Situation {
 type Explanation = Pick<MemberProblem, 'message' | 'remedy'>;
 
 const FORCE =
-  'call promote({ force: true }) on the member with the most recent log, which loses what that one lacks (see docs/guide/primary-backup.md)';
+  'call promote({ force: true }) on the member with the most recent log, which loses the commands that this log lacks (see docs/guide/primary-backup.md)';
 
 function explain(obstacle: Obstacle, { settings, state, failure }: Situation): Explanation {
   const { key, store, tuning } = settings;
@@ -67,7 +67,7 @@ function explain(obstacle: Obstacle, { settings, state, failure }: Situation): E
       };
     case 'busy':
       return {
-        message: `${id} gets a snapshot, its disk hangs, or it is being promoted already`,
+        message: `${id} is receiving a snapshot, its disk hangs, or it is being promoted already`,
         remedy: 'try again later',
       };
     case 'overtaken':
@@ -93,7 +93,7 @@ export function votersNeeded({ settings, state }: Pick<Situation, 'settings' | '
 /** A change of members would stop the cluster. Code `no-live-majority`, as where majorities decide. */
 export function tooFewVotersError(situation: Situation): QuorateError {
   const found = `the change would leave fewer than ${votersNeeded(situation)} voters that answer, too few to commit`;
-  const remedy = 'start or add a member first, or use force (--force) if you accept fewer copies or a stop';
+  const remedy = 'start or add a member first, or use force (--force) if you accept fewer copies or an outage';
   return new QuorateError('no-live-majority', `${found}; ${remedy}`);
 }
 

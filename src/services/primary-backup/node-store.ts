@@ -18,7 +18,7 @@ export class RecordAccess {
 
   constructor(settings: Settings<unknown>) {
     this.#settings = settings;
-    this.#report = reporter(settings, `the record ${settings.key} of a primary and its backups cannot be used`);
+    this.#report = reporter(settings, `the primary-backup record ${settings.key} cannot be used`);
   }
 
   /** Resolves with the answer for the machine. Never rejects. */
@@ -59,7 +59,7 @@ export class RecordAccess {
     const record = parseRecord(entry.text);
     if (record !== undefined) return { record, revision: entry.revision };
     throw new MalformedError(
-      `the value of ${key} is not a record of a primary and its backups, in a format known here`,
+      `the value of ${key} is not a primary-backup record that this version can read`,
     );
   }
 

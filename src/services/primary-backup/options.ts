@@ -52,7 +52,7 @@ export function resolveOptions(options: PrimaryBackupOptions): ResolvedPrimaryBa
     throw new InvalidOptionError('acks', acks, "'all', or a number of backups");
   }
   if (isByCount(resolved) && minInSync !== 1)
-    throw new InvalidOptionError('minInSync', minInSync, 'left out with a number in acks');
+    throw new InvalidOptionError('minInSync', minInSync, 'left out when acks is a number');
   if (failover !== 'automatic' && failover !== 'manual')
     throw new InvalidOptionError('failover', failover, "'automatic' or 'manual'");
   return resolved;

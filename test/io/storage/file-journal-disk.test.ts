@@ -17,10 +17,10 @@ import { journalOptions, temporaryDirectory, withJournal } from './temporary-pla
 const EXPLAINED = [
   { system: 'ENOSPC', code: 'journal-full', remedy: 'make room' },
   { system: 'EDQUOT', code: 'journal-full', remedy: 'make room or raise the quota' },
-  { system: 'EACCES', code: 'journal-permission', remedy: 'give it permission' },
-  { system: 'EPERM', code: 'journal-permission', remedy: 'give it permission' },
+  { system: 'EACCES', code: 'journal-permission', remedy: 'give it access' },
+  { system: 'EPERM', code: 'journal-permission', remedy: 'give it access' },
   { system: 'EROFS', code: 'journal-permission', remedy: 'mount it writable' },
-  { system: 'EIO', code: 'journal-failed', remedy: 'look at the disk' },
+  { system: 'EIO', code: 'journal-failed', remedy: 'check the disk' },
   { system: 'EFBIG', code: 'journal-failed', remedy: 'ulimit -f' },
   { system: 'EMFILE', code: 'journal-failed', remedy: 'ulimit -n' },
 ] as const;

@@ -219,7 +219,7 @@ describe('opening a file journal', () => {
     const denied = Object.assign(new Error('EACCES: permission denied'), { code: 'EACCES' });
     const fileLayer: FileLayer = { ...nodeFileLayer, lock: () => Promise.reject(denied) };
     const error = await refusal({ ...journalOptions(directory), fileLayer });
-    const message = expect.stringMatching(/may not write there .*; give it permission/) as string;
+    const message = expect.stringMatching(/may not write there .*; give it access/) as string;
     expect(error).toMatchObject({ code: 'journal-permission', path: directory, message, cause: denied });
   });
 

@@ -68,8 +68,8 @@ describe('a file journal restores', () => {
 });
 
 it.each([
-  ['counts on an entry that is missing', entry('g', 1), [entry('h', 1)], /entry 1, on which it counts/],
-  ['leaves a gap before the next entry', loose('g', 'g1'), [entry('g', 1), entry('g', 2)], /entry 2 lacks the one/],
+  ['counts on an entry that is missing', entry('g', 1), [entry('h', 1)], /it needs entry 1,/],
+  ['leaves a gap before the next entry', loose('g', 'g1'), [entry('g', 1), entry('g', 2)], /before entry 2 is missing/],
 ])('a file journal refuses a checkpoint of another journal that %s', async (_, record, records, message) => {
   const [other, directory] = [await temporaryDirectory(), await temporaryDirectory()];
   await withJournal(journalOptions(other), async (journal) => {

@@ -318,7 +318,7 @@ describe('keys', () => {
 
   it('are not removed while they are in use, nor used before they are there', async () => {
     const { keyring } = await openNode('a', { secret: SECRET });
-    expect(() => keyring!.remove(keyring!.status()[0]!.id)).toThrow('use another one first');
+    expect(() => keyring!.remove(keyring!.status()[0]!.id)).toThrow('call use() with another key first');
     expect(() => keyring!.use('00000000')).toThrow('the id of a key that was added');
   });
 });

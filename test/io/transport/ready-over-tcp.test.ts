@@ -114,7 +114,7 @@ describe('why a member cannot be reached over TCP:', () => {
   it('no address is known', async () => {
     const node = await member(await bench.node('a'), null);
     expect(await complaint(node, 'no-address')).toContain(
-      'no address is known for it here, and it has not connected; give it in the option members',
+      'no address is known for it here, and it has not connected; set its address in the option members',
     );
   });
 
@@ -206,6 +206,6 @@ describe('why a member cannot be reached over TCP:', () => {
     const a = await bench.node('a');
     const node = await member(a, null);
     for (let i = 0; i < 2; i++) await bench.client('b', [a]);
-    expect(await complaint(node, 'same-id')).toContain('b: two processes connect with this id, by turns');
+    expect(await complaint(node, 'same-id')).toContain('b: two processes connect with this id and keep replacing each other');
   });
 });

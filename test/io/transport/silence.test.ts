@@ -163,7 +163,7 @@ describe('a connection on which something is on its way', () => {
     expect(a.status()).toMatchObject({ peers: [{ connected: false }], refused: { silent: 1 } });
     expect(atA.notices).toEqual(['b up', 'b down']);
     expect(errors.map(({ message }) => message)).toContain(
-      'connection with b at b refused (silent): nothing came from it for 3000 ms, though it was asked',
+      'connection with b at b refused (silent): it sent nothing for 3000 ms, not even an answer to a ping',
     );
   });
 

@@ -119,7 +119,7 @@ describe.each(protocols)('%s: a node', (_, open) => {
     const { message, problems } = await problemsOf(cluster, gone, Infinity);
     expect(problems).toMatchObject([{ member: gone, reason: 'journal-lost' }]);
     expect(message).toMatch(
-      /^. is over: the others know . with another journal than it has; give it its own journal back/,
+      /^. has failed: the other members remember a different journal for .; give it its own journal back/,
     );
   });
 

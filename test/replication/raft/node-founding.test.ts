@@ -37,8 +37,8 @@ it('a member whose journal is gone ends with an error that says what to do, and 
   const heard = listen((await cluster.start(gone!)).node);
   await cluster.until('the failure', () => heard.length > 0);
   expect(heard).toMatchObject([['failed', { code: 'journal-lost' }]]);
-  expect(String((heard[0] as unknown[])[1])).toMatch(/has a new journal, but . knows it by another one/);
-  expect(String((heard[0] as unknown[])[1])).toMatch(/give it that journal back/);
+  expect(String((heard[0] as unknown[])[1])).toMatch(/has a new journal, but . remembers a different journal for it/);
+  expect(String((heard[0] as unknown[])[1])).toMatch(/put that journal back/);
   await write(cluster, leader, 'two');
 });
 

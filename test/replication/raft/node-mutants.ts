@@ -10,8 +10,8 @@ export const nodeMutants: readonly Mutant[] = [
     name: 'a proposal that the network brings twice counts as failed',
     suite: queues,
     file: 'replication/consensus/leader-log/forwarding.ts',
-    find: "'the network repeated this proposal', { outcome: 'unknown' }",
-    replace: "'the network repeated this proposal'",
+    find: "'the network delivered this proposal twice', { outcome: 'unknown' }",
+    replace: "'the network delivered this proposal twice'",
   },
   {
     name: 'a change that is applied late takes the addresses of members that were added since',

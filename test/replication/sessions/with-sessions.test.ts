@@ -305,7 +305,7 @@ describe('the result of an answer', () => {
   it.each([undefined, null, 'x', {}])(
     'is an error for %j, which a state machine without sessions returns',
     (answer) => {
-      const wrapIt = expect.stringContaining('wrap it by withSessions') as string;
+      const wrapIt = expect.stringContaining('wrap it in withSessions') as string;
       expect(() => resultOf(answer as never)).toThrow(expect.objectContaining({ code: 'malformed', message: wrapIt }));
     },
   );

@@ -16,7 +16,7 @@ export function needsKey(data: Uint8Array, keys: Keyring, what: string): boolean
   if (keys.acceptPlain) return isSealed(data) && keys.has(data.subarray(SEALED.length));
   if (isSealed(data)) return true;
   const remedy =
-    'if the journal was used without encryption before, accept it by the option acceptPlain, or --accept-plain, until all is encrypted';
+    'if the journal was used without encryption before, set the option acceptPlain, or --accept-plain, until all data is encrypted';
   throw new QuorateError('journal-plain', `The ${what} is not encrypted: ${remedy}`);
 }
 
@@ -28,6 +28,6 @@ export function keyNameIn(data: Uint8Array): string {
 
 /** The error for bytes that do not open. */
 export function damaged(what: string, cause?: unknown): QuorateError {
-  const message = `The ${what} does not open with its key: it was changed, or put in the place of another one. Treat the journal as damaged`;
+  const message = `The ${what} cannot be decrypted with its key: it was changed, or swapped with other data. Treat the journal as damaged`;
   return new QuorateError('journal-damaged', message, { cause });
 }

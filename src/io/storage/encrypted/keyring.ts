@@ -87,7 +87,7 @@ export class Keyring {
   #missing(head: Uint8Array): QuorateError {
     const id = Buffer.from(head.subarray(0, KEY_ID_BYTES)).toString('hex');
     const here = [...this.#keys.values()].map(keyId).join(', ');
-    const message = `The journal needs the key ${id}, and has ${here}: add it behind the newest key, and keep it until keysInUse() leaves it out`;
+    const message = `The journal needs the key ${id}, and has ${here}: add it after the newest key, and keep it while keysInUse() lists it`;
     return new QuorateError('journal-key', message);
   }
 }

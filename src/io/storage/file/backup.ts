@@ -38,7 +38,7 @@ export async function backUp(directory: string, target: string, layer: FileLayer
   const to = checkDirectory('target', target);
   return withFrozenJournal(checkDirectory('directory', directory), async (store, files) => {
     if (store.metadata.takenAt !== undefined) {
-      throw unusableDirectory(store.directory, 'it is a backup itself; copy it as any directory');
+      throw unusableDirectory(store.directory, 'it is a backup itself; copy it like any other directory');
     }
     const { groups } = await report(store, files);
     return writeBackup(await sourceOf(store), groups, to, layer);
@@ -102,7 +102,7 @@ export async function writeBackup(
     await copyJournal(source, to, layer);
     const found = await inspectFileJournal(to);
     if (JSON.stringify(found.groups) === JSON.stringify(expected)) return found;
-    throw corruption(to, 0, 'reading it back gives something other than what was copied');
+    throw corruption(to, 0, 'the copy differs from the original');
   } catch (error) {
     await removeCopy(to, created);
     throw copyFailure('The backup', to, error);
@@ -138,7 +138,7 @@ export async function openJournalBackup(directory: string): Promise<JournalBacku
     await close();
     throw unusableDirectory(
       path,
-      'it is a journal, not a backup; take one by quorate journal backup DIRECTORY TARGET, and restore that',
+      'it is a journal, not a backup; make a backup with quorate journal backup DIRECTORY TARGET, and restore that',
     );
   }
   return { cluster, node, takenAt, close, replay: () => replay(store), [Symbol.asyncDispose]: close };
@@ -178,7 +178,7 @@ async function copyFile(layer: FileLayer, from: SourceFile, path: string): Promi
     const chunk = Buffer.allocUnsafeSlow(Math.min(COPY_BYTES, bytes));
     for (let offset = 0; offset < bytes; offset += chunk.length) {
       const part = chunk.subarray(0, bytes - offset);
-      if ((await from.read(part, offset)) < part.length) throw corruption(path, offset, 'its source became shorter');
+      if ((await from.read(part, offset)) < part.length) throw corruption(path, offset, 'the file became shorter while it was being copied');
       await file.write(part, offset);
     }
     await file.sync('segment-data');

@@ -199,9 +199,9 @@ async function readFooter(file: OpenFile, path: string): Promise<CheckpointFacts
   const json = Buffer.alloc(trailerStart - jsonStart);
   await file.read(json, jsonStart);
   if (crc32(json) !== trailer.readUInt32LE(4))
-    throw corruption(path, jsonStart, 'the facts of the checkpoint are damaged');
+    throw corruption(path, jsonStart, 'the metadata of the checkpoint is damaged');
   const facts = JSON.parse(json.toString()) as StoredFacts;
   checkFormat(path, facts.format ?? 1);
-  if (facts.size !== jsonStart) throw corruption(path, jsonStart, 'the checkpoint does not have the size it says');
+  if (facts.size !== jsonStart) throw corruption(path, jsonStart, 'the size of the checkpoint does not match its metadata');
   return { ...facts, carry: facts.carry.map((data) => new Uint8Array(Buffer.from(data, 'base64'))) };
 }

@@ -66,9 +66,9 @@ export class JournalError extends QuorateError {
  * acknowledged entries, others rely on.
  */
 const LOST =
-  'Nothing was changed. Keep the directory as it is and look at the disk. Do not put an older copy in its place: a ' +
-  'member that forgets what it acknowledged can lose it for all. While a majority of the others is up, leave this ' +
-  'member down; if none is left, found a new cluster from a backup (quorate journal restore)';
+  'Nothing was changed. Keep the directory as it is and check the disk. Do not put an older copy in its place: the ' +
+  'cluster could then lose acknowledged writes. While a majority of the members is up, leave this ' +
+  'member down; if the majority is lost, start a new cluster from a backup (quorate journal restore)';
 
 /** The error for damaged bytes. It never offers to throw data away: only an operator knows whether others have it. */
 export function corruption(path: string, offset: number, what: string, cause?: unknown): JournalError {
@@ -78,7 +78,7 @@ export function corruption(path: string, offset: number, what: string, cause?: u
 
 /** The error for a file that must be there, as the others tell. */
 export function missingFile(path: string, how: string): JournalError {
-  const message = `${path} is missing: ${how}. If it was moved away, bring back this very file. ${LOST}`;
+  const message = `${path} is missing: ${how}. If it was moved away, put the same file back. ${LOST}`;
   return new JournalError('journal-missing-file', message, { path });
 }
 
@@ -91,6 +91,6 @@ export function unusableDirectory(path: string, reason: string, cause?: unknown)
 /** The error for a failed read, which leaves the journal as it is. A {@link JournalError} passes through. */
 export function readFailure(path: string, cause: unknown): JournalError {
   if (cause instanceof JournalError) return cause;
-  const message = `Reading ${path} failed (${reasonOf(cause)}): look at the disk, then read again`;
+  const message = `Reading ${path} failed (${reasonOf(cause)}): check the disk, then read again`;
   return new JournalError('journal-read', message, { path, cause });
 }

@@ -116,7 +116,7 @@ export class FileJournal implements Journal {
     checkCheckpoint(group, chunks, options);
     const state = this.#store.group(group);
     if (state.checkpointing) {
-      throw new QuorateError('checkpoint-under-way', `Group ${group} has a checkpoint under way; wait for its end`);
+      throw new QuorateError('checkpoint-under-way', `Group ${group} has a checkpoint under way; wait until it is written`);
     }
     state.checkpointing = true;
     try {

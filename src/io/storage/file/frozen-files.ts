@@ -67,7 +67,7 @@ export async function freeze(directory: string, access: DirectoryAccess = system
       const frozen = (await openAll(directory, names, files, access)) && (await takeStock(directory, files, access));
       if (frozen) return requireMetadata(directory, frozen);
     }
-    const message = `The journal in ${directory} was being changed at each of ${ATTEMPTS} attempts to read it: try again`;
+    const message = `The journal in ${directory} changed during each of ${ATTEMPTS} attempts to read it: try again`;
     throw new JournalError('journal-locked', message, { path: directory });
   } catch (error) {
     await closeAll(files.values());
@@ -143,8 +143,8 @@ async function closeAll(files: Iterable<FrozenFile | FileHandle>): Promise<void>
 function requireMetadata(directory: string, frozen: FrozenFiles): FrozenFiles {
   const { names } = frozen;
   if (names.includes(METADATA_NAME) || names.includes(BACKUP_NAME)) return frozen;
-  if (names.length === 0) throw unusableDirectory(directory, 'it holds no journal; look at the path and the mounts');
-  throw missingFile(join(directory, METADATA_NAME), 'it says whose journal the other files here are');
+  if (names.length === 0) throw unusableDirectory(directory, 'it holds no journal; check the path and the mounts');
+  throw missingFile(join(directory, METADATA_NAME), 'this file names the cluster and node of the journal');
 }
 
 function frozenFiles(files: ReadonlyMap<string, FrozenFile>): FrozenFiles {

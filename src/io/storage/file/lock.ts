@@ -59,7 +59,7 @@ async function showClaim(directory: string, name: string): Promise<void> {
     await rename(join(directory, `claim-${name}`), join(directory, `lock-${name}`));
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
-    const message = `The journal in ${directory} is being opened by another process at this moment: let only one use it`;
+    const message = `The journal in ${directory} is being opened by another process at this moment: only one process may use it`;
     throw new JournalError('journal-locked', message, { path: directory, cause: error });
   }
 }
@@ -78,8 +78,8 @@ function held(directory: string, name: string, state: 'there' | 'hidden'): Journ
   const id = name.split('-')[1];
   if (state === 'there') {
     const message =
-      `The journal in ${directory} is open already, in process ${id}. Close that one first; ` +
-      'a lock that a dead process left behind is removed by itself';
+      `The journal in ${directory} is open already, in process ${id}. Close it there first; ` +
+      'a lock that a dead process left behind is removed automatically';
     return new JournalError('journal-locked', message, { path: directory });
   }
   const path = join(directory, name);

@@ -70,10 +70,10 @@ export async function readMetadata(layer: FileLayer, path: string): Promise<Meta
     const bytes = Buffer.alloc(await file.size());
     await file.read(bytes, 0);
     const content: unknown = JSON.parse(readText(bytes));
-    if (!isMetadata(content)) throw corruption(path, 0, 'it does not say whose journal this is');
+    if (!isMetadata(content)) throw corruption(path, 0, 'it does not name the cluster and node of the journal');
     const { checksum, ...metadata } = content;
     checkFormat(path, metadata.format);
-    if (checksum !== checksumOf(metadata)) throw corruption(path, 0, 'its checksum does not fit');
+    if (checksum !== checksumOf(metadata)) throw corruption(path, 0, 'its checksum does not match');
     return metadata;
   } catch (error) {
     if (isQuorateError(error, 'malformed')) throw corruption(path, 0, error.message, error);
@@ -105,6 +105,6 @@ function mismatch(path: string, what: keyof JournalIdentity, stored: unknown, gi
   const option = `${what === 'cluster' ? '--cluster' : '--id'} ${JSON.stringify(stored)}`;
   const message =
     `The journal belongs to ${what} ${JSON.stringify(stored)}, but was opened for ${JSON.stringify(given)} (${path}). ` +
-    `Look at the mounts and the configuration: open it with what it was made for (on the command line ${option}), or use the directory of this member`;
+    `Check the mounts and the configuration: open the journal with its original name (on the command line ${option}), or use the directory of this member`;
   return new JournalError('journal-mismatch', message, { path });
 }

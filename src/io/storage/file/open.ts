@@ -66,7 +66,7 @@ async function identify(options: CheckedFileJournalOptions, names: readonly stri
     checkOwner(path, metadata, options);
     return metadata;
   }
-  if (names.length > 0) throw missingFile(path, 'it says whose journal the other files here are');
+  if (names.length > 0) throw missingFile(path, 'this file names the cluster and node of the journal');
   // The directory may be new, here or in a process that died before this line.
   await layer.syncDirectory(dirname(directory), 'journal-parent');
   const metadata = newMetadata(options);
@@ -76,8 +76,8 @@ async function identify(options: CheckedFileJournalOptions, names: readonly stri
 
 function backupOpened(directory: string): JournalError {
   const message =
-    `${directory} is a backup of a journal, and no member may be started on one: it has forgotten what was acknowledged ` +
-    'since. Found a new cluster with it by quorate journal restore';
+    `${directory} is a backup of a journal, and no member may be started on one: it lacks the writes acknowledged ` +
+    'since. To start a new cluster from it, run quorate journal restore';
   return new JournalError('journal-backup', message, { path: directory });
 }
 

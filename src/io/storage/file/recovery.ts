@@ -123,7 +123,7 @@ async function brokenChain(store: Store, previous: Segment | undefined, path: st
   }
   if (next === 'end' && base > expected) return missing;
   const offset = previous.stub ? 0 : previous.offsetOf(scanner.position);
-  return corruption(previous.path, offset, `it does not go on to where ${basename(path)} begins`);
+  return corruption(previous.path, offset, `it does not end where ${basename(path)} begins`);
 }
 
 async function openSegment(store: Store, base: number, isLast: boolean): Promise<Segment> {
@@ -188,14 +188,14 @@ function placeFrame(store: Store, segment: Segment, frame: Frame): void {
     if (group.entries.takes(index)) group.entries.put(index, position, size);
     group.next = index + 1;
   } else if (!store.segments.some((other) => other.stub)) {
-    throw corruption(segment.path, segment.offsetOf(position), `entry ${index} lacks the one before it`);
+    throw corruption(segment.path, segment.offsetOf(position), `the entry before entry ${index} is missing`);
   }
 }
 
 async function dropTornTail(store: Store, segment: Segment, position: number, isLast: boolean): Promise<void> {
   const range = { from: position, end: segment.end, salt: store.salt };
   if (!isLast || !(await isTornWrite(segment, range))) {
-    const what = 'a record there is damaged, or of a form that this version does not know, and no crash explains it';
+    const what = 'a record there is damaged or has an unknown format, and a crash cannot have caused this';
     throw corruption(segment.path, segment.offsetOf(position), what);
   }
   segment.end = position;
@@ -226,8 +226,8 @@ function checkGroup(store: Store, group: GroupState): void {
   const { path, facts } = group.checkpoint;
   if (facts.boundary > store.end) {
     const behind = segmentPath(store.directory, store.end);
-    throw missingFile(behind, `${basename(path)} counts on records up to position ${facts.boundary}`);
+    throw missingFile(behind, `${basename(path)} needs the records up to position ${facts.boundary}`);
   }
   const missing = group.entries.firstMissing();
-  if (missing >= 0) throw corruption(path, 0, `entry ${missing}, on which it counts, is not in the journal`);
+  if (missing >= 0) throw corruption(path, 0, `it needs entry ${missing}, which is not in the journal`);
 }

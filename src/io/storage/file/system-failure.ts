@@ -14,7 +14,7 @@ const FULL: Explanation = { code: 'journal-full', reason: 'the disk is full', re
 const DENIED: Explanation = {
   code: 'journal-permission',
   reason: 'this process may not write there',
-  remedy: 'give it permission to the directory and all files in it',
+  remedy: 'give it access to the directory and all files in it',
 };
 
 const EXPLANATIONS: Readonly<Record<string, Explanation>> = {
@@ -25,12 +25,12 @@ const EXPLANATIONS: Readonly<Record<string, Explanation>> = {
   EROFS: {
     code: 'journal-permission',
     reason: 'the file system is read-only',
-    remedy: 'mount it writable; a system that did this by itself has seen the disk fail, so look at its log first',
+    remedy: 'mount it writable; if it became read-only by itself, first check the system log for disk errors',
   },
-  EIO: { code: 'journal-failed', reason: 'the disk failed', remedy: 'look at the disk and replace it if need be' },
+  EIO: { code: 'journal-failed', reason: 'the disk failed', remedy: 'check the disk and replace it if necessary' },
   EFBIG: {
     code: 'journal-failed',
-    reason: 'a file may not grow so far',
+    reason: 'a file has reached the size limit',
     remedy: 'raise the limit on the size of files (ulimit -f), or lower segmentBytes',
   },
   EMFILE: {
@@ -45,10 +45,10 @@ export const NO_SOCKETS = 'it allows no sockets, which the lock needs; choose a 
 
 /** What a directory that cannot even be opened is told by, besides {@link EXPLANATIONS}. */
 const DIRECTORY_REASONS: Readonly<Record<string, string>> = {
-  ENOENT: 'the path does not exist; create the parent directory, or mount what should be there',
-  ENOTDIR: 'it, or something above it, is not a directory; choose another path',
+  ENOENT: 'the path does not exist; create the parent directory, or mount the volume',
+  ENOTDIR: 'a part of the path is not a directory; choose another path',
   EEXIST: 'it is not a directory; choose another path',
-  EISDIR: 'a directory has the name of one of its files; move that away',
+  EISDIR: 'a subdirectory has the name of a journal file; move the subdirectory away',
   ENAMETOOLONG: 'its path is too long; choose a shorter one',
   ENOTSUP: NO_SOCKETS,
   EOPNOTSUPP: NO_SOCKETS,
@@ -57,7 +57,7 @@ const DIRECTORY_REASONS: Readonly<Record<string, string>> = {
 const NOW_GONE: Explanation = {
   code: 'journal-missing-file',
   reason: 'the file or its directory was removed while the journal was open',
-  remedy: 'bring it back, because a member of Raft or Paxos must not go on with less than it had',
+  remedy: 'bring it back, because a member of Raft or Paxos must not run after losing data',
 };
 
 const UNEXPLAINED: Explanation = {
@@ -77,14 +77,14 @@ export function writeFailure(path: string, cause: unknown): JournalError {
   const code = codeOf(cause);
   const explained = code === 'ENOENT' ? NOW_GONE : (EXPLANATIONS[code] ?? UNEXPLAINED);
   const message =
-    `Writing to the journal failed at ${path}: ${explained.reason} (${reasonOf(cause)}). What was under way may be ` +
-    `stored or not, and the journal takes nothing more: ${explained.remedy}, then close it and open it again, as a restart does`;
+    `Writing to the journal failed at ${path}: ${explained.reason} (${reasonOf(cause)}). Pending writes may be ` +
+    `stored or not, and the journal accepts no more writes: ${explained.remedy}, then close it and open it again, as a restart does`;
   return new JournalError(explained.code, message, { path, cause, outcome: 'unknown' });
 }
 
 /** The error for a call of which nothing reached the disk, since `failure` had ended the journal before. */
 export function neverBegun({ code, message, path, cause }: JournalError): JournalError {
-  return new JournalError(code, `Nothing of this call was stored: the journal had ended. ${message}`, { path, cause });
+  return new JournalError(code, `Nothing of this call was stored: the journal had already failed. ${message}`, { path, cause });
 }
 
 /** The error for what the system says while a journal is being opened. A `QuorateError` passes through. */
@@ -117,9 +117,9 @@ export function copyFailure(what: string, directory: string, error: unknown): Er
 /** The error of a `close` that the disk does not let finish. */
 export function stalled(path: string, timeoutMs: number): JournalError {
   const message =
-    `The disk under ${path} has not answered for ${timeoutMs} ms while the journal was closing. Whether what was under ` +
-    'way is stored is unknown. The directory stays locked until the disk answers or this process ends, because a late ' +
-    'write could still arrive: end the process and look at the disk';
+    `The disk under ${path} has not answered for ${timeoutMs} ms while the journal was closing. Whether pending writes ` +
+    'are stored is unknown. The directory stays locked until the disk answers or this process ends, because a late ' +
+    'write could still arrive: end the process and check the disk';
   return new JournalError('journal-stalled', message, { path, outcome: 'unknown' });
 }
 

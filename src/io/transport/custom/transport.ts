@@ -108,7 +108,7 @@ export class CustomNode implements CustomTransport, PortHost {
   }
 
   #statusOf({ id, counts, failure }: Peer): PeerStatus {
-    const remedy = 'check that it runs, and its address';
+    const remedy = 'check that it runs and that its address is correct';
     return {
       id,
       ...(this.#options.address !== null && { address: this.#addresses.get(id) ?? null }),

@@ -106,7 +106,7 @@ export class Keys implements Keyring {
 
   remove(id: string): void {
     if (id === this.primary.id)
-      throw new InvalidOptionError('id', id, 'a key that is not in use; use another one first');
+      throw new InvalidOptionError('id', id, 'a key that is not in use; call use() with another key first');
     this.#keys = this.#keys.filter((key) => key.id !== id);
   }
 }

@@ -190,7 +190,7 @@ export class Connection {
     this.#liveness = new Liveness(this.#owner.pulse, this.knowsPing, silenceTimeoutMs, {
       sayAlive: (isPing) => this.#sayAlive(isPing),
       changed: () => this.#owner.livenessChanged(this),
-      lost: (silentMs) => this.refuse('silent', `nothing came from it for ${silentMs} ms, though it was asked`),
+      lost: (silentMs) => this.refuse('silent', `it sent nothing for ${silentMs} ms, not even an answer to a ping`),
     });
   }
 

@@ -110,7 +110,7 @@ export class Handshake {
     if (frame.type === 'welcome') return { type: 'accepted', hello: this.#theirs! };
     const verdict = frame.type === 'hello' ? this.#greeted(frame.hello, body) : this.#proven(frame.proof);
     if (!(verdict instanceof Promise)) return verdict;
-    const refusal = (): Refusal => this.#refuse('unauthenticated', 'proofs cannot be computed here');
+    const refusal = (): Refusal => this.#refuse('unauthenticated', 'this node cannot compute the proof of the secret');
     return verdict.catch((cause: unknown) => ({ ...refusal(), cause }));
   }
 
@@ -139,7 +139,7 @@ export class Handshake {
   async #proven(proof: Uint8Array): Promise<Verdict> {
     const prover = this.#self.prover!;
     if (!(await prover.verify(this.#dialed === null ? 'dialer' : 'acceptor', this.#transcript!, proof))) {
-      return this.#refuse('unauthenticated', 'its proof is wrong: it has another secret, or repeats what others said');
+      return this.#refuse('unauthenticated', 'its proof is wrong: it has another secret, or replays a recorded handshake');
     }
     if (this.#dialed === null) return { type: 'accepted', hello: this.#theirs! };
     const verdict = await this.#prove(prover, 'dialer', []);
@@ -195,5 +195,5 @@ export function namesNode({ ids, hosts }: CertificateNames, id: NodeId): boolean
 function compareSecrets(mine: boolean, theirs: boolean): StreamRefusal | null {
   if (mine === theirs) return null;
   const detail = mine ? 'it has no secret, and this node has one' : 'it has a secret, and this node has none';
-  return { reason: 'unauthenticated', detail: `${detail}; give all nodes of the cluster the same` };
+  return { reason: 'unauthenticated', detail: `${detail}; give all nodes of the cluster the same secret` };
 }

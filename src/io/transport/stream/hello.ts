@@ -82,7 +82,7 @@ export function encodeRefusal(reason: RefusalReason): Uint8Array {
  */
 export function parseHandshakeFrame(body: Uint8Array): HandshakeFrame {
   const value = codec.decode(body);
-  if (typeof value !== 'object' || value === null) throw new MalformedError('a handshake consists of objects');
+  if (typeof value !== 'object' || value === null) throw new MalformedError('a handshake frame must be an object');
   const fields = value as Record<string, unknown>;
   if (fields.type === 'hello') return { type: 'hello', hello: parseHello(fields) };
   if (fields.type === 'proof' && isBytes(fields.proof, PROOF_BYTES)) return { type: 'proof', proof: fields.proof };
@@ -98,7 +98,7 @@ function parseHello(fields: Record<string, unknown>): Hello {
   const named = isWhole(version) && isLabel(cluster) && isNodeId(id) && isLabel(incarnation) && isNodeId(to);
   const proven = nonce === undefined || isBytes(nonce, NONCE_BYTES);
   if (!named || !isWhole(maxFrameBytes) || !proven || !areFeatures(features)) {
-    throw new MalformedError('a field of the hello is missing or has a wrong form');
+    throw new MalformedError('a field of the hello is missing or invalid');
   }
   return { version, cluster, id, incarnation, to, maxFrameBytes, nonce: nonce ?? null, features };
 }

@@ -67,7 +67,7 @@ export class Links implements ConnectionOwner {
     const full = this.#accepted >= this.#options.maxConnections;
     if (this.#closed || (full && !this.#makeRoom())) {
       stream.destroy();
-      const detail = `${this.#accepted} are open, the most allowed`;
+      const detail = `${this.#accepted} connections are open, which is the limit`;
       this.#report(new ConnectionRefusedError('too-many-connections', stream.remote, detail), stream.host, true);
       return;
     }
@@ -90,7 +90,7 @@ export class Links implements ConnectionOwner {
     const [oldest] = this.#strangers;
     if (oldest === undefined) return false;
     this.#strangers.delete(oldest);
-    oldest.refuse('too-many-connections', 'it was not open yet, and others came');
+    oldest.refuse('too-many-connections', 'its handshake was unfinished, and a newer connection took its place');
     oldest.destroy(); // also when it was refused before and is still saying goodbye
     return true;
   }

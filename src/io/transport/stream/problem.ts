@@ -5,19 +5,19 @@ import type { ConnectionRefusedError, RefusalReason } from './refusal.js';
 /** What to do about each problem. */
 const REMEDIES: Readonly<Record<PeerProblemReason, string>> = {
   'not-listening': 'start it, or correct its address',
-  'no-answer': 'check that it runs, its address, and the firewalls between',
+  'no-answer': 'check that it runs, that its address is correct, and that no firewall blocks it',
   'unknown-host': 'correct the host name in its address',
-  unreachable: 'check that it runs, and its address',
+  unreachable: 'check that it runs and that its address is correct',
   'hung-up': 'check that it runs, and that all nodes have the option tls, or none',
   'other-cluster': 'give all nodes and clients the same option cluster',
   'other-secret': 'give all nodes the same option secret',
   certificate: 'give each node a certificate for its id, signed by an authority in tls.ca of all others',
   tls: 'give all nodes the option tls, or none',
-  'other-version': 'run versions of quorate that understand each other',
+  'other-version': 'run compatible versions of quorate',
   'other-program': 'correct its address',
   'other-member': 'correct its address',
   'same-id': 'give each node an id of its own',
-  refused: 'look at what onConnectionProblem reports there',
+  refused: 'see what onConnectionProblem reports on that node',
 };
 
 type Meaning = readonly [PeerProblemReason, string];
@@ -71,7 +71,7 @@ export function needsRepair(problem: PeerProblem | null): boolean {
 }
 
 /** Two processes connect by turns under one id, and each takes the connection of the other. */
-export const SAME_ID: PeerProblem = problem('same-id', 'two processes connect with this id, by turns');
+export const SAME_ID: PeerProblem = problem('same-id', 'two processes connect with this id and keep replacing each other');
 
 function problem(reason: PeerProblemReason, message: string): PeerProblem {
   return { reason, message, remedy: REMEDIES[reason] };

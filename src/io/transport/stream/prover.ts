@@ -73,6 +73,6 @@ function signedBytes(role: Role, { dialer, acceptor }: Transcript): Uint8Array<A
 function platformCrypto(): SubtleCrypto {
   const { subtle } = crypto as { subtle?: SubtleCrypto };
   if (subtle !== undefined) return subtle;
-  const remedy = 'left out where the platform has no crypto.subtle: browsers have it in pages from HTTPS or localhost';
+  const remedy = 'left out where the platform has no crypto.subtle: browsers have it only on HTTPS and localhost pages';
   throw new InvalidOptionError('secret', 'given', remedy);
 }

@@ -58,7 +58,7 @@ function describeProblem(code: string): string {
   if (/SELF_SIGNED|UNABLE_TO|SIGNATURE/.test(code)) {
     return `its certificate was not made by an authority in tls.ca (${code})`;
   }
-  return `its certificate is not good (${code})`;
+  return `its certificate is not valid (${code})`;
 }
 
 function describeFailure(code: string): string {

@@ -62,7 +62,7 @@ export class Target {
       },
       (cause: unknown) => {
         this.#lookAgainAt = now() + RETRY_MS;
-        this.#fail('was not found; the last known address is used until it is', cause);
+        this.#fail('was not found; the last known address is used until a lookup succeeds', cause);
       },
     );
   }

@@ -50,7 +50,7 @@ export class PortConnection {
     this.#owner = owner;
     this.#port = openPort(port, {
       message: (data) => this.#receive(data),
-      unreadable: () => this.refuse('malformed', 'what it posted cannot be read here'),
+      unreadable: () => this.refuse('malformed', 'it posted a message that cannot be deserialized'),
       gone: () => this.#end(null),
     });
     this.#sayHello(false);
@@ -157,7 +157,7 @@ export class PortConnection {
   /** The other side took packets out: there is room for others. */
   #acknowledged(packets: number): void {
     if (packets > this.#underWay.length) {
-      this.refuse('malformed', `it took ${packets} packets out, and ${this.#underWay.length} were under way`);
+      this.refuse('malformed', `it acknowledged ${packets} of ${this.#underWay.length} pending packets`);
       return;
     }
     for (const size of this.#underWay.splice(0, packets)) this.#underWayBytes -= size;

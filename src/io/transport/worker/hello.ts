@@ -41,7 +41,7 @@ export function parseHello(bytes: Uint8Array): Hello {
   const { version, cluster, id, to, maxMessageBytes, answer, features = [] } = value as Record<string, unknown>;
   const named = isWhole(version) && isClusterName(cluster) && isNodeId(id) && isNodeId(to);
   if (!named || !isWhole(maxMessageBytes) || typeof answer !== 'boolean' || !areFeatures(features)) {
-    throw new MalformedError('a field of the hello is missing or has a wrong form');
+    throw new MalformedError('a field of the hello is missing or invalid');
   }
   return { version, cluster, id, to, maxMessageBytes, answer, features };
 }

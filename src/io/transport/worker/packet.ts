@@ -92,7 +92,7 @@ export class PacketReader {
 
   /** @throws MalformedError */
   constructor(bytes: Uint8Array, maxMessageBytes: number) {
-    if (bytes.length < HEAD_BYTES) throw new MalformedError('a packet ends within its head');
+    if (bytes.length < HEAD_BYTES) throw new MalformedError('a packet ends within its header');
     this.taken = readLength(bytes, 1);
     this.#bytes = bytes;
     this.#maxMessageBytes = maxMessageBytes;
@@ -115,7 +115,7 @@ export class PacketReader {
     const bodyAt = nameAt + bytes[this.#at]!;
     const length = readLength(bytes, this.#at + 1);
     if (length > this.#maxMessageBytes) {
-      throw new MalformedError(`a message has ${length} bytes, and ${this.#maxMessageBytes} are the most allowed`);
+      throw new MalformedError(`a message has ${length} bytes; the limit is ${this.#maxMessageBytes}`);
     }
     this.#at = bodyAt + length;
     if (this.#at > bytes.length) throw new MalformedError('a packet ends within a message');

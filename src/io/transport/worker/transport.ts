@@ -55,7 +55,7 @@ export class PortNode implements PortTransport, PortHost, ConnectionOwner {
 
   connect(id: NodeId, port: MessagePortLike): void {
     checkNodeId('id', id);
-    if (id === this.id) throw new InvalidOptionError('id', id, 'that of another node, not of this one');
+    if (id === this.id) throw new InvalidOptionError('id', id, 'the id of another node, not of this one');
     checkPort('port', port);
     if (this.#closing !== null) throw new ClosedError('the transport');
     this.disconnect(id);

@@ -70,7 +70,7 @@ export class Forwarding {
   #requireNew({ from, run, id }: RequestContext): void {
     const key = `${from} ${run} ${id}`;
     if (this.#recent.has(key) || this.#older.has(key)) {
-      throw new QuorateError('proposal-lost', 'the network repeated this proposal', { outcome: 'unknown' });
+      throw new QuorateError('proposal-lost', 'the network delivered this proposal twice', { outcome: 'unknown' });
     }
     if (this.#recent.size === REMEMBERED) {
       this.#older = this.#recent;

@@ -131,7 +131,7 @@ class Seeding {
 
   async finish(): Promise<SeededGroup[]> {
     if (this.#groups.size === 0)
-      throw new QuorateError('empty', 'the journal is empty, so there is nothing to found a cluster on');
+      throw new QuorateError('empty', 'the journal is empty, so there is nothing to start a cluster from');
     const seeded: SeededGroup[] = [];
     for (const [group, state] of this.#groups) {
       checkEnd(state);
@@ -208,6 +208,6 @@ function decode(record: JournalRecord): LeaderLogRecord {
 function notRaft(group: string, cause: unknown): QuorateError {
   if (isQuorateError(cause, 'journal-key')) return cause;
   const why = cause instanceof Error ? cause.message : String(cause);
-  const message = `group ${group} was not written by Raft (${why}); only journals of Raft, Zab and primary-backup can found a cluster`;
+  const message = `group ${group} was not written by Raft (${why}); only journals of Raft, Zab and primary-backup can start a new cluster`;
   return new QuorateError('not-raft', message, { cause });
 }

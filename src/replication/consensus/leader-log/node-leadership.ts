@@ -114,7 +114,7 @@ export class Leaderships<Result> {
       const overloads = this.#overloads;
       const answer = this.#host.propose(update);
       // The promise says so too late: the next update may be sent in this very tick.
-      if (this.#overloads > overloads) this.#end(turn, endedError(turn, 'too many updates wait'));
+      if (this.#overloads > overloads) this.#end(turn, endedError(turn, 'too many updates are pending'));
       else this.#gathering = turn;
       return await answer;
     } catch (error) {
@@ -137,7 +137,7 @@ export class Leaderships<Result> {
   /** @throws QuorateError with code `leadership-open`: a command would come between updates that were computed without it */
   requireNone(): void {
     if (this.#open === null) return;
-    const remedy = 'send it with the handle that lead() gave, or close that handle first';
+    const remedy = 'send it with the handle that lead() returned, or close that handle first';
     throw new QuorateError(
       'leadership-open',
       `the leader takes no other commands while a turn of lead() is open; ${remedy}`,
@@ -154,7 +154,7 @@ export class Leaderships<Result> {
     const { role, currentTerm } = this.#host.state;
     const turn = this.#open;
     if (turn !== null && (role !== 'leader' || currentTerm !== turn.epoch))
-      this.#end(turn, endedError(turn, 'the node leads no more'));
+      this.#end(turn, endedError(turn, 'the node is no longer the leader'));
     else this.#wake();
   }
 
@@ -177,7 +177,7 @@ export class Leaderships<Result> {
 }
 
 function endedError({ epoch }: Turn, why: string, cause?: unknown): QuorateError {
-  const remedy = 'drop what you computed ahead, and call lead() again';
+  const remedy = 'discard any uncommitted state, and call lead() again';
   return new QuorateError('leadership-ended', `the turn of epoch ${epoch} is over, since ${why}; ${remedy}`, { cause });
 }
 

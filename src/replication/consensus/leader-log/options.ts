@@ -73,7 +73,7 @@ export function resolveLeaderLogOptions<Options extends LeaderLogOptions>(
   const limits = { electionPriority: FRACTION, maxInflightAppends: { min: 1, max: 65_536 }, ...ownLimits };
   const resolved = resolveLogMachineOptions<LeaderLogOptions>(options, defaults, limits);
   if (resolved.leaseReads && !resolved.checkQuorum) {
-    throw new InvalidOptionError('leaseReads', true, 'false without checkQuorum');
+    throw new InvalidOptionError('leaseReads', true, 'false when checkQuorum is false');
   }
   return resolved as Required<Options>;
 }

@@ -280,7 +280,7 @@ export function replaySnapshot(state: LeaderLogState, snapshot: SnapshotHeader):
 /** A journal lacks something. An older copy would forget votes, so that is no remedy. */
 export function inconsistent(found: string): QuorateError {
   const remedy =
-    'do not start the member with it again, but replace the member by a new one, which gets the log from the others';
+    'do not restart the member on this journal; replace the member with a new one, which gets the log from the others';
   return new QuorateError('journal-inconsistent', `the journal ${found}; ${remedy}`);
 }
 

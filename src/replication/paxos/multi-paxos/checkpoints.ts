@@ -30,7 +30,7 @@ export class CheckpointTransfers {
       log,
       handler: (offset, { from }) => {
         if (!Number.isSafeInteger(offset))
-          throw new MalformedError('a piece of a checkpoint is asked for by its offset');
+          throw new MalformedError('a request for a piece of a checkpoint needs an offset');
         this.#askedAt = clock.now();
         return journal.readCheckpoint(group, offset as number, Math.min(most, maxPayloadBytes(channel, [from])));
       },

@@ -60,7 +60,7 @@ function writeVote({ ballot, chosenIndex, entry }: VoteRecord): void {
  */
 export function decodeRecord({ index, data }: JournalRecord): MultiPaxosRecord {
   const record = index > 0 ? readVote(index, data) : parseKind(codec.decode(data), KINDS);
-  if (record === undefined) throw new MalformedError(`journal record with index ${index} is not one of Multi-Paxos`);
+  if (record === undefined) throw new MalformedError(`journal record with index ${index} was not written by Multi-Paxos`);
   return record;
 }
 

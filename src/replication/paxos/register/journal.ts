@@ -27,7 +27,7 @@ export function encodeRecords(group: string, records: readonly RegisterRecord[])
  */
 export function decodeRecord(data: Uint8Array): RegisterRecord {
   const record = parseRecord(codec.decode(data));
-  if (record === undefined) throw new MalformedError('a journal record is not one of registers');
+  if (record === undefined) throw new MalformedError('a journal record was not written by a RegisterNode');
   return record;
 }
 

@@ -289,9 +289,9 @@ export class PaxosNode extends Emitter<PaxosNodeEvents> implements AsyncDisposab
   }
 
   #journalLost(by: NodeId, outcome: Outcome): QuorateError {
-    const found = `${this.#options.paxos.id} has a new journal, but ${by} knows it by another one`;
-    const why = 'that one holds its promises, and without them the node must neither vote nor propose';
-    const remedy = 'give it that journal back, or propose on another node; this one still learns what is chosen';
+    const found = `${this.#options.paxos.id} has a new journal, but ${by} remembers a different journal for it`;
+    const why = 'the old journal holds its promises, and without them the node must neither vote nor propose';
+    const remedy = 'put that journal back, or propose on another node; this node still learns the chosen value';
     return new QuorateError('journal-lost', `${found}: ${why}; ${remedy}`, { outcome });
   }
 

@@ -43,7 +43,7 @@ export function resolveOptions(options: PaxosOptions): ResolvedPaxosOptions {
   const id = checkNodeId('id', options.id);
   const all = majority(members);
   if (!members.includes(id) || members.length > MAX_MEMBERS) {
-    throw new InvalidOptionError('members', members.join(), `at most ${MAX_MEMBERS}, and this node, ${id}, among them`);
+    throw new InvalidOptionError('members', members.join(), `a list of at most ${MAX_MEMBERS} ids that includes ${id}`);
   }
   const time = { min: 1, max: 3_600_000, integer: false };
   return {

@@ -21,7 +21,7 @@ describe('registers on nodes that take smaller messages than the one that is ask
   it('refuse a value that is too large for them, and take the next one', async () => {
     const { cluster, a } = await startUnequal();
     const error = await cluster.failure(a.change('key', 'set', 'x'.repeat(60_000)));
-    const message = expect.stringMatching(/member [bc] takes in a message: .*maxFrameBytes/) as string;
+    const message = expect.stringMatching(/member [bc] accepts in a message: .*maxFrameBytes/) as string;
     expect(error).toMatchObject({ code: 'too-large', outcome: 'failed', message });
     expect(await cluster.settled(a.change('key', 'set', 1))).toBe(1);
   });

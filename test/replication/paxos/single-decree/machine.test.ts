@@ -291,7 +291,7 @@ describe('the quorums', () => {
       { quorums: { phase1: choose(1, 'x'), phase2: choose(1, 'x') } },
       'quorums is "x,x"; it must be made of members only',
     ],
-    [{ members: ['b', 'c'] }, 'members is "b,c"; it must be at most 64, and this node, a, among them'],
+    [{ members: ['b', 'c'] }, 'members is "b,c"; it must be a list of at most 64 ids that includes a'],
     [{ members: ['a', 'a'] }, 'members is "a,a"; it must be each member once'],
     [{ attemptMs: 0 }, 'attemptMs is 0'],
     [{ inquiryMs: Infinity }, 'inquiryMs is Infinity'],

@@ -74,7 +74,7 @@ export function checkWebSocketOptions(options: WebSocketNodeTransportOptions): C
   checkOptionKeys('openWebSocketTransport', options, `${STREAM_KEYS} WebSocket listen origins tls keepAliveMs`);
   const checkAddress = tls === undefined ? checkUrl : checkSecureUrl;
   if (tls !== undefined && WebSocket !== undefined) {
-    throw new InvalidOptionError('WebSocket', WebSocket, 'left out when there is tls, which it cannot be given');
+    throw new InvalidOptionError('WebSocket', WebSocket, 'left out when the option tls is set');
   }
   return {
     stream: checkStreamOptions(options, checkAddress, PING_INTERVAL_MS),
@@ -90,7 +90,7 @@ export function checkWebSocketOptions(options: WebSocketNodeTransportOptions): C
 export function checkSecureUrl(option: string, address: unknown): string {
   const url = checkUrl(option, address);
   if (url.startsWith('wss:')) return url;
-  throw new InvalidOptionError(option, address, 'a URL wss://..., because there is tls');
+  throw new InvalidOptionError(option, address, 'a URL wss://..., because the option tls is set');
 }
 
 function checkPlace(listen: WebSocketListen | null): Pick<CheckedWebSocketOptions, 'listen' | 'path'> {

@@ -38,7 +38,7 @@ class SharedServer {
 
   add(path: string, take: TakeUpgrade): () => void {
     if (this.#takers.has(path)) {
-      const remedy = 'close that one first, or choose another listen.path';
+      const remedy = 'close that transport first, or choose another listen.path';
       throw new QuorateError('address-in-use', `a transport listens on ${path} of this server already; ${remedy}`);
     }
     if (this.#takers.size === 0) this.#listen();

@@ -34,7 +34,7 @@ export class WebSocketNode extends SecureNode implements WebSocketTransport {
 
   override renewTls(tls: TlsOptions): void {
     if (this.#ownsServer) return super.renewTls(tls);
-    const remedy = 'renew those of the server by its own setSecureContext({ cert, key, ca })';
-    throw new QuorateError('server-not-owned', `listen.server is not of this transport; ${remedy}`);
+    const remedy = 'renew its certificates with server.setSecureContext({ cert, key, ca })';
+    throw new QuorateError('server-not-owned', `this transport does not own listen.server; ${remedy}`);
   }
 }
