@@ -102,7 +102,7 @@ export class ChannelDriver<Message, Command, Output, Write, State> {
     return this.#driver.diskSilentMs;
   }
 
-  /** The fields of the node's status that the driver knows. */
+  /** The fields of the node's status that the driver provides. */
   get status(): Pick<NodeStatus, 'failed' | 'malformed' | 'droppedMessages'> {
     return { failed: this.#failed, ...this.counters };
   }

@@ -11,7 +11,7 @@ export interface NodeEmitter {
   prependOnceListener(event: string, listener: EventEmitter.ListenerFn): this;
   /** The same as `listeners`. */
   rawListeners(event: string): EventEmitter.ListenerFn[];
-  /** 0: any number of listeners is fine. */
+  /** Returns 0: the number of listeners is not limited. */
   getMaxListeners(): number;
   /** Changes nothing: there are no warnings about many listeners. */
   setMaxListeners(count: number): this;

@@ -18,9 +18,9 @@ import { parseEnvelope, type Envelope } from './request-envelope.js';
 import { Server, type RequestContext, type RequestHandler } from './serve.js';
 import { trace, traced, type TracedRequest } from './traced.js';
 
-/** What {@link openRequests} takes. */
+/** Options of {@link openRequests}. */
 export interface RequestsOptions extends LogOptions {
-  /** Times the requests. @defaultValue `systemClock` */
+  /** The clock for request timeouts. @defaultValue `systemClock` */
   readonly clock?: Clock;
   /**
    * Answers requests from peers.
@@ -75,7 +75,7 @@ export interface RequestOptions {
 
 const NO_OPTIONS: RequestOptions = {};
 
-/** What {@link Requests} counted since it was opened, and how busy it is. */
+/** The current load of a {@link Requests}, and its counters since it was opened. */
 export interface RequestsStatus {
   /** Outgoing requests that wait for an answer. */
   readonly pending: number;
@@ -140,7 +140,7 @@ export interface Requests extends AsyncDisposable {
    * `serve` once your node runs. Earlier requests then fail at once with no effect, so callers can try another node.
    */
   serve(handler: RequestHandler): void;
-  /** Counters, as of now. */
+  /** Returns the current counters. */
   status(): RequestsStatus;
   /** Releases the channel and rejects pending requests with outcome `unknown`. Closing twice is harmless. */
   close(): Promise<void>;

@@ -1,6 +1,6 @@
 import type { NodeId } from '../../base/core/node-id.js';
 
-/** What subscribers of all tracing channels of this library get. */
+/** The fields that the contexts of all tracing channels of this library share. */
 export interface TracedWork {
   /**
    * Wraps the work, for example to make a span active. A subscriber of `start` may set it. It must call `run` once
@@ -11,7 +11,7 @@ export interface TracedWork {
   around?: <Result>(run: () => Promise<Result>) => Promise<Result>;
 }
 
-/** What subscribers of the tracing channel `quorate:request` get: a request to another node, until its answer. */
+/** The context of the tracing channel `quorate:request`: an outgoing request, until its answer arrives. */
 export interface TracedRequest extends TracedWork {
   /** The name of the channel between the nodes, such as `rpc`. */
   readonly channel: string;
@@ -24,7 +24,7 @@ export interface TracedRequest extends TracedWork {
   traceparent?: string;
 }
 
-/** What subscribers of the tracing channel `quorate:serve` get: a request of another node, until it is answered. */
+/** The context of the tracing channel `quorate:serve`: an incoming request, until it is answered. */
 export interface TracedService extends TracedWork {
   /** The name of the channel between the nodes, such as `rpc`. */
   readonly channel: string;
@@ -33,7 +33,7 @@ export interface TracedService extends TracedWork {
   readonly traceparent?: string;
 }
 
-/** What subscribers of the tracing channel `quorate:propose` get: a proposal to a replicated log, until it is applied. */
+/** The context of the tracing channel `quorate:propose`: a proposal to a replicated log, until it is applied. */
 export interface TracedProposal extends TracedWork {
   /** The size of the command, in bytes. */
   readonly bytes: number;

@@ -63,7 +63,7 @@ export class MemoryStore {
 
 /** Options of a {@link MemoryJournal}. */
 export interface MemoryJournalOptions {
-  /** Where the contents are kept. @defaultValue a new one: nothing is there yet, and nothing outlives the journal */
+  /** Holds the journal's data. @defaultValue a new, empty store, which is lost with the journal */
   readonly store?: MemoryStore;
 }
 

@@ -7,7 +7,7 @@ import { checkNumber, checkOptionKeys } from '../../base/core/options.js';
 import type { Transport } from '../../base/core/transport.js';
 import { MemoryNode, type MemoryNetworkCore } from './memory/node.js';
 
-/** What {@link MemoryNetwork} takes. */
+/** Options of {@link MemoryNetwork}. */
 export interface MemoryNetworkOptions {
   /**
    * How long a message travels, in milliseconds. Needs `clock`.
@@ -15,7 +15,7 @@ export interface MemoryNetworkOptions {
    * @defaultValue 0: messages arrive in a later microtask, before any timer
    */
   readonly latencyMs?: number;
-  /** Times the latency. @defaultValue none, which is enough without latency */
+  /** The clock for `latencyMs`. @defaultValue none, which is enough without latency */
   readonly clock?: Clock;
   /**
    * Encodes and decodes each message, so that both sides hold copies, as over a real network.

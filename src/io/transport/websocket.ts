@@ -5,7 +5,7 @@ import { checkStreamOptions, STREAM_KEYS, type StreamTransportOptions } from './
 import { checkUrl, PING_INTERVAL_MS } from './websocket/address.js';
 import { dialPlatform, type WebSocketConstructor } from './websocket/platform-stream.js';
 
-/** What {@link openWebSocketTransport} takes. */
+/** Options of {@link openWebSocketTransport}. */
 export interface WebSocketTransportOptions extends StreamTransportOptions {
   /**
    * The `WebSocket` class to connect with, instead of the platform's.

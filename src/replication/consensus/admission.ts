@@ -22,7 +22,7 @@ export interface IntroductionReply {
   readonly known: string;
 }
 
-/** What a member knows of journals: its own, and those of the others. */
+/** The identities of a member's own journal and of the other members' journals. */
 export interface Identities {
   /** Which journal this member runs on; `null` when it was not made by founding. Persistent. */
   identity: string | null;

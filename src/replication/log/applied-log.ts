@@ -27,14 +27,14 @@ const SMALL_BYTES = 1024;
 /** What an {@link AppliedLog} tells the machine of any protocol. */
 export type LogCommand = Extract<LogMachineCommand<never>, { type: 'propose' | 'read' | 'applied' }> | ChangeCommand;
 
-/** An entry of any protocol: a command with its bytes, or what only the protocol understands. */
+/** A log entry of any protocol: a command with its bytes, or an internal entry of the protocol. */
 export interface AnyEntry {
   readonly type: string;
   readonly index: number;
   readonly data: unknown;
 }
 
-/** What an {@link AppliedLog} is made with. */
+/** Options of an {@link AppliedLog}. */
 export interface AppliedLogOptions<Command, Entry, Result> {
   readonly stateMachine: StateMachine<Result>;
   readonly clock: Clock;
@@ -44,31 +44,31 @@ export interface AppliedLogOptions<Command, Entry, Result> {
   /** @deprecated has no effect */
   readonly committedIndex?: () => number;
   readonly maxPendingReads: number;
-  /** What the proposals of one turn of the event loop may count for. */
+  /** The most bytes that the proposals of one event loop turn may have. */
   readonly maxProposedBytes: number;
   /** The largest command that fits into a message. */
   readonly maxCommandBytes: number;
   /** The largest command that all members take now. Default: as much as this one. */
   readonly takenByAll?: () => number;
-  /** What a command does not fit into that is larger than that, for the error. Default: a message. */
+  /** Names the limiting message in the error for a command that is too large. Default: "a message". */
   readonly smallestMessage?: () => string;
-  /** What the entry of a payload counts for. */
+  /** The size in bytes of the entry for a payload. */
   readonly bytesOf: (payload: Uint8Array) => number;
-  /** The term of a command, if it may have been proposed here: what tells it from another one at its index. */
+  /** The term of a command that may have been proposed here. It distinguishes commands at the same index. */
   readonly termOf: (entry: Entry) => number | null;
-  /** A proposal or a read is refused since too many wait. Default: nobody wants to know. */
+  /** Called when a proposal or a read is refused because too many are pending. Default: none. */
   readonly overloaded?: () => void;
-  /** Tells the machine. */
+  /** Gives the machine a command. */
   readonly submit: (command: Command | LogCommand) => void;
-  /** Entries were applied, with so many bytes of commands; whoever proposed them has been answered. */
+  /** Called with the applied entries and the size of their commands, after their proposers were answered. */
   readonly applied: (entries: readonly Entry[], bytes: number) => void;
-  /** The state machine is broken, and the node with it. */
+  /** Called when the state machine fails. The node must stop. */
   readonly failed: (error: unknown) => void;
 }
 
 /**
- * The log as its users see it, whatever protocol agrees on it: takes their proposals, reads and changes of members in, runs the
- * state machine over what is committed, and answers.
+ * The part of a log node that is the same for all protocols. It accepts proposals, reads and changes of members,
+ * applies committed entries to the state machine, and answers the callers.
  */
 export class AppliedLog<Command, Entry extends AnyEntry, Result> {
   readonly proposals: Proposals<Result>;
@@ -107,13 +107,13 @@ export class AppliedLog<Command, Entry extends AnyEntry, Result> {
     return this.#index;
   }
 
-  /** What a snapshot would cover: 0 while no command was applied, since there would be nothing in it, and the log is new yet. */
+  /** The last index that a snapshot taken now would cover; 0 until a command has been applied. */
   get snapshotIndex(): number {
     return this.#hasCommands ? this.#index : 0;
   }
 
   /**
-   * @throws InvalidOptionError when it is no Uint8Array
+   * @throws InvalidOptionError when it is not a Uint8Array
    * @throws QuorateError with code `too-large`
    * @throws what the state machine throws for commands that it does not want
    */
@@ -139,7 +139,7 @@ export class AppliedLog<Command, Entry extends AnyEntry, Result> {
     return trace(traced.proposal, { bytes: command.length }, () => this.proposals.propose(command, options));
   }
 
-  /** The machine refused what was asked under this id. */
+  /** Reports that the machine refused the request with this id. */
   refused(id: number, reason: () => QuorateError): void {
     this.proposals.refused(id, reason);
     this.reads.refused(id, reason);
@@ -162,7 +162,7 @@ export class AppliedLog<Command, Entry extends AnyEntry, Result> {
     return this.reads.reached(index, this.#index, options);
   }
 
-  /** Applies entries, after all that came before. Other work has its turn in between, or a leader that replays its log loses its office. */
+  /** Applies entries in order. It yields to the event loop, so that a leader with a long log keeps sending heartbeats. */
   apply(entries: readonly Entry[]): void {
     for (let at = 0, end = 0; at < entries.length; at = end) {
       end = endOfStep(entries, at);
@@ -232,7 +232,7 @@ export class AppliedLog<Command, Entry extends AnyEntry, Result> {
     this.reads.applied(index);
   }
 
-  /** The node is over: rejects what is open. */
+  /** Rejects all pending calls, when the node stops. */
   close(reason: Error): void {
     this.#stateMachine.close();
     this.proposals.close(reason);

@@ -11,7 +11,7 @@ export class NotLeaderError extends QuorateError {
     return 'NotLeaderError';
   }
 
-  /** Who leads, as far as this node knows. */
+  /** The leader, as far as this node knows. */
   readonly leader: NodeId | null;
 
   constructor(leader: NodeId | null, options: QuorateErrorOptions = {}) {

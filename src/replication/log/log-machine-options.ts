@@ -2,7 +2,7 @@ import { checkNodeId, type NodeId } from '../../base/core/node-id.js';
 import { checkBoolean, checkNumber, type NumberRange } from '../../base/core/options.js';
 import { ELECTION_TIMEOUT_MS } from './log-options.js';
 
-/** What the machine of any replicated log is made with. */
+/** The options that the machines of all replicated logs share. */
 export interface LogMachineOptions {
   /** This member. */
   readonly id: NodeId;
@@ -13,7 +13,7 @@ export interface LogMachineOptions {
    */
   readonly electionTimeoutMs?: number;
   /**
-   * How often a leader shows that it is alive.
+   * How often a leader sends heartbeats, in milliseconds.
    * @defaultValue a tenth of `electionTimeoutMs`, so that a few may be lost
    */
   readonly heartbeatIntervalMs?: number;
@@ -66,7 +66,7 @@ export interface LogMachineOptions {
    */
   readonly stalledWriteMs?: number;
   /**
-   * Seeds the election timeouts; each member of a cluster may have the same.
+   * The seed for the random election timeouts. All members may use the same seed.
    * @defaultValue 0; a node draws one
    */
   readonly seed?: number;

@@ -10,7 +10,7 @@ import type { StateMachine } from './state-machine.js';
 /** The default of `electionTimeoutMs` in every protocol: call timeouts, heartbeats and the limit for disks follow it. */
 export const ELECTION_TIMEOUT_MS = 1000;
 
-/** What every node of a replicated log is opened with. */
+/** The options that the nodes of all replicated logs share. */
 export interface LogNodeOptions<Result = unknown> extends NodeOptions, ReportOptions {
   /** The state machine that committed commands are applied to. */
   readonly stateMachine: StateMachine<Result>;
@@ -18,7 +18,7 @@ export interface LogNodeOptions<Result = unknown> extends NodeOptions, ReportOpt
    * The founding members, by id, with the addresses at which the others reach them (`null` when the transport knows
    * them already). The same on each of them. Used only while the journal is empty. After that the log defines the
    * members, and you can leave the option as it is.
-   * @defaultValue none: a blank node then waits for a leader that has it as a member
+   * @defaultValue none: a node with an empty journal then waits until a leader adds it
    */
   readonly members?: Readonly<Record<NodeId, string | null>>;
   /**

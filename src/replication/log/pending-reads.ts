@@ -4,14 +4,14 @@ import { OverloadedError, type QuorateError } from '../../base/core/errors.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
 import { openCall, OpenCalls, type OpenCall } from '../../io/requests/open-calls.js';
 
-/** What {@link PendingReads} are made with. */
+/** Options of {@link PendingReads}. */
 export interface PendingReadsOptions {
   readonly clock: Clock;
   readonly timeoutMs: number;
   readonly maxPendingReads: number;
   /** A read is refused since too many wait. */
   readonly overloaded?: () => void;
-  /** Numbers what the machine is asked. */
+  /** Returns the id of the next request to the machine. */
   readonly nextId: () => number;
   /** Asks the machine; answered by {@link PendingReads.readable} or {@link PendingReads.refused}. */
   readonly submit: (id: number) => void;

@@ -9,12 +9,12 @@ import { rejoinRemedy, seePage } from './log-errors.js';
  * {@link PeerProblemReason}, or one of these:
  *
  * - `never-up`: the member was never up since the cluster was founded;
- * - `no-address`, `invalid-address`: none is known for the member, or the transport cannot use it;
+ * - `no-address`, `invalid-address`: the member's address is unknown, or the transport cannot use it;
  * - `not-answering`: the transport reaches the member, and its node does not answer;
  * - `no-majority`: too few members are reached to decide anything;
  * - `no-leader`: enough are reached, and none of them leads (yet);
  * - `not-a-member`: this node was removed, or waits to be added;
- * - `journal-lost`: the others know this node with another journal;
+ * - `journal-lost`: the other members remember a different journal for this node;
  * - `journal-reverted`: the member came back with less than it had confirmed to this node;
  * - `disk-stalled`: the disk of this node finishes no write;
  * - `clock-differs`: its time of day is more than a second from that of this node; only members of a state compare;

@@ -19,17 +19,17 @@ interface Gathering<Result> {
   bytes: number;
 }
 
-/** What a {@link Proposals} is made with. */
+/** Options of {@link Proposals}. */
 export interface ProposalsOptions {
   readonly clock: Clock;
   readonly timeoutMs: number;
-  /** What the proposals of one turn may count for. */
+  /** The most bytes that the proposals of one turn may have. */
   readonly maxBytes: number;
-  /** What a payload counts for. */
+  /** The size in bytes of the entry for a payload. */
   readonly bytesOf: (payload: Uint8Array) => number;
   /** A proposal is refused since too much waits. */
   readonly overloaded?: () => void;
-  /** Numbers what the machine is asked. */
+  /** Returns the id of the next request to the machine. */
   readonly nextId: () => number;
   /** Asks the machine; answered by {@link Proposals.accepted} or {@link Proposals.refused}. */
   readonly submit: (id: number, payloads: readonly Uint8Array[]) => void;
@@ -44,7 +44,7 @@ export class Proposals<Result> {
   readonly #waiting: OpenCalls<number, Proposal<Result>>;
   readonly #batches = new Map<number, readonly Proposal<Result>[]>();
   #gathering: Gathering<Result> | null = null;
-  /** How long those took that came to a good end. */
+  /** How long successful proposals took, in seconds. */
   readonly seconds = new Histogram(LIMITS_SECONDS);
   #begun = 0;
 
@@ -111,23 +111,23 @@ export class Proposals<Result> {
     });
   }
 
-  /** The machine did not take a batch. Does nothing for what others asked. */
+  /** Reports that the machine refused a batch. Ids of other requests are ignored. */
   refused(id: number, reason: () => QuorateError): void {
     const batch = this.#batches.get(id);
     this.#batches.delete(id);
     for (const proposal of batch ?? []) proposal.reject(reason());
   }
 
-  /** Why no more is taken: for a proposal that is refused now. */
+  /** Returns the error for a proposal that is refused because the queue is full. */
   overloaded(): OverloadedError {
     this.#options.overloaded?.();
     return new OverloadedError('bytes of uncommitted proposals', this.#options.maxBytes);
   }
 
   /**
-   * An entry was applied: whoever waits for its index learns what became of it.
+   * Reports that an entry was applied, and settles the proposal that waits for its index.
    *
-   * @param term - of a command; `null` for an entry that is none
+   * @param term - of a command; `null` for other entries
    * @param now - on the clock; without it the time that the proposal took is not counted
    */
   applied(index: number, term: number | null, result: Result | undefined, now?: number): void {
@@ -138,7 +138,7 @@ export class Proposals<Result> {
     proposal.resolve(result as Result);
   }
 
-  /** A snapshot replaced the log up to `index`: what was applied there cannot be told. */
+  /** A snapshot replaced the log up to `index`, so the outcome of those proposals is unknown. */
   overtaken(index: number): void {
     this.#waiting.rejectAll(lostError(), (waiting) => waiting <= index);
   }

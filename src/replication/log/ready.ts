@@ -5,7 +5,7 @@ import type { MemberProblem } from './problems.js';
 /** Members that are started together are up within seconds of each other, and an election takes two more. */
 export const READY_TIMEOUT_MS = 30_000;
 
-/** How to wait for a node of a replicated log. */
+/** Options of `ready`, which waits until a node is part of a working cluster. */
 export interface ReadyOptions extends CallOptions {
   /**
    * How long to wait, in milliseconds; `Infinity` for as long as it takes.
@@ -23,7 +23,7 @@ export class NotReadyError extends QuorateError {
     return 'NotReadyError';
   }
 
-  /** What keeps the node from its work, as in its status. */
+  /** The problems that keep the node from working, as in its status. */
   readonly problems: readonly MemberProblem[];
 
   constructor(what: string, problems: readonly MemberProblem[], options: QuorateErrorOptions = {}) {

@@ -19,7 +19,7 @@ export type MembershipChange =
 export type MembershipRequest =
   MembershipChange | { readonly type: 'add'; readonly member: Member; readonly role?: 'voter' | 'learner' };
 
-/** How a change of members is made. */
+/** Options of `changeMembers`. */
 export interface ChangeMembersOptions extends CallOptions {
   /**
    * Makes the change even if the voters that answer would not form a majority. The cluster then stops until enough of
@@ -91,7 +91,7 @@ export interface ReplicatedLogStatus {
    * after a normal close.
    */
   readonly failed: Error | null;
-  /** What keeps this node or another member from its work; empty when all is well. May be left out by logs of your own. */
+  /** The problems of this node and of other members; empty when all is well. Optional for custom logs. */
   readonly problems?: readonly MemberProblem[];
   /** The leader, as far as this node knows; `null` once this node has failed or closed. */
   readonly leader: NodeId | null;
@@ -140,7 +140,7 @@ export interface LogNodeEvents {
 
 /** The status of any replicated log node. */
 export interface LogNodeStatus extends NodeStatus, ReplicatedLogStatus {
-  /** What keeps this node or another member from its work; empty when all is well, and when the node was closed. */
+  /** The problems of this node and of other members. Empty when all is well, and after `close`. */
   readonly problems: readonly MemberProblem[];
   /** On leaders: whether a change of members waits or is under way. */
   readonly changing: boolean;
@@ -148,13 +148,13 @@ export interface LogNodeStatus extends NodeStatus, ReplicatedLogStatus {
   readonly lastSnapshot: LastSnapshot | null;
   /** Why the last snapshot failed; `null` if it did not. The log keeps growing until a snapshot succeeds. */
   readonly snapshotFailure: SnapshotFailure | null;
-  /** How much may wait here, before calls are refused as `overloaded`. */
+  /** The queue limits beyond which calls are refused as `overloaded`. */
   readonly limits: LogLimits;
-  /** What this node counted and timed since it was opened. */
+  /** The counters and timings of this node since it was opened. */
   readonly metrics: LogNodeMetrics;
 }
 
-/** What the node of a replicated log counted and timed since it was opened. */
+/** The counters and timings of a replicated log node since it was opened. */
 export interface LogNodeMetrics {
   /** How often a member began to lead, as far as this node noticed. */
   readonly leaderChanges: number;
@@ -170,6 +170,6 @@ export interface LogNodeMetrics {
 export interface LogLimits {
   /** Reads that are not answered: the option `maxPendingReads`. */
   readonly reads: number;
-  /** On leaders: bytes of proposals that are not done: the option `maxUncommittedBytes`, of Multi-Paxos `maxOpenBytes`. */
+  /** On leaders: bytes of pending proposals. This is the option `maxUncommittedBytes`, or `maxOpenBytes` in Multi-Paxos. */
   readonly proposedBytes: number;
 }

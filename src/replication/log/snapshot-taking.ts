@@ -20,17 +20,17 @@ export interface SnapshotTakingOptions {
   snapshotIndex(): number;
   /** Whether another member is getting the one that is stored. */
   isSending(): boolean;
-  /** How many entries more than are due are waited for meanwhile. */
+  /** By how many entries a due snapshot may be delayed while the stored one is being sent. */
   readonly maxTrailingEntries: number;
-  /** Whether the node is closed or has failed: nothing is to be said then. */
+  /** Whether the node is closed or has failed. Nothing is reported then. */
   isOver(): boolean;
   /** Runs a job after those that the state machine is busy with. */
   run(job: () => void): void;
   /** Asks the machine how to store a snapshot at an index; answered by {@link SnapshotTaking.store}. */
   submit(index: number): void;
-  /** A snapshot failed, and the node goes on. Default: nobody wants to know. */
+  /** Called when a snapshot fails. The node keeps running. Default: none. */
   failed?(error: unknown): void;
-  /** The journal is over, and the node with it. */
+  /** Called when the journal has failed. The node must stop. */
   fail(error: unknown): void;
 }
 
@@ -55,9 +55,9 @@ export interface LastSnapshot {
   readonly at: number;
 }
 
-/** Why a node has no newer snapshot. */
+/** The failure of a node's last attempt to take a snapshot. */
 export interface SnapshotFailure {
-  /** What the state machine threw, or the journal. */
+  /** The error of the state machine or the journal. */
   readonly error: unknown;
   /** When it failed, on the node's clock. */
   readonly at: number;

@@ -1,7 +1,7 @@
 import { isNodeId, type NodeId } from '../../base/core/node-id.js';
 
 /**
- * The number of an attempt to have something chosen ("The Part-Time Parliament", section 2.1). Totally ordered, first
+ * Identifies one attempt to get a value chosen ("The Part-Time Parliament", section 2.1). Totally ordered, first
  * by round, then by proposer: two proposers therefore never use the same ballot.
  */
 export interface Ballot {

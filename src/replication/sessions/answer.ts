@@ -34,7 +34,7 @@ export type SessionAnswer<Result = unknown> =
       /** The version of the rules that the log follows; left out by the first one. */
       readonly rules?: number;
     }
-  /** Kept alive, closed, or the limits are set. */
+  /** The answer to a keep-alive, to closing a session, or to new limits. */
   | { readonly type: 'done' }
   | {
       readonly type: 'refused';

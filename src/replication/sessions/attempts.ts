@@ -27,7 +27,7 @@ export interface Proposer<Result = unknown> {
 
 /** How commands are retried. */
 export interface RepeatOptions {
-  /** Times the pauses, and stamps commands. @defaultValue `systemClock` */
+  /** The clock for pauses, and for the timestamps of commands. @defaultValue `systemClock` */
   readonly clock?: Clock;
   /** Random source for the jitter of the pauses, uniform in [0, 1). @defaultValue `systemRandom` */
   readonly random?: () => number;

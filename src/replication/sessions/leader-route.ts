@@ -40,9 +40,9 @@ export interface AskOptions extends RequestOptions {
   readonly idempotent?: boolean | undefined;
 }
 
-/** What a {@link LeaderRoute} needs. */
+/** Options of a {@link LeaderRoute}. */
 export interface LeaderRouteOptions {
-  /** Reaches the members. */
+  /** The transport that connects to the members. */
   readonly transport: Transport;
   /** Requests on the channel of that transport where the members serve clients: see {@link serveClients}. */
   readonly requests: Requests;

@@ -14,7 +14,7 @@ import { Attempts, OpenAttempts, type CallOwner, type Proposer, type RepeatRules
 import { encodeSessionCommand, type SessionCommand } from './session-command.js';
 import { resolveOptions, type ResolvedOptions, type SessionOptions } from './session-options.js';
 
-/** How busy a {@link Session} is. */
+/** The status of a {@link Session}. */
 export interface SessionStatus {
   /** Commands that are under way. */
   readonly outstanding: number;
@@ -47,7 +47,7 @@ export interface Session<Result = unknown> extends AsyncDisposable {
    * @throws whatever the log rejects with and is not worth repeating: `too-large`, `closed`
    */
   propose(payload: Uint8Array, options?: CallOptions): Promise<Result>;
-  /** How busy it is, as of now. */
+  /** Returns the current status of the session. */
   status(): SessionStatus;
   /**
    * Closes the session: rejects pending calls, and asks the log once to forget the session. If that request is lost,

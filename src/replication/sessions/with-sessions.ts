@@ -36,15 +36,15 @@ export interface WithSessionsOptions {
   readonly resultCodec?: Codec;
 }
 
-/** What a {@link SessionMachine} remembers, as of now. */
+/** The status of a {@link SessionMachine}. */
 export interface SessionMachineStatus {
   /** Open sessions. */
   readonly sessions: number;
   /** Results that are remembered, of all sessions. */
   readonly results: number;
-  /** The time as far as the log knows it, by the stamps of its commands: milliseconds since the Unix epoch. */
+  /** The log's time, derived from the timestamps of its commands, in milliseconds since the Unix epoch. */
   readonly logTimeMs: number;
-  /** The version of the rules that the log follows, 2; left out in a log that follows the first ones: see `sessionRules`. */
+  /** The version of the log's session rules, currently 2. Absent under the rules of version 0.1.0: see `sessionRules`. */
   readonly rules?: number;
   /** The limits in force at this point of the log. */
   readonly limits: SessionLimits;
@@ -57,7 +57,7 @@ export interface SessionMachine<Result = unknown> extends StateMachine<SessionAn
    * state machine.
    */
   firstCommand(): Uint8Array;
-  /** What is remembered, as of now. O(sessions). */
+  /** Returns the number of sessions and cached results, and the limits. O(sessions). */
   status(): SessionMachineStatus;
 }
 
@@ -71,7 +71,7 @@ export interface SessionMachine<Result = unknown> extends StateMachine<SessionAn
  * sessions are part of the state: in snapshots they come before the state machine's own bytes. All input is validated:
  * anything that is not a valid session command is answered with `refused`.
  *
- * Not for a log that holds commands without sessions already, and not needed where all commands may be applied twice.
+ * Use it from the log's first command on. You do not need it if applying any command twice is harmless.
  * Either all members use it, or none.
  *
  * A command costs O(1) besides that of the state machine, and its result is encoded once. Memory: the results of commands

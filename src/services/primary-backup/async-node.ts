@@ -200,7 +200,7 @@ export class AsyncPrimaryBackupNode<Result = unknown>
     return this.#call(options, (node) => node.drained(options));
   }
 
-  /** As {@link PrimaryBackupNode.promote}. What this backup lacks is lost. */
+  /** As {@link PrimaryBackupNode.promote}. Commands that this backup lacks are lost. */
   async promote(options?: PromoteOptions): Promise<number> {
     return this.#call(options, (node) => node.promote(options));
   }

@@ -51,10 +51,10 @@ export interface PrimaryBackupStatus extends LeaderLogStatus<PrimaryBackupRole> 
   readonly mayFail: number;
 }
 
-/** How to promote a backup. */
+/** Options of `promote`. */
 export interface PromoteOptions extends CallOptions {
   /**
-   * Makes this member the primary and the whole in-sync set, whatever it lacks. Acknowledged commands can be lost. Make sure first that
+   * Makes this member the primary and the only member in sync, even if it lacks commands. Acknowledged commands can be lost. Make sure first that
    * the former primary is stopped.
    *
    * @defaultValue false

@@ -9,7 +9,7 @@ export const MAX_ENDS = 64;
 const FORMAT = 1;
 
 /**
- * What the store keeps of a cluster, under one key. Each write compares the revision.
+ * The record of a cluster in the store, under one key. Each write compares the revision.
  *
  * Invariant: each committed entry is on `copies` members of `inSync`. So any `inSync.length - copies + 1` of them
  * together have all committed entries.

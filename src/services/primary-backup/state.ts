@@ -61,7 +61,7 @@ export interface Promotion {
   endAt: number;
 }
 
-/** What the primary keeps of its backups and its record. */
+/** The state that only the primary has: its record and the lag of each backup. */
 export interface Office {
   /** Its record, as the store has confirmed it. */
   record: EpochRecord;

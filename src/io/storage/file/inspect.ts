@@ -7,7 +7,7 @@ import { replay } from './replay.js';
 import { Store } from './store.js';
 import { openFailure } from './system-failure.js';
 
-/** What is in a journal or in a backup of one. */
+/** A summary of the contents of a journal or a backup. */
 export interface JournalReport {
   /** As an absolute path. */
   readonly directory: string;
@@ -16,7 +16,7 @@ export interface JournalReport {
   /** When the backup was taken, as an ISO date; `null` for a journal. */
   readonly takenAt: string | null;
   readonly groups: readonly JournalGroupReport[];
-  /** Bytes of the files that count. */
+  /** The total size in bytes of the files in use. */
   readonly bytes: number;
   /**
    * The incomplete last write, which the next open cuts off. A crash interrupted it, or it is still in progress. Damage

@@ -38,9 +38,9 @@ export interface FileJournalOptions {
    * @defaultValue 10,000: enough for a slow disk, and less than a supervisor waits before it kills a process
    */
   readonly closeTimeoutMs?: number;
-  /** For `closeTimeoutMs`; for tests. @defaultValue that of the system */
+  /** The clock for `closeTimeoutMs`. For tests. @defaultValue that of the system */
   readonly clock?: Clock;
-  /** Where the files are; for tests. @defaultValue the file system of the machine */
+  /** The file system to use. For tests. @defaultValue the file system of the machine */
   readonly fileLayer?: FileLayer;
 }
 

@@ -18,7 +18,7 @@ import type { Port, PortHost } from '../port.js';
 import { checkAddress, type CheckedOptions } from './options.js';
 import { encodePacket, parsePacket } from './packet.js';
 
-/** A transport over packets that you carry, made by `createTransport`. */
+/** A transport whose packets your own code delivers, made by `createTransport`. */
 export interface CustomTransport extends Transport {
   /** The option `address`; `null` without it. */
   readonly address: string | null;

@@ -35,7 +35,7 @@ export interface Key {
  * Changes are not stored. A restarted member has the keys from its options, so update those too.
  */
 export interface Keyring {
-  /** All keys, the one that encrypts first. */
+  /** Lists all keys, starting with the key that encrypts. */
   status(): KeyStatus[];
   /**
    * Accepts one more key. Adding a key twice is harmless.

@@ -14,7 +14,7 @@ import {
 import { Keys } from './keyring.js';
 import { SEAL_BYTES } from './seal.js';
 
-/** What `openGossipTransport` takes. */
+/** Options of `openGossipTransport`. */
 export interface GossipTransportOptions extends Omit<UdpTransportOptions, 'secret' | 'maxQueuedBytes'> {
   /**
    * A secret shared by all nodes: at least 16 bytes (a string counts as UTF-8); 32 random bytes are best. All traffic

@@ -10,13 +10,13 @@ import type { StreamEdge } from './byte-stream.js';
 import { MAX_LABEL_LENGTH } from './hello.js';
 import { createProver, type Prover, type Secret } from './prover.js';
 
-/** What all transports over streams of bytes take. */
+/** The options that the TCP and WebSocket transports share. */
 export interface StreamTransportOptions extends ReportOptions {
   /** The id of this node. */
   readonly id: NodeId;
   /** The name of the cluster, 1 to 256 characters. Nodes of different clusters refuse each other. */
   readonly cluster: string;
-  /** Where others are reached, in the form of the transport. An entry for this node is ignored. */
+  /** The addresses of the peers, by id, in the transport's format. An entry for this node is ignored. */
   readonly addresses?: Readonly<Record<NodeId, string>>;
   /**
    * Identifies this run of the node, so that peers drop the connection to the previous run at once. A gpid works.

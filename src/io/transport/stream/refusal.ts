@@ -2,7 +2,7 @@ import { QuorateError } from '../../../base/core/errors.js';
 
 /** Why a connection was refused or given up. Counted in `status().refused` under this name. */
 export type RefusalReason =
-  /** The first frame, or a later one, is not what it must be. */
+  /** A frame is invalid. */
   | 'malformed'
   /** A frame is empty or larger than `maxFrameBytes`. */
   | 'bad-frame-length'
@@ -16,11 +16,11 @@ export type RefusalReason =
   | 'certificate'
   /** Only one side has TLS, or they have no version of it in common. */
   | 'tls'
-  /** It is a web page from elsewhere than the option `origins` allows. */
+  /** The other side is a web page whose origin is not in the option `origins`. */
   | 'origin'
   /** The other side has the id of this node. */
   | 'own-id'
-  /** Another node than the one dialed is at that address, or this node is not the one that the other side dialed. */
+  /** The dialed address leads to a different node than the dialing side expected. */
   | 'unexpected-id'
   /** Both sides dialed at once, and the other connection is kept. Nothing is wrong. */
   | 'duplicate'

@@ -11,7 +11,7 @@ import {
 import { checkAddress, checkListen } from './address.js';
 import { checkTls, type CheckedTls, type TlsOptions } from './tls-options.js';
 
-/** What `openTcpTransport` takes. */
+/** Options of `openTcpTransport`. */
 export interface TcpTransportOptions extends StreamTransportOptions {
   /**
    * Where to listen: `host` is the interface, which should be an address that others can dial, and port 0 takes a free

@@ -12,7 +12,7 @@ import { checkSecrets } from '../secrets.js';
 import { checkListen } from '../tcp/address.js';
 import { overhead } from './datagram.js';
 
-/** What `openUdpTransport` takes. */
+/** Options of `openUdpTransport`. */
 export interface UdpTransportOptions extends ReportOptions {
   /** The id of this node. */
   readonly id: NodeId;

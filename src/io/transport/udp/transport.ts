@@ -18,7 +18,7 @@ export interface UdpTransport extends Transport {
 export type DatagramRefusal =
   /** Its first byte names another version of the format. */
   | 'version'
-  /** It is no datagram of this format, or its body is no message. */
+  /** Its format is wrong, or its body cannot be decoded. */
   | 'malformed'
   /** It is larger than `maxDatagramBytes`. */
   | 'too-large'
@@ -32,9 +32,9 @@ export type DatagramRefusal =
   | 'unauthenticated'
   /** Its source port is 0, where nothing can be sent. */
   | 'source'
-  /** It is for a channel that nobody made here. */
+  /** It is for a channel that this node has not opened. */
   | 'unknown-channel'
-  /** It is for a channel that nobody listens to. */
+  /** It is for a channel that has no listener. */
   | 'no-listener';
 
 /** Sends each message as one datagram. */

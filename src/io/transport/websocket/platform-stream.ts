@@ -3,7 +3,7 @@ import { systemClock } from '../../../base/core/system.js';
 import type { ByteStream, ByteStreamListener, StreamRefusal } from '../stream/byte-stream.js';
 import { inMessages, MAX_MESSAGE_BYTES } from './message.js';
 
-/** What is used of the `WebSocket` of browsers, of Node 22 and later, or of the package `ws`. */
+/** The part of `WebSocket` that the transport uses. Browsers, Node.js 22 and the package `ws` all provide it. */
 export interface PlatformWebSocket {
   /** Is set to `arraybuffer`. */
   binaryType: string;

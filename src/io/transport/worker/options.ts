@@ -8,7 +8,7 @@ import type { Codecs } from '../codec-port.js';
 import { checkCodecs, checkConnectionReports, type Reports } from '../options.js';
 import { checkPort, type MessagePortLike } from './message-port.js';
 
-/** What `openPortTransport` takes. */
+/** Options of `openPortTransport`. */
 export interface PortTransportOptions extends ReportOptions {
   /** The id of this node. */
   readonly id: NodeId;

@@ -31,7 +31,7 @@ export type LeaderLogCommand =
   | { readonly type: 'transfer'; readonly id: number; readonly to: NodeId | null }
   /** Begin an empty log with these voters, as each of them does. The host guarantees that this server never lost a journal. */
   | { readonly type: 'found'; readonly voters: readonly Member[] }
-  /** Forget who leads, so that this server gives its vote before an election timeout has passed. */
+  /** Forget the leader, so that this server gives its vote before an election timeout has passed. */
   | { readonly type: 'forgetLeader' }
   /** The host could not reach a peer: what was on the way to it may be lost. */
   | { readonly type: 'unreachable'; readonly peer: NodeId }

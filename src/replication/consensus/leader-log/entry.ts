@@ -4,7 +4,7 @@ import { ENTRY_OVERHEAD_BYTES, payloadBytes } from '../entry-size.js';
 
 export type { Member };
 
-/** Who forms the cluster. Each list is in ascending order of id. */
+/** The members of the cluster. Each list is in ascending order of id. */
 export interface Configuration {
   /** The members that vote and are counted. */
   readonly voters: readonly Member[];
@@ -45,7 +45,7 @@ export interface NoopEntry {
   readonly data: null;
 }
 
-/** An {@link Entry} that says who forms the cluster. */
+/** An {@link Entry} that lists the members of the cluster. */
 export interface ConfigurationEntry {
   readonly type: 'configuration';
   readonly index: number;
@@ -60,7 +60,7 @@ export interface HardState {
   readonly votedFor: NodeId | null;
 }
 
-/** Which journal this is, so that the others notice when a member comes back with another one. */
+/** Identifies a journal, so that the other members notice when a member returns with a different journal. */
 export interface Identity {
   readonly type: 'identity';
   /** Drawn at random when the journal was founded. */

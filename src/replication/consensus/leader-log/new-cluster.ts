@@ -26,7 +26,7 @@ export interface NewClusterOptions {
   readonly members: Readonly<Record<NodeId, string | null>>;
 }
 
-/** A log with which a new cluster begins. */
+/** A log that was copied to start a new cluster. */
 export interface SeededGroup {
   readonly group: string;
   /** The index of the last entry that was copied. */

@@ -7,7 +7,7 @@ import { leaderLogCodec } from './message-codec.js';
 import type { ProtocolName } from './protocol.js';
 import type { LeaderLogOptions, ResolvedLeaderLogOptions } from './options.js';
 
-/** What the nodes of Raft, Zab and primary-backup are opened with, besides the options of their machine. */
+/** The options that the nodes of Raft, Zab and primary-backup share, besides those of their machines. */
 export interface LeaderLogNodeOptions<Result = unknown> extends LogNodeOptions<Result> {
   /**
    * How many entries before the snapshot are kept for followers that lag slightly.

@@ -6,7 +6,7 @@ import {
   type LogMachineOptions,
 } from '../../log/log-machine-options.js';
 
-/** What the machines of Raft, Zab and primary-backup are made with. */
+/** The options that the machines of Raft, Zab and primary-backup share. */
 export interface LeaderLogOptions extends LogMachineOptions {
   /**
    * Whether a leader that heard from no majority for an election timeout steps down, so that its clients look for the

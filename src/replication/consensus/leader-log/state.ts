@@ -131,7 +131,7 @@ export interface SendingSnapshot {
   patienceMs: number;
 }
 
-/** The progress of a snapshot on its way in. */
+/** The progress of a snapshot that is being received. */
 export interface InstallState {
   readonly from: NodeId;
   readonly index: number;
@@ -153,7 +153,7 @@ export interface UnstoredEntries {
   at: number;
 }
 
-/** A change of members on its way. */
+/** A change of members in progress. */
 export interface PendingChange {
   readonly id: number;
   /** The target set of voters. */
@@ -176,7 +176,7 @@ export interface CatchUp {
   done: boolean;
 }
 
-/** Leadership on its way to another server. */
+/** A leadership transfer in progress. */
 export interface PendingTransfer {
   readonly id: number;
   readonly to: NodeId;
@@ -257,7 +257,7 @@ export function blankState(options: ResolvedLeaderLogOptions): LeaderLogState & 
   };
 }
 
-/** What a checkpoint says besides the bytes of the state machine. */
+/** The metadata that a checkpoint stores before the data of the state machine. */
 export interface SnapshotHeader {
   readonly index: number;
   readonly term: number;

@@ -15,7 +15,7 @@ export type MultiPaxosCommand =
 /** Why a request was refused. It had no effect and will have none. */
 export type MultiPaxosRefusal = Exclude<Refusal, 'transferring' | 'noSuccessor' | 'timeout'>;
 
-/** What a node is at the moment. All are acceptors and learners besides. */
+/** The current role of a node. Every node is also an acceptor and a learner. */
 export type MultiPaxosRole = 'follower' | 'candidate' | 'leader';
 
 /** The outputs of a Multi-Paxos machine: its decisions, and its requests to the host. */

@@ -17,7 +17,7 @@ export interface CommandEntry extends EntryBase {
   readonly data: Uint8Array;
 }
 
-/** Nothing: fills a gap that a former leader left. */
+/** An empty entry, which fills a gap that a former leader left. */
 export interface NoopEntry extends EntryBase {
   readonly type: 'noop';
   readonly data: null;

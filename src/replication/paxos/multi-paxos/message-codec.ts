@@ -22,7 +22,7 @@ const ACCEPTED = 2;
  * plain MessagePack too. Pass it to a custom transport that does its own encoding.
  *
  * @returns a codec whose `encode` throws `NotEncodableError` for a value that is not a message, and whose `decode`
- * throws {@link MalformedError}; the value is still to be parsed by `parseMultiPaxosMessage`
+ * throws {@link MalformedError}; the decoded value is not validated
  */
 export function multiPaxosCodec(): Codec {
   let proposer = ''; // whose ballot was read last: as a rule that of the next message too

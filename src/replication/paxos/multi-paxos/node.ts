@@ -40,7 +40,7 @@ export interface MultiPaxosNodeEvents extends LogNodeEvents {
   role: [change: { readonly role: MultiPaxosRole; readonly ballot: Ballot | null; readonly leader: NodeId | null }];
   /** Another node leads now, or none does. */
   leader: [leader: NodeId | null];
-  /** Other members were chosen. */
+  /** The members have changed. */
   members: [members: Membership];
 }
 

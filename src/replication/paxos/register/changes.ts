@@ -6,7 +6,7 @@ import { earlierResult, remember } from './once.js';
 import type { ResolvedRegisterOptions } from './options.js';
 import { copyOf, getOwn, sizeOf } from './value.js';
 
-/** Something that a host, or the node itself, wants of a register. */
+/** An operation on a register, requested by the host or by the node itself. */
 export interface Change {
   /** The id that the host gave it; 0 if no caller is waiting. */
   id: number;
@@ -20,7 +20,7 @@ export interface Change {
   readonly deadline: number;
 }
 
-/** What came of a change. */
+/** The result of a change. */
 export interface Result {
   /** The register's value after the change. */
   readonly value: unknown;
@@ -29,7 +29,7 @@ export interface Result {
   readonly cause: string | null;
 }
 
-/** What came of several changes that were made one after the other. */
+/** The results of several consecutive changes. */
 export interface Changed extends Omit<Accepted, 'accepted'> {
   readonly results: readonly Result[];
 }

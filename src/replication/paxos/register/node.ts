@@ -123,7 +123,7 @@ export interface ChangeOptions extends CallOptions {
 }
 
 /**
- * What follows the name of a change function in a call: its argument, if it takes one, and options.
+ * The parameters of `change` after the function's name: its argument, if it takes one, and options.
  *
  * @typeParam Change - the function
  */
@@ -141,7 +141,7 @@ export interface RegisterNodeStatus extends NodeStatus {
   readonly waitingFor: readonly NodeId[];
   /** The number of registers on this node, including deleted ones that are not yet forgotten. */
   readonly registers: number;
-  /** Calls that are open here. */
+  /** Pending calls on this node. */
   readonly pending: number;
 }
 
@@ -291,7 +291,7 @@ export class RegisterNode<Changes extends ChangeFunctions = ChangeFunctions>
     await this.close();
   }
 
-  /** Closes it at once; open calls reject with outcome `unknown`. Transport and journal stay open. Harmless twice. */
+  /** Closes it at once; open calls reject with outcome `unknown`. Transport and journal stay open. Closing twice is harmless. */
   async close(): Promise<void> {
     this.#driver.close();
   }

@@ -75,7 +75,7 @@ export interface RegisterOptions {
    * @defaultValue 16 MiB: half of what a file journal lets wait
    */
   readonly maxUnstoredBytes?: number;
-  /** Seeds the back-off; each node may have the same. @defaultValue 0; a node draws one */
+  /** The seed for the random back-off. All nodes may use the same seed. @defaultValue 0; a node draws one */
   readonly seed?: number;
 }
 

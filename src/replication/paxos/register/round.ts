@@ -10,7 +10,7 @@ export type Question = {
   readonly [Type in 'read' | 'prepare' | 'accept']: { readonly type: Type; readonly item: RegisterItems[Type] };
 }['read' | 'prepare' | 'accept'];
 
-/** A register that this node has in hand as a proposer. */
+/** The proposer's state for a register with pending operations. */
 export interface Round {
   /** What waits for the next round. */
   queue: Change[];

@@ -101,9 +101,9 @@ export interface PaxosNodeEvents {
 /** The status of a {@link PaxosNode}. */
 export interface PaxosNodeStatus extends NodeStatus {
   readonly members: readonly NodeId[];
-  /** What is chosen, as far as this node knows; `null` while it does not. */
+  /** The chosen value; `null` until this node has learned it. */
   readonly chosen: Uint8Array | null;
-  /** The highest ballot that it takes part in. */
+  /** The highest ballot that this node has promised. */
   readonly promised: Ballot | null;
   /** The ballot in which it has last accepted a value. */
   readonly accepted: Ballot | null;
@@ -115,8 +115,8 @@ export interface PaxosNodeStatus extends NodeStatus {
  * One node of single-decree Paxos, as proposer, acceptor and learner: its members agree on one value, once and for all.
  * Runs a {@link PaxosMachine} on a transport, a journal and a clock. Made by {@link PaxosNode.open}.
  *
- * For what is decided once: who is the first leader, which configuration counts, whether a transaction commits. Not for a
- * value that changes, nor for many decisions in a row: those are registers and a replicated log.
+ * Use it for a single decision, such as the first leader or whether a transaction commits. For a value that changes,
+ * use registers. For a sequence of decisions, use a replicated log.
  */
 export class PaxosNode extends Emitter<PaxosNodeEvents> implements AsyncDisposable {
   readonly #options: ResolvedNodeOptions;
@@ -195,7 +195,7 @@ export class PaxosNode extends Emitter<PaxosNodeEvents> implements AsyncDisposab
     return openCall(this.#proposals.deadline(), options, begin, this.#options.clock);
   }
 
-  /** Resolves with the value that is chosen, whoever proposes it and however long that takes. Proposes nothing. */
+  /** Resolves with the chosen value, without proposing one. There is no timeout. */
   async learn(options?: CallOptions): Promise<Uint8Array> {
     checkCallOptions('learn', options);
     this.#checkCall();

@@ -27,7 +27,7 @@ export interface PaxosOptions {
    * @defaultValue 1000: nodes rarely miss the decision, and idle traffic stays low
    */
   readonly inquiryMs?: number;
-  /** Seeds the back-off. The same on each node will do. @defaultValue 0; a node draws one */
+  /** The seed for the random back-off. All nodes may use the same seed. @defaultValue 0; a node draws one */
   readonly seed?: number;
 }
 

@@ -26,7 +26,7 @@ export type WebSocketListen =
       readonly path?: string;
     };
 
-/** What `openWebSocketTransport` takes on Node. */
+/** Options of `openWebSocketTransport` on Node.js. */
 export interface WebSocketNodeTransportOptions extends WebSocketTransportOptions {
   /** Where to listen; port 0 takes a free port. `null` for a client, which only dials. */
   readonly listen: WebSocketListen | null;
