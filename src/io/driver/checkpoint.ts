@@ -4,7 +4,7 @@ import type { CheckpointOptions, CheckpointPiece, Journal } from '../../base/cor
 /** By journal and group: resolves when all that nodes have begun there has ended. */
 const underWay = new WeakMap<Journal, Map<string, Promise<void>>>();
 
-/** Calls `Journal.checkpoint` and records the call for {@link checkpointUnderWay}. */
+/** Calls `Journal.checkpoint` and records the call for {@link checkpointUnderWay}. @group Inner */
 export function checkpoint(
   journal: Journal,
   group: string,

@@ -3,7 +3,7 @@ import { TimeoutError } from '../../base/core/errors.js';
 import { checkSignal, Deadlines, deferred, holdProcess, onAbort, type Deferred } from '../../base/waiting/index.js';
 import type { CallOptions } from './call-options.js';
 
-/** A pending call, with the functions that settle its promise. */
+/** A pending call, with the functions that settle its promise. @group Inner */
 export interface OpenCall<Result> {
   /** Ends the call with a result. */
   readonly resolve: (result: Result) => void;
@@ -13,7 +13,7 @@ export interface OpenCall<Result> {
   readonly deadline: number;
 }
 
-/** The calls that wait for an answer, by key, all with the same timeout. One timer serves them all. */
+/** The calls that wait for an answer, by key, all with the same timeout. One timer serves them all. @group Inner */
 export class OpenCalls<Key, Call extends OpenCall<never>> {
   readonly #calls = new Map<Key, Call>();
   readonly #clock: Clock;
@@ -103,6 +103,7 @@ export class OpenCalls<Key, Call extends OpenCall<never>> {
  *
  * @param begin - receives the call; if it throws, the promise rejects
  * @param clock - if this is the system clock, the process stays alive until the call has ended
+ * @group Inner
  */
 export function openCall<Result>(
   deadline: number,

@@ -7,13 +7,13 @@ import type { NodeId } from '../../base/core/node-id.js';
  * enough others have confirmed the identity of its journal. One that comes back with another journal is refused.
  */
 
-/** A founding member announces the identity of its journal before it takes part. */
+/** A founding member announces the identity of its journal before it takes part. @group Machine */
 export interface Introduction {
   readonly type: 'introduction';
   readonly identity: string;
 }
 
-/** Answers an {@link Introduction}: what the sender has durably noted of that member's journal. */
+/** Answers an {@link Introduction}: what the sender has durably noted of that member's journal. @group Machine */
 export interface IntroductionReply {
   readonly type: 'introductionReply';
   /** The identity in the introduction. */
@@ -22,7 +22,7 @@ export interface IntroductionReply {
   readonly known: string;
 }
 
-/** The identities of a member's own journal and of the other members' journals. */
+/** The identities of a member's own journal and of the other members' journals. @group Machine */
 export interface Identities {
   /** Which journal this member runs on; `null` when it was not made by founding. Persistent. */
   identity: string | null;

@@ -1,6 +1,10 @@
 import type { NodeId } from '../../base/core/node-id.js';
 
-/** What the machine of a replicated log knows of reads, and of the lease by which a leader answers them. */
+/**
+ * What the machine of a replicated log knows of reads, and of the lease by which a leader answers them.
+ *
+ * @group Machine
+ */
 export interface ReadingState {
   leader: NodeId | null;
   /** When a leader was last heard from; `-Infinity` for not in this incarnation. */
@@ -21,7 +25,7 @@ export interface ReadingState {
   askedAt: number;
 }
 
-/** A read that waits to be confirmed. */
+/** A read that waits to be confirmed. @group Machine */
 export interface PendingRead {
   /** For a local read, its id. For a read of another node, the number of that node's latest request. */
   id: number;
@@ -35,13 +39,13 @@ export interface PendingRead {
   round: number;
 }
 
-/** A heartbeat round and when it was sent. */
+/** A heartbeat round and when it was sent. @group Machine */
 export interface SentRound {
   readonly round: number;
   readonly at: number;
 }
 
-/** A read of a node that does not lead. */
+/** A read of a node that does not lead. @group Machine */
 export interface AskedRead {
   readonly id: number;
   /** Who led when it came. */

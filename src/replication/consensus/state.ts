@@ -5,6 +5,8 @@ import type { ReadingState } from './reading.js';
 /**
  * The state shared by the machines of all replicated logs. Each protocol builds its state as one object literal,
  * because an object assembled from parts is a third slower in V8.
+ *
+ * @group Machine
  */
 export interface LogMachineState extends ReadingState, Identities {
   /** Whether enough of the others know the identity. Persistent. */

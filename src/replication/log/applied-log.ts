@@ -24,17 +24,17 @@ const REST_AFTER_MS = 10;
 /** Commands up to this size fit whatever others take: it saves finding that out for most. */
 const SMALL_BYTES = 1024;
 
-/** What an {@link AppliedLog} tells the machine of any protocol. */
+/** What an {@link AppliedLog} tells the machine of any protocol. @group Inner */
 export type LogCommand = Extract<LogMachineCommand<never>, { type: 'propose' | 'read' | 'applied' }> | ChangeCommand;
 
-/** A log entry of any protocol: a command with its bytes, or an internal entry of the protocol. */
+/** A log entry of any protocol: a command with its bytes, or an internal entry of the protocol. @group Inner */
 export interface AnyEntry {
   readonly type: string;
   readonly index: number;
   readonly data: unknown;
 }
 
-/** Options of an {@link AppliedLog}. */
+/** Options of an {@link AppliedLog}. @group Inner */
 export interface AppliedLogOptions<Command, Entry, Result> {
   readonly stateMachine: StateMachine<Result>;
   readonly clock: Clock;
@@ -69,6 +69,8 @@ export interface AppliedLogOptions<Command, Entry, Result> {
 /**
  * The part of a log node that is the same for all protocols. It accepts proposals, reads and changes of members,
  * applies committed entries to the state machine, and answers the callers.
+ *
+ * @group Inner
  */
 export class AppliedLog<Command, Entry extends AnyEntry, Result> {
   readonly proposals: Proposals<Result>;

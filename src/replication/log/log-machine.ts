@@ -6,6 +6,7 @@ import type { MembershipChange } from './replicated-log.js';
  * requests.
  *
  * @typeParam Entry - what the log consists of
+ * @group Machine
  */
 export type LogMachineCommand<Entry> =
   /** Replicate payloads, each as one entry, in this order. Answered by `accepted` or `refused` with the same id. */
@@ -39,6 +40,8 @@ export type LogMachineCommand<Entry> =
 /**
  * Why the machine of a replicated log refused a request. Except with `timeout`, the request had no effect and will have
  * none.
+ *
+ * @group Machine
  */
 export type Refusal =
   /** Another node leads, or none does. */
@@ -61,6 +64,7 @@ export type Refusal =
  *
  * @typeParam Entry - what the log consists of
  * @typeParam Reason - why the protocol may refuse something
+ * @group Machine
  */
 export type LogMachineOutput<Entry, Reason extends Refusal = Refusal> =
   /** A proposal, a read or another request was refused; `leader` is who leads as far as is known. */

@@ -56,7 +56,7 @@ export const LOG_TUNING_KEYS = `members newCluster snapshotEveryEntries snapshot
 /** The other options of the node of any log. */
 export const LOG_NODE_KEYS = 'transport journal stateMachine clock group callTimeoutMs incarnation onError log';
 
-/** {@link LogNodeOptions}, checked and complete. */
+/** {@link LogNodeOptions}, checked and complete. @group Inner */
 export interface ResolvedLogNodeOptions<Result> extends Required<NodeOptions>, ReportOptions {
   readonly members: readonly Member[];
   readonly stateMachine: StateMachine<Result>;

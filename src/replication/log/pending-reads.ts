@@ -4,7 +4,7 @@ import { OverloadedError, type QuorateError } from '../../base/core/errors.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
 import { openCall, OpenCalls, type OpenCall } from '../../io/requests/open-calls.js';
 
-/** Options of {@link PendingReads}. */
+/** Options of {@link PendingReads}. @group Inner */
 export interface PendingReadsOptions {
   readonly clock: Clock;
   readonly timeoutMs: number;

@@ -5,7 +5,7 @@ import { openCall, type OpenCall } from '../../io/requests/open-calls.js';
 import type { LogMachineCommand } from './log-machine.js';
 import type { MembershipChange } from './replicated-log.js';
 
-/** Changes of members, as every machine of a replicated log takes them. */
+/** Changes of members, as every machine of a replicated log takes them. @group Inner */
 export type ChangeCommand = Extract<LogMachineCommand<never>, { type: 'changeMembers' | 'cancelChange' }>;
 
 /**

@@ -19,7 +19,7 @@ interface Gathering<Result> {
   bytes: number;
 }
 
-/** Options of {@link Proposals}. */
+/** Options of {@link Proposals}. @group Inner */
 export interface ProposalsOptions {
   readonly clock: Clock;
   readonly timeoutMs: number;
@@ -38,6 +38,8 @@ export interface ProposalsOptions {
 /**
  * The proposals of a node of a replicated log from the call to the answer. Those of one turn of the event loop go to the
  * machine as one command; then each waits, by its log index, for whatever is applied there.
+ *
+ * @group Inner
  */
 export class Proposals<Result> {
   readonly #options: ProposalsOptions;

@@ -4,7 +4,7 @@ import { deferred, Interruptible } from '../../base/waiting/index.js';
 import { checkpoint, checkpointUnderWay } from '../../io/driver/checkpoint.js';
 import { requireChunk, snapshotOf, type StateMachine } from './state-machine.js';
 
-/** What {@link SnapshotTaking} needs of its node. */
+/** What {@link SnapshotTaking} needs of its node. @group Inner */
 export interface SnapshotTakingOptions {
   readonly stateMachine: StateMachine;
   readonly journal: Journal;
@@ -34,7 +34,7 @@ export interface SnapshotTakingOptions {
   fail(error: unknown): void;
 }
 
-/** How a snapshot is stored. */
+/** How a snapshot is stored. @group Inner */
 export interface StoredSnapshot {
   readonly index: number;
   /** What stands before the bytes of the state machine. */

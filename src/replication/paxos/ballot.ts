@@ -10,7 +10,11 @@ export interface Ballot {
   readonly proposer: NodeId;
 }
 
-/** Positive when `a` is higher than `b`, negative when it is lower, 0 for the same ballot. `null`, for none, is lowest. */
+/**
+ * Positive when `a` is higher than `b`, negative when it is lower, 0 for the same ballot. `null`, for none, is lowest.
+ *
+ * @group Inner
+ */
 export function compareBallots(a: Ballot | null, b: Ballot | null): number {
   if (a === b) return 0;
   if (a === null) return -1;
@@ -21,6 +25,8 @@ export function compareBallots(a: Ballot | null, b: Ballot | null): number {
 /**
  * Returns the proposer's lowest ballot that is higher than all the given ones. Returns `null` if there is none, which
  * only a forged message can cause; nothing may be proposed after that.
+ *
+ * @group Inner
  */
 export function ballotAbove(proposer: NodeId, ...others: readonly (Ballot | null)[]): Ballot | null {
   let highest = 0;
@@ -33,7 +39,7 @@ export function parseBallotOrNone(value: unknown): Ballot | null | undefined {
   return value === null ? null : parseBallot(value);
 }
 
-/** Parses an untrusted value into a new ballot. Returns `undefined` if it is not a valid ballot. */
+/** Parses an untrusted value into a new ballot. Returns `undefined` if it is not a valid ballot. @group Inner */
 export function parseBallot(value: unknown): Ballot | undefined {
   const { round, proposer } = Object(value) as Record<string, unknown>;
   if (!Number.isSafeInteger(round) || (round as number) < 1 || !isNodeId(proposer)) return undefined;

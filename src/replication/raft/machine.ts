@@ -6,13 +6,21 @@ import type { RaftMessage } from './messages.js';
 import { resolveOptions, type RaftOptions } from './options.js';
 import type { RaftState, Role } from './state.js';
 
-/** The commands that the host gives a Raft machine, including the host's answers to the machine's requests. */
+/**
+ * The commands that the host gives a Raft machine, including the host's answers to the machine's requests.
+ *
+ * @group Machine
+ */
 export type RaftCommand = LeaderLogCommand;
 
-/** The outputs of a Raft machine: its decisions, and its requests to the host. */
+/** The outputs of a Raft machine: its decisions, and its requests to the host. @group Machine */
 export type RaftOutput = LeaderLogOutput<Role>;
 
-/** What a Raft server makes durable: log entries, its term and vote, and the identities of the members' journals. */
+/**
+ * What a Raft server makes durable: log entries, its term and vote, and the identities of the members' journals.
+ *
+ * @group Machine
+ */
 export type RaftRecord = LeaderLogRecord;
 
 /**
@@ -21,6 +29,8 @@ export type RaftRecord = LeaderLogRecord;
  * of figure 2 is a function of that name.
  *
  * It does no I/O. Use a `RaftNode` to run it; use the machine directly to simulate, check or embed the protocol.
+ *
+ * @group Machine
  */
 export class RaftMachine extends LeaderLogMachine<RaftMessage, RaftCommand, RaftOutput, RaftState> {
   /** Use {@link create}. */
@@ -34,6 +44,7 @@ export class RaftMachine extends LeaderLogMachine<RaftMessage, RaftCommand, Raft
  * from another machine that this one replaces. The machine mutates the state.
  *
  * @throws InvalidOptionError naming the option, the value and what is allowed
+ * @group Machine
  */
 export function create(options: RaftOptions, state: RaftState): RaftMachine {
   return new RaftMachine(options, state);

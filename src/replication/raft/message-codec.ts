@@ -7,6 +7,7 @@ import { leaderLogCodec } from '../consensus/leader-log/message-codec.js';
  *
  * @returns a codec whose `encode` throws `NotEncodableError` for a value that is not a message, and whose `decode`
  * throws `MalformedError`; the value is still to be parsed by `parseMessage`
+ * @group Inner
  */
 export function raftCodec(): Codec {
   return leaderLogCodec();

@@ -1,12 +1,17 @@
 import type { LeaderLogMessage } from '../consensus/leader-log/messages.js';
 
-/** What Raft servers send each other. `term` is the sender's current term, except in {@link PreVote} and `Removed`; introductions have none. */
+/**
+ * What Raft servers send each other. `term` is the sender's current term, except in {@link PreVote} and `Removed`;
+ * introductions have none.
+ *
+ * @group Machine
+ */
 export type RaftMessage = PreVote | PreVoteReply | RequestVote | RequestVoteReply | LeaderLogMessage;
 
 /** The messages of elections. */
 export type VoteMessage = PreVote | PreVoteReply | RequestVote | RequestVoteReply;
 
-/** Would you vote for me? Changes nothing at the receiver (thesis, section 9.6). */
+/** Would you vote for me? Changes nothing at the receiver (thesis, section 9.6). @group Machine */
 export interface PreVote {
   readonly type: 'preVote';
   /** The term that the sender would campaign in; its current term is one less. */
@@ -15,7 +20,7 @@ export interface PreVote {
   readonly lastLogTerm: number;
 }
 
-/** Answers a {@link PreVote}. */
+/** Answers a {@link PreVote}. @group Machine */
 export interface PreVoteReply {
   readonly type: 'preVoteReply';
   readonly term: number;
@@ -24,7 +29,7 @@ export interface PreVoteReply {
   readonly granted: boolean;
 }
 
-/** Asks for a vote (figure 2, RequestVote). */
+/** Asks for a vote (figure 2, RequestVote). @group Machine */
 export interface RequestVote {
   readonly type: 'requestVote';
   readonly term: number;
@@ -37,7 +42,7 @@ export interface RequestVote {
   readonly transfer: boolean;
 }
 
-/** Answers a {@link RequestVote}. */
+/** Answers a {@link RequestVote}. @group Machine */
 export interface RequestVoteReply {
   readonly type: 'requestVoteReply';
   readonly term: number;

@@ -12,6 +12,8 @@ const KINDS: Kinds<VoteMessage> = {
 /**
  * Parses an untrusted value into a new message object, without unknown fields. Returns `undefined` if it is not a valid
  * message.
+ *
+ * @group Machine
  */
 export function parseMessage(value: unknown): RaftMessage | undefined {
   return parseLogMessage<VoteMessage>(value, KINDS);

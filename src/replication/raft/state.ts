@@ -4,7 +4,7 @@ import { resolveOptions, type RaftOptions } from './options.js';
 /** What a server currently does (figure 4 of the paper, and the pre-candidate of section 9.6 of the thesis). */
 export type Role = 'follower' | 'preCandidate' | 'candidate' | 'leader';
 
-/** Everything that a Raft server knows: plain data. */
+/** Everything that a Raft server knows: plain data. @group Machine */
 export interface RaftState extends LeaderLogState {
   role: Role;
 }
@@ -13,6 +13,7 @@ export interface RaftState extends LeaderLogState {
  * The state of a server that has never run. It knows no members and waits for a leader to tell it.
  *
  * @throws InvalidOptionError naming the option, the value and what is allowed
+ * @group Machine
  */
 export function initialState(options: RaftOptions): RaftState {
   return blankState(resolveOptions(options));

@@ -5,7 +5,7 @@ import { resolveOptions, type ZabOptions } from './options.js';
 import { ZAB } from './rules.js';
 import type { ZabRole, ZabState } from './state.js';
 
-/** The outputs of a Zab machine: its decisions, and its requests to the host. */
+/** The outputs of a Zab machine: its decisions, and its requests to the host. @group Machine */
 export type ZabOutput = LeaderLogOutput<ZabRole>;
 
 /**
@@ -13,6 +13,8 @@ export type ZabOutput = LeaderLogOutput<ZabRole>;
  * leader election of ZooKeeper.
  *
  * It does no I/O. Use a `ZabNode` to run it; use the machine directly to simulate, check or embed the protocol.
+ *
+ * @group Machine
  */
 export class ZabMachine extends LeaderLogMachine<ZabMessage, LeaderLogCommand, ZabOutput, ZabState> {
   /** Use {@link create}. */
@@ -26,6 +28,7 @@ export class ZabMachine extends LeaderLogMachine<ZabMessage, LeaderLogCommand, Z
  * another machine that this one replaces. The machine mutates the state.
  *
  * @throws InvalidOptionError naming the option, the value and what is allowed
+ * @group Machine
  */
 export function create(options: ZabOptions, state: ZabState): ZabMachine {
   return new ZabMachine(options, state);

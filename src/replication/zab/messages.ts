@@ -3,24 +3,29 @@ import { count, nodeId, truth, type Kinds } from '../consensus/fields.js';
 import type { LeaderLogMessage } from '../consensus/leader-log/messages.js';
 import { parseLogMessage } from '../consensus/leader-log/parse.js';
 
-/** What Zab servers send each other. Synchronisation and broadcast use the messages of the log, whose `term` is the epoch. */
+/**
+ * What Zab servers send each other. Synchronisation and broadcast use the messages of the log, whose `term` is the
+ * epoch.
+ *
+ * @group Machine
+ */
 export type ZabMessage = ElectionMessage | LeaderLogMessage;
 
-/** The messages of election and discovery. */
+/** The messages of election and discovery. @group Machine */
 export type ElectionMessage = Notification | FollowerInfo | LeaderInfo | AckEpoch | ObserverInfo;
 
-/** Where a history ends: its last zxid. The epoch of that entry is the server's `currentEpoch`. */
+/** Where a history ends: its last zxid. The epoch of that entry is the server's `currentEpoch`. @group Machine */
 export interface Zxid {
   readonly epoch: number;
   readonly index: number;
 }
 
-/** Who should lead, and where its history ends. */
+/** Who should lead, and where its history ends. @group Machine */
 export interface Vote extends Zxid {
   readonly leader: NodeId;
 }
 
-/** A vote in fast leader election. */
+/** A vote in fast leader election. @group Machine */
 export interface Notification extends Vote {
   readonly type: 'notification';
   readonly round: number;
@@ -28,13 +33,13 @@ export interface Notification extends Vote {
   readonly state: 'looking' | 'following' | 'leading';
 }
 
-/** FOLLOWERINFO: tells the elected server the last epoch that the sender has promised. */
+/** FOLLOWERINFO: tells the elected server the last epoch that the sender has promised. @group Machine */
 export interface FollowerInfo {
   readonly type: 'followerInfo';
   readonly acceptedEpoch: number;
 }
 
-/** LEADERINFO: proposes a new epoch, and says where the sender's history ends. */
+/** LEADERINFO: proposes a new epoch, and says where the sender's history ends. @group Machine */
 export interface LeaderInfo extends Zxid {
   readonly type: 'leaderInfo';
   readonly newEpoch: number;
@@ -45,13 +50,21 @@ export interface LeaderInfo extends Zxid {
   readonly isHandover: boolean;
 }
 
-/** ACKEPOCH: the sender has durably promised the new epoch to the receiver, and says where its history ends. */
+/**
+ * ACKEPOCH: the sender has durably promised the new epoch to the receiver, and says where its history ends.
+ *
+ * @group Machine
+ */
 export interface AckEpoch extends Zxid {
   readonly type: 'ackEpoch';
   readonly newEpoch: number;
 }
 
-/** Sent by a server that cannot lead and knows no leader. If it was removed, the receiver tells it so. */
+/**
+ * Sent by a server that cannot lead and knows no leader. If it was removed, the receiver tells it so.
+ *
+ * @group Machine
+ */
 export interface ObserverInfo {
   readonly type: 'observerInfo';
 }
@@ -75,6 +88,8 @@ const KINDS: Kinds<ElectionMessage> = {
 /**
  * Parses an untrusted value into a new message object, without unknown fields. Returns `undefined` if it is not a valid
  * message.
+ *
+ * @group Machine
  */
 export function parseMessage(value: unknown): ZabMessage | undefined {
   return parseLogMessage<ElectionMessage>(value, KINDS);

@@ -19,13 +19,19 @@ export type ZabRole = 'looking' | 'joining' | 'elected' | 'prospective' | 'leade
 /**
  * Everything that a Zab server knows: plain data. The paper's `acceptedEpoch` is `currentTerm`, and `votedFor` is to whom it was promised.
  * Its `currentEpoch` is the term of the last entry.
+ *
+ * @group Machine
  */
 export interface ZabState extends LeaderLogState {
   role: ZabRole;
   election: Election;
 }
 
-/** The state of election and discovery. It is not stored. On leaders and followers, only `round` is used. */
+/**
+ * The state of election and discovery. It is not stored. On leaders and followers, only `round` is used.
+ *
+ * @group Machine
+ */
 export interface Election {
   /** Votes of other rounds do not count. */
   round: number;
@@ -63,6 +69,7 @@ export function newElection(round: number): Election {
  * The state of a server that has never run. It knows no members and waits for a leader to tell it.
  *
  * @throws InvalidOptionError naming the option, the value and what is allowed
+ * @group Machine
  */
 export function initialState(options: ZabOptions): ZabState {
   return Object.assign(blankState(resolveOptions(options)), { election: newElection(0) });

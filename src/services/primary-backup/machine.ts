@@ -7,6 +7,8 @@ import type { PrimaryBackupState } from './state.js';
 /**
  * A primary or a backup as a `Machine`. It asks its host to read and write the record in the store, and does no I/O. Use a
  * `PrimaryBackupNode` to run one, and this to simulate, check or embed one.
+ *
+ * @group Machine
  */
 export class PrimaryBackupMachine extends LeaderLogMachine<
   PrimaryBackupMessage,
@@ -25,6 +27,7 @@ export class PrimaryBackupMachine extends LeaderLogMachine<
  * to date by `replay`, or the state of another machine to continue from.
  *
  * @throws InvalidOptionError naming the option, the value and what is allowed
+ * @group Machine
  */
 export function create(options: PrimaryBackupOptions, state: PrimaryBackupState): PrimaryBackupMachine {
   return new PrimaryBackupMachine(options, state);

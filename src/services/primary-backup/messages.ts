@@ -5,10 +5,10 @@ import { parseLogMessage } from '../../replication/consensus/leader-log/parse.js
 import type { EpochRecord } from './record.js';
 import type { PrimaryBackupRole } from './state.js';
 
-/** What a primary and its backups send each other. `term` is the epoch. */
+/** What a primary and its backups send each other. `term` is the epoch. @group Machine */
 export type PrimaryBackupMessage = FailoverMessage | LeaderLogMessage;
 
-/** The messages of a failover. */
+/** The messages of a failover. @group Machine */
 export type FailoverMessage =
   /** Would you follow me? Changes nothing at the receiver. */
   | { readonly type: 'poll'; readonly id: number; readonly lastLogTerm: number; readonly lastLogIndex: number }
@@ -27,10 +27,14 @@ export type FailoverMessage =
   /** A backup is being stopped, so the primary need not wait for it. */
   | { readonly type: 'leaving' };
 
-/** What the local host asks of the machine, and its answers. */
+/** What the local host asks of the machine, and its answers. @group Machine */
 export type PrimaryBackupCommand = FailoverCommand | LeaderLogCommand;
 
-/** The commands that are not about the log. Revisions are those of the store, as texts; `'0'` while there is no record. */
+/**
+ * The commands that are not about the log. Revisions are those of the store, as texts; `'0'` while there is no record.
+ *
+ * @group Machine
+ */
 export type FailoverCommand =
   /** Become the primary; with `force` whatever is lost by it. Answered by `promoted` or `notPromoted`. */
   | { readonly type: 'promote'; readonly id: number; readonly force: boolean }
@@ -41,10 +45,10 @@ export type FailoverCommand =
   /** Answers them too. After `unknown` the write may take place at any later time. */
   | { readonly type: 'recordFailed'; readonly id: number; readonly outcome: 'conflict' | 'failed' | 'unknown' };
 
-/** What the machine decides, and what it needs of its host. */
+/** What the machine decides, and what it needs of its host. @group Machine */
 export type PrimaryBackupOutput = FailoverOutput | LeaderLogOutput<PrimaryBackupRole>;
 
-/** The outputs that are not about the log. */
+/** The outputs that are not about the log. @group Machine */
 export type FailoverOutput =
   /** Read the record. The host must answer, if need be with a failure. */
   | { readonly type: 'readRecord'; readonly id: number }
@@ -82,6 +86,8 @@ export interface LostRange {
  * - `busy`: it is receiving a snapshot, its disk hangs, or another call promotes it;
  * - `notVoter`: it is a learner, or not a member;
  * - `overtaken`: another server was quicker.
+ *
+ * @group Machine
  */
 export type Obstacle =
   | 'store'
@@ -106,6 +112,8 @@ const KINDS: Kinds<FailoverMessage> = {
 /**
  * Parses an untrusted value into a new message, dropping unknown fields. Returns `undefined` if it is not a valid
  * message.
+ *
+ * @group Machine
  */
 export function parseMessage(value: unknown): PrimaryBackupMessage | undefined {
   return parseLogMessage<FailoverMessage>(value, KINDS);

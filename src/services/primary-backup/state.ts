@@ -10,6 +10,8 @@ export type PrimaryBackupRole = 'follower' | 'candidate' | 'leader';
 /**
  * The whole state of a server, as plain data. `currentTerm` is the epoch. The fields that it adds to the log's state
  * are not persisted.
+ *
+ * @group Machine
  */
 export interface PrimaryBackupState extends LeaderLogState {
   role: PrimaryBackupRole;
@@ -29,7 +31,7 @@ export interface PrimaryBackupState extends LeaderLogState {
   mustRewind: boolean;
 }
 
-/** What a server knows of the store. It makes one request at a time. */
+/** What a server knows of the store. It makes one request at a time. @group Machine */
 export interface StoreView {
   /** As it was last read or written; `null` for none. */
   record: EpochRecord | null;
@@ -45,7 +47,7 @@ export interface StoreView {
   readAt: number;
 }
 
-/** One attempt to become the primary. */
+/** One attempt to become the primary. @group Machine */
 export interface Promotion {
   /** What started the attempt: a silent primary, a handover, a call of `promote`, or `promote` with `force`. */
   readonly cause: 'timeout' | 'handover' | 'call' | 'force';
@@ -61,7 +63,7 @@ export interface Promotion {
   endAt: number;
 }
 
-/** The state that only the primary has: its record and the lag of each backup. */
+/** The state that only the primary has: its record and the lag of each backup. @group Machine */
 export interface Office {
   /** Its record, as the store has confirmed it. */
   record: EpochRecord;
@@ -79,7 +81,7 @@ export interface Office {
   reviewAt: number;
 }
 
-/** How far a backup is behind, in time. */
+/** How far a backup is behind, in time. @group Machine */
 export interface Lag {
   /** The end of the primary's log at the time `since`. The backup has not yet confirmed this index. */
   index: number;
@@ -97,6 +99,7 @@ export type Member = Server<PrimaryBackupState, ResolvedPrimaryBackupOptions>;
  * The state of a server that has never run. It knows no members and waits for a primary to tell it.
  *
  * @throws InvalidOptionError naming the option, the value and what is allowed
+ * @group Machine
  */
 export function initialState(options: PrimaryBackupOptions): PrimaryBackupState {
   const store = { record: null, revision: null, hasFailed: false, request: null, requests: 0, readAt: -Infinity };

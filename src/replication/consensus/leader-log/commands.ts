@@ -4,7 +4,11 @@ import type { LogMachineCommand, LogMachineOutput } from '../../log/log-machine.
 export type { Refusal } from '../../log/log-machine.js';
 import type { Configuration, Entry, LeaderLogRecord, Member } from './entry.js';
 
-/** Binds a proposal to those before it: it is refused unless it follows them directly, in the same term. */
+/**
+ * Binds a proposal to those before it: it is refused unless it follows them directly, in the same term.
+ *
+ * @group Machine
+ */
 export interface ProposalOrder {
   readonly term: number;
   /** The id of the proposal before it; 0 for the first one. */
@@ -14,6 +18,8 @@ export interface ProposalOrder {
 /**
  * The commands that the host gives the machine of a replicated log, including the host's answers to the machine's
  * requests.
+ *
+ * @group Machine
  */
 export type LeaderLogCommand =
   | LogMachineCommand<Entry>
@@ -53,7 +59,7 @@ export type LeaderLogCommand =
   /** Taking the snapshot in failed; it begins again when the leader next sends it. */
   | { readonly type: 'installFailed'; readonly index: number };
 
-/** The outputs of the machine of a replicated log: its decisions, and its requests to the host. */
+/** The outputs of the machine of a replicated log: its decisions, and its requests to the host. @group Machine */
 export type LeaderLogOutput<Role extends string = string> =
   | LogMachineOutput<Entry>
   /** A proposal is in the log: its payloads have `index` and the indexes that follow, in `term`. Not yet committed. */

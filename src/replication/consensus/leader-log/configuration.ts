@@ -9,6 +9,7 @@ import type { Configuration, Member } from './entry.js';
  * Builds a configuration from these voters and learners, in canonical order.
  *
  * @param learners - members that do not vote; default none
+ * @group Machine
  */
 export function configurationOf(voters: readonly Member[], learners: readonly Member[] = []): Configuration {
   return { voters: inOrder(voters), outgoing: [], learners: inOrder(learners) };

@@ -26,10 +26,12 @@ export interface Configuration {
  * - `command`: bytes for the state machine;
  * - `noop`: what a new leader appends so that it can commit (section 8 of the paper);
  * - `configuration`: who forms the cluster from here on.
+ *
+ * @group Machine
  */
 export type Entry = CommandEntry | NoopEntry | ConfigurationEntry;
 
-/** An {@link Entry} for the state machine. */
+/** An {@link Entry} for the state machine. @group Machine */
 export interface CommandEntry {
   readonly type: 'command';
   readonly index: number;
@@ -37,7 +39,7 @@ export interface CommandEntry {
   readonly data: Uint8Array;
 }
 
-/** An {@link Entry} without content. */
+/** An {@link Entry} without content. @group Machine */
 export interface NoopEntry {
   readonly type: 'noop';
   readonly index: number;
@@ -45,7 +47,7 @@ export interface NoopEntry {
   readonly data: null;
 }
 
-/** An {@link Entry} that lists the members of the cluster. */
+/** An {@link Entry} that lists the members of the cluster. @group Machine */
 export interface ConfigurationEntry {
   readonly type: 'configuration';
   readonly index: number;
@@ -53,14 +55,22 @@ export interface ConfigurationEntry {
   readonly data: Configuration;
 }
 
-/** A server's current term and its vote in that term. They share one record, so they are written atomically. */
+/**
+ * A server's current term and its vote in that term. They share one record, so they are written atomically.
+ *
+ * @group Machine
+ */
 export interface HardState {
   readonly type: 'hardState';
   readonly term: number;
   readonly votedFor: NodeId | null;
 }
 
-/** Identifies a journal, so that the other members notice when a member returns with a different journal. */
+/**
+ * Identifies a journal, so that the other members notice when a member returns with a different journal.
+ *
+ * @group Machine
+ */
 export interface Identity {
   readonly type: 'identity';
   /** Drawn at random when the journal was founded. */
@@ -73,17 +83,21 @@ export interface Identity {
   readonly restored?: true;
 }
 
-/** The identity of another member's journal, as that member announced it. */
+/** The identity of another member's journal, as that member announced it. @group Machine */
 export interface Introduced {
   readonly type: 'introduced';
   readonly member: NodeId;
   readonly identity: string;
 }
 
-/** What a server makes durable: log entries, its term and vote, and the identities of the members' journals. */
+/**
+ * What a server makes durable: log entries, its term and vote, and the identities of the members' journals.
+ *
+ * @group Machine
+ */
 export type LeaderLogRecord = Entry | HardState | Identity | Introduced;
 
-/** Whether a record is an entry of the log. */
+/** Whether a record is an entry of the log. @group Inner */
 export function isEntry(record: LeaderLogRecord): record is Entry {
   return 'index' in record;
 }

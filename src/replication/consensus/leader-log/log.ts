@@ -4,6 +4,8 @@ import { entryBytes, type Entry } from './entry.js';
  * The log as a machine sees it: plain data. Entries behind a snapshot are gone; older entries that are applied and
  * durable may be in the journal only; the term of every entry is always known, since terms change rarely and only the
  * places where they do are kept.
+ *
+ * @group Machine
  */
 export interface LogState {
   /** The last index that the snapshot covers; 0 without a snapshot. */
@@ -24,7 +26,7 @@ export interface LogState {
   memoryBytes: number;
 }
 
-/** Where a term begins in the log. */
+/** Where a term begins in the log. @group Machine */
 export interface TermStart {
   readonly index: number;
   readonly term: number;

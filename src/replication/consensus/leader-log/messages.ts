@@ -3,7 +3,12 @@ import type { Configuration, Entry } from './entry.js';
 
 export type { Introduction, IntroductionReply };
 
-/** What servers tell each other about their log. `term` is the sender's current term, except in {@link Removed}; introductions have none. */
+/**
+ * What servers tell each other about their log. `term` is the sender's current term, except in {@link Removed};
+ * introductions have none.
+ *
+ * @group Machine
+ */
 export type LeaderLogMessage =
   | AppendEntries
   | AppendEntriesReply
@@ -16,7 +21,7 @@ export type LeaderLogMessage =
   | IntroductionReply
   | Removed;
 
-/** Replicates entries, tells the commit index, and serves as heartbeat (figure 2, AppendEntries). */
+/** Replicates entries, tells the commit index, and serves as heartbeat (figure 2, AppendEntries). @group Machine */
 export interface AppendEntries {
   readonly type: 'appendEntries';
   readonly term: number;
@@ -31,10 +36,10 @@ export interface AppendEntries {
   readonly round: number;
 }
 
-/** Answers {@link AppendEntries}. */
+/** Answers {@link AppendEntries}. @group Machine */
 export type AppendEntriesReply = AppendAccepted | AppendRejected;
 
-/** The receiver's log equals the leader's up to `matchIndex`, and is durable that far. */
+/** The receiver's log equals the leader's up to `matchIndex`, and is durable that far. @group Machine */
 export interface AppendAccepted {
   readonly type: 'appendEntriesReply';
   readonly success: true;
@@ -43,7 +48,11 @@ export interface AppendAccepted {
   readonly round: number;
 }
 
-/** The receiver's log does not contain the previous entry; the hint lets the leader skip a whole term at a time. */
+/**
+ * The receiver's log does not contain the previous entry; the hint lets the leader skip a whole term at a time.
+ *
+ * @group Machine
+ */
 export interface AppendRejected {
   readonly type: 'appendEntriesReply';
   readonly success: false;
@@ -57,7 +66,7 @@ export interface AppendRejected {
   readonly round: number;
 }
 
-/** A piece of a snapshot (figure 13, InstallSnapshot). */
+/** A piece of a snapshot (figure 13, InstallSnapshot). @group Machine */
 export interface InstallSnapshot {
   readonly type: 'installSnapshot';
   readonly term: number;
@@ -69,7 +78,7 @@ export interface InstallSnapshot {
   readonly done: boolean;
 }
 
-/** Answers {@link InstallSnapshot}. */
+/** Answers {@link InstallSnapshot}. @group Machine */
 export interface InstallSnapshotReply {
   readonly type: 'installSnapshotReply';
   readonly term: number;
@@ -80,13 +89,21 @@ export interface InstallSnapshotReply {
   readonly installed: boolean;
 }
 
-/** The leader hands over: the receiver, whose log is complete, campaigns at once (thesis, section 3.10). */
+/**
+ * The leader hands over: the receiver, whose log is complete, campaigns at once (thesis, section 3.10).
+ *
+ * @group Machine
+ */
 export interface TimeoutNow {
   readonly type: 'timeoutNow';
   readonly term: number;
 }
 
-/** A server that does not lead asks for an index from which its reads are linearizable (thesis, section 6.4). */
+/**
+ * A server that does not lead asks for an index from which its reads are linearizable (thesis, section 6.4).
+ *
+ * @group Machine
+ */
 export interface ReadIndex {
   readonly type: 'readIndex';
   readonly term: number;
@@ -96,7 +113,7 @@ export interface ReadIndex {
   readonly ask: number;
 }
 
-/** Answers a {@link ReadIndex}, and so all questions of that run with smaller numbers. */
+/** Answers a {@link ReadIndex}, and so all questions of that run with smaller numbers. @group Machine */
 export interface ReadIndexReply {
   readonly type: 'readIndexReply';
   readonly term: number;
@@ -105,7 +122,11 @@ export interface ReadIndexReply {
   readonly index: number;
 }
 
-/** Tells a server that asks for votes that it is not a member. It may have been removed while it was down. */
+/**
+ * Tells a server that asks for votes that it is not a member. It may have been removed while it was down.
+ *
+ * @group Machine
+ */
 export interface Removed {
   readonly type: 'removed';
   /** The last entry that the sender knows to be committed. As of this entry, the receiver is not a member. */

@@ -7,7 +7,11 @@ import { isEntry, type Configuration, type Entry, type Member, type LeaderLogRec
 import { appendEntry, emptyLog, logAfterSnapshot, releaseMemory, termAt, truncateFrom, type LogState } from './log.js';
 import type { ResolvedLeaderLogOptions } from './options.js';
 
-/** What a server knows of its log: plain data. The first block is figure 2 of the Raft paper, under its names. */
+/**
+ * What a server knows of its log: plain data. The first block is figure 2 of the Raft paper, under its names.
+ *
+ * @group Machine
+ */
 export interface LeaderLogState extends LogMachineState {
   /** Latest term the server has seen. Persistent. */
   currentTerm: number;
@@ -56,13 +60,13 @@ export interface LeaderLogState extends LogMachineState {
   install: InstallState | null;
 }
 
-/** A configuration and the index from which it holds. */
+/** A configuration and the index from which it holds. @group Machine */
 export interface ConfigurationAt {
   readonly index: number;
   readonly configuration: Configuration;
 }
 
-/** Deadlines by name; `Infinity` while not armed. */
+/** Deadlines by name; `Infinity` while not armed. @group Machine */
 export interface Timers {
   /** When to campaign. */
   election: number;
@@ -76,7 +80,7 @@ export interface Timers {
   transfer: number;
 }
 
-/** What a leader knows of one follower. Invariant: `matchIndex < nextIndex`. */
+/** What a leader knows of one follower. Invariant: `matchIndex < nextIndex`. @group Machine */
 export interface PeerState {
   readonly id: NodeId;
   /** The next entry to send (figure 2, `nextIndex[]`). */
@@ -116,7 +120,7 @@ export interface PeerState {
   snapshot: SendingSnapshot | null;
 }
 
-/** The progress of a snapshot on its way to a follower. */
+/** The progress of a snapshot on its way to a follower. @group Machine */
 export interface SendingSnapshot {
   readonly index: number;
   readonly term: number;
@@ -131,7 +135,7 @@ export interface SendingSnapshot {
   patienceMs: number;
 }
 
-/** The progress of a snapshot that is being received. */
+/** The progress of a snapshot that is being received. @group Machine */
 export interface InstallState {
   readonly from: NodeId;
   readonly index: number;
@@ -145,7 +149,7 @@ export interface InstallState {
   finishing: boolean;
 }
 
-/** Entries up to `index` that are durable once the write with that number is. */
+/** Entries up to `index` that are durable once the write with that number is. @group Machine */
 export interface UnstoredEntries {
   write: number;
   index: number;
@@ -153,7 +157,7 @@ export interface UnstoredEntries {
   at: number;
 }
 
-/** A change of members in progress. */
+/** A change of members in progress. @group Machine */
 export interface PendingChange {
   readonly id: number;
   /** The target set of voters. */
@@ -165,7 +169,11 @@ export interface PendingChange {
   catchUp: CatchUp[];
 }
 
-/** The rounds in which a new server catches up: each brings it what the log had when the round began (thesis, 4.2.1). */
+/**
+ * The rounds in which a new server catches up: each brings it what the log had when the round began (thesis, 4.2.1).
+ *
+ * @group Machine
+ */
 export interface CatchUp {
   readonly id: NodeId;
   /** The last index of the log when the round began. */
@@ -176,7 +184,7 @@ export interface CatchUp {
   done: boolean;
 }
 
-/** A leadership transfer in progress. */
+/** A leadership transfer in progress. @group Machine */
 export interface PendingTransfer {
   readonly id: number;
   readonly to: NodeId;
@@ -257,7 +265,7 @@ export function blankState(options: ResolvedLeaderLogOptions): LeaderLogState & 
   };
 }
 
-/** The metadata that a checkpoint stores before the data of the state machine. */
+/** The metadata that a checkpoint stores before the data of the state machine. @group Machine */
 export interface SnapshotHeader {
   readonly index: number;
   readonly term: number;
@@ -266,6 +274,8 @@ export interface SnapshotHeader {
 
 /**
  * Replays the header of a checkpoint into the state: everything up to its index is committed and in the state machine.
+ *
+ * @group Machine
  */
 export function replaySnapshot(state: LeaderLogState, snapshot: SnapshotHeader): void {
   state.log = logAfterSnapshot(state.log, snapshot.index, snapshot.term);
@@ -289,6 +299,7 @@ export function inconsistent(found: string): QuorateError {
  * {@link replaySnapshot} if there is a checkpoint.
  *
  * @throws QuorateError with code `journal-inconsistent` when an entry leaves a gap
+ * @group Machine
  */
 export function replay(state: LeaderLogState, record: LeaderLogRecord): void {
   if (!isEntry(record)) return replayFact(state, record);

@@ -7,7 +7,7 @@ import { parseWith } from '../single-decree/parse.js';
 import type { PaxosState } from '../single-decree/state.js';
 import { acceptFast, fastValueToKeep } from './rules.js';
 
-/** Options of {@link createFastPaxos}. **Experimental.** */
+/** Options of {@link createFastPaxos}. **Experimental.** @group Machine */
 export interface FastPaxosOptions extends Omit<PaxosOptions, 'quorums'> {
   /**
    * How many members a classic quorum has; the larger it is, the smaller a fast one may be. The same on each node.
@@ -29,6 +29,7 @@ export interface FastPaxosOptions extends Omit<PaxosOptions, 'quorums'> {
  *
  * @param state - from {@link initialPaxosState}, brought up to date by {@link replayPaxos}
  * @throws InvalidOptionError naming the option, the value and what is allowed
+ * @group Machine
  */
 export function createFastPaxos(options: FastPaxosOptions, state: PaxosState): PaxosMachine {
   const { members } = options;
@@ -42,7 +43,7 @@ export function createFastPaxos(options: FastPaxosOptions, state: PaxosState): P
   });
 }
 
-/** As {@link parsePaxosMessage}, for the messages of {@link createFastPaxos}. **Experimental.** */
+/** As {@link parsePaxosMessage}, for the messages of {@link createFastPaxos}. **Experimental.** @group Machine */
 export function parseFastPaxosMessage(value: unknown): PaxosMessage | undefined {
   return parseWith(value, (ballot) => (ballot === null ? null : parseBallot(ballot)));
 }

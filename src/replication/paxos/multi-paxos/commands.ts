@@ -4,7 +4,11 @@ import type { Membership } from '../../log/membership.js';
 import type { Ballot } from '../ballot.js';
 import type { LogEntry, MultiPaxosRecord } from './entry.js';
 
-/** The commands that the host gives a Multi-Paxos machine, including the host's answers to the machine's requests. */
+/**
+ * The commands that the host gives a Multi-Paxos machine, including the host's answers to the machine's requests.
+ *
+ * @group Machine
+ */
 export type MultiPaxosCommand =
   | LogMachineCommand<LogEntry>
   /** Answers `fetchCheckpoint`: it is durable here, and the state machine restored from it. */
@@ -12,13 +16,13 @@ export type MultiPaxosCommand =
   /** Answers `fetchCheckpoint`: it could not be had. The leader will say again what it lacks. */
   | { readonly type: 'installFailed' };
 
-/** Why a request was refused. It had no effect and will have none. */
+/** Why a request was refused. It had no effect and will have none. @group Machine */
 export type MultiPaxosRefusal = Exclude<Refusal, 'transferring' | 'noSuccessor' | 'timeout'>;
 
 /** The current role of a node. Every node is also an acceptor and a learner. */
 export type MultiPaxosRole = 'follower' | 'candidate' | 'leader';
 
-/** The outputs of a Multi-Paxos machine: its decisions, and its requests to the host. */
+/** The outputs of a Multi-Paxos machine: its decisions, and its requests to the host. @group Machine */
 export type MultiPaxosOutput =
   | LogMachineOutput<LogEntry, MultiPaxosRefusal>
   /** A proposal has its places: `index` and those that follow, proposed in `ballot`. Not yet chosen. */
@@ -40,19 +44,19 @@ export type MultiPaxosOutput =
       readonly leader: NodeId | null;
     };
 
-/** What the journal is to keep besides a checkpoint. */
+/** What the journal is to keep besides a checkpoint. @group Machine */
 export interface Kept {
   /** The number of the first vote that stays. */
   readonly keepFrom: number;
   readonly carry: readonly MultiPaxosRecord[];
 }
 
-/** How a snapshot is stored. */
+/** How a snapshot is stored. @group Machine */
 export interface Checkpoint extends Kept {
   readonly header: SnapshotHeader;
 }
 
-/** What a checkpoint begins with. */
+/** What a checkpoint begins with. @group Machine */
 export interface SnapshotHeader {
   /** The last place that it covers. */
   readonly index: number;

@@ -11,34 +11,34 @@ interface EntryBase {
   readonly ballot: Ballot;
 }
 
-/** A command of the state machine. */
+/** A command of the state machine. @group Machine */
 export interface CommandEntry extends EntryBase {
   readonly type: 'command';
   readonly data: Uint8Array;
 }
 
-/** An empty entry, which fills a gap that a former leader left. */
+/** An empty entry, which fills a gap that a former leader left. @group Machine */
 export interface NoopEntry extends EntryBase {
   readonly type: 'noop';
   readonly data: null;
 }
 
-/** Sets the members for all later places in the log. */
+/** Sets the members for all later places in the log. @group Machine */
 export interface MembershipEntry extends EntryBase {
   readonly type: 'membership';
   readonly data: Membership;
 }
 
-/** A value of the log. */
+/** A value of the log. @group Machine */
 export type LogEntry = CommandEntry | NoopEntry | MembershipEntry;
 
-/** An acceptor's vote. The value that it accepted, and the ballot in which it did. */
+/** An acceptor's vote. The value that it accepted, and the ballot in which it did. @group Machine */
 export interface Vote {
   readonly ballot: Ballot;
   readonly entry: LogEntry;
 }
 
-/** A {@link Vote} in the journal. */
+/** A {@link Vote} in the journal. @group Machine */
 export interface VoteRecord extends Vote {
   readonly type: 'vote';
   /** Counts the votes of an acceptor: the index in the journal, since a later vote does not undo those for other places. */
@@ -47,7 +47,7 @@ export interface VoteRecord extends Vote {
   readonly chosenIndex: number;
 }
 
-/** What a node must not forget besides its votes. */
+/** What a node must not forget besides its votes. @group Machine */
 export interface BallotsRecord {
   readonly type: 'ballots';
   /** The highest one that it promised. */
@@ -58,7 +58,11 @@ export interface BallotsRecord {
   readonly chosenIndex: number;
 }
 
-/** A founding member's journal begins: who the members are before the log says otherwise, and the name of the journal. */
+/**
+ * A founding member's journal begins: who the members are before the log says otherwise, and the name of the journal.
+ *
+ * @group Machine
+ */
 export interface FoundingRecord {
   readonly type: 'founding';
   readonly membership: Membership;
@@ -68,19 +72,19 @@ export interface FoundingRecord {
   readonly admitted: boolean;
 }
 
-/** Records that all other members know this founding member's journal. */
+/** Records that all other members know this founding member's journal. @group Machine */
 export interface IntroducedRecord {
   readonly type: 'introduced';
 }
 
-/** Records the journal identity of another founding member. */
+/** Records the journal identity of another founding member. @group Machine */
 export interface AcquaintanceRecord {
   readonly type: 'acquaintance';
   readonly member: NodeId;
   readonly identity: string;
 }
 
-/** What a node makes durable. */
+/** What a node makes durable. @group Machine */
 export type MultiPaxosRecord = VoteRecord | BallotsRecord | FoundingRecord | IntroducedRecord | AcquaintanceRecord;
 
 /** What an entry counts for in limits, in bytes: its data and something for the rest. */

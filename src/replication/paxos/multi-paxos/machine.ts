@@ -23,6 +23,8 @@ const RULES: TurnRules<Node, MultiPaxosMessage, MultiPaxosCommand> = {
  * proposer, acceptor and learner; a file for each role has its rules.
  *
  * It does no I/O: use it to simulate, check or embed one.
+ *
+ * @group Machine
  */
 export class MultiPaxosMachine implements Machine<
   MultiPaxosMessage,
@@ -95,6 +97,7 @@ export class MultiPaxosMachine implements Machine<
  * {@link replayMultiPaxos}, or from another machine that this one replaces. The machine mutates the state.
  *
  * @throws InvalidOptionError naming the option, the value and what is allowed
+ * @group Machine
  */
 export function createMultiPaxos(options: MultiPaxosOptions, state: MultiPaxosState): MultiPaxosMachine {
   return new MultiPaxosMachine(options, state);

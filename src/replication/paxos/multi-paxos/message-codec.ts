@@ -23,6 +23,7 @@ const ACCEPTED = 2;
  *
  * @returns a codec whose `encode` throws `NotEncodableError` for a value that is not a message, and whose `decode`
  * throws {@link MalformedError}; the decoded value is not validated
+ * @group Inner
  */
 export function multiPaxosCodec(): Codec {
   let proposer = ''; // whose ballot was read last: as a rule that of the next message too

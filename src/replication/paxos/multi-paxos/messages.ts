@@ -4,14 +4,18 @@ import type { LogEntry, Vote } from './entry.js';
 
 export type { Introduction, IntroductionReply };
 
-/** Phase 1a, for all places from `from` on at once: promise this ballot, and say what you accepted there. */
+/**
+ * Phase 1a, for all places from `from` on at once: promise this ballot, and say what you accepted there.
+ *
+ * @group Machine
+ */
 export interface Prepare {
   readonly type: 'prepare';
   readonly ballot: Ballot;
   readonly from: number;
 }
 
-/** Phase 1b: nothing below the ballot will be accepted here any more. */
+/** Phase 1b: nothing below the ballot will be accepted here any more. @group Machine */
 export interface Promised {
   readonly type: 'promised';
   readonly ballot: Ballot;
@@ -26,7 +30,7 @@ export interface Promised {
   readonly next: number | null;
 }
 
-/** Phase 2a, for several places; without entries a heartbeat, or the news of what is chosen. */
+/** Phase 2a, for several places; without entries a heartbeat, or the news of what is chosen. @group Machine */
 export interface Accept {
   readonly type: 'accept';
   readonly ballot: Ballot;
@@ -38,7 +42,7 @@ export interface Accept {
   readonly round: number;
 }
 
-/** Phase 2b. */
+/** Phase 2b. @group Machine */
 export interface Accepted {
   readonly type: 'accepted';
   readonly ballot: Ballot;
@@ -47,7 +51,7 @@ export interface Accepted {
   readonly round: number;
 }
 
-/** The answer to a ballot that is too low, so that its proposer need not wait to find out. */
+/** The answer to a ballot that is too low, so that its proposer need not wait to find out. @group Machine */
 export interface Refused {
   readonly type: 'refused';
   /** The one that was refused. */
@@ -56,7 +60,11 @@ export interface Refused {
   readonly promised: Ballot;
 }
 
-/** Tells a member that the entries it lacks are gone from the sender's journal, so it must fetch the checkpoint. */
+/**
+ * Tells a member that the entries it lacks are gone from the sender's journal, so it must fetch the checkpoint.
+ *
+ * @group Machine
+ */
 export interface Truncated {
   readonly type: 'truncated';
   readonly ballot: Ballot;
@@ -64,7 +72,7 @@ export interface Truncated {
   readonly snapshotIndex: number;
 }
 
-/** Another member asks the leader for an index from which its own reads are linearizable. */
+/** Another member asks the leader for an index from which its own reads are linearizable. @group Machine */
 export interface ReadIndex {
   readonly type: 'readIndex';
   /** Numbers the questions of a run. */
@@ -73,7 +81,7 @@ export interface ReadIndex {
   readonly incarnation: number;
 }
 
-/** The leader's answer: good for all reads that began before the question. */
+/** The leader's answer: good for all reads that began before the question. @group Machine */
 export interface ReadIndexReply {
   readonly type: 'readIndexReply';
   readonly ask: number;
@@ -81,7 +89,7 @@ export interface ReadIndexReply {
   readonly index: number;
 }
 
-/** What the nodes of Multi-Paxos tell each other. */
+/** What the nodes of Multi-Paxos tell each other. @group Machine */
 export type MultiPaxosMessage =
   | Prepare
   | Promised

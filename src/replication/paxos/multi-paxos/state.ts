@@ -19,7 +19,7 @@ import {
   type VoteLog,
 } from './vote-log.js';
 
-/** Everything that a node of Multi-Paxos knows: plain data. */
+/** Everything that a node of Multi-Paxos knows: plain data. @group Machine */
 export interface MultiPaxosState extends LogMachineState {
   /** The acceptor: the highest ballot that it promised. Persistent. */
   promised: Ballot | null;
@@ -79,7 +79,7 @@ export interface MultiPaxosState extends LogMachineState {
   unstored: UnstoredVotes[];
 }
 
-/** Deadlines by name; `Infinity` while not armed. */
+/** Deadlines by name; `Infinity` while not armed. @group Machine */
 export interface Timers {
   /** When to want to lead. */
   election: number;
@@ -91,28 +91,28 @@ export interface Timers {
   introduction: number;
 }
 
-/** The members chosen at a place in the log. They apply to the places after it. */
+/** The members chosen at a place in the log. They apply to the places after it. @group Machine */
 export interface KnownMembership {
   /** 0 for the founding members. */
   readonly index: number;
   readonly data: Membership;
 }
 
-/** A change of members that was asked for. */
+/** A change of members that was asked for. @group Machine */
 export interface PendingChange extends Membership {
   readonly id: number;
   /** Whether a step of it was proposed. */
   begun: boolean;
 }
 
-/** What an acceptor promised to a candidate. */
+/** What an acceptor promised to a candidate. @group Machine */
 export interface PromiseState {
   readonly id: NodeId;
   /** Where its next votes begin; `null` when all have come. */
   next: number | null;
 }
 
-/** What a leader knows of another member. Invariant: `acceptedIndex < nextIndex`. */
+/** What a leader knows of another member. Invariant: `acceptedIndex < nextIndex`. @group Machine */
 export interface PeerState {
   readonly id: NodeId;
   /** The next entry to send. */
@@ -137,7 +137,7 @@ export interface PeerState {
   heardAt: number;
 }
 
-/** Votes that are durable once the write with that number is. */
+/** Votes that are durable once the write with that number is. @group Machine */
 export interface UnstoredVotes {
   write: number;
   /** The first place that they are for. */
@@ -152,6 +152,7 @@ export interface UnstoredVotes {
  * The state of a node that has never run, and knows no members.
  *
  * @throws InvalidOptionError naming the option, the value and what is allowed
+ * @group Machine
  */
 export function initialState(options: MultiPaxosOptions): MultiPaxosState {
   const { id, seed, logMemoryBytes } = resolveOptions(options);
@@ -208,7 +209,7 @@ export function initialState(options: MultiPaxosOptions): MultiPaxosState {
     unstored: [],
   };
 }
-/** Replays one journal record into the state. Call it in the order in which the records were written. */
+/** Replays one journal record into the state. Call it in the order in which the records were written. @group Machine */
 export function replay(state: MultiPaxosState, record: MultiPaxosRecord): void {
   switch (record.type) {
     case 'vote':
@@ -250,7 +251,11 @@ export function finishReplay(state: MultiPaxosState): void {
   state.acceptedIndex = Math.max(state.acceptedIndex, state.chosenIndex);
 }
 
-/** Replays a checkpoint into the state. Call it before replaying the records that were kept with the checkpoint. */
+/**
+ * Replays a checkpoint into the state. Call it before replaying the records that were kept with the checkpoint.
+ *
+ * @group Machine
+ */
 export function replaySnapshot(
   state: MultiPaxosState,
   { index, firstIndex, voteCount, membership }: SnapshotHeader,

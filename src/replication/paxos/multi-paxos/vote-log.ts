@@ -4,6 +4,8 @@ import { entryBytes, type LogEntry } from './entry.js';
 /**
  * The votes of an acceptor, one for each place in the log: the last one that it cast there. Places may be empty, since
  * entries arrive in any order. Plain data. Older ones that are chosen and durable may be in the journal only.
+ *
+ * @group Machine
  */
 export interface VoteLog {
   /** The last index that the snapshot covers; 0 without one. */
@@ -26,6 +28,8 @@ export interface VoteLog {
 /**
  * A run of votes in one ballot. The vote for place `index` has this `number`, and the following places have consecutive
  * numbers.
+ *
+ * @group Machine
  */
 export interface VoteRun {
   readonly index: number;

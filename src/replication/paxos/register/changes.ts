@@ -6,7 +6,7 @@ import { earlierResult, remember } from './once.js';
 import type { ResolvedRegisterOptions } from './options.js';
 import { copyOf, getOwn, sizeOf } from './value.js';
 
-/** An operation on a register, requested by the host or by the node itself. */
+/** An operation on a register, requested by the host or by the node itself. @group Machine */
 export interface Change {
   /** The id that the host gave it; 0 if no caller is waiting. */
   id: number;
@@ -20,7 +20,7 @@ export interface Change {
   readonly deadline: number;
 }
 
-/** The result of a change. */
+/** The result of a change. @group Machine */
 export interface Result {
   /** The register's value after the change. */
   readonly value: unknown;
@@ -29,12 +29,12 @@ export interface Result {
   readonly cause: string | null;
 }
 
-/** The results of several consecutive changes. */
+/** The results of several consecutive changes. @group Machine */
 export interface Changed extends Omit<Accepted, 'accepted'> {
   readonly results: readonly Result[];
 }
 
-/** Changes as they were proposed under a ballot. */
+/** Changes as they were proposed under a ballot. @group Machine */
 export interface Attempt extends Changed {
   /** Of the ballot. */
   readonly round: number;

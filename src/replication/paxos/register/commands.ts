@@ -13,7 +13,11 @@ export interface Once {
   readonly sequence: number;
 }
 
-/** What the host of a {@link RegisterMachine} asks for: each is answered once by an output with its `id`, if it has one. */
+/**
+ * What the host of a {@link RegisterMachine} asks for: each is answered once by an output with its `id`, if it has one.
+ *
+ * @group Machine
+ */
 export type RegisterCommand =
   /** Limit the bytes that one message to a member may carry. */
   | { readonly type: 'limit'; readonly peer: NodeId; readonly maxBytes: number }
@@ -40,10 +44,12 @@ export type RegisterCommand =
  * - `full`: there are `maxRegisters` already;
  * - `timeout`: nothing was proposed in time, since too few nodes answered;
  * - `exhausted`: there is no higher ballot any more, which only a forged message can bring about.
+ *
+ * @group Machine
  */
 export type RegisterFailure = 'rejected' | 'too-large' | 'overloaded' | 'full' | 'timeout' | 'exhausted';
 
-/** What a {@link RegisterMachine} tells its host. */
+/** What a {@link RegisterMachine} tells its host. @group Machine */
 export type RegisterOutput =
   /** It is done. `value` is what the register holds after this change; `null` when it is not there. */
   | { readonly type: 'done'; readonly id: number; readonly value: unknown }

@@ -21,6 +21,8 @@ const RULES: TurnRules<Context, RegisterMessage, RegisterCommand> = {
  * for, and no log to drop.
  *
  * It does no I/O. Use a `RegisterNode` to run it; use the machine directly to simulate, check or embed the protocol.
+ *
+ * @group Machine
  */
 export class RegisterMachine implements Machine<
   RegisterMessage,

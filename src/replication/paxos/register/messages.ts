@@ -1,6 +1,10 @@
 import type { Ballot } from '../ballot.js';
 
-/** What an acceptor has accepted of a register; `accepted` is null, and so is the value, where it has nothing. */
+/**
+ * What an acceptor has accepted of a register; `accepted` is null, and so is the value, where it has nothing.
+ *
+ * @group Machine
+ */
 export interface Accepted {
   /** The ballot under which it accepted the value. */
   readonly accepted: Ballot | null;
@@ -17,19 +21,19 @@ export interface Accepted {
 /** What an acceptor says that has accepted nothing. */
 export const NOTHING_ACCEPTED: Accepted = { accepted: null, value: null, applied: {} };
 
-/** A question or an answer about a register; the ballot is that of the question. */
+/** A question or an answer about a register; the ballot is that of the question. @group Machine */
 export interface OfRegister {
   readonly key: string;
   readonly ballot: Ballot;
 }
 
-/** Accept this value. */
+/** Accept this value. @group Machine */
 export interface Proposal extends OfRegister, Omit<Accepted, 'accepted'> {
   /** Promise this ballot at once, so that the same proposer can go on without asking (section 2.2.1). */
   readonly next: Ballot | null;
 }
 
-/** Yes: the value is accepted. */
+/** Yes: the value is accepted. @group Machine */
 export interface Acceptance extends OfRegister {
   /**
    * Whether this node has proposed other changes to the register and does not know yet what became of them. `applied` will
@@ -38,15 +42,19 @@ export interface Acceptance extends OfRegister {
   readonly undecided: boolean;
 }
 
-/** What an acceptor has accepted; after `prepare` also its promise. */
+/** What an acceptor has accepted; after `prepare` also its promise. @group Machine */
 export interface Report extends OfRegister, Accepted {}
 
-/** No: a higher ballot was promised. */
+/** No: a higher ballot was promised. @group Machine */
 export interface Refusal extends OfRegister {
   readonly promised: Ballot;
 }
 
-/** What nodes ask each other about registers, and what they answer. Many of one kind travel in one message. */
+/**
+ * What nodes ask each other about registers, and what they answer. Many of one kind travel in one message.
+ *
+ * @group Machine
+ */
 export interface RegisterItems {
   /** What have you accepted? Without a promise. Answered by `report`. */
   read: OfRegister;
@@ -61,10 +69,10 @@ export interface RegisterItems {
   refused: Refusal;
 }
 
-/** The kinds of {@link RegisterItems}. */
+/** The kinds of {@link RegisterItems}. @group Machine */
 export type ItemType = keyof RegisterItems;
 
-/** Items of one kind. */
+/** Items of one kind. @group Machine */
 export type ItemsMessage = {
   readonly [Type in ItemType]: { readonly type: Type; readonly items: readonly RegisterItems[Type][] };
 }[ItemType];
@@ -72,6 +80,8 @@ export type ItemsMessage = {
 /**
  * Sent by a node with an empty journal: asks the receiver to accept nothing below this ballot, and to send its
  * registers.
+ *
+ * @group Machine
  */
 export interface Recover {
   readonly type: 'recover';
@@ -80,7 +90,7 @@ export interface Recover {
   readonly after: string;
 }
 
-/** A part of what a node has, in the order of the keys. */
+/** A part of what a node has, in the order of the keys. @group Machine */
 export interface Registers {
   readonly type: 'registers';
   /** That of the question. */
@@ -95,5 +105,5 @@ export interface Registers {
   readonly next: string | null;
 }
 
-/** What nodes with registers send each other. */
+/** What nodes with registers send each other. @group Machine */
 export type RegisterMessage = ItemsMessage | Recover | Registers;

@@ -20,7 +20,11 @@ const MAX_KEY_LENGTH = 256;
 /** The most proposers and clients whose last changes a register remembers. */
 const MAX_APPLIED = 2048;
 
-/** Whether a value can name a register: 1 to 256 well-formed characters, and not `__proto__`, which objects cannot hold. */
+/**
+ * Whether a value can name a register: 1 to 256 well-formed characters, and not `__proto__`, which objects cannot hold.
+ *
+ * @group Inner
+ */
 export function isRegisterKey(value: unknown): value is string {
   if (typeof value !== 'string' || value.length === 0 || value.length > MAX_KEY_LENGTH) return false;
   return value !== '__proto__' && sizeOf(value) < Infinity;
@@ -88,6 +92,8 @@ const RECORDS: Kinds<RegisterRecord> = {
 /**
  * Parses an untrusted value into a new message object, without unknown fields. Returns `undefined` if it is not a valid
  * message.
+ *
+ * @group Machine
  */
 export function parseRegisterMessage(given: unknown): RegisterMessage | undefined {
   return parseKind(given, MESSAGES);

@@ -18,7 +18,7 @@ import { getOwn, sizeOf } from './value.js';
  * the time at which it is heard of the loss: so from then on all are asked again.
  */
 
-/** What is asked of the others before a node takes part. */
+/** What is asked of the others before a node takes part. @group Machine */
 export interface Recovery {
   /** The others accept nothing below this ballot. */
   readonly ballot: Ballot;

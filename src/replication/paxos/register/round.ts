@@ -5,12 +5,12 @@ import { output, type Context } from './context.js';
 import { NOTHING_ACCEPTED, type Accepted, type RegisterItems } from './messages.js';
 import { getOwn } from './value.js';
 
-/** What a proposer asks all members, and repeats to those that do not answer. */
+/** What a proposer asks all members, and repeats to those that do not answer. @group Machine */
 export type Question = {
   readonly [Type in 'read' | 'prepare' | 'accept']: { readonly type: Type; readonly item: RegisterItems[Type] };
 }['read' | 'prepare' | 'accept'];
 
-/** The proposer's state for a register with pending operations. */
+/** The proposer's state for a register with pending operations. @group Machine */
 export interface Round {
   /** What waits for the next round. */
   queue: Change[];
@@ -39,7 +39,11 @@ export interface Round {
   isOld: boolean;
 }
 
-/** What a proposer knows of a register after its last phase 2, so that it can go on without phase 1 (section 2.2.1). */
+/**
+ * What a proposer knows of a register after its last phase 2, so that it can go on without phase 1 (section 2.2.1).
+ *
+ * @group Machine
+ */
 export interface FastPath {
   /** What was promised together with the acceptance; `null` for a register that was deleted. */
   readonly ballot: Ballot | null;

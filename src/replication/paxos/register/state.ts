@@ -7,13 +7,13 @@ import type { Recovery } from './recovery.js';
 import type { FastPath, Round } from './round.js';
 import { getOwn } from './value.js';
 
-/** What an acceptor knows of one register. */
+/** What an acceptor knows of one register. @group Machine */
 export interface Register extends Accepted {
   /** The highest ballot that it promised: it accepts nothing below. */
   readonly promised: Ballot;
 }
 
-/** What must be durable before anything that follows from it leaves the node. */
+/** What must be durable before anything that follows from it leaves the node. @group Machine */
 export type RegisterRecord =
   /** Phase 1: this ballot was promised. */
   | { readonly type: 'promised'; readonly key: string; readonly ballot: Ballot }
@@ -33,7 +33,7 @@ export type RegisterRecord =
   /** This node takes part. */
   | { readonly type: 'admitted' };
 
-/** An answer of this node's acceptor to its own proposer. */
+/** An answer of this node's acceptor to its own proposer. @group Machine */
 export interface OwnAnswer {
   readonly type: ItemType;
   readonly item: RegisterItems[ItemType];
@@ -41,7 +41,7 @@ export interface OwnAnswer {
   readonly after: number;
 }
 
-/** What one turn wrote that is not durable yet. */
+/** What one turn wrote that is not durable yet. @group Machine */
 export interface UnstoredTurn {
   /** Its last write. */
   write: number;
@@ -49,7 +49,7 @@ export interface UnstoredTurn {
   end: number;
 }
 
-/** The state of a {@link RegisterMachine}. Plain data. */
+/** The state of a {@link RegisterMachine}. Plain data. @group Machine */
 export interface RegisterState {
   /**
    * The registers by key. Look keys up as own properties: a key may have the name of a property of `Object.prototype`.
@@ -91,7 +91,11 @@ export interface RegisterState {
   timers: Record<string, number> & { start: number; repeat: number; recover: number; collect: number };
 }
 
-/** The state of a node whose journal is blank. Replay what the journal has, with {@link replayRegister}. */
+/**
+ * The state of a node whose journal is blank. Replay what the journal has, with {@link replayRegister}.
+ *
+ * @group Machine
+ */
 export function initialRegisterState(options: RegisterOptions): RegisterState {
   const { seed, id, members } = resolveRegisterOptions(options);
   return {
@@ -130,6 +134,8 @@ function higher<T extends Ballot | null>(a: Ballot | null, b: T): T {
 /**
  * Replays one journal record into the state. A record that is older than the state changes nothing, so a checkpoint may
  * be newer than the records that follow it.
+ *
+ * @group Machine
  */
 export function replayRegister(state: RegisterState, record: RegisterRecord): void {
   switch (record.type) {
@@ -176,7 +182,11 @@ function collect(state: RegisterState, { key, accepted, floor }: RegisterRecord 
   state.registerCount--;
 }
 
-/** The records that lead to the present state: what a checkpoint holds, and each of them small enough for a message. */
+/**
+ * The records that lead to the present state: what a checkpoint holds, and each of them small enough for a message.
+ *
+ * @group Machine
+ */
 export function* recordsOf(state: RegisterState): Generator<RegisterRecord> {
   if (state.floor !== null) yield { type: 'fence', ballot: state.floor };
   if (state.admitted) yield { type: 'admitted' };

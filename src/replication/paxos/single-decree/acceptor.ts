@@ -1,13 +1,17 @@
 import { compareBallots, type Ballot } from '../ballot.js';
 
-/** A value that was proposed, with the ballot in which it was. */
+/** A value that was proposed, with the ballot in which it was. @group Machine */
 export interface Proposal {
   /** `null` is the fast round of Fast Paxos, which is below all ballots. Plain Paxos has none. */
   readonly ballot: Ballot | null;
   readonly value: Uint8Array;
 }
 
-/** What an acceptor must never forget ("Paxos Made Simple", section 2.5): it answers when this is durable. */
+/**
+ * What an acceptor must never forget ("Paxos Made Simple", section 2.5): it answers when this is durable.
+ *
+ * @group Machine
+ */
 export interface Acceptor {
   /** The highest ballot that it takes part in: it answers none below. */
   readonly promised: Ballot | null;

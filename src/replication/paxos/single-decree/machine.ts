@@ -17,6 +17,8 @@ import type { PaxosState } from './state.js';
  *
  * It does no I/O. Use a `PaxosNode` to run it; use the machine directly to simulate, check or embed the protocol. For
  * more than one value a replicated log is the better choice: here each costs two phases.
+ *
+ * @group Machine
  */
 export class PaxosMachine implements Machine<PaxosMessage, PaxosCommand, PaxosOutput, PaxosRecord, PaxosState> {
   readonly #paxos: Paxos;
@@ -61,6 +63,7 @@ export class PaxosMachine implements Machine<PaxosMessage, PaxosCommand, PaxosOu
  *
  * @throws InvalidOptionError naming the option, the value and what is allowed
  * @throws DisjointQuorumsError when a quorum of phase 1 and one of phase 2 have no common member
+ * @group Machine
  */
 export function createPaxos(options: PaxosOptions, state: PaxosState): PaxosMachine {
   const resolved = resolveOptions(options);

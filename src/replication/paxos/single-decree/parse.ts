@@ -6,6 +6,8 @@ import type { PaxosMessage } from './messages.js';
 /**
  * Parses an untrusted value into a new message object, without unknown fields. Returns `undefined` if it is not a valid
  * message.
+ *
+ * @group Machine
  */
 export function parsePaxosMessage(value: unknown): PaxosMessage | undefined {
   return parseWith(value, parseBallot);

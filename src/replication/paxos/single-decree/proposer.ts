@@ -2,7 +2,7 @@ import type { NodeId } from '../../../base/core/node-id.js';
 import { compareBallots, type Ballot } from '../ballot.js';
 import type { Proposal } from './acceptor.js';
 
-/** An attempt of a proposer to have a value chosen: one ballot. */
+/** An attempt of a proposer to have a value chosen: one ballot. @group Machine */
 export interface Attempt {
   /** `null` in the fast round of Fast Paxos. */
   readonly ballot: Ballot | null;
@@ -14,7 +14,7 @@ export interface Attempt {
   outbid: Ballot | null;
 }
 
-/** What acceptors had accepted when they promised a ballot. */
+/** What acceptors had accepted when they promised a ballot. @group Machine */
 export type Promises = Record<NodeId, Proposal | null>;
 
 /**

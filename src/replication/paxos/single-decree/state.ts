@@ -6,7 +6,7 @@ import type { PaxosMessage, PaxosRecord } from './messages.js';
 import type { PaxosOptions } from './options.js';
 import type { Attempt } from './proposer.js';
 
-/** The state of a {@link PaxosMachine}: plain data. */
+/** The state of a {@link PaxosMachine}: plain data. @group Machine */
 export interface PaxosState extends Identities {
   acceptor: Acceptor;
   /** The proposer's last attempt. */
@@ -30,7 +30,11 @@ export interface PaxosState extends Identities {
   random: RandomState;
 }
 
-/** The state of a node whose journal is blank. It takes part once its journal has an identity: replay that record. */
+/**
+ * The state of a node whose journal is blank. It takes part once its journal has an identity: replay that record.
+ *
+ * @group Machine
+ */
 export function initialPaxosState({ id, seed = 0 }: Pick<PaxosOptions, 'id' | 'seed'>): PaxosState {
   return {
     acceptor: { promised: null, accepted: null },
@@ -51,7 +55,7 @@ export function initialPaxosState({ id, seed = 0 }: Pick<PaxosOptions, 'id' | 's
   };
 }
 
-/** Replays one journal record into the state, in place. */
+/** Replays one journal record into the state, in place. @group Machine */
 export function replayPaxos(state: PaxosState, record: PaxosRecord): void {
   switch (record.type) {
     case 'promised':
