@@ -201,7 +201,7 @@ export class Access<Session> {
     await createMissing(database, this.schema).catch((cause: unknown) => {
       if (!isForbidden(cause)) throw cause;
       const message = `the tables of the ${what} cannot be created: ${fullReasonOf(cause)}`;
-      throw new QuorateError('no-permission', `${message}; let their owner run the statements in ${what}.schema`, {
+      throw new QuorateError('no-permission', `${message}; as a user who may create tables, run the statements in ${what}.schema`, {
         cause,
       });
     });
@@ -246,7 +246,7 @@ async function checkServer(dialect: SqlDialect, query: Query, what: string): Pro
     if (encoding === 'UTF8' || encoding === 'SQL_ASCII') return;
     throw new QuorateError(
       'wrong-server',
-      `the database has the encoding ${encoding}; keep the ${what} in one with UTF8`,
+      `the database has the encoding ${encoding}; keep the ${what} in a UTF8 database`,
     );
   }
   if (dialect !== 'mysql') return;
@@ -255,7 +255,7 @@ async function checkServer(dialect: SqlDialect, query: Query, what: string): Pro
   const refuse = (problem: string, remedy: string): QuorateError =>
     new QuorateError('wrong-server', `${problem}; for the ${what}, ${remedy}`);
   if (Number.isNaN(bytes))
-    throw refuse('the rows of the pool lack the names of columns', 'use one without rowsAsArray and nestTables');
+    throw refuse('the pool returns rows without column names', 'use a pool without rowsAsArray and nestTables');
   if (bytes < MIN_PACKET_BYTES) throw refuse(`max_allowed_packet is ${bytes}`, `set it to ${MIN_PACKET_BYTES} or more`);
   if (most < 2 ** 31 - 1) throw refuse(`sql_select_limit cuts results off after ${most} rows`, 'set it to DEFAULT');
 }

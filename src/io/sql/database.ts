@@ -176,7 +176,7 @@ export class Database {
 
   /** Its own connection may be in a transaction of others by now. */
   #runLate(...statement: Parameters<Query>): ReturnType<Query> {
-    const message = 'a query came after its connection was given back, and runs on another one';
+    const message = 'a query was made after its connection was released, so it runs on another connection';
     warn({}, 'late-query', `${message}; await each query inside the function that got it`);
     return this.connection((query) => query(...statement));
   }
@@ -255,6 +255,6 @@ async function committing<Result>(
 /** What an error of a statement that commits means: if the connection has ended, it may have committed. */
 export function lostAnswer(error: unknown): unknown {
   if (!isQuorateError(error, 'database-unavailable')) return error;
-  const message = 'the connection ended before the answer to COMMIT; look whether the rows are there';
+  const message = 'the connection ended before the answer to COMMIT; check whether the transaction committed';
   return new QuorateError('commit-unknown', message, { cause: error, outcome: 'unknown' });
 }

@@ -23,7 +23,7 @@ export function connectionOf<Connection = unknown>(query: DriverQuery): Connecti
   const driver = statements?.lendDriver();
   if (statements === undefined || driver === undefined) {
     const allowed =
-      'the very function that the work of a transaction got, from a Database whose connections have a driver';
+      'the query function that a transaction passed to your callback, not a wrapper, from a Database whose connections have a driver';
     throw new InvalidOptionError('query', query, allowed);
   }
   if (!guarded.has(statements)) {

@@ -74,7 +74,7 @@ function explained(error: unknown): unknown {
     return new QuorateError('missing-table', message, { cause: error });
   }
   const message = /column/i.test(words)
-    ? `a table has other columns than it needs: ${reason}; it was not made by quorate: name another one in the options`
+    ? `a table has unexpected columns: ${reason}; quorate did not create it, so choose another table name in the options`
     : `a table is missing: ${reason}; create it once with createTable() or createTables(), or run the statements in schema`;
   return new QuorateError('missing-table', message, { cause: error });
 }

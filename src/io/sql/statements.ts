@@ -108,7 +108,7 @@ export class Statements {
   #checkAlive(): void {
     if (this.#failure?.isFinal !== true) return;
     const { error: cause } = this.#failure;
-    const message = `an earlier error has ended the transaction: ${fullReasonOf(cause)}; let the work throw that error`;
+    const message = `an earlier error has ended the transaction: ${fullReasonOf(cause)}; do not catch that error inside the transaction`;
     throw new QuorateError('transaction-over', message, { cause });
   }
 
@@ -154,7 +154,7 @@ export class Statements {
   #divide(text: string): void {
     this.isDivided = true;
     if (this.#bounds.indivisible === true) throw new QuorateError('transaction-over', DIVIDED);
-    warn({}, 'transaction-divided', `a transaction is not all or nothing: ${DIVIDED}`);
+    warn({}, 'transaction-divided', `a transaction is no longer atomic: ${DIVIDED}`);
     if (this.dialect === 'mysql' && locksTables(text)) this.#state = 'locked';
     else if (this.#state === 'open') this.#state = 'closed';
   }

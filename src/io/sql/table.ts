@@ -46,7 +46,7 @@ const IS_OLD: Readonly<Record<SqlDialect, string>> = {
 export function checkTable(option: string, table: string): string {
   if (typeof table === 'string' && /^([a-z_]\w{0,62}\.)?[a-z_]\w{0,46}$/i.test(table)) return table;
   const allowed =
-    'at most 47 letters, digits and _, not beginning with a digit; a schema and a dot may stand before it';
+    'at most 47 letters, digits and _, not beginning with a digit; it may be preceded by a schema and a dot';
   throw new InvalidOptionError(option, table, allowed);
 }
 
@@ -57,7 +57,7 @@ export const MAX_NAME_LENGTH = 128;
 export function checkName(option: string, name: string): string {
   const isName = typeof name === 'string' && name !== '' && name.length <= MAX_NAME_LENGTH && !name.endsWith(' ');
   if (isName && storable(name) === name) return name;
-  const allowed = `a text of 1 to ${MAX_NAME_LENGTH} whole characters without NUL that does not end with a space`;
+  const allowed = `a string of 1 to ${MAX_NAME_LENGTH} characters without NUL, lone surrogates or a trailing space`;
   throw new InvalidOptionError(option, name, allowed);
 }
 

@@ -60,7 +60,7 @@ export class Adder {
   checkRoom(): void {
     const { weight, length } = this.#waiting;
     if (weight >= MAX_WAITING_JOBS || length >= MAX_WAITING_MIB * 1024 ** 2)
-      throw new OverloadedError('the jobs that wait to be sent', `${MAX_WAITING_JOBS} jobs or ${MAX_WAITING_MIB} MiB`);
+      throw new OverloadedError('the buffer of unsent jobs', `${MAX_WAITING_JOBS} jobs or ${MAX_WAITING_MIB} MiB`);
   }
 
   /**

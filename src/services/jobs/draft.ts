@@ -86,16 +86,16 @@ export function draftOf(link: Link, rules: QueueRules, input: unknown, options: 
   if (job.children !== null && job.delayMs + job.runAt > 0)
     throw new InvalidOptionError('children', children, 'left out with delayMs or runAt; delay the children instead');
   if (weightOfJob(job) > MAX_BATCH) {
-    const remedy = 'let a few children add the others';
-    throw new QuorateError('too-large', `a job with its children may be ${MAX_BATCH} jobs and 4 MiB; ${remedy}`);
+    const remedy = 'split the children among several parents';
+    throw new QuorateError('too-large', `a job and its children exceed ${MAX_BATCH} jobs or 4 MiB; ${remedy}`);
   }
   return new JobDraft(job, id !== undefined, rules.input, children);
 }
 
 function checkChildren(given: Iterable<JobDraft>): readonly JobDraft[] {
-  const children = checkList('children', given, 'what child of a queue returns');
+  const children = checkList('children', given, 'results of queue.child()');
   for (const child of children)
-    if (!(child instanceof JobDraft)) throw new InvalidOptionError('a child', child, 'what child of a queue returns');
+    if (!(child instanceof JobDraft)) throw new InvalidOptionError('a child', child, 'a result of queue.child()');
   return children;
 }
 

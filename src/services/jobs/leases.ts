@@ -18,7 +18,7 @@ interface Settings {
   readonly signal: AbortSignal;
 }
 
-const TAKEN = 'it was started again, or removed';
+const TAKEN = 'the job was started again, or removed';
 
 /** A write, which learns whether its run still had the job. */
 interface Write {

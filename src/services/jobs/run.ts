@@ -130,7 +130,7 @@ export class Run {
       },
       checkpoint: async (value: unknown) => {
         const text = (this.#unsent.checkpoint = encode('the checkpoint', value, MAX_TEXT_BYTES));
-        if (!(await write(this))) throw this.reason ?? leaseLost(id, 'its attempt is over');
+        if (!(await write(this))) throw this.reason ?? leaseLost(id, 'this attempt has ended');
         job.lastCheckpoint = decode(text);
       },
       children: () => this.#children(link),
@@ -145,7 +145,7 @@ export class Run {
       const page = await link.call(this.signal, (signal) =>
         link.engine.childOutcomes(queue, id, all.length, { signal }),
       );
-      if (page.length === 0) throw leaseLost(id, 'it was removed');
+      if (page.length === 0) throw leaseLost(id, 'the job was removed');
       length += page.reduce((sum, { outcome }) => sum + (outcome?.length ?? 0), 0);
       if (length > MAX_CHILDREN_MIB * 1024 ** 2) {
         const message = `the children of the job ${id} have over ${MAX_CHILDREN_MIB} MiB of results`;

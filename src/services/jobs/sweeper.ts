@@ -19,7 +19,7 @@ export class Sweeper {
   constructor(link: Link, rules: QueueRules, reporting: ReportOptions, signal: AbortSignal) {
     this.#link = link;
     this.#rules = rules;
-    this.#report = reporter(reporting, `the upkeep of the queue ${rules.name} needs attention`);
+    this.#report = reporter(reporting, `the cleanup of the queue ${rules.name} needs attention`);
     this.#signal = signal;
     this.#idle = new WakeablePause(link.clock);
     void this.#sweepForever();

@@ -221,7 +221,7 @@ export class Worker implements AsyncDisposable {
     else if (ending.isUncounted !== true) this.#counts.retried++;
     if (error !== undefined) this.#reportJob(error.thrown, { queue, id, attempt, isDead });
     else if (!holds)
-      this.#reportJob(run.reason ?? leaseLost(id, 'its end was refused'), { queue, id, attempt, isDead });
+      this.#reportJob(run.reason ?? leaseLost(id, 'the engine refused the outcome of this attempt'), { queue, id, attempt, isDead });
     this.#runs.delete(run);
     this.#sweeper.noteFinished();
     this.#pause.wake();
@@ -231,7 +231,7 @@ export class Worker implements AsyncDisposable {
   #attempt(run: Run, wasLost: boolean): Attempted | Promise<Attempted> {
     const { queue, id, attempts } = run.stored;
     if (wasLost) {
-      const thrown = leaseLost(id, 'its worker died, froze or lost the engine');
+      const thrown = leaseLost(id, 'its worker died, froze or could not reach the engine');
       if (attempts > this.#rules.maxAttempts)
         return { ending: { type: 'dead', outcome: failureOf(thrown), isUncounted: true }, error: { thrown } };
       this.#reportJob(thrown, { queue, id, attempt: attempts - 1, isDead: false });
@@ -249,7 +249,7 @@ export class Worker implements AsyncDisposable {
   async #tryApart(run: Run): Promise<Attempted> {
     const link = this.#link;
     if (link.runsSuspect) {
-      const outcome = failureOf(leaseLost(run.stored.id, 'its last attempt waits for that of another such job'));
+      const outcome = failureOf(leaseLost(run.stored.id, 'its last attempt is postponed, so that a crash of another job cannot end it'));
       const delayMs = Math.ceil(link.random() * this.#ttlMs);
       return { ending: { type: 'retry', delayMs, outcome, isUncounted: true } };
     }
@@ -262,7 +262,7 @@ export class Worker implements AsyncDisposable {
     const { id, attempts } = run.stored;
     if (this.#draining.signal.aborted) return HANDED_BACK;
     if (this.#link.clock.now() >= run.validUntil)
-      return { ...HANDED_BACK, error: { thrown: leaseLost(id, 'its claim took too long; raise ttlMs') } };
+      return { ...HANDED_BACK, error: { thrown: leaseLost(id, 'claiming the job took too long; raise ttlMs') } };
     try {
       const result = await traceAttempt(run, () => this.#handle(run));
       if (run.reason === undefined) return succeeded(result);
@@ -322,6 +322,6 @@ function succeeded(result: unknown): Attempted {
 }
 
 function tooLong(id: string, timeoutMs: number): QuorateError {
-  const message = `the job ${id} took longer than ${timeoutMs} ms; raise timeoutMs of its queue, or split it`;
+  const message = `the job ${id} took longer than ${timeoutMs} ms; raise timeoutMs of its queue, or split the job`;
   return new QuorateError('timeout', message, { outcome: 'unknown' });
 }

@@ -72,7 +72,7 @@ export class Appender {
     const waiting = this.#waiting;
     if (this.log.link.closed.aborted) throw new ClosedError('Streams');
     if (waiting.records >= MAX_WAITING_RECORDS || waiting.bytes >= MAX_WAITING_MIB * 1024 ** 2)
-      throw new OverloadedError('the records that wait to be sent', `${MAX_WAITING_RECORDS} or ${MAX_WAITING_MIB} MiB`);
+      throw new OverloadedError('the buffer of unsent records', `${MAX_WAITING_RECORDS} records or ${MAX_WAITING_MIB} MiB`);
     const result = deferred<AppendResult>();
     checked?.catch(result.reject);
     waiting.records += records.length;
@@ -186,10 +186,10 @@ function checkSize({ records, expected }: Request): number {
   const bytes = records.reduce((sum, record) => sum + recordBytes(record), 0);
   const maxBytes = expected === null ? MAX_CALL_BYTES : MAX_APPEND_BYTES;
   if (records.length <= MAX_RECORDS && bytes <= maxBytes) return bytes;
-  const limit = `may have ${MAX_RECORDS} of ${maxBytes} bytes`;
+  const limit = `the limit is ${MAX_RECORDS} records or ${maxBytes} bytes`;
   throw new QuorateError(
     'too-large',
-    `an append has ${records.length} records of ${bytes} bytes, and ${limit}; split it`,
+    `an append has ${records.length} records of ${bytes} bytes, but ${limit}; split it`,
   );
 }
 

@@ -129,11 +129,11 @@ export class Log {
     if (partitions === undefined) return offsets;
     if (partitions.every((partition) => offsets.has(partition)))
       return new Map(partitions.map((partition) => [partition, offsets.get(partition)!]));
-    const covered = `it covers only partition ${[...offsets.keys()].join(', ')}`;
+    const covered = `this one covers only partition ${[...offsets.keys()].join(', ')}`;
     throw new InvalidOptionError(
       'from',
       from,
-      `a position of each partition that is read, and ${covered}; pass partition`,
+      `a position in all partitions that are read, but ${covered}; pass the option partition`,
     );
   }
 
@@ -153,10 +153,10 @@ export class Log {
       const wanted = this.#wanted[option];
       if (wanted === undefined || wanted === info[option]) continue;
       const what = `the stream ${name} was created with ${option}: ${info[option]}, not ${wanted}`;
-      throw new QuorateError('layout-differs', `${what}; that cannot change, so keep it or copy to a new stream`);
+      throw new QuorateError('layout-differs', `${what}; that cannot change, so keep the old value, or copy the records to a new stream`);
     }
     if (info.hash === HASH || link.engine.partitionOf !== undefined) return info;
-    throw new QuorateError('unknown-format', `the stream ${name} divides its keys by ${info.hash}; upgrade quorate`);
+    throw new QuorateError('unknown-format', `the stream ${name} partitions its keys by the unknown hash ${info.hash}; upgrade quorate`);
   }
 }
 

@@ -35,7 +35,7 @@ export function parsePosition(stream: StreamInfo, position: Position): Offsets {
   const fits = ([partition, offset]: [number, number]): boolean =>
     partition < stream.partitions && Number.isSafeInteger(offset);
   if (id === stream.id && pairs.every(fits)) return new Map(pairs);
-  throw foreignPosition(stream, position, 'is of another stream, or of a deleted one with this name');
+  throw foreignPosition(stream, position, 'belongs to another stream, or to a deleted one with this name');
 }
 
 export function foreignPosition({ name }: StreamInfo, position: Position, why: string): QuorateError {

@@ -56,7 +56,7 @@ async function* following(log: Log, opened: Opened, from: Offsets, signal: Abort
   const { clock, reporting } = log.link;
   const report = reporter(
     { ...reporting, clock },
-    `a reader of the stream ${log.name} has trouble, and goes on trying`,
+    `a reader of the stream ${log.name} has trouble; retrying`,
   );
   const cursor = new Cursor(log, opened, from, report);
   try {

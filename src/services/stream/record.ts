@@ -58,30 +58,30 @@ export function toNewRecord(draft: RecordDraft, newId: () => string): NewRecord 
   };
   const isSmall = 4 * record.data.length < MAX_RECORD_BYTES;
   if (isSmall || recordBytes(record) <= MAX_RECORD_BYTES) return record;
-  const what = `a record has ${recordBytes(record)} bytes with its id, key and headers, and may have ${MAX_RECORD_BYTES}`;
+  const what = `a record has ${recordBytes(record)} bytes with its id, key and headers, but the limit is ${MAX_RECORD_BYTES}`;
   throw new QuorateError('too-large', `${what}; store its data elsewhere, and pass its name`);
 }
 
 /** @throws InvalidOptionError; QuorateError with code `too-large` */
 export function checkHeaders(given: Readonly<Record<string, string>>): NewRecord['headers'] {
-  const entries = checkRecord('headers', given, 'an object of texts');
+  const entries = checkRecord('headers', given, 'an object of strings');
   for (const [name, value] of entries) {
     if (!/^(?!quorate-|__proto__$)[\w.-]{1,64}$/i.test(name))
       throw new InvalidOptionError(
         'the name of a header',
         name,
-        '1 to 64 letters, digits and _ . -, without quorate- first',
+        '1 to 64 letters, digits and _ . -, not starting with quorate-',
       );
     if (typeof value !== 'string' || !isWellFormed(value) || value.includes('\0'))
-      throw new InvalidOptionError(`headers.${name}`, value, 'a text without NUL or lone surrogates');
+      throw new InvalidOptionError(`headers.${name}`, value, 'a string without NUL or lone surrogates');
   }
   const headers = Object.fromEntries(entries);
   const bytes = recordBytes({ id: '', key: null, data: '', headers });
   if (entries.length <= MAX_HEADERS && bytes <= MAX_HEADER_BYTES) return headers;
-  const limit = `may have ${MAX_HEADERS} of ${MAX_HEADER_BYTES} bytes`;
+  const limit = `the limit is ${MAX_HEADERS} headers or ${MAX_HEADER_BYTES} bytes`;
   throw new QuorateError(
     'too-large',
-    `a record has ${entries.length} headers of ${bytes} bytes, and ${limit}; use data`,
+    `a record has ${entries.length} headers of ${bytes} bytes, but ${limit}; move some into data`,
   );
 }
 
@@ -101,7 +101,7 @@ export function toRecord(stored: StoredRecord, partition: number, head: string):
 export async function parseData(schema: StandardSchema, data: unknown, which: string): Promise<unknown> {
   const result = await schema['~standard'].validate(data);
   if (result.issues === undefined) return result.value;
-  throw new QuorateError('invalid-input', `the data of ${which}, as JSON, is wrong: ${describeIssues(result.issues)}`);
+  throw new QuorateError('invalid-input', `the data of ${which}, read as JSON, fails the schema: ${describeIssues(result.issues)}`);
 }
 
 /** A record with what a schema makes of its data. @throws QuorateError with code `invalid-input` */

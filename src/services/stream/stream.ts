@@ -100,7 +100,7 @@ export class Stream<Input = unknown, Data = Input> {
     if (records.length === 0) throw new InvalidOptionError('records', given, 'at least one record');
     const expected = options?.expected === undefined ? null : checkNumber('expected', options.expected, { min: 0 });
     const other = expected === null ? undefined : records.find(({ key }) => key !== records[0]!.key);
-    if (other !== undefined) throw new InvalidOptionError('key', other.key, 'the same for all records with expected');
+    if (other !== undefined) throw new InvalidOptionError('key', other.key, 'the same in all records when expected is given');
     const query = options !== undefined && 'query' in options ? checkFunction('query', options.query) : undefined;
     const checked = schema && Promise.all(records.map(({ data }) => parseData(schema, JSON.parse(data), 'a record')));
     checked?.catch(() => null); // the append rejects with it, unless it fails earlier
@@ -187,7 +187,7 @@ export class Stream<Input = unknown, Data = Input> {
       if (!info.versioned) return log.offsetsOf(info, before, signal);
       throw new QuorateError(
         'not-supported',
-        `the stream ${info.name} is versioned, and keeps all records; erase keys`,
+        `the stream ${info.name} is versioned, so it cannot be trimmed; use erase to remove a key`,
       );
     });
     for (const [partition, offset] of offsets)

@@ -70,7 +70,7 @@ export class Trail {
     if (seen === undefined) mark(path, before);
     else if (before !== undefined && printOf(before) !== seen.print) {
       const why =
-        'comes after a record that another has replaced, so the server has lost records in a failover or a restore';
+        'follows a record that no longer exists: the server has lost records in a failover or a restore';
       throw foreignPosition(this.#info, toPosition(this.#info, new Map([[partition, from]])), why);
     }
     if (page.next <= from && page.next < page.end) return undefined;

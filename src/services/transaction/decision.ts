@@ -31,6 +31,6 @@ export async function decisionOf(store: DecisionStore, transaction: string, bran
 /** @throws InvalidOptionError */
 export function checkStore(store: DecisionStore): DecisionStore {
   if (typeof (Object(store) as DecisionStore).get === 'function') return store;
-  const allowed = 'where the coordinator keeps its decisions, such as its TransactionStore';
+  const allowed = 'the store in which the coordinator keeps its decisions, such as its TransactionStore';
   throw new InvalidOptionError('store', store, allowed);
 }

@@ -46,7 +46,7 @@ export async function workOn<Result>(
 
 /** Says that a branch gives up a row, since it may itself have what the other transaction waits for. */
 export function lockTimeout(names: BranchNames, cause: unknown): QuorateError {
-  const message = `${nameOf(names)} waited too long for a row that another transaction has changed; cancel this one, and begin another`;
+  const message = `${nameOf(names)} waited too long for a row that another transaction has changed; cancel this transaction, and begin another`;
   return new QuorateError('lock-timeout', message, { cause });
 }
 

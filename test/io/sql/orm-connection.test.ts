@@ -42,7 +42,7 @@ describe('the handle of SQLite in a transaction', () => {
 
   it('is not found by a function that wraps the query', async () => {
     const ended = open().database.transaction((query) => connectionOf((text) => query(text)));
-    await expect(ended).rejects.toThrow(/query is .* the very function/);
+    await expect(ended).rejects.toThrow(/query is .* the query function/);
   });
 });
 

@@ -21,7 +21,7 @@ it('warns of work that ends its transaction, and does not repeat it', async () =
   const work = vi.fn((query: Query) => query('TRUNCATE notes').then(() => Promise.reject(busy)));
   await expect(database.transaction(work)).rejects.toBe(busy);
   expect(work).toHaveBeenCalledOnce();
-  expect(warnings.mock.calls).toMatchObject([[/not all or nothing/, { code: 'transaction-divided' }]]);
+  expect(warnings.mock.calls).toMatchObject([[/no longer atomic/, { code: 'transaction-divided' }]]);
 });
 
 it.each(['postgres', 'mysql'] as const)('sends no more work to %s once the connection was lost', async (dialect) => {

@@ -123,7 +123,7 @@ it('a log of decisions that fails for longer than an election is reported', asyn
   await cluster.clock.run(3000);
   expect(printed()).toEqual([]);
   await cluster.clock.run(4000);
-  expect(printed()).toEqual(['a commit node has a problem: the log of decisions fails: no majority']);
+  expect(printed()).toEqual(['a commit node has a problem: the decision log failed: no majority']);
 });
 
 it('a participant that did not do what was decided is printed if nobody listens', async () => {
@@ -132,7 +132,7 @@ it('a participant that did not do what was decided is printed if nobody listens'
   cluster.ledgers.b!.ending = 'aborted';
   await cluster.within(100, a.commit('t1', ['a', 'b']));
   expect(printed()).toContain(
-    'a commit node has a problem: t1 is committed, but aborted at b: put the data right by hand',
+    'a commit node has a problem: t1 is committed, but aborted at b: repair the data by hand',
   );
 });
 

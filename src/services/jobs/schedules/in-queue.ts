@@ -185,6 +185,6 @@ function checkSize(definition: Definition): Definition {
   const remedy = 'store the input elsewhere, and pass its name';
   throw new QuorateError(
     'too-large',
-    `the schedule has ${bytes} bytes with its input, and may have ${room}; ${remedy}`,
+    `the schedule has ${bytes} bytes with its input, but the limit is ${room}; ${remedy}`,
   );
 }

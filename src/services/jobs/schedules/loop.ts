@@ -142,8 +142,8 @@ export class ScheduleLoop {
     this.#unsure = undefined;
     const reached = Math.max(record.since, record.last ?? 0);
     if (reached - now > GRACE_MS) {
-      const remedy = 'to begin again by the clock of now, remove it and define it again';
-      const message = `the schedule ${name} had reached ${isoOf(reached)}, and waits for a clock that is behind that`;
+      const remedy = 'to restart it from the current time, remove it and define it again';
+      const message = `the schedule ${name} had reached ${isoOf(reached)}, but the clock is now earlier, so it waits`;
       this.#reportOnce(new QuorateError('clock-offset', `${message}; ${remedy}`));
     }
     return record;
@@ -174,7 +174,7 @@ export class ScheduleLoop {
     const { name, report } = this.#options;
     const slots = (count: number): string => `${count} ${count === 1 ? 'slot' : 'slots'}`;
     if (missed > 0) {
-      const why = "no replica could start them in time; missed: 'all' runs up to maxBacklog of them";
+      const why = "no replica could start them in time; set missed: 'all' to run up to maxBacklog of them";
       report(new QuorateError('slot-missed', `the schedule ${name} missed ${slots(missed)}: ${why}`));
     }
     if (skipped > 0) {

@@ -56,7 +56,7 @@ export function readRecord(name: string, text: string): ScheduleRecord | Quorate
     const record = JSON.parse(text) as ScheduleRecord;
     const { format, definition, since, next, last, missed, skipped, open, replaced } = record;
     if (isCount(format) && format > FORMAT) {
-      const message = `the schedule ${name} has the format ${String(format)}; upgrade quorate in this process`;
+      const message = `the schedule ${name} is stored in the unknown format ${String(format)}; upgrade quorate in this process`;
       return new QuorateError('unknown-format', message);
     }
     const isWhole = [since, next === null ? 0 : next, last === null ? 0 : last, missed, skipped].every(isTime);

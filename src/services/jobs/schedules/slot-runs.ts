@@ -149,7 +149,7 @@ export class SlotRuns {
     let end: Open | null = null;
     if (attempt > MAX_ATTEMPTS) {
       const why = `its replica died or lost its lock ${MAX_ATTEMPTS} times; check the handler, or raise ttlMs`;
-      const message = `the slot ${isoOf(slot)} of the schedule ${this.#name} is given up: ${why}`;
+      const message = `the slot ${isoOf(slot)} of the schedule ${this.#name} was abandoned: ${why}`;
       this.#reportRun(new QuorateError('job-failed', message, { outcome: 'unknown' }), { slot });
     } else if (!(await this.#run({ slot, input: record!.definition.input, attempt, token: grant.token }, grant)))
       end = [slot, 1, attempt - 1];

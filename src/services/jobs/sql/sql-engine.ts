@@ -63,7 +63,7 @@ export class SqlEngine implements Seam.JobEngine {
       const added = await this.access[isOneStatement ? 'alone' : 'transaction'](signal, (session) =>
         this.#adding(jobs)(session).catch((error: unknown) => {
           if (!givesWay || !isLockTimeout(error)) throw error;
-          throw new QuorateError('conflict', 'an open transaction has the id of a job'); // with its cause it would be repeated
+          throw new QuorateError('conflict', 'an open transaction is adding a job with the same id'); // with its cause it would be repeated
         }),
       );
       this.#wakeFor(jobs);

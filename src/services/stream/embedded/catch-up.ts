@@ -31,7 +31,7 @@ export function parsePieceRequest(body: unknown): PieceRequest {
   const isValid = [index, position, length, relay].every((number) => Number.isSafeInteger(number) && number >= 0);
   if (isValid && typeof name === 'string' && SEGMENT_NAME.test(name))
     return { index, name, position, length: Math.min(length, PIECE_BYTES), relay };
-  throw new MalformedError('members do not know such a request for a file');
+  throw new MalformedError('the request for a file of records is invalid');
 }
 
 /** A file that a member has only up to a position of its partition. */
@@ -106,7 +106,7 @@ export async function fillGap(disk: Disk, index: number, first: Gap, sources: So
       if (gap.have === gap.to) return;
     }
     if (round > QUIET_ROUNDS)
-      report(missingFile(gap, 'no other member has given it yet; start the others, or restore a backup'));
+      report(missingFile(gap, 'no other member has sent it yet; start the others, or restore a backup'));
     await pauseInBackground(clock, backOffMs(BACK_OFF, round, random), signal);
     signal.throwIfAborted();
   }

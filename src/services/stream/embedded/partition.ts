@@ -204,7 +204,7 @@ export class Partition {
     const { name, from } = this.#segmentAt(position);
     const remedy = 'stop the member, delete the file, and start the member, which fetches it from the others';
     const what = `the file of records ${name} is damaged or missing at byte ${position - from}`;
-    return new QuorateError('journal-corrupt', `${what}; ${remedy}. Without others, restore a backup`);
+    return new QuorateError('journal-corrupt', `${what}; ${remedy}. If it is the only member, restore a backup`);
   }
 
   async #read(position: number, bytes: number): Promise<Frame> {

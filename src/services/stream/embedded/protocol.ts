@@ -104,7 +104,7 @@ export function parseRequest(body: unknown): Request {
   const request = body as Request & Readonly<Record<string, unknown>>;
   const type = request.$stream;
   if (!Object.hasOwn(FIELDS, type))
-    throw new MalformedError('members do not know such a request; the client may have a newer version: upgrade them');
+    throw new MalformedError('the type of the request is unknown; if the client is newer, upgrade the members');
   for (const field in FIELDS[type])
     if (!FIELDS[type][field]!(request[field]))
       throw new MalformedError(`${field} of a request to ${type} is not valid`);
@@ -120,7 +120,7 @@ function checkAppend(appends: readonly number[], bytes: Uint8Array): void {
     count += isCount(appends[at]) && isNumber(appends[at + 1]) && isCount(size) && size > 0 ? size : NaN;
   }
   if (count !== records.length || !records.every((record) => isIntact(bytes, record)))
-    throw new MalformedError('the records of an append are damaged, or not as many as it says');
+    throw new MalformedError('the records of an append are damaged, or their count is wrong');
 }
 
 /** The first byte of a command for the records. No entry of the store of the groups begins with it. */

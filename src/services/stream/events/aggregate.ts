@@ -184,7 +184,7 @@ export class Aggregate<State, Command, Written, Event = Written> {
     const conflict = (why: string): QuorateError =>
       new QuorateError(
         'conflict',
-        `others changed the key ${JSON.stringify(key)} of the stream ${this.#log.name} ${why}`,
+        `another writer changed the key ${JSON.stringify(key)} of the stream ${this.#log.name} ${why}`,
       );
     for (let attempt = 1, outdated = -1; ; attempt++) {
       const current = await this.#histories.read(key, call);

@@ -29,7 +29,7 @@ export class KeyTurns {
 
   async #wait(key: string, line: Set<() => void>, signal: AbortSignal | undefined): Promise<void> {
     const { clock, timeoutMs } = this.#link;
-    if (line.size >= MAX_WAITING) throw new OverloadedError('the line of commands for one key', MAX_WAITING);
+    if (line.size >= MAX_WAITING) throw new OverloadedError('the queue of commands for one key', MAX_WAITING);
     const { promise, resolve } = deferred();
     line.add(resolve);
     const what = `the earlier commands for the key ${JSON.stringify(key)}`;

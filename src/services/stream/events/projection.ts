@@ -70,7 +70,7 @@ export class Projection<Written = unknown, Event = Written> {
   constructor(stream: Stream<Written, Event>, name: string) {
     this.#log = partsOf(stream).appender.log;
     if (typeof name !== 'string' || !/^[\w-]{1,40}$/.test(name))
-      throw new InvalidOptionError('name', name, '1 to 40 letters, digits and the signs _ -');
+      throw new InvalidOptionError('name', name, '1 to 40 letters, digits, _ and -');
     this.name = name;
     this.#stream = stream;
     this.#versions = new Versions(this.#log.link, name);
@@ -108,7 +108,7 @@ export class Projection<Written = unknown, Event = Written> {
     const { link } = this.#log;
     const { clock, random } = link;
     const reporting = { clock, ...((options.onError ?? options.log) === undefined ? link.reporting : options) };
-    const report = reporter(reporting, `the projection ${group} cannot say that it is ready, and goes on trying`);
+    const report = reporter(reporting, `the projection ${group} could not be marked as ready; retrying`);
     this.#requireUsable(await this.#marks(checkSignal(signal)), version);
     const rules = { ...rest, from: 'start', whenTrimmed: 'stop' } as const;
     const consumer = new Consumer(this.#stream.parts, group, handler, rules, { mayGiveUp: false });

@@ -82,7 +82,7 @@ export class Snapshots {
     this.#log = log;
     this.#shared = options === undefined ? undefined : checkSnapshotOptions(options);
     this.#maxBytes = checkNumber('cacheBytes', maxBytes, { min: 0 });
-    this.#report = reporter({ ...reporting, clock }, `a snapshot of the stream ${log.name} failed; events are read`);
+    this.#report = reporter({ ...reporting, clock }, `a snapshot of the stream ${log.name} failed, so its events are read instead`);
   }
 
   /** From memory. */
@@ -108,7 +108,7 @@ export class Snapshots {
     try {
       return { version, last, commands, stored, state: toStateText(state) };
     } catch (cause) {
-      const remedy = 'make it of plain objects, arrays, Map, Set and Date';
+      const remedy = 'use only plain objects, arrays, Map, Set and Date';
       const message = `a state of the stream ${this.#log.name} cannot be copied, so each call reads all its events; ${remedy}`;
       if (!this.#hasComplained) this.#report(new QuorateError('not-encodable', message, { cause }));
       this.#hasComplained = true;

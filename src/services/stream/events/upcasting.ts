@@ -39,9 +39,9 @@ export function upcasting<Event extends VersionedEvent, Written = Event>(
   if (schema !== undefined) checkSchema('schema', schema);
   const validate = (value: unknown): SchemaResult<Event> | Promise<SchemaResult<Event>> => {
     const { type, schemaVersion = 1 } = Object(value) as VersionedEvent;
-    if (typeof type !== 'string') return { issues: [{ path: ['type'], message: 'must be a text' }] };
+    if (typeof type !== 'string') return { issues: [{ path: ['type'], message: 'must be a string' }] };
     if (!Number.isInteger(schemaVersion) || schemaVersion < 1)
-      return { issues: [{ path: ['schemaVersion'], message: 'must be a whole number from 1' }] };
+      return { issues: [{ path: ['schemaVersion'], message: 'must be a whole number of at least 1' }] };
     const event = upcast(value as Event, schemaVersion, byType.get(type));
     return schema === undefined ? { value: event } : schema['~standard'].validate(event);
   };

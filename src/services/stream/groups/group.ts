@@ -52,7 +52,7 @@ const [MIN_LOOK_MS, MAX_LOOK_MS] = [8, 256];
 /** @throws InvalidOptionError */
 export function checkGroupName(name: string): string {
   if (typeof name === 'string' && /^[\w-]{1,48}$/.test(name)) return name;
-  throw new InvalidOptionError('group', name, '1 to 48 letters, digits and the signs _ -');
+  throw new InvalidOptionError('group', name, '1 to 48 letters, digits, _ and -');
 }
 
 /** A consumer group as any process sees it, also one that is not in it. Made by `Stream.group`. */

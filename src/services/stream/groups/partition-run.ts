@@ -213,7 +213,7 @@ export class PartitionRun {
     this.#closesGaps = false;
     await pauseInBackground(link.clock, rules.drainMs / 2 + GRACE_MS, finished);
     if (!finished.aborted)
-      this.#left.abort(new TimeoutError(`the handler of the group ${group}, asked to stop,`, rules.drainMs));
+      this.#left.abort(new TimeoutError(`the request to stop the handler of the group ${group}`, rules.drainMs));
   }
 
   async #commit(finished: AbortSignal): Promise<void> {

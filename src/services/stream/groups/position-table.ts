@@ -100,5 +100,5 @@ export class PositionTable {
 }
 
 function taken({ name }: Claim): QuorateError {
-  return new QuorateError('not-held', `another consumer has taken the position ${name}; nothing was written`);
+  return new QuorateError('not-held', `another consumer now owns the position ${name}; nothing was written`);
 }

@@ -24,7 +24,7 @@ const REFUSALS: readonly (readonly [RegExp, ErrorCode, string])[] = [
   [
     /DoesNotSupportApiKey|^UNSUPPORTED_VERSION|_DISABLED$|^POLICY_|^INVALID_(TOPIC|CONFIG|REPLICATION|PARTITIONS)/,
     'not-supported',
-    'use the tools of this cluster for that',
+    'use the admin tools of Kafka for this operation',
   ],
 ];
 

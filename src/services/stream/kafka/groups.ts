@@ -174,6 +174,6 @@ async function seekWith(
 }
 
 function heldElsewhere({ name }: StreamInfo, group: string): QuorateError {
-  const what = `Kafka lets only its owner move a partition, and other processes consume in the group ${group} of the stream ${name}`;
+  const what = `Kafka cannot seek while other processes consume in the group ${group} of the stream ${name}`;
   return new QuorateError('conflict', `${what}; close them, seek, and start them again`);
 }

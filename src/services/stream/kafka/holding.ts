@@ -85,7 +85,7 @@ export class Holding {
     } catch (error) {
       // Something that the run needs was closed. The next heartbeat brings a new holding.
       if (!signal.aborted) member.report(error);
-      this.lose('its work has failed');
+      this.lose('processing it failed');
     }
   }
 
@@ -134,7 +134,7 @@ export class Holding {
     const { joins, retrying } = this.#holder;
     const stored = (await this.#holder.marks())[this.#partition]!;
     this.#mark ??= { ...stored, token: Math.max(stored.token + 1, Math.floor(retrying.clock.wall() * 1000)) };
-    if (stored.token > this.#mark.token) this.lose('another consumer has had it meanwhile');
+    if (stored.token > this.#mark.token) this.lose('another consumer has owned it in the meantime');
     this.#requireValid();
     this.#checkedJoin = joins;
   }

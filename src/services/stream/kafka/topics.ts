@@ -41,15 +41,15 @@ export class Topics {
 
   async open(definition: StreamDefinition, signal?: AbortSignal): Promise<StreamInfo> {
     const { name } = definition;
-    if (definition.versioned) throw new QuorateError('not-supported', 'Kafka has no versions; use another engine');
+    if (definition.versioned) throw new QuorateError('not-supported', 'Kafka does not support versioned streams; use another engine');
     let partitions = await this.#look(name, signal);
     if (partitions === null) {
       await this.#create(definition, signal);
       partitions = await this.#look(name, signal);
     }
-    if (partitions === null) throw unavailableError('Kafka', `the topic ${name} is not there; create it`);
+    if (partitions === null) throw unavailableError('Kafka', `the topic ${name} does not exist; create it`);
     if (partitions <= MAX_PARTITIONS) return infoOf(name, partitions);
-    const what = `the topic ${name} has ${partitions} partitions, and a stream may have ${MAX_PARTITIONS}`;
+    const what = `the topic ${name} has ${partitions} partitions, but a stream may have at most ${MAX_PARTITIONS}`;
     throw new QuorateError('layout-differs', `${what}; use another topic`);
   }
 

@@ -27,7 +27,7 @@ export class Writer {
     this.#producer = new Connection(topics.clock, async () => {
       const producer = await unlessKafka(NO_PRODUCER_ID, connect(true));
       if (producer !== null) return producer;
-      const risk = 'Kafka gives no producer id, so each retry may double records; check the right IdempotentWrite';
+      const risk = 'Kafka gives no producer id, so retries may duplicate records; grant the ACL IdempotentWrite';
       warn(logging, 'unsafe-setting', risk);
       return connect(false);
     });

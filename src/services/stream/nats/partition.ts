@@ -96,7 +96,7 @@ export class Partition {
     if (payload.length + roughly <= maxPayloadBytes) return undefined;
     const bytes = payload.length + headerBytes([...headers, this.#guard]) + spareBytes;
     if (bytes <= maxPayloadBytes) return undefined;
-    const what = `a message for the stream ${this.stream.name} has ${bytes} bytes, and NATS takes ${maxPayloadBytes}`;
+    const what = `a message for the stream ${this.stream.name} has ${bytes} bytes, but NATS accepts at most ${maxPayloadBytes}`;
     return new QuorateError('too-large', `${what}; store less, or raise max_payload`);
   }
 

@@ -217,7 +217,7 @@ function layoutErrorOf(error: unknown): QuorateError | undefined {
   if (word === 'OTHERFORMAT')
     return new QuorateError('unknown-format', `the key ${key} in Redis has an unknown format; upgrade quorate`);
   if (word === 'KEYSLOST') {
-    const remedy = 'set maxmemory-policy noeviction, then restore a backup or delete those';
+    const remedy = 'set maxmemory-policy noeviction, then restore a backup or delete the remaining keys';
     return new QuorateError('wrong-server', `Redis has lost the key ${key}, and still has keys ${key}:*; ${remedy}`);
   }
   if (!words.includes('ID specified in XADD')) return undefined;

@@ -94,7 +94,7 @@ function heldOpen({ name }: Seam.StreamInfo, key: string): QuorateError {
   const what = `an append to the key ${JSON.stringify(key)} of the stream ${name}`;
   return new QuorateError(
     'conflict',
-    `an open transaction holds a key or an id of ${what}; append again when it has ended`,
+    `${what} is blocked by an open transaction with the same key or id; try again when it has ended`,
   );
 }
 

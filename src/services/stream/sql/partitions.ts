@@ -16,7 +16,7 @@ export class Backlog extends Error {
   readonly parts: readonly string[];
 
   constructor(parts: readonly string[]) {
-    super('records wait for their offsets');
+    super('some records have no offsets yet');
     this.parts = parts;
   }
 }

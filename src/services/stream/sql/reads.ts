@@ -113,5 +113,5 @@ export async function readKey(
   if (records.at(-1)?.version === afterVersion + records.length) return { records, version };
   await versionNow(); // it may have been erased or deleted in between
   const what = `your transaction does not see all records of the key ${JSON.stringify(key)} of the stream ${stream.name}`;
-  throw new QuorateError('conflict', `${what}, since others have appended after it began; begin it again`);
+  throw new QuorateError('conflict', `${what}, since another writer appended after it began; restart the transaction`);
 }

@@ -141,7 +141,7 @@ export class AtBranches {
       throw isLockedByBranch(error) ? lockTimeout(context, error) : error;
     });
     if (verdict !== 'late') return result as Result;
-    throw new QuorateError('branch-ended', `${nameOf(context)} was cancelled before its work began; begin another one`);
+    throw new QuorateError('branch-ended', `${nameOf(context)} was cancelled before its work began; begin another transaction`);
   }
 
   /** Each attempt is a transaction of its own, and one that fails leaves nothing. */
@@ -155,7 +155,7 @@ export class AtBranches {
         if ((await this.#undo(context, approach)) === null) return;
     }
     if (obstacle === null) throw refusal;
-    const message = `${refusal.message}. If a table or its triggers have changed, first call install for it, which failed here: ${obstacle}`;
+    const message = `${refusal.message}. If a table or its triggers have changed, call install for it first. The automatic install failed: ${obstacle}`;
     throw new QuorateError(refusal.code, message, { cause: refusal.cause });
   }
 

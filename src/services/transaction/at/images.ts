@@ -18,7 +18,7 @@ export function createImages({ undo, columns }: TrackedTable): string {
 export function tableInUse({ text }: TableName, what = ''): QuorateError {
   return new QuorateError(
     'table-in-use',
-    `${what}transactions that changed ${text} have not ended; try again when they have`,
+    `${what}transactions that changed ${text} have not ended; try again after they end`,
   );
 }
 

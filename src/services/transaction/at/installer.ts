@@ -87,7 +87,7 @@ export class Installer {
           family.push(dependent);
         } catch (error) {
           if (!(error instanceof InvalidOptionError)) throw error;
-          doubts.push(`the database changes ${dependent.text} with it, which must be ${error.allowed}`);
+          doubts.push(`its changes cascade to ${dependent.text}, which must be ${error.allowed}`);
         }
       }
     }
@@ -240,7 +240,7 @@ function explained({ text }: TableName, cause: unknown): unknown {
     errno === 1170 ||
     (Object(cause) as { readonly code?: unknown }).code === '54011'
   ) {
-    const allowed = `a table whose columns fit twice into one table, and whose key covers whole columns (${reason}); split it, or use XaBranches`;
+    const allowed = `a table with at most half the maximum number and size of columns, and no column prefix in its key (${reason}); split it, or use XaBranches`;
     return new InvalidOptionError('table', text, allowed);
   }
   return cause;

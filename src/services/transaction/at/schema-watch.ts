@@ -121,7 +121,7 @@ export class SchemaWatch {
   }
 
   #warn(table: TableName, error: unknown): void {
-    const doubt = `its triggers do not fit it; call install for it, which failed here: ${fullReasonOf(error)}`;
+    const doubt = `its triggers are out of date; call install for it. The automatic install failed: ${fullReasonOf(error)}`;
     this.#installer.doubt(table, doubt);
   }
 

@@ -47,7 +47,7 @@ export async function describeTable(dialect: Dialect, query: Query, name: TableN
   const key = columns.filter(({ isKey }) => isKey);
   if (key.length === 0) {
     const allowed =
-      'a table with a primary key, by which its rows are found again; add one: ALTER TABLE ... ADD PRIMARY KEY. For a view, install its tables';
+      'a table with a primary key, so that an undo can find its rows; add one: ALTER TABLE ... ADD PRIMARY KEY. For a view, install its tables';
     throw new InvalidOptionError('table', name.text, allowed);
   }
   return {

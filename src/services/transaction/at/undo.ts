@@ -142,7 +142,7 @@ export class Undo {
       ? `, or row security hides it: let a policy allow all rows when ${this.#dialect.isUndoing}`
       : '';
     const message =
-      `${nameOf(this.#names)} is not undone: others have changed a row of ${table.text} since${hidden}. If a later branch of this ` +
+      `${nameOf(this.#names)} is not undone: another writer has changed a row of ${table.text}${hidden}. If a later branch of this ` +
       `transaction did, cancel that one first. Otherwise see ${rowsOf(table, seqs)}. To leave the row as it is, ${skip(table, seqs)}`;
     throw new QuorateError('row-changed', message);
   }
@@ -230,7 +230,7 @@ export class Undo {
     const isOwn = (seq: string): boolean => Number(seq) <= this.#last;
     const restore = refused.find(({ seqs }) => isOwn(seqs[0]!)) ?? refused[0]!;
     const cause = this.#errors.get(restore);
-    const why = cause === undefined ? 'triggers, rules or policies keep it from being as it was' : fullReasonOf(cause);
+    const why = cause === undefined ? 'triggers, rules or policies prevent its old values' : fullReasonOf(cause);
     const changes = (await this.#read()).flat().filter(({ table }) => table === restore.table);
     const keysOf = (change: Change): string[] => [change.old?.key ?? [], change.new?.key ?? []].flat();
     const keys = keysOf(changes.find(({ seq }) => seq === restore.seqs[0])!);
@@ -239,13 +239,13 @@ export class Undo {
       .map(({ seq }) => seq);
     return seqs.length > 0
       ? this.#refusal(restore.table, seqs, why, cause)
-      : undoRefused(this.#names, `restoring its rows changes a row of ${restore.table.text} for good: ${why}`, cause);
+      : undoRefused(this.#names, `restoring its rows changes a row of ${restore.table.text} permanently: ${why}`, cause);
   }
 
   #refusal(table: TableName, seqs: readonly string[], why: string, cause?: unknown): QuorateError {
     const message =
       `${nameOf(this.#names)} is not undone: a row of ${table.text} cannot be restored: ${why}. See ${rowsOf(table, seqs)}, remove ` +
-      `the cause and try again; a trigger knows an undo by ${this.#dialect.isUndoing}. Or, to leave the row as it is, ${skip(table, seqs)}`;
+      `the cause and try again; a trigger can detect an undo with ${this.#dialect.isUndoing}. Or, to leave the row as it is, ${skip(table, seqs)}`;
     return new QuorateError('undo-refused', message, { cause });
   }
 }

@@ -53,7 +53,7 @@ export async function doubtsOfTriggers(dialect: Dialect, query: Query, table: Ta
     for (const { text } of unrecorded)
       doubts.push(`its trigger ${trigger.name} writes to ${text}, which is not restored; install ${text} first`);
     if (unrecorded.length === 0 && dialect.suspend(table, trigger) !== null) continue;
-    const remedy = `let it do nothing when ${dialect.isUndoing}`;
+    const remedy = `make the trigger do nothing when ${dialect.isUndoing}`;
     if (mayRefuse(trigger)) doubts.push(`its trigger ${trigger.name} may refuse an undo; ${remedy}`);
     else if (recorded.length > 0)
       doubts.push(`its trigger ${trigger.name} may break a constraint of ${recorded[0]!.text} in an undo; ${remedy}`);

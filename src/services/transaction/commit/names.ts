@@ -19,7 +19,7 @@ function isTransactionName(value: unknown): value is string {
  */
 export function checkTransaction(transaction: unknown): string {
   if (isTransactionName(transaction)) return transaction;
-  const allowed = '1 to 128 printable ASCII characters without spaces, and not the name of a property of all objects';
+  const allowed = '1 to 128 printable ASCII characters without spaces, and not a property name of Object.prototype';
   throw new InvalidOptionError('transaction', transaction, allowed);
 }
 

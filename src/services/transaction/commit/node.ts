@@ -236,12 +236,12 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
 }
 
 function heuristicError({ transaction, participant, decision, outcome }: HeuristicReport): QuorateError {
-  const message = `${transaction} is ${decision}, but ${outcome} at ${participant}: put the data right by hand`;
+  const message = `${transaction} is ${decision}, but ${outcome} at ${participant}: repair the data by hand`;
   return new QuorateError('needs-attention', message, { outcome: 'unknown' });
 }
 
 function notInDoubt(transaction: string, inDoubt: readonly string[]): QuorateError {
-  const others = inDoubt.length === 0 ? 'none is' : `these are: ${inDoubt.slice(0, 10).join(', ')}`;
+  const others = inDoubt.length === 0 ? 'no transaction is in doubt' : `in doubt are: ${inDoubt.slice(0, 10).join(', ')}`;
   return new QuorateError('not-in-doubt', `${transaction} is not in doubt at this node; ${others}`);
 }
 

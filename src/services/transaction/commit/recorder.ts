@@ -42,7 +42,7 @@ export class Recorder {
   }
 
   #repeat(call: () => Promise<void>): void {
-    void this.#repeated.run('the log of decisions fails', call, (error, attempts) => {
+    void this.#repeated.run('the decision log failed', call, (error, attempts) => {
       if (attempts >= REPORTED_AFTER) this.#report(null, error);
     });
   }

@@ -49,7 +49,7 @@ export function parseSettlement(given: unknown): SettlementRecord | undefined {
 export function checkSettlement(decision: CommitDecision, reason: string): void {
   if (decision !== 'committed' && decision !== 'aborted')
     throw new InvalidOptionError('decision', decision, 'committed or aborted');
-  const allowed = `a text of 1 to ${MAX_REASON_LENGTH} characters: who does it and why`;
+  const allowed = `a string of 1 to ${MAX_REASON_LENGTH} characters that says who settles the transaction and why`;
   if (typeof reason !== 'string' || reason.trim() === '' || reason.length > MAX_REASON_LENGTH)
     throw new InvalidOptionError('reason', reason, allowed);
 }
@@ -85,6 +85,6 @@ export class Settlements {
       throw new QuorateError('settled', `${transaction} was ${before.settled} by hand before: ${before.reason}`);
     const isFull = this.#all.size >= MAX_SETTLEMENTS && this.all.every(({ decided }) => decided === null);
     if (before === undefined && isFull)
-      throw new OverloadedError('the transactions that were settled by hand and wait for a decision', MAX_SETTLEMENTS);
+      throw new OverloadedError('the number of manually settled transactions that await a decision', MAX_SETTLEMENTS);
   }
 }

@@ -55,7 +55,7 @@ export class Attempts {
     const { maxAttempts = Infinity } = step.options;
     // The attempt that a crash cut off may have succeeded, so there is one more to find out.
     if (step.attempts > maxAttempts && step.effect === 'unanswered' && ledger.state === 'open') {
-      const message = `${step.attempts} attempts have failed or were cut off, as by a crash`;
+      const message = `${step.attempts} attempts have failed or were interrupted, for example by a crash`;
       return host.failed(step, new QuorateError('failed', message, { outcome: 'unknown' }));
     }
     if (!host.mayAttempt()) return;
@@ -124,7 +124,7 @@ export class Attempts {
       let value: string | null = null;
       let isGiven = false;
       const end = async (query: Query, result: unknown): Promise<void> => {
-        if (isGiven) throw new NotCommitted('the database ended the transaction for the sake of another one');
+        if (isGiven) throw new NotCommitted('the database rolled the transaction back because of a conflict');
         value = this.#encode(step, result);
         // Others may wait for its locks; and after a crash, or a COMMIT that failed, the function gets only what is certain.
         if (!host.hasOneStep() || !host.mayAttempt() || ledger.isResumed || ledger.isWriting)
@@ -154,7 +154,7 @@ export class Attempts {
         else if (isSameKind) step.effect = 'none';
         return;
       } catch (error) {
-        const problem = `it cannot be found out whether ${step.label} was done: ${fullReasonOf(error)}`;
+        const problem = `could not find out whether ${step.label} was done: ${fullReasonOf(error)}`;
         if (attempt === 3 || isFinal(error))
           return this.#host.pause(this.#ledger.attempts + 1, problem, isFinal(error));
         await pauseInBackground(this.#settings.clock, this.#pauseMs(attempt));

@@ -151,7 +151,7 @@ export class Coordinator implements AsyncDisposable {
     const { name } = definition;
     this.#requireOpen();
     if (this.#definitions.get(name) !== definition)
-      throw new InvalidOptionError('the transaction', name, 'one of the option `transactions` of the coordinator');
+      throw new InvalidOptionError('the transaction', name, 'listed in the option `transactions` of the coordinator');
     return { id, name, input: encodeResult('the input', input, this.#options) };
   }
 
@@ -310,7 +310,7 @@ export class Coordinator implements AsyncDisposable {
     const added = missing.filter((name) => !this.#missing.includes(name));
     this.#missing = missing;
     for (const name of added) {
-      const message = `transactions "${name}" wait, and no process runs them; start one that has them in transactions`;
+      const message = `transactions "${name}" wait, and no process runs them; start a coordinator with that saga in its option transactions`;
       report.missing(null, message, needsAttention(message));
     }
   }
@@ -363,7 +363,7 @@ export class Coordinator implements AsyncDisposable {
       this.#lookAt(clock.now() + end.dueInMs + 1);
       const { problem } = end;
       if (problem !== null) {
-        const message = `transaction ${id} needs attention: ${problem}. It is tried again`;
+        const message = `transaction ${id} needs attention: ${problem}. Retries continue`;
         const error = needsAttention(message);
         this.#waiters.reject(id, error);
         report.attention(id, message, error);

@@ -143,7 +143,7 @@ export class Execution {
 
   /** Tells steps that are under way to give up, and waits for them, but not for longer than `limitMs`. */
   async endSteps(limitMs: number): Promise<void> {
-    this.#controller.abort(new QuorateError('interrupted', 'the transaction stops here'));
+    this.#controller.abort(new QuorateError('interrupted', 'this run of the transaction was interrupted'));
     await waitAtMost({ clock: this.#settings.clock, timeoutMs: limitMs }, this.rest());
   }
 
@@ -272,7 +272,7 @@ export class Execution {
   #requireSameWay(): boolean {
     if (this.#missingClass === undefined || this.unseen.length === 0) return true;
     this.#needsAttention(
-      `a step failed with a ${this.#missingClass} in another process, and the function now takes another way; add that class to the option errors of the saga`,
+      `a step failed with a ${this.#missingClass} in another process, and the function now takes a different path; add that class to the option errors of the saga`,
     );
     return false;
   }

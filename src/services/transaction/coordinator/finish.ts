@@ -74,8 +74,8 @@ export async function finishSteps(
 /** @throws FinalError unless the branch of a step without an undo finds no trace of it */
 async function requireNoEffect({ branch, effect }: ExecutedStep, context: BranchContext): Promise<void> {
   if (effect !== 'done' && (await branch.recall?.(context)) === null) return;
-  const how = effect === 'done' ? 'it has happened' : 'it may have happened';
-  throw new FinalError(`${how}, and has no undo; take it back by hand if so, and settle the transaction`);
+  const how = effect === 'done' ? 'the step has happened' : 'the step may have happened';
+  throw new FinalError(`${how}, and has no undo; undo any effect by hand, then settle the transaction`);
 }
 
 /** Joins prepared branches that follow each other. Other steps keep their place: they may count on what was confirmed before them. */

@@ -77,7 +77,7 @@ export function inDatabase<Result>(fence: BranchFence, work: DatabaseWork<Result
 
 function notInFence({ table }: BranchFence): FinalError {
   const remedy = 'if the step has changed, run the earlier function; if the fence was cleaned, undo it yourself';
-  return new FinalError(`it was done, but the fence ${table} has no row of it; ${remedy}`);
+  return new FinalError(`the step was done, but the fence ${table} has no row for it; ${remedy}`);
 }
 
 function operation({ transaction, branch }: BranchContext, name: string): FencedOperation {
@@ -91,8 +91,8 @@ function operation({ transaction, branch }: BranchContext, name: string): Fenced
 function resultOf<Result>({ verdict, result }: FenceAnswer<Result>, context: BranchContext): Result {
   if (verdict === 'repeated' && firstCalls.has(context)) {
     const found = `the fence has step ${context.branch} of an earlier transaction ${context.transaction}`;
-    throw new QuorateError('id-reused', `${found}; choose a new id, or clean the fence as early as keepMs`);
+    throw new QuorateError('id-reused', `${found}; choose a new id, or clean rows of the fence once they are older than keepMs`);
   }
   if (verdict !== 'late') return result as Result;
-  throw new FinalError('it was undone before it came');
+  throw new FinalError('the step arrived after its undo');
 }

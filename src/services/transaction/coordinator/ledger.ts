@@ -150,9 +150,9 @@ export class Ledger {
     const mayRetry = (error: unknown): boolean => !isFinal(error) && clock.now() < deadline;
     const isDone = await retryTemporary({ ...BACK_OFF, clock, random }, update, mayRetry).catch((error: unknown) => {
       this.unstored = { error };
-      throw new ClaimLost('the store does not take the change', { cause: error });
+      throw new ClaimLost('the store did not accept the change', { cause: error });
     });
-    if (!isDone) throw new ClaimLost('another process has the transaction, or it was decided otherwise');
+    if (!isDone) throw new ClaimLost('another process has claimed the transaction, or has decided it differently');
   }
 
   /** Writes a change alone, without the records that the store has refused. @throws ClaimLost */
@@ -167,7 +167,7 @@ export class Ledger {
    * @throws ClaimLost
    */
   async begin(cause?: unknown): Promise<void> {
-    if (this.#beginning !== null && !(await this.#beginning.create(cause))) throw new ClaimLost('it was not begun');
+    if (this.#beginning !== null && !(await this.#beginning.create(cause))) throw new ClaimLost('the transaction was not created');
   }
 
   /** How a branch does its work, if this ledger can write in the same transaction. */
@@ -180,9 +180,9 @@ export class Ledger {
   /** Writes in the transaction of a step. @throws ClaimLost: it must be rolled back */
   async writeIn(query: Query, change: TransactionChange): Promise<void> {
     const { store } = this.#settings;
-    if (this.#beginning !== null && !(await this.#beginning.createIn(query))) throw new ClaimLost('it was not begun');
+    if (this.#beginning !== null && !(await this.#beginning.createIn(query))) throw new ClaimLost('the transaction was not created');
     if (!isLocal(store) || (await store.updateIn(query, this.id, this.token, change))) return;
-    throw new ClaimLost('another process has the transaction, or it was decided otherwise');
+    throw new ClaimLost('another process has claimed the transaction, or has decided it differently');
   }
 
   /** The transaction of a step has committed. */

@@ -59,7 +59,7 @@ export class TransactionOperator {
     const output = JSON.stringify({ error } satisfies StoredResult);
     await this.#change(id, ({ state }) => {
       if (state === 'committing' || state === 'committed')
-        throw new QuorateError('decided', `it was decided to commit transaction ${id}; retry it, or settle it by hand`);
+        throw new QuorateError('decided', `transaction ${id} is already decided to commit, and cannot be aborted; retry it, or settle it by hand`);
       return state === 'open' ? { state: 'aborting', output, attempts: 0, problem: null, dueInMs: 0 } : null;
     });
   }
@@ -86,7 +86,7 @@ export class TransactionOperator {
       const change = changeOf(record);
       if (change === null || (await this.#store.update(record.id, record.token, change))) return;
     }
-    throw new QuorateError('conflict', `transaction ${id} changes all the time; try again`);
+    throw new QuorateError('conflict', `transaction ${id} keeps changing; try again`);
   }
 }
 

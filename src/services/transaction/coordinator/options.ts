@@ -72,7 +72,7 @@ export function checkCoordinatorOptions(options: CoordinatorOptions): Coordinato
     throw new InvalidOptionError('transactions', transactions, 'a list of what saga() returns');
   const names = definitions.map(({ name }) => name);
   const twice = names.find((name, at) => names.indexOf(name) !== at);
-  if (twice !== undefined) throw new InvalidOptionError('transactions', twice, 'a list in which each name is once');
+  if (twice !== undefined) throw new InvalidOptionError('transactions', twice, 'a list without duplicate names');
   checkNumber('leaseMs', leaseMs, { min: 100 });
   return {
     store: checkStore(store),
@@ -90,7 +90,7 @@ export function checkCoordinatorOptions(options: CoordinatorOptions): Coordinato
       attention: problemReporter(options, 'a transaction is stuck'),
       missing: problemReporter(options, 'a saga is missing'),
       lost: problemReporter(options, 'the claim of a transaction was lost'),
-      changed: problemReporter(options, 'a saga has lost a step'),
+      changed: problemReporter(options, 'a step was removed from a saga'),
     },
     log: options.log,
   };

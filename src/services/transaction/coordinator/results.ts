@@ -38,7 +38,7 @@ export function checkResult(what: string, value: unknown, outcome: Outcome): str
     throw new FinalError(message, { cause, outcome });
   }
   if (text.length <= MAX_RESULT_LENGTH) return text;
-  const remedy = 'keep the data elsewhere, and return where it is';
+  const remedy = 'keep the data elsewhere, and return a reference to it';
   const found = `it has ${text.length} characters of JSON, and at most ${MAX_RESULT_LENGTH} are allowed`;
   throw new FinalError(`the result of ${what} cannot be stored: ${found}; ${remedy}`, { outcome });
 }

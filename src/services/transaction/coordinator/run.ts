@@ -60,7 +60,7 @@ export class Run {
 
   /** Tells steps to give up. Nothing is undone: the transaction goes on later, here or elsewhere. */
   stop(): void {
-    this.#stopped.abort(new QuorateError('interrupted', 'the coordinator stops'));
+    this.#stopped.abort(new QuorateError('interrupted', 'the coordinator is closing'));
     this.#execution.interrupt({ type: 'stop' });
   }
 
@@ -86,7 +86,7 @@ export class Run {
   async #unstored(error: unknown): Promise<RunEnd> {
     const failed = { type: 'failed', error } as const;
     if (!isFinal(error)) return failed;
-    const problem = `the store refuses its progress: ${fullReasonOf(error)}`;
+    const problem = `the store refuses to save the transaction: ${fullReasonOf(error)}`;
     const change = this.#waiting(this.#ledger.attempts + 1, problem);
     const waits = { type: 'waits', dueInMs: change.dueInMs, problem } as const;
     return this.#ledger.writeWithoutResults(change).then(
@@ -105,7 +105,7 @@ export class Run {
     const ledger = this.#ledger;
     const { lostClaims } = ledger.history;
     if (lostClaims >= this.#definition.options.attentionAfter) {
-      const problem = `${lostClaims} claims in a row were lost: its process dies, or does not reach the store within leaseMs`;
+      const problem = `${lostClaims} claims in a row were lost: the process that runs the transaction keeps dying, or cannot reach the store within leaseMs`;
       return this.#wait(ledger.attempts + lostClaims, problem);
     }
     const isOutOfTime = ledger.state === 'open' && this.#remainingMs <= 0;
@@ -158,7 +158,7 @@ export class Run {
           await waitAtMost({ clock: this.#settings.clock, timeoutMs: GRACE_MS }, execution.rest()); // its answer decides
         if (ledger.state === 'open') return this.#abort(end.error);
         await execution.rest();
-        return this.#wait(ledger.attempts + 1, `it can only go on, and does not: ${fullReasonOf(end.error)}`);
+        return this.#wait(ledger.attempts + 1, `the transaction can no longer abort, but its function threw: ${fullReasonOf(end.error)}`);
       case 'pause': {
         await execution.rest();
         const attempts = Math.max(end.attempts, this.#mostAttempts);
@@ -251,7 +251,7 @@ export class Run {
   #reportKept(labels: readonly string[]): void {
     if (labels.length === 0) return;
     const { id } = this.#ledger;
-    const message = `transaction ${id} committed with ${labels.join(', ')}, which its function does not have now; if a step was renamed, its work was done twice; if it is still reserved or prepared, end it yourself`;
+    const message = `transaction ${id} committed with ${labels.join(', ')}, which its function no longer has; if a step was renamed, its work was done twice; if it is still reserved or prepared, end it yourself`;
     this.#settings.report.changed(id, message, new QuorateError('needs-attention', message, { outcome: 'unknown' }));
   }
 
@@ -292,7 +292,7 @@ export class Run {
     const underWay = this.#execution.steps
       .filter(({ effect, hasOutcome, problem }) => !hasOutcome && (effect !== 'none' || problem !== undefined))
       .map(({ label, problem }) => problem ?? `${label} was under way`);
-    const message = `it had not ended within ${this.#definition.options.timeoutMs} ms`;
+    const message = `the transaction had not ended within ${this.#definition.options.timeoutMs} ms`;
     return new QuorateError('time-limit', [message, ...underWay].join('; '));
   }
 }

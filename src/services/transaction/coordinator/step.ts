@@ -60,7 +60,7 @@ export function dutiesOf(branch: Branch<unknown>, { pivot }: FunctionStepOptions
 /** @throws InvalidOptionError */
 export function checkStepName(name: string): void {
   if (typeof name === 'string' && /^[^~\s](.*\S)?$/s.test(name) && name.length <= 100) return;
-  const allowed = 'a text of 1 to 100 characters without ~ or spaces at its ends';
+  const allowed = 'a string of 1 to 100 characters, without ~ and without a space at either end';
   throw new InvalidOptionError('the name of a step', name, allowed);
 }
 

@@ -76,5 +76,5 @@ export function checkPauses(option: string, pauses: Pauses): Pauses {
   const isPause = (ms: unknown): boolean => typeof ms === 'number' && ms >= 0 && ms <= 1e10;
   const list = checkList(option, pauses, 'pauses');
   if (list.length > 0 && list.every(isPause)) return list;
-  throw new InvalidOptionError(option, pauses, 'a list of pauses in milliseconds, with one at least');
+  throw new InvalidOptionError(option, pauses, 'a list of pauses in milliseconds, with at least one item');
 }

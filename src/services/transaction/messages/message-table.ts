@@ -338,6 +338,6 @@ export function toText(body: unknown): string {
   if (text === undefined) throw new InvalidOptionError('body', body, 'data that JSON can hold');
   warnOfJsonLoss('the body of a message', body, text);
   if (text.length <= MAX_TEXT_LENGTH) return text;
-  const found = `the body has ${text.length} characters of JSON; at most ${MAX_TEXT_LENGTH}`;
-  throw new QuorateError('too-large', `${found}: store the data elsewhere and send where it is`);
+  const found = `the body has ${text.length} characters of JSON, but the limit is ${MAX_TEXT_LENGTH}`;
+  throw new QuorateError('too-large', `${found}; store the data elsewhere, and send a reference`);
 }

@@ -106,7 +106,7 @@ export class Notifications {
    */
   async add(query: DriverQuery, notice: NewNotice): Promise<string> {
     const { to, about, body, id = randomId() } = checkOptions('notice', notice, 'an object with to, about and body');
-    if (typeof to !== 'string' || to === '') throw new InvalidOptionError('to', to, 'a text, such as a URL');
+    if (typeof to !== 'string' || to === '') throw new InvalidOptionError('to', to, 'a string, such as a URL');
     toText(body);
     const due = this.#table.now();
     await this.#table.insert(query, { id, key: about, text: toText({ to, body }), due });

@@ -115,7 +115,7 @@ export class Relay implements AsyncDisposable {
         warn(
           options,
           'relay-lost',
-          `${lost} of ${table.name} renewed nothing for ${ttlMs} ms; others take over its keys`,
+          `${lost} of ${table.name} has not renewed its leases for ${ttlMs} ms; other relays take over its keys`,
         ),
       objection: (relays, hasJoined) => work.rivals?.objection(relays, hasJoined),
     });

@@ -145,7 +145,7 @@ function rulesOf(options: RabbitMqConsumerOptions, handler: RabbitMqHandler): Ru
     backoffMs: checkNumber('backoffMs', backoffMs, { min: 1, integer: false }),
     maxBackoffMs: checkNumber('maxBackoffMs', maxBackoffMs, { min: 1, integer: false }),
     drainMs: checkNumber('drainMs', drainMs, { min: 0, max: Infinity, integer: false }),
-    report: reporter(options, `a consumer of the RabbitMQ queue ${queue} connects again`),
+    report: reporter(options, `a consumer of the RabbitMQ queue ${queue} is reconnecting`),
     reportMessage: reporter<[FailedDelivery]>(options, `a message of the RabbitMQ queue ${queue} failed`, fieldsOf),
   };
 }
@@ -216,7 +216,7 @@ class Subscription {
 
   #receive(delivery: AmqpMessage | null): void {
     if (delivery === null) {
-      const why = `RabbitMQ has cancelled the consumer of the queue ${this.#rules.queue}; see whether the queue was deleted`;
+      const why = `RabbitMQ has cancelled the consumer of the queue ${this.#rules.queue}; check whether the queue was deleted`;
       return this.#stopping.abort(new QuorateError('unavailable', why));
     }
     if (this.#stopping.signal.aborted) return;

@@ -80,7 +80,7 @@ function routeOf<Body>({ queue, exchange, routingKey }: ToRabbitMqOptions<Body>)
       throw new InvalidOptionError('queue', queue, 'left out with exchange or routingKey');
     return { target: `RabbitMQ queue ${checkAmqpName('queue', queue)}`, exchange: '', routingKeyOf: () => queue };
   }
-  if (exchange === undefined) throw new InvalidOptionError('queue', queue, 'given, unless exchange is');
+  if (exchange === undefined) throw new InvalidOptionError('queue', queue, 'given if there is no exchange');
   const target = `RabbitMQ exchange ${checkAmqpName('exchange', exchange)}`;
   if (routingKey !== undefined && typeof routingKey !== 'function') checkAmqpName('routingKey', routingKey, 0);
   const routingKeyOf = (message: Message<Body>): string =>
@@ -231,7 +231,7 @@ class Confirms {
     if (sent.isReturned)
       throw new QuorateError('not-found', `RabbitMQ has no queue for a message to ${where}; declare or bind one`);
     if (refusal !== null && refusal !== undefined) {
-      const why = `RabbitMQ refused a message to ${where}; see whether a queue is full or has lost its majority`;
+      const why = `RabbitMQ refused a message to ${where}; check whether a queue is full or has lost its majority`;
       throw new QuorateError('not-received', why, { cause: refusal, outcome: 'unknown' });
     }
   }

@@ -190,11 +190,11 @@ export class XaBranches {
    * @throws QuorateError with code `branch-busy`: in MariaDB and MySQL, the connection that prepared it is still open
    */
   async settle(branch: BranchId, decision: 'commit' | 'abort', reason: string): Promise<void> {
-    const { transaction, coordinator } = checkOptions('branch', branch, 'one of those that prepared() lists');
+    const { transaction, coordinator } = checkOptions('branch', branch, 'a branch from prepared()');
     if (decision !== 'commit' && decision !== 'abort')
       throw new InvalidOptionError('decision', decision, 'commit or abort');
     if (typeof reason !== 'string' || reason.trim() === '')
-      throw new InvalidOptionError('reason', reason, 'a text: who does it and why');
+      throw new InvalidOptionError('reason', reason, 'a string that says who settles the branch and why');
     const isIt = (found: BranchId): boolean =>
       found.transaction === transaction && found.branch === branch.branch && found.coordinator === coordinator;
     const name = nameOf(branch);
@@ -205,7 +205,7 @@ export class XaBranches {
     const operation = { transaction, branch: branch.branch, operation: BY_HAND };
     const { result } = await this.#fence.run(operation, () => record);
     if (result!.decision !== decision)
-      throw new QuorateError('settled', `it was decided by hand to ${result!.decision} ${name}: ${result!.reason}`);
+      throw new QuorateError('settled', `an operator has already decided to ${result!.decision} ${name}: ${result!.reason}`);
     await this.#end(branch, decision);
   }
 

@@ -42,7 +42,7 @@ export interface XaEngine {
 
 /** Readable for operators, without quotes and colons. @throws InvalidOptionError */
 export function encode(option: string, name: string): string {
-  if (/\p{Surrogate}/u.test(name)) throw new InvalidOptionError(option, name, 'a text without half characters');
+  if (/\p{Surrogate}/u.test(name)) throw new InvalidOptionError(option, name, 'a string without lone surrogates');
   return name.replace(/[^ -~]|[%':\\]/gu, (character) => (character === "'" ? '%27' : encodeURIComponent(character)));
 }
 
@@ -57,6 +57,6 @@ export function decode(text: string): string {
 
 /** The work of a branch was to begin a second time, before the end of the first time. */
 export function alreadyPrepared({ transaction, branch }: BranchId): QuorateError {
-  const message = `branch ${branch} of transaction ${transaction} is at work or prepared by an earlier call; cancel the transaction`;
+  const message = `branch ${branch} of transaction ${transaction} is still running, or was prepared by an earlier call; cancel the transaction`;
   return new QuorateError('branch-prepared', message, { outcome: 'unknown' }); // it must be cancelled
 }

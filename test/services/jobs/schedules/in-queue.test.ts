@@ -337,7 +337,7 @@ describe('definitions', () => {
     expect([await define('a'), await define('c', 1)]).toEqual(['a', 'c']);
     jump(9 * DAY);
     expect(await define('d')).toBe('c');
-    expect(warnings.at(-1)).toContain('has the version 1');
+    expect(warnings.at(-1)).toContain('has the higher version 1');
   });
 
   it('does not bring a removed schedule back, and follows one that is defined again', async () => {
@@ -398,7 +398,7 @@ describe('bad input', () => {
     [{ everyMs: SECOND, overlap: true }, 'skip, wait or allow'],
     [{ everyMs: SECOND, maxBacklog: 1001 }, 'from 1 to 1000'],
     [{ everyMs: SECOND, version: 1.5 }, 'version is 1.5'],
-    [{ everyMs: SECOND, input: 5 }, 'the input of the job, as JSON, is wrong'],
+    [{ everyMs: SECOND, input: 5 }, 'the input of the job, read as JSON, fails the schema'],
     [{ everyMs: SECOND, input: 'é'.repeat(700) }, 'store the input elsewhere'],
   ])('refuses case %#', async (definition, message) => {
     const queue = world().replica({ input: z.string().optional() });

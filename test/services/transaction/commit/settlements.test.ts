@@ -95,7 +95,7 @@ describe('a transaction in doubt', () => {
 
   it('is the only one that can be ended by hand, with a reason', async () => {
     const [a] = await doubt();
-    await expect(a.settle('other', 'aborted', reason)).rejects.toThrow(/other is not in doubt .*these are: t/);
+    await expect(a.settle('other', 'aborted', reason)).rejects.toThrow(/other is not in doubt .*in doubt are: t/);
     await expect(a.settle('t', 'aborted', ' ')).rejects.toMatchObject({ code: 'invalid-option' });
     await expect(a.settle('t', 'abort' as 'aborted', reason)).rejects.toMatchObject({ code: 'invalid-option' });
     expect(a.settlements()).toEqual([]);

@@ -186,7 +186,7 @@ onEachDatabase('sagas', (here) => {
     await expect(call).rejects.toMatchObject({ code: 'transaction-aborted' });
     const context = { transaction: id, branch: 'credit', signal: new AbortController().signal };
     const late = inDatabase(fence, { run: add(to, 3) }).run(context);
-    await expect(late).rejects.toThrow('it was undone before it came');
+    await expect(late).rejects.toThrow('the step arrived after its undo');
     expect([await moneyOf(from), await moneyOf(to)]).toEqual([10, 10]);
   });
 

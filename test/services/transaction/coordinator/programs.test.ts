@@ -71,7 +71,7 @@ it.each(seeds)('program %i does what its model does, wherever it stops', async (
       work: { done: expected ?? [], held: [] },
     });
     // A refusal does not tell what became of a payment that was cut off.
-    const isInDoubt = expected === undefined && /pay fails: it may have/.test(problem ?? '');
+    const isInDoubt = expected === undefined && /pay fails: the step may have/.test(problem ?? '');
     if (!isInDoubt) expect([where, state, problem]).toEqual([where, expected ? 'committed' : 'aborted', null]);
   }
 });

@@ -252,7 +252,7 @@ it('a time limit tells the steps that are under way, and undoes all', async () =
     { timeoutMs: 5000 },
   );
   await expect(failing).rejects.toMatchObject({
-    message: 'transaction t1 was aborted: it had not ended within 5000 ms; credit was under way',
+    message: 'transaction t1 was aborted: the transaction had not ended within 5000 ms; credit was under way',
     cause: { code: 'time-limit' },
   });
   expect(scene.clock.now()).toBeLessThan(6000);
@@ -261,7 +261,7 @@ it('a time limit tells the steps that are under way, and undoes all', async () =
 
 it('says what failed when the time is up', async () => {
   const failing = run((step) => step('credit', fail(new Error('no answer'))), { timeoutMs: 500 });
-  await expect(failing).rejects.toThrow('it had not ended within 500 ms; credit fails: no answer');
+  await expect(failing).rejects.toThrow('the transaction had not ended within 500 ms; credit fails: no answer');
 });
 
 it('gives a step what a resumed run would get', async () => {

@@ -42,7 +42,7 @@ describe('relays of one process', () => {
 
   it('are told apart by their targets, where they have some', async () => {
     await using _ = outbox.relay(mail, { target: 'mail' });
-    expect(() => outbox.relay(mail, { target: 'bills' })).toThrow('a relay to "mail", and this one is to "bills"');
+    expect(() => outbox.relay(mail, { target: 'bills' })).toThrow('a relay to "mail", but this relay sends to "bills"');
     expect(() => outbox.relay(mail)).toThrow(conflict);
     await outbox.relay(bill, { target: 'mail' }).close();
   });

@@ -326,7 +326,7 @@ export const mysql: Dialect = {
     const here = `${CASCADES} AND constraint_schema = ${SCHEMA} AND (table_name = $2 OR referenced_table_name = $2)`;
     const [row] = await ask(query, here, schema, table);
     if (row === undefined) return undefined;
-    return `a table without foreign keys that cascade, since MariaDB and MySQL run no triggers for it; ${restrict(row)}`;
+    return `a table without foreign keys that cascade, since MariaDB and MySQL run no triggers for a cascade; ${restrict(row)}`;
   },
   async doubts(query, { schema, table }) {
     const elsewhere = `${CASCADES} AND constraint_schema <> ${SCHEMA} AND unique_constraint_schema = ${SCHEMA} AND referenced_table_name = $2`;

@@ -45,7 +45,7 @@ export function resolveThreePhaseOptions(options: ThreePhaseOptions): ResolvedTh
   for (let participants = 1; participants <= MAX_PARTICIPANTS; participants++) {
     const { commit, abort } = resolved.quorums(participants);
     if (commit + abort > participants && Math.max(commit, abort) <= participants) continue;
-    const allowed = `such that commit + abort is more than ${participants} for ${participants} participants, and neither is more than that; else a partition can commit on one side and abort on the other`;
+    const allowed = `two numbers of at most ${participants} whose sum is more than ${participants}, the number of participants; otherwise a partition can commit on one side and abort on the other`;
     throw new InvalidOptionError('quorums', `${commit} and ${abort}`, allowed);
   }
   return resolved;
