@@ -29,7 +29,7 @@ export interface PgPool extends ErrorEmitter {
   >;
 }
 
-/** What the package `postgres` returns. */
+/** A pool of the package `postgres`. */
 export interface PostgresPool {
   /** Takes a connection out of the pool. */
   reserve(): Promise<{

@@ -5,8 +5,8 @@ export type Row = Readonly<Record<string, unknown>>;
 export type Query = (text: string, values?: readonly unknown[]) => Promise<readonly Row[]>;
 
 /**
- * What a driver offers: runs one statement on one connection. Its result may be as the driver gives it: an array of rows (`postgres`, `mariadb`,
- * `better-sqlite3`), an object with `rows` (`pg`), or rows and columns (`mysql2`).
+ * A driver's function that runs one statement on one connection. It may return the driver's own result: an array of
+ * rows (`postgres`, `mariadb`, `better-sqlite3`), an object with `rows` (`pg`), or rows and columns (`mysql2`).
  */
 export type DriverQuery = (text: string, values: unknown[]) => unknown;
 

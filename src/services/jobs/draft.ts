@@ -21,9 +21,13 @@ export interface JobOptions {
   readonly key?: string | undefined;
   /** From -1000 to 1000. A higher one goes first, but not before an earlier job of its key. @defaultValue 0 */
   readonly priority?: number | undefined;
-  /** How long it waits at least, in milliseconds. Later jobs of its key wait behind it. @defaultValue 0 */
+  /** The delay before the job may start, in milliseconds. Later jobs of its key wait behind it. @defaultValue 0 */
   readonly delayMs?: number | undefined;
-  /** When it may start, by the clock of the engine: a `Date`, or milliseconds since the Unix epoch. @defaultValue at once */
+  /**
+   * When the job may start, by the clock of the engine: a `Date`, or milliseconds since the Unix epoch.
+   *
+   * @defaultValue at once
+   */
   readonly runAt?: Date | number | undefined;
   /**
    * Jobs that must finish before this job starts. Create them with `child` of any queue. They are added together with

@@ -32,7 +32,7 @@ export interface JobLimits {
   readonly keyRate?: JobRate;
 }
 
-/** What is fixed when a job is added. */
+/** The fields of a job that never change after it is added. */
 export interface JobFields {
   readonly queue: string;
   /** Unique in its queue. */
@@ -60,14 +60,14 @@ export interface NewJob extends JobFields {
   readonly children: { readonly group: string; readonly jobs: readonly NewJob[] } | null;
 }
 
-/** A job as an engine has it. */
+/** A job as an engine stores it. */
 export interface StoredJob extends JobFields {
   readonly state: JobState;
   /** The number of claims that count as attempts. */
   readonly attempts: number;
   /** The number of all claims, counted or not. */
   readonly token: number;
-  /** How many it was added with. */
+  /** The number of children that the job was added with. */
   readonly children: number;
   readonly addedAt: number;
   /** When it is or was due; `null` while children are open. */
@@ -79,7 +79,7 @@ export interface StoredJob extends JobFields {
   readonly outcome: string | null;
 }
 
-/** What a worker asks for. */
+/** A worker's request for jobs to run. */
 export interface Claim {
   /** New for each claim. Settlements name it. */
   readonly id: string;
@@ -93,9 +93,9 @@ export interface Claim {
   readonly limits: JobLimits;
 }
 
-/** What a worker gets. */
+/** The engine's answer to a claim. */
 export interface Claimed {
-  /** As they are after the claim. `wasLost`: the lease of its last attempt ran out. */
+  /** The claimed jobs. `wasLost` is `true` if the lease of the job's previous attempt expired. */
   readonly jobs: readonly (StoredJob & { readonly wasLost: boolean })[];
   /**
    * The time until a delay, lease or rate may make another job claimable, in milliseconds. The estimate may be too
@@ -135,20 +135,20 @@ export interface JobCounts extends Readonly<Record<JobState, number>> {
   readonly isPaused: boolean;
 }
 
-/** A part of a list. */
+/** One page of a list of jobs. */
 export interface JobPage<Job> {
   readonly jobs: readonly Job[];
   /** Pass it as `after` for the next page; `null` at the end. */
   readonly next: string | null;
 }
 
-/** A schedule as an engine has it. */
+/** A schedule as an engine stores it. */
 export interface StoredSchedule {
   readonly name: string;
   readonly text: string;
 }
 
-/** Sets a schedule, if its text is still `expected`. `null` is no schedule. */
+/** Sets a schedule, if its text is still `expected`. `null` stands for a missing schedule. */
 export interface ScheduleChange {
   readonly name: string;
   readonly expected: string | null;
@@ -195,11 +195,12 @@ export interface JobEngine {
     options?: CallOptions & { readonly query?: DriverQuery; readonly givesWay?: boolean },
   ): Promise<readonly boolean[]>;
   /**
-   * Starts jobs, without waiting for any: first those whose lease ran out, then due ones by priority, then by the time since when they could
-   * start. A paused queue gives none.
+   * Starts jobs, without waiting for any: first those whose lease ran out, then due ones by priority, then by how long
+   * they have been ready to start. A paused queue gives none.
    *
-   * Of the jobs of a key that have not started, only the one that was added first can start, and only while fewer than `keyConcurrency` have
-   * started and not finished. So a delay or a retry holds up its key, and a dead job does not. The cost must not grow with the backlog.
+   * Of the jobs of a key that have not started, only the one that was added first can start, and only while fewer than
+   * `keyConcurrency` have started and not finished. So a delay or a retry holds up its key, and a dead job does not.
+   * The cost must not grow with the backlog.
    *
    * If an earlier claim postponed a job under a different rate, the job waits at most `windowMs / limit` of the current
    * rate.
@@ -237,15 +238,21 @@ export interface JobEngine {
    * id whether the job was dead.
    */
   retry(queue: string, ids: readonly string[], options?: CallOptions): Promise<readonly boolean[]>;
-  /** Removes jobs in any state, but not their children. Says of each whether it was there. */
+  /** Removes jobs in any state, but not their children. Returns for each id whether the job existed. */
   remove(queue: string, ids: readonly string[], options?: CallOptions): Promise<readonly boolean[]>;
-  /** Removes up to 1,000 of the oldest finished jobs: those older than `maxAgeMs` or beyond the newest `maxCount`. Says how many. */
+  /**
+   * Removes up to 1,000 of the oldest finished jobs: those older than `maxAgeMs` or beyond the newest `maxCount`.
+   * Returns their number.
+   */
   sweep(
     queue: string,
     rule: { readonly state: 'done' | 'dead'; readonly maxAgeMs: number; readonly maxCount: number },
     options?: CallOptions,
   ): Promise<number>;
-  /** The schedules of a queue by name, or the one with this name; and the time. A queue has up to 1,000, of up to 2 KiB each. */
+  /**
+   * Returns the engine's time and the schedule with this name, or all schedules for `null`. A queue has up to 1,000, of
+   * up to 2 KiB each.
+   */
   schedules(
     queue: string,
     name: string | null,

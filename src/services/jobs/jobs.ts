@@ -38,7 +38,7 @@ export class Jobs implements AsyncDisposable {
     name: string,
     options: QueueOptions<Schema> & { readonly input: Schema },
   ): Queue<SchemaInput<Schema>, Result, SchemaOutput<Schema>>;
-  /** A queue whose inputs only TypeScript checks. */
+  /** Returns a queue whose inputs are not validated at run time. */
   queue<Input = unknown, Result = unknown>(name: string, options?: QueueOptions): Queue<Input, Result>;
   queue(name: string, options: QueueOptions = {}): Queue {
     return new Queue(this.#link, this.#adder, rulesOf(name, options));

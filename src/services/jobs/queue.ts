@@ -18,7 +18,7 @@ import { checkLabel } from '../link/texts.js';
 import { infoOf, type JobInfo } from './values.js';
 import { Worker, type WorkerOptions } from './worker.js';
 
-/** How jobs are sent. */
+/** Options for storing jobs, in `add` and `addMany`. */
 export interface SendOptions extends CallOptions {
   /** The `query` of your own transaction, on an SQL engine. The jobs exist if and only if it commits. @defaultValue none */
   readonly query?: DriverQuery;
@@ -144,7 +144,7 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
     return (await results.of(checkLabel('id', id), timeoutMs, checkSignal(options.signal))) as Result;
   }
 
-  /** A job; `null` if there is none. */
+  /** Returns the job with this id, or `null` if there is none. */
   async get(id: string, options?: CallOptions): Promise<JobInfo<Input, Result> | null> {
     checkLabel('id', id);
     const job = await this.#call('get', options, (engine, signal) => engine.get(this.name, id, { signal }));
@@ -188,7 +188,9 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
     return this.#change('retry', ids, options);
   }
 
-  /** Removes jobs in any state, and says how many there were. The handler of a running one is aborted at its next renewal. */
+  /**
+   * Removes jobs in any state, and returns their number. A running handler is aborted when its lease is next renewed.
+   */
   remove(ids: string | Iterable<string>, options?: CallOptions): Promise<number> {
     return this.#change('remove', ids, options);
   }
@@ -205,7 +207,7 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
     return new QueueSchedules(this.#link, this.#rules).define(name, definition);
   }
 
-  /** Removes a schedule for all replicas, and says whether it was there. Its jobs stay. */
+  /** Removes a schedule for all replicas, and returns whether it existed. Its jobs stay. */
   async unschedule(name: string, options?: CallOptions): Promise<boolean> {
     checkCallOptions('unschedule', options);
     return new QueueSchedules(this.#link, this.#rules).remove(name, options?.signal);

@@ -36,7 +36,7 @@ export interface QueueOptions<Schema extends StandardSchema = StandardSchema> {
   readonly timeoutMs?: number;
   /** Limits that apply across all workers. @defaultValue one job of a key at a time */
   readonly limits?: JobLimits;
-  /** How many unfinished jobs it may have. `add` refuses more with `queue-full`. @defaultValue 1000000 */
+  /** How many unfinished jobs the queue may have. `add` refuses more with `queue-full`. @defaultValue 1000000 */
   readonly maxJobs?: number;
   /**
    * How long finished jobs are kept. Workers remove the jobs beyond these limits.

@@ -18,7 +18,7 @@ export interface JobInfo<Input = unknown, Result = unknown> {
   readonly queue: string;
   readonly id: string;
   readonly state: JobState;
-  /** As it was added. */
+  /** The input as it was added. */
   readonly input: Input;
   readonly key: string | null;
   readonly priority: number;

@@ -29,7 +29,7 @@ export interface FailedJob {
   readonly queue: string;
   readonly id: string;
   readonly attempt: number;
-  /** Whether it is given up. */
+  /** Whether the job is now dead, and gets no more attempts. */
   readonly isDead: boolean;
 }
 
@@ -46,7 +46,11 @@ export interface WorkerOptions extends LogOptions {
   readonly ttlMs?: number;
   /** How long `close` lets running jobs finish, in milliseconds. Then they are aborted and handed back. @defaultValue 8000 */
   readonly drainMs?: number;
-  /** Gets each failed attempt with its job, and failures of the engine without one. @defaultValue that of `Jobs` */
+  /**
+   * Called with the job for each failed attempt, and without a job for errors of the engine.
+   *
+   * @defaultValue that of `Jobs`
+   */
   readonly onError?: ((error: unknown, job?: FailedJob) => void) | undefined;
 }
 
@@ -126,13 +130,13 @@ export class Worker implements AsyncDisposable {
     });
   }
 
-  /** What it is doing now. */
+  /** Returns the worker's current activity and counters. */
   status(): WorkerStatus {
     const state = this.#ended.signal.aborted ? 'closed' : this.#draining.signal.aborted ? 'draining' : 'working';
     return { state, ...this.#counts };
   }
 
-  /** For `workerMetrics` of `quorate/metrics`. */
+  /** Returns histograms of waiting and running times, for `workerMetrics` of `quorate/metrics`. */
   durations(): WorkerDurations {
     return { waitSeconds: this.#waitSeconds.status(), runSeconds: this.#runSeconds.status() };
   }

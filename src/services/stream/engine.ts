@@ -4,7 +4,7 @@ import type { CallOptions } from '../../io/requests/call-options.js';
 import type { DriverQuery } from '../../io/sql/query.js';
 import { byteLength } from '../link/texts.js';
 
-/** What is fixed when a stream is created. */
+/** The settings of a stream that never change after it is created. */
 export interface StreamLayout {
   /** From 1 to 256. */
   readonly partitions: number;
@@ -24,7 +24,7 @@ export interface StreamRetention {
   readonly maxAgeMs: number | null;
 }
 
-/** A stream as an engine has it. */
+/** A stream as an engine stores it. */
 export interface StreamInfo extends StreamLayout, StreamRetention {
   /** Up to 128 letters, digits and `_.-`. Upper and lower case differ. */
   readonly name: string;
@@ -49,7 +49,7 @@ export interface NewRecord {
   readonly headers: Readonly<Record<string, string>>;
 }
 
-/** A record as an engine has it. */
+/** A record as an engine stores it. */
 export interface StoredRecord extends NewRecord {
   /** Its place in its partition: a safe integer that grows, perhaps with gaps. */
   readonly offset: number;
@@ -88,7 +88,7 @@ export interface Bounds {
   readonly end: number;
 }
 
-/** A part of a partition. */
+/** One page of the records of a partition. */
 export interface RecordPage {
   readonly records: readonly StoredRecord[];
   /** The offset to read from next. Greater than `from`, unless there is nothing to read. */
@@ -251,7 +251,7 @@ export interface GroupMember {
   readonly run: (assignment: Assignment) => Promise<void>;
 }
 
-/** A group as an engine has it. */
+/** A group as an engine stores it. */
 export interface StoredGroup {
   readonly isPaused: boolean;
   /** The ids of its members. */
@@ -308,7 +308,11 @@ export const MAX_PAGE_BYTES = 1024 ** 2;
 /** For how long an engine that deduplicates knows an id at least, in milliseconds. */
 export const KNOWN_MS = 120_000;
 
-/** The size of a record for limits: its strings, plus a small overhead for the engine. */
+/**
+ * The size of a record for limits: its strings, plus a small overhead for the engine.
+ *
+ * @group Inner
+ */
 export function recordBytes({ id, key, data, headers }: NewRecord): number {
   let bytes = 32 + byteLength(id) + byteLength(key ?? '') + byteLength(data);
   for (const name in headers) bytes += 8 + name.length + byteLength(headers[name]!);
@@ -329,36 +333,61 @@ export function countBetween(
   return Math.ceil(offsets / (engine.strideOf?.(stream) ?? 1));
 }
 
-/** Creates the error that an engine throws when it has no stream with this id. */
+/**
+ * Creates the error that an engine throws when it has no stream with this id.
+ *
+ * @group Inner
+ */
 export function streamDeleted({ name }: StreamInfo): QuorateError {
   const message = `the stream ${name} was deleted, or its server lost it; the next call creates a new one`;
   return new QuorateError('stream-deleted', message);
 }
 
-/** Creates the error that an engine throws for a read below `start`. */
+/**
+ * Creates the error that an engine throws for a read below `start`.
+ *
+ * @group Inner
+ */
 export function trimmed({ name }: StreamInfo, partition: number, from: number, start: number): QuorateError {
   const what = `partition ${partition} of the stream ${name} begins at offset ${start}`;
   const remedy = "go on from 'start', and raise maxBytes or maxAgeMs";
   return new QuorateError('trimmed', `${what}, so the records from ${from} were removed unread; ${remedy}`);
 }
 
-/** Creates the error for an append whose key does not have the expected version. */
+/**
+ * Creates the error for an append whose key does not have the expected version.
+ *
+ * @group Inner
+ */
 export function versionConflict({ name }: StreamInfo, key: string, expected: number, version: number): QuorateError {
   const what = `the key ${JSON.stringify(key)} of the stream ${name} has version ${version}`;
   return new QuorateError('conflict', `${what}, and ${expected} was expected; read it again before you append`);
 }
 
-/** Creates the error for a key that was erased. */
+/**
+ * Creates the error for a key that was erased.
+ *
+ * @group Inner
+ */
 export function keyErased({ name }: StreamInfo, key: string): QuorateError {
   return new QuorateError('erased', `the key ${JSON.stringify(key)} of the stream ${name} was erased; use another key`);
 }
 
-/** Creates the error for a limit that was reached. @param limit - describes the limit and the remedy */
+/**
+ * Creates the error for a limit that was reached.
+ *
+ * @param limit - describes the limit and the remedy
+ * @group Inner
+ */
 export function streamFull({ name }: { readonly name: string }, limit: string): QuorateError {
   return new QuorateError('stream-full', `there is no room for the stream ${name}: ${limit}`);
 }
 
-/** Creates the error that an engine throws when asked to remove a group that has members. */
+/**
+ * Creates the error that an engine throws when asked to remove a group that has members.
+ *
+ * @group Inner
+ */
 export function groupInUse({ name }: StreamInfo, group: string): QuorateError {
   return new QuorateError('conflict', `the group ${group} of the stream ${name} has consumers; close them first`);
 }

@@ -21,7 +21,8 @@ import { traceAppend } from './traced.js';
 /** Options of {@link Stream.append}. */
 export interface AppendOptions extends CallOptions {
   /**
-   * Appends only if the key has this version; 0: only if it has no records. All records must have that key, and all are written or none.
+   * Appends only if the key has this version, which is 0 for a new key. All records must have that key, and all are
+   * written or none.
    *
    * @defaultValue any version
    */
@@ -111,9 +112,11 @@ export class Stream<Input = unknown, Data = Input> {
   }
 
   /**
-   * The records, for one reader that keeps its own position. For work that processes share, use {@link Stream.consume}.
+   * Reads the records, for a reader that keeps its own position. To share the work among processes, use
+   * {@link Stream.consume}.
    *
-   * @throws QuorateError with code `trimmed` if retention removed records before they were read, `foreign-position` or `stream-deleted`
+   * @throws QuorateError with code `trimmed` if retention removed records before they were read, `foreign-position` or
+   * `stream-deleted`
    */
   read(options: ReadOptions = {}): AsyncIterableIterator<StreamRecord<Data>> {
     checkReadOptions('read', options);
@@ -159,7 +162,11 @@ export class Stream<Input = unknown, Data = Input> {
     return new Consumer(this.#parts, checkGroupName(group), checkFunction('handler', handler), options);
   }
 
-  /** A group, for its lag, its dead letters, `pause` and `seek`. This makes no request, and does not join it. @throws InvalidOptionError */
+  /**
+   * Returns a consumer group, to inspect, pause or seek it. Makes no request, and does not join the group.
+   *
+   * @throws InvalidOptionError
+   */
   group(name: string): Group<Input> {
     return new Group(this.#parts, checkGroupName(name));
   }
@@ -170,7 +177,7 @@ export class Stream<Input = unknown, Data = Input> {
     return this.#log.call(signalOf('groups', options), (info, signal) => groups.list(info, { signal }));
   }
 
-  /** Its layout, limits and offsets. */
+  /** Returns the stream's layout, limits and offsets. */
   async status(options?: CallOptions): Promise<StreamStatus> {
     return this.#log.call(signalOf('status', options), async (info, signal) => {
       const bounds = await this.#log.link.engine.bounds(info, { signal });

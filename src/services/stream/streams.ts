@@ -68,7 +68,7 @@ export class Streams implements AsyncDisposable {
   }
 
   /**
-   * A stream whose data a schema checks. This makes no request: the first call creates the stream.
+   * Returns a stream whose data is validated by a schema. This makes no request: the first call creates the stream.
    *
    * @param name - up to 64 letters, digits and `_.-`
    * @throws InvalidOptionError; QuorateError with code `not-supported`
@@ -77,7 +77,7 @@ export class Streams implements AsyncDisposable {
     name: string,
     options: StreamOptions<Schema> & { readonly schema: Schema },
   ): Stream<SchemaInput<Schema>, SchemaOutput<Schema>>;
-  /** A stream whose data only TypeScript checks. */
+  /** Returns a stream whose data is not validated at run time. */
   stream<Data = unknown>(name: string, options?: StreamOptions): Stream<Data>;
   stream(name: string, options: StreamOptions = {}): Stream {
     checkOptionKeys('stream', checkOptions('options', options), 'partitions versioned maxBytes maxAgeMs schema');

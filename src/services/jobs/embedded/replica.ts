@@ -22,13 +22,13 @@ export type JobsClientOptions = Omit<ClientOptions, 'state'> & JobsOptions;
 
 /** Queues in a process that is a member of their cluster. Closing them drains the workers, and then stops the member. */
 export interface MemberJobs extends Jobs {
-  /** For operators, `inspect` and metrics. */
+  /** This process's member of the cluster, for administration, `inspect` and metrics. */
   readonly member: ClusterCalls & Pick<Replica, 'node' | 'transport' | 'journal' | 'status' | 'ready' | 'serve'>;
 }
 
 /** Queues in a process that is a client of their cluster. */
 export interface ClientJobs<Cluster = ClusterCalls> extends Jobs {
-  /** For operators. */
+  /** Calls that inspect and change the cluster. */
   readonly cluster: Cluster;
 }
 

@@ -15,14 +15,14 @@ import { redefine } from './plan.js';
 import { scheduleInfoOf, type ScheduleInfo } from './record.js';
 import { keyOf, putRecord, RUN_KEYS, SlotRuns, type SlotHandler, type SlotRunOptions } from './slot-runs.js';
 
-/** Options of {@link openSchedule}. `signal` ends the opening, not the schedule. */
+/** Options of {@link openSchedule}. `signal` aborts only the opening call, not the schedule. */
 export interface StoreScheduleOptions extends SlotRunOptions, CallOptions {}
 
 /** A schedule that runs its handler itself. Made by {@link openSchedule}. */
 export interface StoreSchedule<Input = unknown> extends Schedule {
-  /** What is stored; `null` if it was removed. */
+  /** Returns the stored schedule, or `null` if it was removed. */
   info(options?: CallOptions): Promise<ScheduleInfo<Input> | null>;
-  /** Removes it for all replicas, and closes it here. Says whether it was there. */
+  /** Removes the schedule for all replicas, and closes it in this process. Returns whether it existed. */
   remove(options?: CallOptions): Promise<boolean>;
   /** Starts no more runs, and waits up to `drainMs` for those under way. The rest are aborted, and run again in another replica. */
   close(): Promise<void>;

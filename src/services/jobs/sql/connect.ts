@@ -6,7 +6,10 @@ import { SqlJobs, type SqlJobsOptions } from './sql-jobs.js';
 
 /** Options of {@link connectPostgresJobs}. */
 export interface PostgresJobsOptions extends Omit<SqlJobsOptions, 'database'> {
-  /** Where the database is, such as `postgres://user:password@host:5432/database`. Of several hosts, with commas between them, the primary is used. */
+  /**
+   * Where the database is, such as `postgres://user:password@host:5432/database`. If you list several hosts, separated
+   * by commas, the primary is used.
+   */
   readonly url: string;
   /** Encrypts the connections. `true` trusts the platform's certificate authorities. @defaultValue as the url says */
   readonly tls?: boolean | EngineTlsOptions;

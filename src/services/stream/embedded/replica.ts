@@ -32,7 +32,11 @@ export const GROUP = 'streams';
 export interface StreamsLimits {
   /** How many keys all versioned streams may have together, up to 2^26. A key takes 50 to 100 bytes of memory. @defaultValue 1,000,000 */
   readonly maxKeys?: number;
-  /** At which size a file of records is full, in bytes. Retention frees the disk a file at a time. @defaultValue 16 MiB */
+  /**
+   * The size at which a new file of records begins, in bytes. Retention frees the disk a file at a time.
+   *
+   * @defaultValue 16 MiB
+   */
   readonly segmentBytes?: number;
 }
 
@@ -51,13 +55,13 @@ export type StreamsClientOptions = Omit<ClientOptions, 'state'> & StreamsOptions
 
 /** Streams in a process that is a member of their cluster. Closing them drains the consumers, and then stops the member. */
 export interface MemberStreams extends Streams {
-  /** For operators, `inspect` and metrics. */
+  /** This process's member of the cluster, for administration, `inspect` and metrics. */
   readonly member: ClusterCalls & Pick<Replica, 'node' | 'transport' | 'journal' | 'status' | 'ready' | 'serve'>;
 }
 
 /** Streams in a process that is a client of their cluster. */
 export interface ClientStreams<Cluster = ClusterCalls> extends Streams {
-  /** For operators. */
+  /** Calls that inspect and change the cluster. */
   readonly cluster: Cluster;
 }
 

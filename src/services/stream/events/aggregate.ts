@@ -43,13 +43,17 @@ export interface AggregateOptions<State, Command, Written, Event = Written> {
 
 /** Options of {@link Aggregate.execute}. */
 export interface ExecuteOptions extends CallOptions {
-  /** A command with this id among the last 1,000 ids of its key is not applied again. Up to 255 bytes. @defaultValue none */
+  /**
+   * An idempotency key of up to 255 bytes. The command is skipped if this id is among the last 1,000 of its key.
+   *
+   * @defaultValue none
+   */
   readonly id?: string | undefined;
-  /** For each of its events. @defaultValue none */
+  /** Headers for each event of the command. @defaultValue none */
   readonly headers?: Readonly<Record<string, string>> | undefined;
 }
 
-/** One key of an aggregate. */
+/** The current state of one key of an aggregate. */
 export interface AggregateState<State, Known = Position> {
   /** A copy of the state, which you may change. */
   readonly state: State;

@@ -19,7 +19,11 @@ import { currentOf, Versions, type Marks } from './versions.js';
 
 /** Options of {@link Projection.run}: those of `consume`, without the ones that would leave a gap. */
 export interface ProjectOptions extends Omit<ConsumeOptions, 'from' | 'maxAttempts' | 'whenTrimmed'>, CallOptions {
-  /** A new version is ready once it is less than this far behind the stream, in milliseconds from 500. @defaultValue 5000 */
+  /**
+   * A new version is ready once it is less than this far behind the stream, in milliseconds; at least 500.
+   *
+   * @defaultValue 5000
+   */
   readonly maxLagMs?: number;
 }
 
@@ -43,7 +47,7 @@ export interface Projector extends AsyncDisposable {
 export interface ProjectionStatus {
   /** The version to read; `null` while none is ready. */
   readonly current: number | null;
-  /** Those that have run and were not dropped, the lowest first, each with the lag of its group. */
+  /** The versions that have run and were not dropped, the lowest first, each with the lag of its group. */
   readonly versions: readonly (GroupStatus & { readonly version: number; readonly isReady: boolean })[];
 }
 
@@ -165,7 +169,7 @@ export class Projection<Written = unknown, Event = Written> {
     });
   }
 
-  /** Its versions, and how far each is. */
+  /** Returns the versions of the projection, each with its lag. */
   async status(options?: CallOptions): Promise<ProjectionStatus> {
     const signal = signalOf('status', options);
     const form = new RegExp(`^${this.name}-v([1-9]\\d{0,5})$`);

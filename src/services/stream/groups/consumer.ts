@@ -23,7 +23,7 @@ export interface ConsumerStatus {
   readonly stream: string;
   readonly group: string;
   readonly state: 'consuming' | 'draining' | 'closed';
-  /** Handlers that it waits for. */
+  /** The number of handlers that are running. */
   readonly running: number;
   readonly handled: number;
   /** Attempts that failed and are repeated. */
@@ -39,7 +39,7 @@ export interface ConsumerStatus {
     /** How long the partition has had pending records without finishing any, in milliseconds. */
     readonly stalledMs: number;
   }[];
-  /** Why it cannot join its group, or work on a partition. */
+  /** The reasons why the consumer cannot join its group or work on a partition. */
   readonly problems: readonly string[];
 }
 
@@ -81,7 +81,7 @@ export class Consumer implements AsyncDisposable {
     this.#serving.add(this.#consume());
   }
 
-  /** What it is doing now. This makes no request. */
+  /** Returns the consumer's current activity and counters. This makes no request. */
   status(): ConsumerStatus {
     const { link, stream, group } = this.#handling.parts;
     const partitions = Array.from(this.#runs, ({ assignment: { partition }, source, offset, end, progressAt }) => {

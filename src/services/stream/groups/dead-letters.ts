@@ -2,12 +2,12 @@ import { reasonWithCauses } from '../../../base/core/reason.js';
 import { storableReason } from '../../../io/sql/table.js';
 import type { NewRecord, StoredRecord } from '../engine.js';
 
-/** A record that a group has given up. */
+/** A record that a group stopped retrying, with its last error. */
 export interface DeadLetter<Data = unknown> {
-  /** Of the record. */
+  /** The record's id. */
   readonly id: string;
   readonly key: string | null;
-  /** As it was appended; its text if that is not JSON. */
+  /** The record's data as it was appended, or the raw text if that is not JSON. */
   readonly data: Data;
   readonly headers: Readonly<Record<string, string>>;
   /** Where the record was. */

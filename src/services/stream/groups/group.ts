@@ -42,7 +42,7 @@ export interface GroupWaitOptions extends CallOptions {
 
 /** Options of {@link Group.deadLetters}. */
 export interface DeadLettersOptions extends CallOptions {
-  /** How many of the oldest, up to 1,000 and about 1 MiB. @defaultValue 100 */
+  /** How many of the oldest dead letters to return, up to 1,000 and about 1 MiB. @defaultValue 100 */
   readonly limit?: number;
 }
 
@@ -55,7 +55,7 @@ export function checkGroupName(name: string): string {
   throw new InvalidOptionError('group', name, '1 to 48 letters, digits, _ and -');
 }
 
-/** A consumer group as any process sees it, also one that is not in it. Made by `Stream.group`. */
+/** Inspects and controls a consumer group from any process, without joining it. Made by `Stream.group`. */
 export class Group<Data = unknown> {
   readonly name: string;
   readonly #log: Log;
@@ -131,7 +131,7 @@ export class Group<Data = unknown> {
     return letters.slice(0, limit).map(toDeadLetter) as DeadLetter<Data>[];
   }
 
-  /** Forgets its dead letters, and says how many there were. */
+  /** Deletes the group's dead letters, and returns their number. */
   async dropDead(options?: CallOptions): Promise<number> {
     const given = signalOf('dropDead', options);
     const dead = await deadLogOf(this.#dead, this.name, given);

@@ -72,9 +72,13 @@ export interface ConsumeOptions extends LogOptions {
   readonly ttlMs?: number;
   /** How long `close`, `pause`, `seek` and a move of a partition wait for handlers, in milliseconds. @defaultValue 8000 */
   readonly drainMs?: number;
-  /** What the status of the group shows as the owner. @defaultValue a random text */
+  /** This consumer's name in the status of the group. @defaultValue a random name */
   readonly id?: string;
-  /** Gets each failed attempt with its record, and other failures without one. @defaultValue that of `Streams` */
+  /**
+   * Called with the record for each failed attempt, and without a record for other errors.
+   *
+   * @defaultValue that of `Streams`
+   */
   readonly onError?: ((error: unknown, record?: FailedRecord) => void) | undefined;
 }
 

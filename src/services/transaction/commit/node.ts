@@ -28,7 +28,7 @@ export interface CommitNodeEvents {
    * data. Without a listener, `onError` or `log` gets it.
    */
   heuristic: [report: HeuristicReport];
-  /** The participant here threw, or the log of decisions fails. Without a listener, `onError` or `log` gets it. */
+  /** The local participant threw, or the decision log failed. Without a listener, `onError` or `log` gets it. */
   problem: [problem: CommitProblem];
   /** The node's journal failed. Reopen the node. Without a listener or `onError` the error is uncaught. */
   failed: [error: unknown];
@@ -155,7 +155,7 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
    * recorded (see {@link settlements}), and reported as `heuristic` if the real decision differs.
    *
    * @param reason - who does it and why, in at most 1000 characters
-   * @throws QuorateError with code `not-in-doubt`, or `settled` when it was ended by hand in the other way
+   * @throws QuorateError with code `not-in-doubt`, or `settled` if an operator already chose the opposite decision
    * @throws what the participant throws: call it again
    */
   async settle(transaction: string, decision: CommitDecision, reason: string): Promise<void> {

@@ -79,7 +79,11 @@ export class CommitOperator implements AsyncDisposable {
     return (await this.#ask(node, { type: 'report' })) as CommitNodeReport;
   }
 
-  /** Has a node end its part of a transaction by hand: see {@link CommitNode.settle}. @throws as that, and as {@link Requests.request} */
+  /**
+   * Tells a node to commit or abort its part of a transaction: see {@link CommitNode.settle}.
+   *
+   * @throws as that, and as {@link Requests.request}
+   */
   async settle(node: NodeId, transaction: string, decision: CommitDecision, reason: string): Promise<void> {
     await this.#ask(node, { type: 'settle', transaction, decision, reason });
   }

@@ -30,7 +30,7 @@ export interface Participant {
    * Commits a prepared transaction. Treat an unknown transaction as already committed, and succeed. If this method
    * throws, it is retried until it succeeds.
    *
-   * @returns what became of the work, if that was decided by other means; else nothing
+   * @returns the actual outcome if an operator already ended the work; otherwise nothing
    */
   commit(transaction: string): Ending | Promise<Ending>;
   /**

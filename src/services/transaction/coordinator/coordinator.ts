@@ -58,7 +58,7 @@ export function openCoordinator(options: CoordinatorOptions): Coordinator {
 
 /** Runs transactions. Made by {@link openCoordinator}. */
 export class Coordinator implements AsyncDisposable {
-  /** What an operator can see and do. */
+  /** Lists, retries, aborts and settles the transactions of the store. */
   readonly operator: TransactionOperator;
   readonly #options: CoordinatorSettings;
   readonly #definitions: ReadonlyMap<string, AnySaga>;

@@ -31,9 +31,10 @@ export interface DatabaseWork<Result> {
 }
 
 /**
- * A branch that is done in a database exactly once, in whatever order its calls arrive: its result is stored in the same transaction as its work.
+ * Creates a branch that changes a database exactly once, even if calls are repeated or reordered. Its result is stored
+ * in the same transaction as its work.
  *
- * @param fence - of the database that it changes
+ * @param fence - a fence in the database that the branch changes
  * @throws InvalidOptionError
  */
 export function inDatabase<Result>(fence: BranchFence, work: DatabaseWork<Result>): RecallingBranch<Result> {

@@ -52,7 +52,7 @@ export class TransactionOperator {
    * Aborts a transaction: its steps are undone.
    *
    * @param reason - reported to callers that wait for the transaction
-   * @throws QuorateError with code `unknown-transaction`, or `decided` when another end was decided before
+   * @throws QuorateError with code `unknown-transaction`, or `decided` if the decision to commit was already made
    */
   async abort(id: string, reason = 'an operator aborted it'): Promise<void> {
     const error = storedError(new QuorateError('aborted-by-operator', reason));

@@ -93,7 +93,7 @@ export interface SagaErrorOptions {
 /** A kind of transaction. Made by {@link saga}. */
 export interface Saga<Input = unknown, Result = unknown> {
   readonly name: string;
-  /** Does its steps. */
+  /** The function that runs the steps. */
   readonly run: (step: Step, input: Input) => Result | Promise<Result>;
   readonly options: Required<SagaOptions> & SagaErrorOptions;
 }

@@ -24,7 +24,7 @@ export interface HalfMessagesOptions extends ReportOptions {
   readonly producer: string;
   /** Sends the messages. Its database may be another one than that of the local transactions. */
   readonly outbox: Outbox;
-  /** In the database of the local transactions. */
+  /** A fence in the database of the local transactions. */
   readonly fence: BranchFence;
   /**
    * How long a local transaction may take to begin, in milliseconds. After that time, a check can prevent it from
@@ -84,12 +84,13 @@ export class HalfMessages {
   }
 
   /**
-   * Runs a local transaction with a message that is sent if it commits. Calling it again with the same id does nothing twice, also while
-   * the first call runs. Messages with the same key are sent in the order of their transactions.
+   * Runs a local transaction with a message that is sent if it commits. Calling it again with the same id does nothing
+   * twice, also while the first call runs. Messages with the same key are sent in the order of their transactions.
    *
    * @returns what `work` returns
    * @throws what `work` throws, and as {@link BranchFence.run}; the message is sent if the transaction did commit
-   * @throws QuorateError with code `checked-too-early`: the transaction began so late that a check had ended it; nothing happened
+   * @throws QuorateError with code `checked-too-early`: the transaction began so late that a check had discarded the
+   * message; nothing happened
    */
   async send<Result>(message: OutboxMessage, work: (query: Query) => Result | Promise<Result>): Promise<Result> {
     const { key, body, id = randomId() } = checkOptions('message', message, 'an object with key and body');

@@ -49,9 +49,9 @@ const TRACE_COLUMN = 'traceparent text';
 
 /** How many messages a table has. */
 export interface MessageCount {
-  /** Those that were not sent yet, with those that failed. */
+  /** The number of unsent messages, including failed ones. */
   readonly waiting: number;
-  /** Those that failed, and wait to be sent again. */
+  /** The number of messages that failed, and wait for a retry. */
   readonly failing: number;
   /** For how long the oldest has waited, in milliseconds. */
   readonly oldestMs: number;

@@ -35,9 +35,9 @@ export interface RelayOptions extends ReportOptions {
    * @defaultValue 30,000
    */
   readonly timeoutMs?: number;
-  /** How often it looks for messages that other processes added, and that are due again, in milliseconds. @defaultValue 1000 */
+  /** How often to poll for messages of other processes and for due retries, in milliseconds. @defaultValue 1000 */
   readonly pollMs?: number;
-  /** After how long other processes take over from one that died, in milliseconds. @defaultValue 10,000 */
+  /** How long until other relays take over the keys of a relay that died, in milliseconds. @defaultValue 10,000 */
   readonly ttlMs?: number;
 }
 

@@ -49,7 +49,7 @@ export interface FailedDelivery {
   readonly attempt: number;
   /** Whether it is rejected: the broker passes it to the dead letter exchange of the queue, or drops it if there is none. */
   readonly isDead: boolean;
-  /** As it came. Logs do not get it. */
+  /** The raw content of the message. It is never logged. */
   readonly content: Uint8Array;
 }
 
@@ -80,7 +80,11 @@ export interface RabbitMqConsumerOptions extends LogOptions {
   readonly maxBackoffMs?: number;
   /** How long `close` waits for handlers, in milliseconds. @defaultValue 8000 */
   readonly drainMs?: number;
-  /** Gets each failed attempt with its message, and failures of the connection without one. @defaultValue `log` gets them */
+  /**
+   * Called with the message for each failed attempt, and without one for errors of the connection.
+   *
+   * @defaultValue `log` gets them
+   */
   readonly onError?: ((error: unknown, failed?: FailedDelivery) => void) | undefined;
   /** @defaultValue the system's */
   readonly clock?: Clock;

@@ -22,7 +22,11 @@ import {
 
 /** Options of {@link MemoryTransactionStore}. */
 export interface MemoryTransactionStoreOptions {
-  /** How many transactions it holds, those that have ended included; one more is refused. @defaultValue 100,000 */
+  /**
+   * The most transactions that the store holds, including ended ones. Further ones are refused.
+   *
+   * @defaultValue 100,000
+   */
   readonly maxTransactions?: number;
   /** @defaultValue `systemClock` */
   readonly clock?: Clock;

@@ -5,7 +5,7 @@ import type { transactionState } from './state.js';
 import { idToFind, LIST_OPTIONS, type TransactionStore } from './store.js';
 
 /**
- * Keeps transactions in a replicated state: they go on while a majority of its members lives, without a database.
+ * Keeps transactions in a replicated state: they need no database, and go on while a majority of the members is up.
  *
  * @param calls - `member.state` of a member or a client whose state is {@link transactionState}
  */

@@ -23,7 +23,7 @@ export interface TransactionRecord {
    */
   readonly owner: string | null;
   readonly input: string;
-  /** What it ended with. */
+  /** The transaction's result, or the error that aborted it. */
   readonly output: string | null;
   /** The number of failed attempts in a row. */
   readonly attempts: number;
@@ -83,7 +83,7 @@ export interface ClaimOptions {
   readonly names: readonly string[];
   /** How long the claim holds unless it is renewed. */
   readonly leaseMs: number;
-  /** How many at most. */
+  /** The most transactions to claim. */
   readonly limit: number;
 }
 
@@ -126,7 +126,8 @@ export interface TransactionStore {
   /** Extends this owner's claims to `leaseMs` from now. Claims that other owners have taken are not changed. */
   renew(owner: string, ids: readonly string[], leaseMs: number): Promise<void>;
   /**
-   * Changes a transaction. Resolves with `false`, and changes nothing, when the token is old or another end was decided: the first decision wins.
+   * Changes a transaction. Resolves with `false`, and changes nothing, when the token is old or the opposite decision
+   * is stored: the first decision wins.
    */
   update(id: string, token: number, change: TransactionChange): Promise<boolean>;
   /** The transactions that have not ended, by name. */

@@ -36,7 +36,7 @@ export interface XaOptions {
    * In MariaDB and MySQL: the `formatID` of new branches. Pass 1 for MySQL, whose crash recovery may roll back prepared branches of any other
    * format. Set it in all processes together, then run `FLUSH BINARY LOGS`. Version 0.1.0 cannot end such branches.
    *
-   * @defaultValue a number of this package
+   * @defaultValue quorate's own format number
    */
   readonly formatId?: 1;
   /** The table of the fence. @defaultValue `'quorate_fence'` */
@@ -186,7 +186,8 @@ export class XaBranches {
    *
    * @param branch - one of {@link prepared}
    * @param reason - who does it and why: kept in the table of the fence, see {@link settled}
-   * @throws InvalidOptionError; QuorateError with code `not-prepared`, or `settled` when it was to be ended by hand in the other way
+   * @throws InvalidOptionError; QuorateError with code `not-prepared`, or `settled` if an operator already chose the
+   * opposite decision
    * @throws QuorateError with code `branch-busy`: in MariaDB and MySQL, the connection that prepared it is still open
    */
   async settle(branch: BranchId, decision: 'commit' | 'abort', reason: string): Promise<void> {

@@ -10,7 +10,7 @@ export interface Attempt {
 
 /** What the nodes of two-phase commit send each other. */
 export type TwoPhaseMessage =
-  /** The coordinator wants a vote. Who takes part alone and would vote yes commits instead, and says so. */
+  /** The coordinator wants a vote. A sole participant that would vote yes commits at once, and answers `committed`. */
   | (Attempt & { readonly type: 'prepare'; readonly participants: readonly NodeId[] })
   | (Attempt & { readonly type: 'vote'; readonly vote: Vote })
   | (Attempt & { readonly type: 'decision'; readonly decision: CommitDecision })
