@@ -109,6 +109,7 @@ export default defineConfig(
     ignores: [
       'dist',
       'docs/{api,site}',
+      'docs/.vitepress/{pages,.temp,cache,from-folder.js}',
       'coverage',
       '.mutants',
       '**/node_modules',

@@ -4,9 +4,9 @@ export default {
     // What package.json exports, tests and configurations is found without being listed here.
     '.': {
       entry: [
-        'scripts/{bench,check,matrix,quorum-guide,site,size}.ts',
+        'scripts/{bench,check,llms,matrix,quorum-guide,site,size}.ts',
         'scripts/matrix/programs/*',
-        'scripts/{build-when-needed,count-tests,site-plugin}.js',
+        'scripts/{build-when-needed,count-tests,site-api,site-plugin}.js',
         'examples/*/main.ts',
         'examples/seats/{serve,page/page}.ts',
         'test/**/*.test.ts',

@@ -9,10 +9,10 @@ export default {
   tsconfig: 'tsconfig.build.json',
   // What two entries export is described in the first: machines in `raft/core`, so that `raft` has what programs need.
   entryPoints: entries.map(({ source }) => source).sort((a, b) => Number(isCore(b)) - Number(isCore(a))),
-  projectDocuments: ['docs/guide/*.md', 'docs/guide/engines/*.md', 'docs/guide/disasters/*.md'],
   out: 'docs/api',
-  readme: 'docs/reference.md',
-  plugin: ['./scripts/typedoc-plugin.js'],
+  readme: 'none',
+  plugin: ['./scripts/typedoc-plugin.js', './scripts/typedoc-usage.js'],
+  groupOrder: ['Classes', 'Functions', 'Variables', 'Errors', 'Types', '*', 'Machine', 'Inner', 'Deprecated'],
   excludePrivate: true,
   excludeInternal: true,
   disableSources: true,

@@ -20,4 +20,5 @@ export async function buildPlayground(folder: string): Promise<void> {
     silent: true,
   });
   for (const file of ['index.html', 'playground.css']) copyFileSync(join(SOURCES, file), join(folder, file));
+  copyFileSync('docs/pictures/logo.svg', join(folder, 'logo.svg'));
 }

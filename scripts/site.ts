@@ -1,16 +1,67 @@
-/**
- * Makes the site: the playground, the guides and the API reference, in one folder that opens without a server. Run:
- * npm run site. With `--playground` it makes only the playground.
- */
+/** Makes the site in `docs/site`: the start page, the guides, the API reference and the playground. */
 import { execFileSync } from 'node:child_process';
+import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { dirname, join, posix } from 'node:path';
+import { Command } from 'commander';
 import { buildPlayground } from './site-playground.js';
 
 const SITE = 'docs/site';
+/** Where all pages are gathered for VitePress. */
+const PAGES = 'docs/.vitepress/pages';
 
-await buildPlayground(SITE);
-if (!process.argv.includes('--playground')) {
-  const plugins = ['typedoc-plugin', 'site-plugin'].flatMap((name) => ['--plugin', `./scripts/${name}.js`]);
-  const lenient = ['--logLevel', 'Error', '--treatWarningsAsErrors', 'false']; // `npm run docs` is the check
-  execFileSync('npx', ['typedoc', ...lenient, '--out', `${SITE}/api`, ...plugins], { stdio: 'inherit' });
+const flags = new Command('npm run site --')
+  .description(`Makes the site in ${SITE}.`)
+  .option('--serve', 'serve the site on this machine; it is made first if it is missing')
+  .option('--playground', 'make only the playground')
+  .parse()
+  .opts<{ serve?: true; playground?: true }>();
+
+if (flags.playground) {
+  await buildPlayground(`${SITE}/playground`);
+  console.log(`Open ${SITE}/playground/index.html in a browser.`);
+} else if (flags.serve) {
+  if (!existsSync(`${SITE}/index.html`)) await build();
+  run('vitepress', 'preview', 'docs');
+} else {
+  await build();
+  console.log(`Open ${SITE}/index.html in a browser. Search needs a server: npm run site -- --serve`);
 }
-console.log(`Open ${SITE}/index.html in a browser.`);
+
+async function build(): Promise<void> {
+  rmSync(PAGES, { recursive: true, force: true });
+  console.log('1/3 The guides and the playground');
+  const inFolders = ['docs/guide', 'docs/decisions'].flatMap((folder) =>
+    readdirSync(folder, { recursive: true, encoding: 'utf8' }).map((file) => posix.join(folder, file)),
+  );
+  const single = ['docs/index.md', 'docs/architecture.md', 'docs/performance.md', 'CHANGELOG.md', 'CONTRIBUTING.md'];
+  for (const file of [...single, ...inFolders]) if (file.endsWith('.md')) copyPage(file);
+  cpSync('docs/pictures', `${PAGES}/pictures`, { recursive: true, filter: (file) => !/\.(ts|json)$/.test(file) });
+  cpSync('docs/operations', `${PAGES}/public/operations`, { recursive: true });
+  cpSync('docs/pictures/logo.svg', `${PAGES}/public/logo.svg`);
+  await buildPlayground(`${PAGES}/public/playground`);
+
+  console.log('2/3 The API reference');
+  const output = ['--out', `${PAGES}/api`, '--navigationJson', `${PAGES}/api.json`];
+  run('typedoc', '--options', 'scripts/site-api.js', '--logLevel', 'Error', ...output);
+
+  console.log('3/3 The pages, which take some minutes');
+  run('vitepress', 'build', 'docs');
+  rmSync(PAGES, { recursive: true });
+}
+
+/** On the site, the top of the repository and `docs` are one folder. So the links of a page are made anew. */
+function copyPage(file: string): void {
+  const placeOf = (path: string): string => `/${path.replace(/^docs\//, '')}`;
+  const text = readFileSync(file, 'utf8').replace(
+    /(?<=\]\()[\w./-]+\.[a-z]+(?=[#)])/g,
+    (link) => placeOf(posix.join(dirname(file), link)),
+  );
+  const copy = join(PAGES, placeOf(file));
+  mkdirSync(dirname(copy), { recursive: true });
+  writeFileSync(copy, text);
+}
+
+function run(...command: readonly string[]): void {
+  const env = { ...process.env, NODE_OPTIONS: '--max-old-space-size=8192' };
+  execFileSync('npx', ['--no', '--', ...command], { stdio: 'inherit', env });
+}

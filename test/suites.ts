@@ -8,7 +8,7 @@ export type Suite = 'quick' | 'system' | 'all';
 
 const SYSTEM_FILE = /\.system\.test\.ts$|^(examples|tooling|released|attacks)\//;
 /** These only read files, and tell at once of a passage or a name that has moved. */
-const QUICK_TOOLING = /^tooling\/(lockfiles|missing-options|mutants|reference|suites)\.test\.ts$/;
+const QUICK_TOOLING = /^tooling\/(lockfiles|missing-options|manual|mutants|suites)\.test\.ts$/;
 /** A quick file with such an import has more cases where servers are installed. */
 const ASKS_FOR_SERVERS = /\/(installed|databases)\.js';/;
 

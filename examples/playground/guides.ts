@@ -3,25 +3,27 @@ import { h } from './dom.js';
 /** A page of the guides, and the section that tells more. */
 export interface Guide {
   readonly title: string;
+  /** Its file in `docs/guide`, without the ending. */
+  readonly page: string;
   readonly section: string;
 }
 
 /** The places of the guides to which the page leads. */
 export const guides = {
-  raft: { title: 'Raft', section: 'raft-a-replicated-log' },
-  start: { title: 'Raft', section: 'start-a-cluster' },
-  outcomes: { title: 'Raft', section: 'proposals-and-their-three-outcomes' },
-  members: { title: 'Raft', section: 'changing-the-members' },
-  guarantees: { title: 'Raft', section: 'what-is-guaranteed' },
-  majority: { title: 'Raft', section: 'when-the-majority-is-lost-for-good' },
-  lostDisk: { title: 'Storage', section: 'a-member-that-has-lost-data' },
-  simulation: { title: 'Testing', section: 'simulation' },
-  balancer: { title: 'Load balancers', section: 'which-one' },
-  locks: { title: 'Locks and elections', section: 'a-lock-alone-is-not-safe' },
-  state: { title: 'Replicated state', section: 'a-state-that-all-members-have' },
+  raft: { title: 'Raft', page: 'raft', section: 'raft-a-replicated-log' },
+  start: { title: 'Raft', page: 'raft', section: 'start-a-cluster' },
+  outcomes: { title: 'Raft', page: 'raft', section: 'proposals-and-their-three-outcomes' },
+  members: { title: 'Raft', page: 'raft', section: 'changing-the-members' },
+  guarantees: { title: 'Raft', page: 'raft', section: 'what-is-guaranteed' },
+  majority: { title: 'Raft', page: 'raft', section: 'when-the-majority-is-lost-for-good' },
+  lostDisk: { title: 'Storage', page: 'storage', section: 'a-member-that-has-lost-data' },
+  simulation: { title: 'Testing', page: 'testing', section: 'simulation' },
+  balancer: { title: 'Load balancers', page: 'balancer', section: 'which-one' },
+  locks: { title: 'Locks and elections', page: 'locks', section: 'a-lock-alone-is-not-safe' },
+  state: { title: 'Replicated state', page: 'state', section: 'a-state-that-all-members-have' },
 } as const satisfies Readonly<Record<string, Guide>>;
 
 /** A link to a guide of the site. */
-export function guideLink({ title, section }: Guide): HTMLAnchorElement {
-  return h('a', { href: `api/documents/${title.replaceAll(' ', '_')}.html#${section}` }, `Guide: ${title}`);
+export function guideLink({ title, page, section }: Guide): HTMLAnchorElement {
+  return h('a', { href: `../guide/${page}.html#${section}` }, `Guide: ${title}`);
 }

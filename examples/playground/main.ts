@@ -14,6 +14,10 @@ interface Tab {
   follow?(fragment: string): void;
 }
 
+// The site keeps there whether its reader chose light or dark pages.
+const appearance = location.protocol === 'file:' ? null : localStorage.getItem('vitepress-theme-appearance');
+if (appearance === 'light' || appearance === 'dark') document.documentElement.style.colorScheme = appearance;
+
 /** By the fragments that lead to them; each is made when people first go there. */
 const makers: Readonly<Record<string, () => Tab>> = {
   balancing: () => new BalancingTab(),
@@ -31,7 +35,7 @@ function choose(): Tab {
   made.set(name, chosen);
   chosen.follow?.(fragment);
   document.querySelector('main')!.replaceChildren(chosen.element);
-  for (const link of document.querySelectorAll('nav a')) {
+  for (const link of document.querySelectorAll('.scenes a')) {
     if (link.getAttribute('href') === `#${name}`) link.setAttribute('aria-current', 'page');
     else link.removeAttribute('aria-current');
   }

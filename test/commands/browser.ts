@@ -1,20 +1,15 @@
-import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { chromium, type Browser } from 'playwright-core';
+import type { Browser } from 'playwright-core';
 import { build } from 'tsup';
 import { WebSocket } from 'ws';
+import { launchChromium } from '../browser/chromium.js';
 import { checkPlayground } from '../browser/playground.js';
 import { report, type Report } from '../browser/report.js';
 import type { WebSocketSettings } from '../browser/websocket/settings.js';
 import { Site } from '../browser/websocket/site.js';
-
-/** Where Debian's package `chromium` puts it; `CHROMIUM` names another one. */
-const executablePath = process.env.CHROMIUM ?? '/usr/bin/chromium';
-
-/** No sandbox: it does not work for the superuser, who runs checks in containers; the page is our own. */
-const args = ['--no-sandbox', '--disable-gpu', '--disable-background-networking', '--disable-component-update'];
 
 /** Bundles the program with all that it imports, as one script without modules. */
 async function bundle(folder: string): Promise<string> {
@@ -105,12 +100,9 @@ function tellKits(found: Report, expected = found): boolean {
 }
 
 async function main(): Promise<number> {
-  if (!existsSync(executablePath)) {
-    console.error(`no Chromium at ${executablePath}: install Debian's package chromium, or name one by CHROMIUM`);
-    return 2;
-  }
+  const browser = await launchChromium();
+  if (browser === null) return 2;
   const folder = mkdtempSync(join(tmpdir(), 'quorate-browser-'));
-  const browser = await chromium.launch({ executablePath, args });
   try {
     const expected = await withSite(inNode);
     console.log('in Node');

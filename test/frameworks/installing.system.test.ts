@@ -84,8 +84,8 @@ describe('a bundle of every import, without optional packages, runs and names th
   });
 });
 
-describe('Jest, set up as the README says, runs a test that uses a store and a transport', { timeout: 300_000 }, () => {
-  const [, setting] = /### Jest[^]*?```json\n([^]*?)```/.exec(readFileSync('README.md', 'utf8'))!;
+describe('Jest, set up as the guide says, runs a test that uses a store and a transport', { timeout: 300_000 }, () => {
+  const [, setting] = /## Jest[^]*?```json\n([^]*?)```/.exec(readFileSync('docs/guide/requirements.md', 'utf8'))!;
   const test = `import { Mutex } from 'quorate/coordination';
     import { connectStore, openStore } from 'quorate/coordination/node';
     import { wasNotSent } from 'quorate/core';

@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import type { Run } from '../../examples/playground/cluster/run.js';
 import { opening, tour, type Step } from '../../examples/playground/cluster/story.js';
@@ -60,11 +60,8 @@ it.each([opening as Step, ...tour].map((step, i, all) => ({ title: step.title, s
 );
 
 it('leads only to sections that the guides have', () => {
-  const texts = readdirSync('docs/guide')
-    .filter((file) => file.endsWith('.md'))
-    .map((file) => readFileSync(`docs/guide/${file}`, 'utf8'));
-  const missing = Object.values(guides).filter(({ title, section }) => {
-    const text = texts.find((one) => one.includes(`\ntitle: ${title}\n`)) ?? '';
+  const missing = Object.values(guides).filter(({ page, section }) => {
+    const text = readFileSync(`docs/guide/${page}.md`, 'utf8');
     const headings = Array.from(text.matchAll(/^#+ (.*)$/gm), ([, heading]) => heading!);
     const slugs = headings.map((heading) =>
       heading

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { defaultValue } from '../../scripts/typedoc-plugin.js';
+import { afterFirstParagraph } from '../../scripts/typedoc-usage.js';
 
 /** What the reference shows for a default, of which TypeDoc made a block of code. */
 function shown(text: string): string {
@@ -26,4 +27,13 @@ it.each(['none', 'that of the transport', '1st of all'])('the default %j is show
 it('a default with markup of its own stays as it is', () => {
   const content = [{ kind: 'text', text: 'that of ' } as const, { kind: 'code', text: '`open`' } as const];
   expect(defaultValue(content)).toEqual(content);
+});
+
+it.each([
+  [['One.'], 'One.\n\nEXAMPLE'],
+  [['One.\n\nTwo.\n\nThree.'], 'One.\n\nEXAMPLE\n\nTwo.\n\nThree.'],
+  [['One ', 'more.\n\nTwo.'], 'One more.\n\nEXAMPLE\n\nTwo.'],
+])('the example of the docstring %j follows its first paragraph', (texts, expected) => {
+  const parts = texts.map((text) => ({ kind: 'text', text }) as const);
+  expect(afterFirstParagraph(parts, 'EXAMPLE').reduce((all, { text }) => all + text, '')).toBe(expected);
 });

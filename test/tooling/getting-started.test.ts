@@ -7,12 +7,16 @@ import { blocksOf, GuideProgram, type RunningProgram } from './guide-program.js'
 
 const ids = ['a', 'b', 'c'];
 const [store = '', jobs = '', sqlLine = '', redisLine = '', job = '', etcdLine = '', postgresLine = ''] =
-  blocksOf('README.md');
+  blocksOf('docs/guide/getting-started.md');
 
-describe('the first program of the README', () => {
+describe('the replicated store of the first steps', () => {
   let program: GuideProgram;
   beforeAll(async () => void (program = await GuideProgram.open(store, 4100)), 120_000);
   afterAll(() => program.close());
+
+  it('is also the program of the README', () => {
+    expect(blocksOf('README.md')).toEqual([store]);
+  });
 
   it('has 25 lines at most', () => {
     expect(store.trimEnd().split('\n').length).toBeLessThanOrEqual(25);
@@ -29,7 +33,7 @@ describe('the first program of the README', () => {
   });
 });
 
-describe('the schedule and the queue of the README', () => {
+describe('the schedule and the queue of the first steps', () => {
   /** With a slot each second. The replica that is killed may repeat a mail that it had sent. */
   async function expectEachSlot(line?: string, env: NodeJS.ProcessEnv = {}): Promise<void> {
     const source = jobs.replace('0 3 * * *', '* * * * * *').replace(/^const jobs = .*\n/m, (own) => line ?? own);
@@ -68,7 +72,7 @@ describe('the schedule and the queue of the README', () => {
   });
 });
 
-describe('the lock of the README', () => {
+describe('the lock of the first steps', () => {
   /** The job with another line in place of the one that opens the store. */
   function jobWith(line: string): string {
     expect(line).toMatch(/^const store = .*\n$/);

@@ -1,0 +1,50 @@
+import { readFileSync } from 'node:fs';
+import { defineConfig, type DefaultTheme } from 'vitepress';
+import { readApiIndex } from './api-index.js';
+import { linkToApi } from './api-links.js';
+import { sidebars } from './sidebars.js';
+
+const index = readApiIndex();
+const fromFolder = readFileSync('docs/.vitepress/from-folder.js', 'utf8');
+
+/** Of a page of the API reference, search knows the title and the first paragraph. */
+const search: DefaultTheme.LocalSearchOptions = {
+  detailedView: true,
+  _render(source, page, markdown) {
+    if (!page.relativePath.startsWith('api/')) return markdown.render(source, page);
+    const [title, ...blocks] = source.replace(/^```[^]*?^```$|<div[^]*?<\/div>/gm, '').split(/\n{2,}/);
+    return markdown.render(`${title}\n\n${blocks.find((block) => /^[^#|]/.test(block)) ?? ''}`, page);
+  },
+  miniSearch: { searchOptions: { boostDocument: (id: string) => (id.startsWith('/guide/') ? 2 : 1) } },
+};
+
+export default defineConfig({
+  title: 'quorate',
+  description: 'Distributed-systems primitives for TypeScript',
+  lang: 'en',
+  srcDir: '.vitepress/pages',
+  outDir: 'site',
+  metaChunk: true,
+  head: [['link', { rel: 'icon', href: '/logo.svg' }]],
+  transformHead: ({ page }) => [['script', { 'data-root': `.${'/..'.repeat(page.split('/').length - 1)}` }, fromFolder]],
+  markdown: {
+    // As on GitHub, so that the same links work there.
+    anchor: { slugify: (heading) => heading.toLowerCase().replace(/[^\p{L}\p{N}_ -]/gu, '').replaceAll(' ', '-') },
+    attrs: { disable: true },
+    config: (markdown) => linkToApi(markdown, index),
+  },
+  vite: { build: { chunkSizeWarningLimit: 8000 } }, // the index of the search, which is loaded when it is used
+  themeConfig: {
+    logo: '/logo.svg',
+    nav: [
+      { text: 'Guides', link: '/guide/getting-started', activeMatch: '^/guide/' },
+      { text: 'API', link: '/api/', activeMatch: '^/api/' },
+      { text: 'Playground', link: '/playground/index.html', target: '_self', noIcon: true },
+      { text: 'Performance', link: '/performance' },
+    ],
+    sidebar: sidebars(index),
+    outline: [2, 3],
+    search: { provider: 'local', options: search },
+    footer: { message: 'MIT licence' },
+  },
+});

@@ -1,0 +1,4 @@
+import './pages.css';
+import './start.css';
+
+export { default } from 'vitepress/theme-without-fonts';

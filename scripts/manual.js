@@ -1,0 +1,46 @@
+/** The table of contents of the manual. The site's sidebar, the groups of the API reference and `llms.txt` follow it. */
+import { readFileSync } from 'node:fs';
+import { parse } from 'yaml';
+
+/** The files of `docs/guide`, in the order of reading. */
+const SECTIONS = {
+  'Start here': 'getting-started choosing guarantees core requirements replicated-kv how-it-is-tested',
+  'Spread load': 'balancer layers hashing health http resilience rate-limits cache',
+  'Call services': 'rpc grpc protobuf connect frameworks',
+  'Detect failures': 'detector membership id',
+  'Replicate data': 'state state-releases state-testing session-tokens replicas merge shards clocks',
+  'Coordinate processes': `coordination locks registry tasks kubernetes etcd-api
+    engines/etcd engines/sql engines/redis engines/consul engines/zookeeper engines/nats`,
+  'Run jobs': 'jobs schedules engines/jobs-embedded engines/jobs-sql engines/jobs-redis engines/jobs-operating',
+  'Stream events': `stream event-sourcing engines/stream-embedded engines/stream-sql engines/stream-redis
+    engines/stream-nats engines/stream-kafka engines/stream-operating`,
+  'Commit across services': 'transactions databases orms outbox engines/rabbitmq commit',
+  'Reach consensus': 'raft paxos registers zab primary-backup quorum sessions',
+  'Send and store bytes': 'transport requests codec storage host',
+  'Test your system': 'testing explorer linearizability conformance',
+  Operate: 'production operations inspect metrics stateful-set supervisor config errors',
+  Recover: `disasters/index disasters/lost-disk disasters/lost-majority disasters/restore disasters/full-disk
+    disasters/old-copy disasters/new-addresses disasters/wrong-clock`,
+};
+
+/**
+ * @typedef {object} Guide
+ * @property {string} path from `docs`, such as `guide/raft.md`
+ * @property {string} title
+ * @property {string} description one sentence
+ * @property {string[]} api the import paths that it explains, without `quorate/`
+ */
+
+/** @type {readonly { title: string, guides: Guide[] }[]} */
+export const sections = Object.entries(SECTIONS).map(([title, names]) => ({
+  title,
+  guides: names.split(/\s+/).map((name) => readGuide(`guide/${name}.md`)),
+}));
+
+export const guides = sections.flatMap((section) => section.guides);
+
+/** @param {string} path @returns {Guide} */
+function readGuide(path) {
+  const [, frontMatter = ''] = /^---\n([^]*?)\n---\n/.exec(readFileSync(`docs/${path}`, 'utf8')) ?? [];
+  return { path, title: '', description: '', api: [], .../** @type {Partial<Guide>} */ (parse(frontMatter)) };
+}

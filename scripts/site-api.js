@@ -1,0 +1,33 @@
+/** The options with which TypeDoc writes the API reference as pages of the site. */
+import options from '../typedoc.config.js';
+import { sections } from './manual.js';
+
+/** @type {Partial<import('typedoc').TypeDocOptions> & import('typedoc-plugin-markdown').PluginOptions} */
+export default {
+  ...options,
+  plugin: ['typedoc-plugin-markdown', './typedoc-plugin.js', './typedoc-usage.js', './site-plugin.js'],
+  groupOrder: [...sections.map(({ title }) => title), ...(options.groupOrder ?? [])],
+  skipErrorChecking: true, // `npm run docs` is the check
+  treatWarningsAsErrors: false,
+  entryFileName: 'index',
+  navigation: { includeGroups: true, includeFolders: false },
+  hidePageHeader: true,
+  hideBreadcrumbs: true,
+  pageTitleTemplates: {
+    index: 'API reference',
+    module: ({ name }) => (name === 'quorate' ? name : `quorate/${name}`),
+    member: ({ rawName }) => rawName,
+  },
+  useCodeBlocks: true,
+  expandParameters: true,
+  sanitizeComments: true,
+  useHTMLEncodedBrackets: true,
+  indexFormat: 'table',
+  parametersFormat: 'table',
+  interfacePropertiesFormat: 'table',
+  classPropertiesFormat: 'table',
+  typeAliasPropertiesFormat: 'table',
+  typeDeclarationFormat: 'table',
+  propertyMembersFormat: 'table',
+  tableColumnSettings: { hideInherited: true, hideOverrides: true, hideModifiers: true, hideSources: true },
+};

@@ -1,0 +1,81 @@
+/**
+ * Shows how to use each exported name: its example or its import line follows the first paragraph of its docstring. Also sorts
+ * the names of a module into groups, so that errors, inner names and deprecated names stand apart.
+ */
+import { CommentTag, Converter, ReflectionKind } from 'typedoc';
+import { readExamples } from './api-examples.js';
+
+/** @typedef {import('typedoc').DeclarationReflection} Declaration */
+/** @typedef {import('typedoc').CommentDisplayPart} Part */
+
+const TYPES = ReflectionKind.Interface | ReflectionKind.TypeAlias;
+
+/** @param {import('typedoc').Application} app */
+export function load(app) {
+  app.converter.on(Converter.EVENT_RESOLVE_BEGIN, ({ project }) => {
+    const examples = examplesIn(project);
+    for (const module of project.children ?? []) {
+      for (const one of module.children?.filter((child) => !child.isReference()) ?? []) {
+        const comment = one.signatures?.[0]?.comment ?? one.comment;
+        if (comment === undefined) continue;
+        const group = groupOf(one);
+        if (group !== undefined) {
+          comment.removeTags('@group');
+          comment.blockTags.push(new CommentTag('@group', [{ kind: 'text', text: group }]));
+        }
+        comment.summary = afterFirstParagraph(comment.summary, usageOf(one, module.name, examples.get(one)));
+      }
+    }
+  });
+}
+
+/** @param {import('typedoc').ProjectReflection} project @returns {Map<unknown, string>} by what each is the example of */
+function examplesIn(project) {
+  const pairs = readExamples().flatMap(({ module, names, text }) => {
+    const children = project.children?.find(({ name }) => `quorate/${name}` === module)?.children ?? [];
+    return children
+      .filter(({ name }) => names.includes(name))
+      .map((one) => /** @type {const} */ ([one.isReference() ? one.getTargetReflectionDeep() : one, text]));
+  });
+  return new Map(pairs);
+}
+
+/** @param {Declaration} one @returns {string | undefined} none where the docstring or the kind decides */
+function groupOf(one) {
+  if (one.isDeprecated()) return 'Deprecated';
+  if ([one, ...(one.signatures ?? [])].some(({ comment }) => comment?.getTag('@group'))) return undefined;
+  if (one.kindOf(TYPES)) return 'Types';
+  if (one.kindOf(ReflectionKind.Class) && one.name.endsWith('Error')) return 'Errors';
+  return undefined;
+}
+
+/** @param {Declaration} one @param {string} module @param {string} [example] */
+function usageOf(one, module, example = '') {
+  if (new RegExp(`^import [^;]*\\b${one.name}\\b[^;]* from `, 'm').test(example)) return example;
+  const line = `import ${one.kindOf(TYPES) ? 'type ' : ''}{ ${one.name} } from 'quorate/${module}';`;
+  return `\`\`\`ts\n${line}\n\`\`\`\n\n${example}`;
+}
+
+/**
+ * @param {readonly Part[]} parts
+ * @param {string} markdown
+ * @returns {Part[]}
+ */
+export function afterFirstParagraph(parts, markdown) {
+  /** @type {Part[]} */
+  const inserted = [
+    { kind: 'text', text: '\n\n' },
+    { kind: 'code', text: markdown },
+  ];
+  const at = parts.findIndex(({ kind, text }) => kind === 'text' && text.includes('\n\n'));
+  if (at === -1) return [...parts, ...inserted];
+  const { text } = /** @type {Part} */ (parts[at]);
+  const end = text.indexOf('\n\n');
+  return [
+    ...parts.slice(0, at),
+    { kind: 'text', text: text.slice(0, end) },
+    ...inserted,
+    { kind: 'text', text: text.slice(end) },
+    ...parts.slice(at + 1),
+  ];
+}

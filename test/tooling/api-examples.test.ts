@@ -1,0 +1,58 @@
+import { execFileSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { readExamples } from '../../scripts/api-examples.js';
+import { guides } from '../../scripts/manual.js';
+import { calledNames, type CalledName } from './called-names.js';
+import { printedLines, promisedLines } from './example-output.js';
+import { canRun, withServers } from './example-servers.js';
+import { UserProject } from './user-project.js';
+
+const examples = readExamples();
+const ofStartPage = readFileSync('docs/index.md', 'utf8').matchAll(/^```ts \[(.*)\]\n([^]*?)^```$/gm);
+const programs = [
+  ...examples.map(({ module, names, code }) => ({ title: `${names[0]} of ${module}`, code })),
+  ...Array.from(ofStartPage, ([, title, code]) => ({ title: `${title} on the start page`, code: code! })),
+];
+let project: UserProject;
+let called: CalledName[];
+
+beforeAll(() => {
+  execFileSync(process.execPath, ['scripts/build-when-needed.js'], { stdio: 'pipe' });
+  project = new UserProject();
+  called = calledNames();
+}, 600_000);
+
+afterAll(() => project.close());
+
+describe('each exported name that programs use', () => {
+  it('has one example, unless it is a constant', () => {
+    const examplesOf = ({ name, modules }: CalledName) =>
+      examples.filter(({ module, names }) => modules.includes(module) && names.includes(name));
+    expect(called.length).toBeGreaterThan(examples.length);
+    expect(called.filter((one) => !one.isConstant && examplesOf(one).length !== 1)).toEqual([]);
+  });
+
+  it('is named in a guide', () => {
+    const texts = guides.map(({ path }) => readFileSync(`docs/${path}`, 'utf8')).join('');
+    const words = new Set(texts.match(/```[^]*?```|`[^`\n]*`/g)!.flatMap((code) => code.split(/\W+/)));
+    expect(called.filter(({ name }) => !words.has(name))).toEqual([]);
+  });
+});
+
+describe('the examples', () => {
+  it('have types that fit', { timeout: 300_000 }, () => {
+    const modules = new Map(programs.map(({ title, code }) => [`${title.replace(/\W+/g, '-')}.ts`, code]));
+    expect(project.diagnose(modules)).toEqual([]);
+  });
+
+  it('have 20 lines at most', () => {
+    expect(programs.filter(({ code }) => code.trimEnd().split('\n').length > 20)).toEqual([]);
+  });
+
+  it.each(programs.filter(({ code }) => canRun(code)))('$title prints what its comments say', async ({ code }) => {
+    const { stdout, stderr } = await withServers(code, (text, env) => project.run(text, env));
+    const promised = promisedLines(code);
+    expect({ lines: printedLines(stdout, promised), stderr }).toEqual({ lines: promised, stderr: '' });
+  });
+});
