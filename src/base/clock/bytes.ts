@@ -17,7 +17,7 @@ export class CountWriter {
   }
 
   count(value: number): void {
-    if (!isCount(value)) throw new InvalidOptionError('a count of events', value, 'a whole number from 0');
+    if (!isCount(value)) throw new InvalidOptionError('a count of events', value, 'a whole number, 0 or more');
     this.#reserve(MAX_COUNT_BYTES);
     this.#used = writeCount(this.#bytes, this.#used, value);
   }
@@ -53,7 +53,7 @@ export class CountReader {
   constructor(bytes: Uint8Array, what: string) {
     this.#bytes = checkBytes('bytes', bytes);
     this.#what = what;
-    if (bytes[0] !== FORMAT) throw new MalformedError(`these bytes are not ${what}, or that of a later version`);
+    if (bytes[0] !== FORMAT) throw new MalformedError(`these bytes are not ${what}, or a newer version wrote them`);
   }
 
   /** @param min - the smallest that is allowed */

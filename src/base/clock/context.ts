@@ -21,12 +21,12 @@ export interface CausalContext {
   beyond: Record<NodeId, number[]>;
 }
 
-/** A set without events. */
+/** Creates an empty set of events. */
 export function emptyContext(): CausalContext {
   return { vector: {}, beyond: {} };
 }
 
-/** A copy that shares nothing with the original. */
+/** Returns a deep copy of a set of events. */
 export function copyContext({ vector, beyond }: CausalContext): CausalContext {
   const copied = Object.entries(beyond).map(([node, runs]) => [node, runs.slice()] as const);
   return { vector: { ...vector }, beyond: Object.fromEntries(copied) };
@@ -93,7 +93,7 @@ export function encodeContext({ vector, beyond }: CausalContext): Uint8Array {
     let before = vector[node] ?? 0;
     writer.node(node);
     if (!areRuns(runs, before) && (runs.length > 0 || before === 0))
-      throw new InvalidOptionError(`beyond.${node}`, runs, 'ascending runs of whole numbers, as addDots makes them');
+      throw new InvalidOptionError(`beyond.${node}`, runs, 'ascending pairs of whole numbers; build it with addDots');
     writer.count(before);
     writer.count(runs.length / 2);
     for (const count of runs) {

@@ -27,7 +27,7 @@ export interface HybridTimestamp {
 
 /** Options of a {@link HybridClock}. */
 export interface HybridClockOptions {
-  /** Where time comes from. @defaultValue `systemClock`: the clock of the platform */
+  /** The source of wall-clock time. @defaultValue `systemClock`: the clock of the platform */
   readonly clock?: Clock;
   /**
    * How far a timestamp from another node may be ahead of the local clock, in milliseconds. `receive` rejects
@@ -112,11 +112,11 @@ export class HybridClock {
    * message itself
    */
   receive(timestamp: HybridTimestamp): HybridTimestamp {
-    if (!isHybridTimestamp(timestamp)) throw new MalformedError('what was received is not a hybrid timestamp');
+    if (!isHybridTimestamp(timestamp)) throw new MalformedError('the received value is not a hybrid timestamp');
     const wall = Math.floor(this.#clock.wall());
     const offset = timestamp.ms - wall;
     if (offset > this.#maxOffsetMs) {
-      const remedy = 'set the clocks of both machines by NTP, or raise maxOffsetMs';
+      const remedy = 'synchronize both clocks with NTP, or raise maxOffsetMs';
       const problem = `the timestamp is ${offset} ms ahead of this machine's clock, and maxOffsetMs is ${this.#maxOffsetMs}`;
       throw new QuorateError('clock-offset', `${problem}; ${remedy}`);
     }
@@ -150,7 +150,8 @@ export class HybridClock {
 }
 
 /**
- * Negative if `a` is earlier, positive if `b` is earlier, 0 if they are equal. Timestamps of two nodes can be equal.
+ * Compares two timestamps: negative if `a` is earlier, positive if `b` is earlier, 0 if they are equal. Timestamps of
+ * two nodes can be equal.
  */
 export function compareHybridTimestamps(a: HybridTimestamp, b: HybridTimestamp): number {
   return a.ms - b.ms || a.counter - b.counter;

@@ -40,7 +40,7 @@ export class ByteWriter {
     this.#bytes[this.#used++] = value;
   }
 
-  /** A float64: eight bytes, for whole numbers too, so that any number comes back as it was. */
+  /** Writes any number exactly, as a float64 of eight bytes. */
   number(value: number): void {
     this.#reserve(8);
     this.#view.setFloat64(this.#used, value);
@@ -96,7 +96,7 @@ export class ByteWriter {
     this.#used += bytes.length;
   }
 
-  /** What was written since {@link begin}: a view that the next message overwrites. */
+  /** Returns the bytes written since {@link begin}, as a view that the next message overwrites. */
   written(): Uint8Array {
     return this.#bytes.subarray(0, this.#used);
   }
@@ -159,7 +159,7 @@ export class ByteReader {
     return text;
   }
 
-  /** What `text` of {@link ByteWriter} wrote. */
+  /** Reads a string that `text` of {@link ByteWriter} wrote. */
   text(): string {
     const length = this.#length();
     const start = this.#take(length);
@@ -173,7 +173,7 @@ export class ByteReader {
     return this.#part(this.#length());
   }
 
-  /** What `count` of {@link ByteWriter} wrote. */
+  /** Reads an integer that `count` of {@link ByteWriter} wrote. */
   count(): number {
     const cursor = { at: this.#at };
     const count = readCount(this.#bytes, cursor);
@@ -182,7 +182,7 @@ export class ByteReader {
     return count;
   }
 
-  /** What `piece` of {@link ByteWriter} wrote: a view, no copy. */
+  /** Reads bytes that `piece` of {@link ByteWriter} wrote. Returns a view, not a copy. */
   piece(): Uint8Array {
     return this.#part(this.count());
   }

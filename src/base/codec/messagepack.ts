@@ -10,11 +10,11 @@ export interface MessagePackOptions {
   /**
    * How deep values may be nested: a number has depth 1, an array around it 2.
    *
-   * @defaultValue 64: far above any message of this library, far below what would endanger a stack
+   * @defaultValue 64: more than this library's messages need, and too few to overflow the stack
    */
   readonly maxDepth?: number;
   /**
-   * How many values, map keys among them, one encoded value may hold. Bounds the memory that hostile bytes can claim:
+   * The maximum number of values in one message, including map keys. This limits the memory that hostile input can use:
    * an empty map takes one byte on the wire and about sixty in memory.
    *
    * @defaultValue 1,048,576: at most some 64 MiB of small objects

@@ -94,7 +94,7 @@ async function draftOf<Value>(
 function checkReplaced({ values }: NamedLayer, merged: ConfigValues, warn: Refuse): void {
   for (const [path, text] of textsIn(values, []))
     if (/^\s*(?:\$?\{|\[)/.test(text) && isGroup(valueAt(merged, path)))
-      warn(path, 'is replaced by the group of a later source; to merge them, write it as a group, too');
+      warn(path, 'is replaced by an object from a later source; to merge them, write it as an object too');
 }
 
 /** Makes a function that adds a problem to a list, with its place. */
@@ -159,7 +159,7 @@ function copyLayer(layer: NamedLayer, problems: ConfigProblem[]): NamedLayer {
     return group;
   };
   if (isGroup(layer.values)) return { ...layer, values: copy(layer.values, []) as ConfigValues };
-  refuse([], 'must have settings by their names');
+  refuse([], 'must be an object of settings');
   return { ...layer, values: {} };
 }
 

@@ -304,7 +304,7 @@ class Rounds {
     const { clock, timeoutMs, round } = this.#options;
     const limit = { clock, timeoutMs, signal: this.#closing.signal, awaitsAction: true, letsProcessEnd: true };
     try {
-      await withLimit({ ...limit, what: 'it' }, (signal) => round(signal, isAsked));
+      await withLimit({ ...limit, what: 'a source or the schema' }, (signal) => round(signal, isAsked));
     } catch (error) {
       this.#closing.signal.throwIfAborted();
       throw error;

@@ -71,7 +71,7 @@ export class Names {
     const group = new Map<string, unknown>();
     for (const [name, item] of Object.entries(value)) {
       const right = known.#spellingOf(name);
-      if (group.has(right)) refuse([...path, right], 'is there twice, with its name spelled in two ways');
+      if (group.has(right)) refuse([...path, right], 'appears twice with different spellings; remove one');
       group.set(right, this.rename(item, refuse, [...path, right]));
     }
     return Object.fromEntries(group);
@@ -105,7 +105,7 @@ export function spellAs(written: unknown, value: unknown, refuse: Refuse, path: 
   if (!(isGroup(written) || Array.isArray(written)) || !isGroup(value)) return value;
   const parts = Object.entries(value).map(([name, part]) => {
     const alike = Object.hasOwn(written, name) ? [name] : namesAlike(name, written, () => Object.keys(written));
-    if (alike.length > 1) refuse([...path, name], `fits several names: ${alike.join(', ')}; set it in a file`);
+    if (alike.length > 1) refuse([...path, name], `matches several names: ${alike.join(', ')}; set it in a file`);
     const [right = name] = alike;
     return [right, spellAs(childOf(written, right), part, refuse, [...path, right])];
   });

@@ -80,7 +80,7 @@ export class References {
     if (known !== undefined) return known;
     this.#resolved.set(key, 'open');
     const found = typeof value === 'string' ? this.#setting(value, path) : this.#parts(value, path);
-    const resolved = found.weight > MAX_WEIGHT ? this.#mistake(path, 'grows too large by its references') : found;
+    const resolved = found.weight > MAX_WEIGHT ? this.#mistake(path, 'is too large after expansion') : found;
     this.#resolved.set(key, resolved);
     return resolved;
   }
@@ -125,15 +125,15 @@ export class References {
         continue;
       }
       const end = endOf(text, at);
-      if (end < 0) return this.#mistake(path, 'has a reference without its }; write $${ for the text ${');
-      if (this.#steps === MAX_STEPS) return this.#mistake(path, `has more than ${MAX_STEPS} references in a row`);
+      if (end < 0) return this.#mistake(path, 'has a reference without a closing }; write $${ for the text ${');
+      if (this.#steps === MAX_STEPS) return this.#mistake(path, `has a chain of over ${MAX_STEPS} references`);
       this.#steps++;
       const found = this.#follow(text.slice(at, end), path);
       this.#steps--;
       if (found.value === undefined || (start === 0 && end === text.length - 1)) return found;
-      if (typeof found.value === 'object') return this.#mistake(path, 'puts a group or a list into a text');
+      if (typeof found.value === 'object') return this.#mistake(path, 'inserts an object or a list into a string');
       result += `${found.value as string | number}`;
-      if (result.length > MAX_WEIGHT) return this.#mistake(path, 'grows too large by its references');
+      if (result.length > MAX_WEIGHT) return this.#mistake(path, 'is too large after expansion');
       at = end + 1;
     }
     return { value: result + text.slice(at), weight: text.length + result.length };
@@ -143,7 +143,7 @@ export class References {
   #follow(reference: string, from: Path): Resolved {
     const form = formOf(reference, (name) => this.#settingOf(name) !== null || this.#originOf(name) !== undefined);
     if (form === null)
-      return this.#mistake(from, 'has a form of the shell that is not supported; write $${ for the text ${');
+      return this.#mistake(from, 'uses shell syntax that is not supported; write $${ for the text ${');
     const { name, operator, word } = form;
     const found = this.#find(form, from);
     if (found === NOTHING) return found;
@@ -160,12 +160,12 @@ export class References {
       }
       if (!isVariableName(name) || isMinusOne)
         return this.#mistake(from, `has :- before a number, which may be a minus sign; ${SIGN_REMEDY}`);
-      this.#warn(from, `has ${operator} before a number, and reads it as a shell does; ${SIGN_REMEDY}`);
+      this.#warn(from, `has ${operator} before a number, which is read as in a shell, not as a sign; ${SIGN_REMEDY}`);
     }
     if (operator.endsWith('+')) return this.#text(isSet ? word : '', from);
     if (operator.endsWith('?')) return this.#mistake(from, `needs ${name}: ${word || 'set it'}`);
     // Without the name: in a password, `${` may be by chance.
-    if (operator === '') return this.#mistake(from, 'refers to a setting that is not there; write $${ for the text ${');
+    if (operator === '') return this.#mistake(from, 'refers to an unknown setting or variable; write $${ for the text ${');
     const fallback = this.#text(word, from);
     if (operator.endsWith('=')) this.#assigned.set(name, fallback);
     return fallback;

@@ -14,7 +14,7 @@ export function checkSecrets(settings: unknown, { followed, uses }: References, 
   for (const { from, to } of followed)
     for (const [part] of textsIn(valueAt(settings, from), []))
       if (valueAt(settings, [...to, ...part]) instanceof Secret)
-        refuse([...from, ...part], `has the secret ${[...to, ...part].join('.')} in it: mark it as secret, too`);
+        refuse([...from, ...part], `contains the secret ${[...to, ...part].join('.')}: mark it as secret, too`);
   const isSecret = ({ path, value }: Use): boolean => {
     const setting = valueAt(settings, path);
     return value !== '' && setting instanceof Secret && setting.reveal() === value;
@@ -22,5 +22,5 @@ export function checkSecrets(settings: unknown, { followed, uses }: References, 
   const secrets = new Set(uses.filter(isSecret).map(({ name }) => name));
   for (const { path, name } of uses)
     if (secrets.has(name) && typeof valueAt(settings, path) === 'string')
-      warn(path, `has the secret ${name} in it: mark it as secret, too`);
+      warn(path, `contains the secret ${name}: mark it as secret, too`);
 }

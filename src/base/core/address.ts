@@ -14,6 +14,7 @@ const FORM = /^(?:\[([0-9a-fA-F:.%\w]+(?:%[^\s/\]]+)?)\]|([^\s:[\]/]+)):(\d{1,5}
  * Parses `host:port`, with an IPv6 host in brackets.
  *
  * @throws InvalidOptionError naming `option`
+ * @group Inner
  */
 export function parseAddress(option: string, address: unknown): HostPort {
   const match = typeof address === 'string' ? FORM.exec(address) : null;
@@ -28,7 +29,7 @@ export function parseAddress(option: string, address: unknown): HostPort {
   return { host: (match[1] ?? match[2])!, port };
 }
 
-/** The text form of an address: `host:port`, with an IPv6 host in brackets. */
+/** The text form of an address: `host:port`, with an IPv6 host in brackets. @group Inner */
 export function formatAddress(host: string, port: number): string {
   return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
 }

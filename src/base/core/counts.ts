@@ -1,7 +1,7 @@
 /** How many bytes the largest count takes: 53 bits, seven in each. */
 export const MAX_COUNT_BYTES = 8;
 
-/** A read position in a byte array. */
+/** A read position in a byte array. @group Inner */
 export interface Cursor {
   at: number;
 }

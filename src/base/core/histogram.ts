@@ -1,6 +1,6 @@
 import { InvalidOptionError } from './errors.js';
 
-/** What a {@link Histogram} counted. Plain numbers. */
+/** The counts of a {@link Histogram}, as plain numbers. */
 export interface HistogramStatus {
   /** The upper limits of the buckets, ascending. */
   readonly limits: readonly number[];
@@ -22,10 +22,13 @@ export class Histogram {
   readonly #counts: Float64Array;
   #sum = 0;
 
-  /** @param limits - in any order @throws InvalidOptionError */
+  /**
+   * @param limits - the upper limits of the buckets, in any order
+   * @throws InvalidOptionError
+   */
   constructor(limits: readonly number[]) {
     if (limits.some((limit) => typeof limit !== 'number' || Number.isNaN(limit)))
-      throw new InvalidOptionError('limits', limits, 'numbers');
+      throw new InvalidOptionError('limits', limits, 'a list of numbers');
     this.#limits = [...new Set(limits)].sort((a, b) => a - b);
     this.#counts = new Float64Array(this.#limits.length + 1);
   }

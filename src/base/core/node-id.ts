@@ -26,10 +26,11 @@ export function isNodeId(value: unknown): value is NodeId {
  *
  * @param name - the option that the value came from, for the error message
  * @throws {@link InvalidOptionError} naming the option, the value and the remedy
+ * @group Inner
  */
 export function checkNodeId(name: string, value: unknown): NodeId {
   if (isNodeId(value)) return value;
   const allowed =
-    '1 to 128 printable ASCII characters without spaces, and not a name that every object has, such as constructor';
+    '1 to 128 printable ASCII characters without spaces, and not a built-in property name, such as constructor';
   throw new InvalidOptionError(name, value, allowed);
 }

@@ -1,7 +1,7 @@
 import { InvalidOptionError, QuorateError } from './errors.js';
 import { warn, type LogOptions } from './report.js';
 
-/** The range that {@link checkNumber} accepts. */
+/** The range that {@link checkNumber} accepts. @group Inner */
 export interface NumberRange {
   /** The smallest value allowed. */
   readonly min: number;

@@ -12,7 +12,7 @@ export function readText(content: string | Uint8Array): string {
   const text = typeof content === 'string' ? content : decode(checkBytes('content', content));
   if (text.includes('\0')) {
     const remedy = typeof content === 'string' ? 'pass the bytes of the file, or save it as UTF-8' : 'save it as UTF-8';
-    throw new MalformedError(`this is not text, or text in another encoding than it was read in: ${remedy}`);
+    throw new MalformedError(`the content is not text, or was read in the wrong encoding: ${remedy}`);
   }
   return text.replace(/^\uFEFF/, '').replace(/\r\n?/g, '\n');
 }

@@ -114,7 +114,7 @@ export interface ChannelSupport {
   readonly maxDatagramBytes?: number;
 }
 
-/** What a {@link Transport} counted since it was made. */
+/** The peers of a {@link Transport}, and its counters since it was created. */
 export interface TransportStatus {
   /** The address that others can dial; `null` when this transport does not listen. */
   readonly address: string | null;

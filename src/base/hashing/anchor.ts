@@ -123,7 +123,7 @@ export class AnchorHash extends BucketHash {
   }
 
   #full(count: number): InvalidOptionError {
-    const allowed = `at least ${count}, the number of nodes: make an AnchorHash with a higher capacity, or a MementoHash, which has no limit`;
+    const allowed = `at least ${count}, the number of nodes; create a larger AnchorHash, or use MementoHash, which has no limit`;
     return new InvalidOptionError('capacity', this.capacity, allowed);
   }
 }

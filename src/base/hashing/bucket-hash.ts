@@ -28,10 +28,10 @@ export interface BucketState {
  * lists only as far as they are what they must be: those with holes may be longer than memory, and `every` skips holes.
  */
 export function checkBucketState(state: unknown, algorithm: BucketState['algorithm']): BucketState {
-  const wrong = (what: string): MalformedError => new MalformedError(`state of ${algorithm} hashing: ${what}`);
+  const wrong = (what: string): MalformedError => new MalformedError(`invalid state of ${algorithm} hashing: ${what}`);
   if (typeof state !== 'object' || state === null) throw wrong('it is not an object');
   const { algorithm: given, buckets, nodes, removed } = state as Record<keyof BucketState, unknown>;
-  if (given !== algorithm) throw wrong('it is of another algorithm');
+  if (given !== algorithm) throw wrong('it belongs to another algorithm');
   if (!Array.isArray(nodes) || nodes.findIndex((node) => typeof node !== 'string' || node === '') >= 0)
     throw wrong('nodes is not a list of names');
   if (!Array.isArray(removed)) throw wrong('removed is not a list of buckets');
@@ -43,7 +43,7 @@ export function checkBucketState(state: unknown, algorithm: BucketState['algorit
   if (new Set(nodes).size < nodes.length) throw wrong('a node is listed twice');
   if (algorithm === 'anchor' && buckets === 0) throw wrong('it has no buckets');
   // While no other is removed, MementoHash has one bucket less instead: a node that comes and goes would change the state.
-  if (algorithm === 'memento' && removed[0] === buckets - 1) throw wrong('the last bucket is removed first');
+  if (algorithm === 'memento' && removed[0] === buckets - 1) throw wrong('removed must not begin with the last bucket');
   return { algorithm, buckets, nodes: nodes as string[], removed: removed as number[] };
 }
 

@@ -30,7 +30,7 @@ export function bitsOf(hash: number): number {
   throw new InvalidOptionError(
     'what hash returned',
     hash,
-    'a whole number from 0 to 2^32 - 1, as hashKey32 returns it',
+    'a whole number from 0 to 2^32 - 1, like the result of hashKey32',
   );
 }
 

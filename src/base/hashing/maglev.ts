@@ -67,7 +67,7 @@ export class Maglev extends LaidOut {
   protected override admit(node: string, weight: number): void {
     const count = this.takenWith(node, weight);
     if (count > this.tableSize) {
-      const allowed = `a prime of at least ${count}, the number of nodes, and better a hundred times that`;
+      const allowed = `a prime of at least ${count}, the number of nodes, and ideally 100 times as large`;
       throw new InvalidOptionError('tableSize', this.tableSize, allowed);
     }
     this.#permutationOf(node);

@@ -41,7 +41,7 @@ export class NginxRing extends Ring {
     checkNumber(`weight of ${node}`, weight, { min: 0, max: MAX_WEIGHT });
     const total = this.takenWith(node, weight);
     if (total <= MAX_TOTAL_WEIGHT) return;
-    const allowed = `at most ${MAX_TOTAL_WEIGHT - total + weight}, with the weights of the others`;
+    const allowed = `at most ${MAX_TOTAL_WEIGHT - total + weight}, given the other weights`;
     const remedy = 'divide all weights by the same number, here and in nginx';
     throw new InvalidOptionError(`weight of ${node}`, weight, `${allowed}; ${remedy}`);
   }

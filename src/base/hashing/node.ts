@@ -3,8 +3,8 @@ import type { Nodes } from './consistent-hash.js';
 import { KetamaRing } from './ketama.js';
 
 /**
- * MD5 of bytes, by OpenSSL: about a microsecond for a short key. Not for secrets: collisions are easily made. Throws where
- * OpenSSL has no MD5, as under FIPS.
+ * Returns the MD5 hash of bytes, for `KetamaRing`. Do not use it for security: collisions are easy to create. Throws if
+ * OpenSSL has no MD5, as in FIPS mode.
  */
 export function md5(bytes: Uint8Array): Uint8Array {
   return createHash('md5').update(bytes).digest();

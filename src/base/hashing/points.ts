@@ -1,4 +1,4 @@
-/** The points of nodes while a ring is built. */
+/** The points of nodes while a ring is built. @group Inner */
 export class PointList {
   #hashes: Uint32Array = new Uint32Array(256);
   #nodes: Uint32Array = new Uint32Array(256);
@@ -86,7 +86,11 @@ function unpacked(packed: ArrayLike<number>): [Uint32Array, Uint32Array] {
   return [hashes, nodes];
 }
 
-/** The points of a ring in two typed arrays, 8 bytes each, and a table of where to begin a search, at most 2 more. */
+/**
+ * The points of a ring in two typed arrays, 8 bytes each, and a table of where to begin a search, at most 2 more.
+ *
+ * @group Inner
+ */
 export class Points {
   readonly length: number;
   readonly #hashes: Uint32Array;

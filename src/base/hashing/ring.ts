@@ -12,6 +12,8 @@ export const MAX_POINTS = 2 ** 26;
 /**
  * The base of rings: each node has points on a circle of hashes, and a key belongs to the node of the next point (Karger et
  * al. 1997). The points are computed at the first lookup after a change.
+ *
+ * @group Inner
  */
 export abstract class Ring extends LaidOut {
   /** Whether points with equal hashes count once, for the name that comes first. @internal */

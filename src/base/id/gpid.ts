@@ -10,7 +10,7 @@ import { canonicalIp } from './ip.js';
  * A gpid changes with every restart. For the name of a member, which stays the same, see `NodeId`.
  */
 export interface Gpid {
-  /** The address at which others know the machine, in the form {@link canonicalIp} returns. */
+  /** The address at which other machines reach this one, in the form {@link canonicalIp} returns. */
   readonly ip: string;
   /** The port that the process listens on, 0 to 65535; 0 when it listens on none. */
   readonly port: number;
@@ -19,8 +19,10 @@ export interface Gpid {
   /** The operating system's process id, 1 to 2^32 - 1. */
   readonly pid: number;
   /**
-   * Tells runs apart where pid and clock do not suffice: containers, in which pids are small and the same at each start, and worker
-   * threads, which share a pid. 0 to 2^32 - 1. @defaultValue none, because elsewhere the other four suffice
+   * An extra number from 0 to 2^32 - 1, for runs that could otherwise share a gpid. Containers get the same pid at each
+   * start, and worker threads share one pid.
+   *
+   * @defaultValue none
    */
   readonly nonce?: number;
 }
@@ -56,7 +58,7 @@ export function formatGpid(gpid: Gpid): string {
  */
 export function parseGpid(text: string): Gpid {
   if (typeof text !== 'string' || text.length > MAX_LENGTH)
-    throw new MalformedError(`a gpid is a text of at most ${MAX_LENGTH} characters`);
+    throw new MalformedError(`a gpid must be a string of at most ${MAX_LENGTH} characters`);
   const pidAt = fieldBefore(text, text.length + 1);
   const startAt = fieldBefore(text, pidAt);
   const portAt = fieldBefore(text, startAt);

@@ -6,7 +6,7 @@ import { compareGpids, formatGpid, parseGpid, type Gpid } from './gpid.js';
 export interface MessageId {
   /** The run of the process that made it. */
   readonly gpid: Gpid;
-  /** How many ids that run had made, this one included: a safe integer from 1. */
+  /** The sequence number of the id within that run, from 1. */
   readonly counter: number;
 }
 
@@ -40,14 +40,14 @@ export function messageIds(gpid: Gpid, options: MessageIdsOptions = {}): Message
   let next = checkNumber('first', checkOptions('options', options).first ?? 1, { min: 1 });
   return {
     next() {
-      if (next > Number.MAX_SAFE_INTEGER) throw new QuorateError('exhausted', `${prefix} has no ids left`);
+      if (next > Number.MAX_SAFE_INTEGER) throw new QuorateError('exhausted', `${prefix} has no ids left; use a gpid with another nonce`);
       return prefix + next++;
     },
   };
 }
 
 /**
- * The text of a message id, as {@link MessageIds} makes it.
+ * Formats a message id as `gpid/counter`, like {@link MessageIds}.
  *
  * @throws InvalidOptionError naming the field that is wrong
  */
@@ -63,11 +63,11 @@ export function formatMessageId(id: MessageId): string {
  */
 export function parseMessageId(text: string): MessageId {
   const slash = typeof text === 'string' ? text.lastIndexOf('/') : -1;
-  if (slash < 0) throw new MalformedError('a message id is a text of the form gpid/counter');
+  if (slash < 0) throw new MalformedError('a message id must be a string of the form gpid/counter');
   const digits = text.slice(slash + 1);
   const counter = /^[1-9]\d{0,15}$/.test(digits) ? Number(digits) : NaN;
   if (!Number.isSafeInteger(counter))
-    throw new MalformedError('the counter of a message id is not a whole number from 1');
+    throw new MalformedError('the counter of a message id must be a positive whole number');
   return { gpid: parseGpid(text.slice(0, slash)), counter };
 }
 

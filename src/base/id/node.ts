@@ -11,7 +11,7 @@ export interface LocalGpidOptions {
    * `::` are rejected.
    */
   readonly ip: string;
-  /** The port that the process listens on. @defaultValue 0, which says that it listens on none */
+  /** The port that the process listens on. @defaultValue 0, for no port */
   readonly port?: number;
   /**
    * The nonce: a number from 0 to 2^32 - 1, `true` for a random one (chosen once per process and per worker thread), or
@@ -29,9 +29,8 @@ const LEAST_USUAL_PID = 300;
 let drawn: number | undefined;
 
 /**
- * The gpid of this process. Equal options give equal gpids for as long as the process runs, whatever happens to the
- * clock meanwhile. The start time is the one that the platform noted when the process started
- * (`performance.timeOrigin`, microseconds). Worker threads that make message ids of their own need a `nonce`.
+ * Returns the gpid of this process. Equal options give the same gpid until the process ends, even if the clock changes.
+ * The start time is `performance.timeOrigin`, in microseconds. Worker threads that create message ids need a `nonce`.
  *
  * @throws InvalidOptionError naming the option, its value and what is allowed
  */
@@ -44,6 +43,6 @@ export function localGpid(options: LocalGpidOptions): Gpid {
   const fields: Gpid = { ip, port, startTimeUs, pid: process.pid };
   const gpid = parseGpid(formatGpid(chosen === false ? fields : { ...fields, nonce: chosen })); // checked, canonical
   if (gpid.ip === '0.0.0.0' || gpid.ip === '::')
-    throw new InvalidOptionError('ip', ip, 'the address at which other machines know this one');
+    throw new InvalidOptionError('ip', ip, 'the address at which other machines reach this one');
   return gpid;
 }

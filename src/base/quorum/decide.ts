@@ -26,7 +26,7 @@ export function tally(system: QuorumSystem, votes: Readonly<Record<NodeId, boole
     else if (vote !== undefined && vote !== null)
       throw new InvalidOptionError(`the vote of ${members[i]}`, vote, 'true or false');
   }
-  if (voted === 0) checkRecord('votes', votes, 'true or false by member'); // a Map seems to have none
+  if (voted === 0) checkRecord('votes', votes, 'an object with true or false for each member'); // a Map seems to have none
   if (hasReached(system, values, 1)) return 'won';
   return hasReached(system, values, 0) ? 'pending' : 'lost';
 }
@@ -39,8 +39,8 @@ export function isQuorum(system: QuorumSystem, set: Iterable<NodeId>): boolean {
 }
 
 /**
- * The highest index that a quorum has reached: what is committed. `Infinity` for a system without members. Allocates
- * nothing.
+ * Returns the commit index: the highest log index that a quorum has reached. `Infinity` for a system without members.
+ * Allocates nothing.
  *
  * @param indexes - one for each of `system.members`, in that order; 0 for a member that reported none
  * @throws RangeError when there are fewer indexes than members

@@ -293,7 +293,7 @@ export class QuorumNotReachedError extends QuorateError implements Gathered<unkn
   /** @param cause - the TimeoutError, when the time was up */
   constructor(system: QuorumSystem, gathered: Gathered<unknown>, cause?: unknown) {
     const { yes, no, unknown, pending } = gathered;
-    const said = `${yes.size} did, ${no.size} refused or could not be reached, ${unknown.size} may have, ${pending.length} still open`;
+    const said = `${yes.size} agreed, ${no.size} refused or could not be reached, ${unknown.size} unknown, ${pending.length} pending`;
     const reasons = Array.from(unknown, ([id, error]) => `; ${id}: ${reasonOf(error)}`).slice(0, MOST_REASONS);
     const outcome = yes.size + unknown.size + pending.length > 0 ? 'unknown' : 'failed';
     super('quorum-not-reached', `${formatNeed(system)} must agree: ${said}${reasons.join('')}`, { cause, outcome });

@@ -24,11 +24,11 @@ export interface HintsOptions<Value> {
   readonly entries?: Iterable<Hint<Value>>;
 }
 
-/** What {@link Hints} keeps, as of now. */
+/** The current number of {@link Hints}. */
 export interface HintsStatus {
-  /** How many in all. */
+  /** The total number of hints. */
   readonly hints: number;
-  /** How many for each home that has any. */
+  /** The number of hints for each home that has any. */
   readonly perMember: ReadonlyMap<NodeId, number>;
 }
 
@@ -57,15 +57,15 @@ export class Hints<Value> {
   /** Keeps a value for a home. @throws OverloadedError at a limit; nothing is kept then */
   add(home: NodeId, value: Value): void {
     const values = this.#values.get(home) ?? new Fifo<Value>();
-    if (this.#count >= this.#maxHints) throw new OverloadedError('the hints', this.#maxHints);
-    if (values.length >= this.#maxPerMember) throw new OverloadedError(`the hints for ${home}`, this.#maxPerMember);
+    if (this.#count >= this.#maxHints) throw new OverloadedError('the number of hints', this.#maxHints);
+    if (values.length >= this.#maxPerMember) throw new OverloadedError(`the number of hints for ${home}`, this.#maxPerMember);
     this.#values.set(home, values);
     values.push(value);
     this.#count++;
   }
 
   /**
-   * Delivers what is kept for a home, in order. A value is removed when its delivery has resolved, so one may be delivered
+   * Delivers the values for a home, in order. Each is removed only after its delivery resolves, so it may be delivered
    * twice after a crash. Stops at the first delivery that rejects, and keeps the rest.
    *
    * @returns how many were delivered
@@ -79,7 +79,7 @@ export class Hints<Value> {
     options: { readonly signal?: AbortSignal } = {},
   ): Promise<number> {
     const { signal } = checkOptionKeys('handOff', options, 'signal');
-    if (this.#handingOff.has(home)) throw new OverloadedError(`hand-offs to ${home}`, 1);
+    if (this.#handingOff.has(home)) throw new OverloadedError(`the number of hand-offs to ${home}`, 1);
     const values = this.#values.get(home) ?? new Fifo<Value>();
     this.#handingOff.add(home);
     try {

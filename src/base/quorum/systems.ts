@@ -8,9 +8,10 @@ import { and, choose, formatSystem, isSystem, makeSystem, or, type Part, type Qu
 const MAX_TOTAL_WEIGHT = 0x7fff_ffff;
 
 /**
- * A quorum has more than half of the weight, or `threshold` (Gifford 1979). For members of unequal strength or trust.
+ * A quorum has more than half of the total weight, or at least `threshold` if that is given (Gifford 1979). Use it for
+ * members of unequal strength or trust.
  *
- * @param weights - by member, or pairs `[part, weight]`: whole numbers from 0
+ * @param weights - an object of weights by member, or pairs `[part, weight]`. Weights are whole numbers, 0 or more
  * @param threshold - @defaultValue more than half of all weights
  * @throws InvalidOptionError
  */
@@ -20,7 +21,7 @@ export function weighted(
 ): QuorumSystem {
   const pairs: readonly (readonly [Part, number])[] = isPairs(weights)
     ? weights
-    : checkRecord('weights', weights, 'weights by member, or a list of pairs');
+    : checkRecord('weights', weights, 'an object of weights by member, or a list of pairs');
   let total = 0;
   for (const [part, weight] of pairs) {
     const name = isSystem(part) ? formatSystem(part) : part;
@@ -66,18 +67,18 @@ type Rows = readonly (readonly NodeId[])[];
 function checkRows(rows: Rows): Rows {
   const checked = checkList('rows', rows, 'rows').map((row) => checkList('row', row, 'members'));
   if (checked.length === 0 || checked.some((row) => row.length === 0)) {
-    throw new InvalidOptionError('rows', `${checked.length} rows`, 'at least one row, and at least one member in each');
+    throw new InvalidOptionError('rows', `${checked.length} rows`, 'at least one row, with at least one member in each');
   }
   checkMembers('rows', checked.flat());
   return checked;
 }
 
 /**
- * A quorum is a path from the root of a tree to a leaf; a member that failed is replaced by paths from each of its children
- * (Agrawal and El Abbadi 1991). Quorums are very small while all members are up, but the root takes part in every request.
+ * A quorum is a path from the root of a tree to a leaf (Agrawal and El Abbadi 1991). A failed member is replaced by one
+ * path from each of its children. Quorums are very small while all members are up, but the root is then in all of them.
  *
- * @param members - the root, its children, then theirs
- * @param degree - how many children each has. @defaultValue 2
+ * @param members - in breadth-first order: the root, then its children, and so on
+ * @param degree - how many children each member has. @defaultValue 2
  * @throws InvalidOptionError
  */
 export function tree(members: readonly NodeId[], degree = 2): QuorumSystem {
@@ -119,12 +120,12 @@ export function wall(rows: readonly (readonly NodeId[])[]): QuorumSystem {
  */
 export function hierarchical(groups: readonly (readonly NodeId[] | Readonly<Record<NodeId, number>>)[]): QuorumSystem {
   const pairs = checkList('groups', groups, 'groups').map((group) =>
-    isList(group) ? group.map((id) => [id, 1] as const) : checkRecord('group', group, 'a list or weights by member'),
+    isList(group) ? group.map((id) => [id, 1] as const) : checkRecord('group', group, 'a list, or an object of weights'),
   );
   const members = pairs.flatMap((group) => group.map(([id]) => id));
   checkMembers('groups', members);
   const voting = pairs.filter((group) => group.some(([, weight]) => weight > 0));
-  if (voting.length === 0) throw new InvalidOptionError('groups', `${pairs.length} groups`, 'at least one with weight');
+  if (voting.length === 0) throw new InvalidOptionError('groups', `${pairs.length} groups`, 'at least one group with a weight above 0');
   return choose(majoritySize(voting.length), ...voting.map((group) => weighted(group)));
 }
 
@@ -142,9 +143,9 @@ export function joint(...systems: readonly QuorumSystem[]): QuorumSystem {
 
 /**
  * A Byzantine dissemination system (Malkhi and Reiter 1998): any two quorums share at least one member that is honest,
- * which is enough for signed data. Needs more than three times as many members as may lie.
+ * which is enough for signed data. Needs more than 3 times `faults` members.
  *
- * @param faults - how many may lie, called b
+ * @param faults - how many members may be faulty or lie
  * @throws InvalidOptionError
  */
 export function dissemination(members: readonly NodeId[], faults: number): QuorumSystem {
@@ -155,7 +156,7 @@ export function dissemination(members: readonly NodeId[], faults: number): Quoru
  * A Byzantine masking system (Malkhi and Reiter 1998): any two quorums share more than `faults` honest members, so even
  * unsigned data can be trusted. Needs more than 4 times `faults` members.
  *
- * @param faults - how many may lie, called b
+ * @param faults - how many members may be faulty or lie
  * @throws InvalidOptionError
  */
 export function masking(members: readonly NodeId[], faults: number): QuorumSystem {
@@ -168,7 +169,7 @@ function byzantine(members: readonly NodeId[], faults: number, times: number): Q
   checkNumber('faults', faults, { min: 0 });
   const needed = times * faults + 1;
   if (list.length < needed) {
-    const remedy = `at least ${needed} for ${faults} that may lie`;
+    const remedy = `at least ${needed} members to tolerate ${faults} faulty ones`;
     throw new InvalidOptionError('members', `a list of ${list.length}`, remedy);
   }
   return makeSystem(Math.ceil((list.length + (times - 2) * faults + 1) / 2), list);

@@ -9,7 +9,10 @@ export async function pause(clock: Clock, ms: number, signal?: AbortSignal): Pro
   signal?.throwIfAborted();
 }
 
-/** Resolves after `ms` milliseconds, or as soon as the signal aborts. Does not keep the process alive. */
+/**
+ * Resolves after `ms` milliseconds, or as soon as the signal aborts; it never rejects. Use it in background loops: it
+ * does not keep the process alive.
+ */
 export function pauseInBackground(clock: Clock, ms: number, signal?: AbortSignal): Promise<void> {
   return new WakeablePause(clock).wait(ms, signal);
 }

@@ -41,6 +41,8 @@ export interface BroadcastOptions {
  * member gets a reply before the value that it replies to. Concurrent values arrive in any order.
  *
  * Members keep a value until all have it. So what a member sent to some before it died reaches the others, too.
+ *
+ * @group Machine
  */
 export class CausalBroadcastMachine extends BaseMachine<
   BroadcastMessage,
@@ -282,7 +284,7 @@ export class CausalBroadcastMachine extends BaseMachine<
   }
 }
 
-/** Creates a machine that continues from the given state. @throws InvalidOptionError */
+/** Creates a machine that continues from the given state. @throws InvalidOptionError @group Machine */
 export function create(options: BroadcastOptions, state: BroadcastState): CausalBroadcastMachine {
   return new CausalBroadcastMachine(options, state);
 }

@@ -2,34 +2,34 @@ import { isVersionVector, type VersionVector } from '../../base/clock/vector.js'
 import { isNodeId, type NodeId } from '../../base/core/node-id.js';
 import { isCount } from '../../base/core/parsing.js';
 
-/** A value that one member sent to all. Others pass it on to those that lack it. */
+/** A value that one member sent to all. Any member may forward it to a member that lacks it. @group Machine */
 export interface BroadcastValue {
   readonly type: 'value';
-  /** Who sent it first. */
+  /** The member that first sent the value. */
   readonly sender: NodeId;
-  /** Its number among the values of its sender, which have no gaps within a run. */
+  /** The sender's sequence number. These numbers have no gaps until the sender restarts. */
   readonly number: number;
-  /** What its sender had seen of the other members: this value comes after all that. */
+  /** The values of other members that the sender had received. They are delivered before this one. */
   readonly after: VersionVector;
   readonly value: unknown;
 }
 
-/** What a member has seen. */
+/** What a member has seen. @group Machine */
 export interface BroadcastSeen {
   readonly type: 'seen';
-  /** By sender, the number of the last value; its own, too. */
+  /** For each sender, including this member, the number of the last value. */
   readonly seen: VersionVector;
   /** Tells the runs of this member apart: later ones have greater numbers. */
   readonly run: number;
-  /** The run of the receiver that it knows; `null` before the first contact. */
+  /** The receiver's run, as far as the sender knows; `null` before the first contact. */
   readonly knows: number | null;
-  /** The number of the first of its own values that this run of the receiver is to get. */
+  /** The number of the first value from the sender that this run of the receiver should get. */
   readonly first: number;
-  /** Whether it wants to know what the receiver has seen. */
+  /** Whether the receiver should reply with what it has seen. */
   readonly asks: boolean;
 }
 
-/** A member asks for values that it lacks. */
+/** A member asks for values that it lacks. @group Machine */
 export interface BroadcastMissing {
   readonly type: 'missing';
   readonly sender: NodeId;
@@ -37,11 +37,13 @@ export interface BroadcastMissing {
   readonly last: number;
 }
 
-/** What the members of a causal broadcast send each other. */
+/** What the members of a causal broadcast send each other. @group Machine */
 export type BroadcastMessage = BroadcastValue | BroadcastSeen | BroadcastMissing;
 
 /**
  * Parses an untrusted value into a message, without unknown fields. Returns `undefined` if it is not a valid message.
+ *
+ * @group Machine
  */
 export function parseMessage(value: unknown): BroadcastMessage | undefined {
   if (typeof value !== 'object' || value === null) return undefined;

@@ -2,21 +2,21 @@ import type { VersionVector } from '../../base/clock/vector.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import type { BroadcastValue } from './messages.js';
 
-/** What the host asks of a {@link CausalBroadcastMachine}. */
+/** What the host asks of a {@link CausalBroadcastMachine}. @group Machine */
 export type BroadcastCommand =
   /** Send a value to all members. */
   | { readonly type: 'send'; readonly value: unknown }
   /** These are the members from now on. */
   | { readonly type: 'members'; readonly members: readonly NodeId[] };
 
-/** A value of another member has arrived, and all that came before it. */
+/** A value from another member. All values that precede it were delivered. @group Machine */
 export interface Delivered {
   readonly type: 'delivered';
   readonly sender: NodeId;
   readonly value: unknown;
 }
 
-/** Values of a sender that will not be delivered here: no member that answers still has them. */
+/** Values of a sender that will not be delivered here: no member that answers still has them. @group Machine */
 export interface Lost {
   readonly type: 'lost';
   readonly sender: NodeId;
@@ -24,16 +24,20 @@ export interface Lost {
   readonly count: number;
 }
 
-/** A member was restarted, or had removed this one for a while. What it sent before, and had not arrived, is not delivered. */
+/**
+ * A member restarted, or had removed this member for a while. Its earlier values that are still missing are skipped.
+ *
+ * @group Machine
+ */
 export interface Resumed {
   readonly type: 'resumed';
   readonly sender: NodeId;
 }
 
-/** What a {@link CausalBroadcastMachine} tells its host. */
+/** What a {@link CausalBroadcastMachine} tells its host. @group Machine */
 export type BroadcastOutput = Delivered | Lost | Resumed;
 
-/** Values that a member waits for. */
+/** Values that a member waits for. @group Machine */
 export interface Gap {
   /** The number of the last value before it. */
   after: number;
@@ -43,17 +47,17 @@ export interface Gap {
   next: number;
 }
 
-/** What a member knows of another one. */
+/** What a member knows of another one. @group Machine */
 export interface BroadcastPeer {
   /** Its run; `null` before the first contact. */
   run: number | null;
-  /** What it said that it has seen of the members. */
+  /** The values that it has reported as seen. */
   known: VersionVector;
-  /** The number of the first value of this member that it is to get. */
+  /** The number of the first local value that this peer should get. */
   first: number;
 }
 
-/** All that a {@link CausalBroadcastMachine} knows. Plain data. */
+/** All that a {@link CausalBroadcastMachine} knows. Plain data. @group Machine */
 export interface BroadcastState {
   readonly id: NodeId;
   run: number;
@@ -61,11 +65,11 @@ export interface BroadcastState {
   peers: Record<NodeId, BroadcastPeer>;
   /** By sender, the number of the last value that was delivered, or sent by this member itself. A sender is missing before the first contact. */
   seen: Record<NodeId, number>;
-  /** By sender, what arrived too early, in order. */
+  /** For each sender, the values that arrived too early, in order. */
   early: Record<NodeId, BroadcastValue[]>;
-  /** By sender, what some member may lack, in order. */
+  /** For each sender, the values that some member may still lack, in order. */
   kept: Record<NodeId, BroadcastValue[]>;
-  /** By sender, what is missing of its values. */
+  /** For each sender, the values that are missing. */
   gaps: Record<NodeId, Gap>;
   timers: { exchange: number };
 }
@@ -76,6 +80,7 @@ export interface BroadcastState {
  * @param run - a number above every run number and value number of this member's earlier runs, such as the time in
  * microseconds. Values are numbered from there on. 0 for a member that never ran before. If it is too low, other
  * members say so and this member picks a higher one; values sent until then are lost
+ * @group Machine
  */
 export function initialState(id: NodeId, run = 0): BroadcastState {
   const timers = { exchange: -Infinity };

@@ -97,11 +97,11 @@ describe('references', () => {
   });
 
   it.each([
-    ['a setting that is not there', { a: '${passw0rd}' }, 'a (layer 0): refers to a setting that is not there'],
+    ['a setting that is not there', { a: '${passw0rd}' }, 'a (layer 0): refers to an unknown setting or variable'],
     ['itself', { a: '${b}', b: 'x${a}' }, 'refers to itself'],
     ['the group that it is in', { a: { b: '${a}' } }, 'refers to itself'],
     ['nothing, without an end', { a: 'x${b' }, 'without its }'],
-    ['a group, within a text', { a: 'x${b}', b: { c: 1 } }, 'puts a group or a list into a text'],
+    ['a group, within a text', { a: 'x${b}', b: { c: 1 } }, 'inserts an object or a list into a string'],
   ])('to %s are refused', async (_, values, message) => {
     const refused = read(anything, values);
     await expect(refused).rejects.toThrow(message);
@@ -110,16 +110,16 @@ describe('references', () => {
 
   it('do not grow without a limit', async () => {
     const doubled = Object.fromEntries(Array.from({ length: 60 }, (_, i) => [`a${i + 1}`, `\${a${i}}\${a${i}}`]));
-    await expect(read(anything, { a0: 'xx', ...doubled })).rejects.toThrow('grows too large');
+    await expect(read(anything, { a0: 'xx', ...doubled })).rejects.toThrow('is too large after expansion');
     const lists = Object.fromEntries(Array.from({ length: 60 }, (_, i) => [`a${i + 1}`, [`\${a${i}}`, `\${a${i}}`]]));
-    await expect(read(anything, { a0: 'xx', ...lists })).rejects.toThrow('grows too large');
+    await expect(read(anything, { a0: 'xx', ...lists })).rejects.toThrow('is too large after expansion');
   });
 
   it('do not follow each other without a limit', async () => {
     const chain = (length: number): ConfigValues =>
       Object.fromEntries(Array.from({ length }, (_, i) => [`a${length - i}`, `\${a${length - i - 1}}`]));
     expect(await read(anything, { ...chain(100), a0: 1 })).toMatchObject({ a100: 1 });
-    await expect(read(anything, { ...chain(101), a0: 1 })).rejects.toThrow('more than 100 references');
+    await expect(read(anything, { ...chain(101), a0: 1 })).rejects.toThrow('over 100 references');
     await expect(read(anything, { a: `${'${x:'.repeat(10_000)}${'}'.repeat(10_000)}` })).rejects.toThrow(
       'more than 100',
     );
@@ -151,7 +151,7 @@ describe('settings as people write them', () => {
   });
 
   it('are refused when one is there twice', async () => {
-    await expect(read(schema, { maxSize: 1, MAX_SIZE: 2 })).rejects.toThrow('maxSize (layer 0): is there twice');
+    await expect(read(schema, { maxSize: 1, MAX_SIZE: 2 })).rejects.toThrow('maxSize (layer 0): appears twice');
   });
 
   it('may have numbers, switches and lists as texts, where the schema wants no text', async () => {
@@ -247,7 +247,7 @@ describe('a secret', () => {
     const hidden = z.string().transform(secret);
     const values = { password: 'hunter2', url: 'pg://app:${password}@db' };
     const refused = read(z.object({ password: hidden, url: z.string() }), values);
-    await expect(refused).rejects.toThrow('url (layer 0): has the secret password in it: mark it as secret, too');
+    await expect(refused).rejects.toThrow('url (layer 0): contains the secret password: mark it as secret, too');
     const { url } = await read(z.object({ password: hidden, url: hidden }), values);
     expect(url.reveal()).toBe('pg://app:hunter2@db');
   });

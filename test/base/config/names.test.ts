@@ -73,7 +73,7 @@ describe('the keys of a record', () => {
   it('stay apart in other sources, and a variable must not fit two', async () => {
     const two = [defaults({ a: { 'big-corp': {} } }), defaults({ a: { big_corp: {} } })];
     expect(Object.keys((await read(tenants, ...two))[0] as object)).toEqual(['big-corp', 'big_corp']);
-    await expect(read(tenants, ...two, variable)).rejects.toThrow('fits several names');
+    await expect(read(tenants, ...two, variable)).rejects.toThrow('matches several names');
   });
 });
 

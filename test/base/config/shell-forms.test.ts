@@ -62,7 +62,7 @@ describe('a reference', () => {
   it.each(
     '#SET !SET SET#x SET%x SET/x/y SET^^ SET,, SET@Q SET[0] SET:1:2 SET:0:12 sha:0:7 A#*: A%:* A/:/x'.split(' '), //
   )('${%s} is refused', async (form) => {
-    await expect(read(defaults({ a: `\${${form}}` }), shell)).rejects.toThrow('a form of the shell');
+    await expect(read(defaults({ a: `\${${form}}` }), shell)).rejects.toThrow('shell syntax that is not supported');
   });
 
   it('says which variable is required, and why', async () => {
@@ -76,7 +76,7 @@ describe('a reference', () => {
   it('is loud where :- could be a minus sign', async () => {
     expect(await read(defaults({ a: '${PORT:-8080}', b: '${zone:+01:00}' }))).toEqual({
       value: { a: '8080', b: '+01:00' },
-      warnings: [expect.stringMatching(/^a \(defaults\): .*as a shell does/), expect.stringMatching(/^b .*as a sign/)],
+      warnings: [expect.stringMatching(/^a \(defaults\): .*as in a shell/), expect.stringMatching(/^b .*as a sign/)],
     });
     for (const a of ['${RETRIES:-1}', '${port:-8080}'])
       await expect(read(defaults({ a }))).rejects.toThrow('or ${name: -5} for minus five');
@@ -189,7 +189,7 @@ describe('a secret', () => {
     const schema = z.object({ db: z.object({ password }), copy: z.object({ password: z.string() }) });
     const sources = [defaults({ db: { password: 'hunter2' }, copy: '${db}' })];
     await expect(openConfig({ schema, sources })).rejects.toThrow(
-      'copy.password (defaults): has the secret db.password',
+      'copy.password (defaults): contains the secret db.password',
     );
   });
 });

@@ -8,7 +8,7 @@ describe('a node id', () => {
 
   it.each(['constructor', 'toString', 'hasOwnProperty', '__proto__'])('may not be %j, which every object has', (id) => {
     expect(isNodeId(id)).toBe(false);
-    expect(() => checkNodeId('peer', id)).toThrow('not a name that every object has');
+    expect(() => checkNodeId('peer', id)).toThrow('not a built-in property name');
   });
 
   it.each(['', ' ', 'a b', 'ü', '\n', 'x'.repeat(MAX_NODE_ID_LENGTH + 1), 7, null, undefined, ['a']])(

@@ -197,7 +197,7 @@ describe.each(algorithms)('$name hashing', ({ name, make, from }) => {
     const other = name === 'anchor' ? 'memento' : 'anchor';
     const wrong: [unknown, string][] = [
       [null, 'it is not an object'],
-      [{ ...state, algorithm: other }, 'it is of another algorithm'],
+      [{ ...state, algorithm: other }, 'it belongs to another algorithm'],
       [{ ...state, nodes: 'abc' }, 'nodes is not a list of names'],
       [{ ...state, nodes: [...state.nodes.slice(1), ''] }, 'nodes is not a list of names'],
       [{ ...state, removed: undefined }, 'removed is not a list of buckets'],
@@ -234,7 +234,7 @@ describe('AnchorHash', () => {
   it('has places for as many nodes as its capacity, and says what to do about more', () => {
     const full = new AnchorHash(names(4), { capacity: 4 });
     const message =
-      'capacity is 4; it must be at least 5, the number of nodes: make an AnchorHash with a higher capacity, or a MementoHash';
+      'capacity is 4; it must be at least 5, the number of nodes; create a larger AnchorHash, or use MementoHash';
     expect(() => full.add('fifth')).toThrow(message);
     expect(() => new AnchorHash(names(5), { capacity: 4 })).toThrow(message);
     expect(full.nodes).toHaveLength(4);
@@ -260,7 +260,7 @@ describe('MementoHash', () => {
 
   it('refuses a state in which the last bucket went first, since it is then no bucket any more', () => {
     const state = { algorithm: 'memento', buckets: 3, nodes: ['a', 'b'], removed: [2] };
-    expect(() => MementoHash.from(state)).toThrow('state of memento hashing: the last bucket is removed first');
+    expect(() => MementoHash.from(state)).toThrow('state of memento hashing: removed must not begin with the last bucket');
     expect(MementoHash.from({ ...state, nodes: ['a'], removed: [1, 2] }).nodes).toEqual(['a']);
     expect(MementoHash.from({ ...state, buckets: 0, nodes: [], removed: [] }).toJSON()).toEqual(
       new MementoHash().toJSON(),

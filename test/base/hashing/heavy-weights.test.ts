@@ -60,7 +60,7 @@ describe('an NginxRing with heavy weights', () => {
   it('refuses a weight with which there would be more than 2^24 points, and says what would do', () => {
     const ring = new NginxRing([['a', 65_535]]);
     expect(() => ring.add('b', 65_535)).toThrow(
-      'weight of b is 65535; it must be at most 39322, with the weights of the others; divide all weights by the same number',
+      'weight of b is 65535; it must be at most 39322, given the other weights; divide all weights by the same number',
     );
     ring.add('b', 39_322);
     ring.remove('a');

@@ -72,7 +72,7 @@ describe('gather', () => {
     expect(notReached).toBeInstanceOf(QuorumNotReachedError);
     expect(notReached.code).toBe('quorum-not-reached');
     expect(notReached.message).toBe(
-      '3 of 5 members (a, b, c, d, e) must agree: 1 did, 2 refused or could not be reached, 1 may have, 1 still open; c: gone',
+      '3 of 5 members (a, b, c, d, e) must agree: 1 agreed, 2 refused or could not be reached, 1 unknown, 1 pending; c: gone',
     );
     expect([...notReached.yes]).toEqual([['d', 'd yes']]);
     expect([...notReached.no]).toEqual([

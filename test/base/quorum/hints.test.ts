@@ -101,9 +101,9 @@ describe('Hints', () => {
     const hints = new Hints<number>({ maxHints: 3, maxHintsPerMember: 2 });
     hints.add('a', 1);
     hints.add('a', 2);
-    expect(() => hints.add('a', 3)).toThrow('the hints for a reached its limit of 2; try again later');
+    expect(() => hints.add('a', 3)).toThrow('the number of hints for a reached its limit of 2; try again later');
     hints.add('b', 4);
-    expect(() => hints.add('c', 5)).toThrow('the hints reached its limit of 3; try again later');
+    expect(() => hints.add('c', 5)).toThrow('the number of hints reached its limit of 3; try again later');
     expect(() => hints.add('c', 5)).toThrow(OverloadedError);
     expect(hints.status()).toEqual({
       hints: 3,

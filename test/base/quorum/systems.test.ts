@@ -55,7 +55,7 @@ describe('majority', () => {
   });
 
   it('refuses a member that is named twice, and what is no id', () => {
-    expect(() => majority(['a', 'b', 'a'])).toThrow('members is "a,b,a"; it must be each member once');
+    expect(() => majority(['a', 'b', 'a'])).toThrow('members is "a,b,a"; it must be a list that names each member once');
     expect(() => majority(['a b'])).toThrow('member is "a b"');
     expect(() => majority([null as unknown as string])).toThrow('member is null');
   });
@@ -163,7 +163,7 @@ describe('grid', () => {
     expect(() => grid([])).toThrow('at least one row');
     expect(() => grid([['a'], []])).toThrow('at least one row');
     expect(() => grid([['a', 'b'], ['c']])).toThrow('rows is "[c]"; it must be rows of equal length');
-    expect(() => grid([['a'], ['a']])).toThrow('rows is "a,a"; it must be each member once');
+    expect(() => grid([['a'], ['a']])).toThrow('rows is "a,a"; it must be a list that names each member once');
   });
 });
 
@@ -213,8 +213,8 @@ describe('hierarchical', () => {
   });
 
   it('refuses groups without weight, and a member of two', () => {
-    expect(() => hierarchical([{ a: 0 }])).toThrow('at least one with weight');
-    expect(() => hierarchical([['a'], { a: 1 }])).toThrow('groups is "a,a"; it must be each member once');
+    expect(() => hierarchical([{ a: 0 }])).toThrow('at least one group with a weight above 0');
+    expect(() => hierarchical([['a'], { a: 1 }])).toThrow('groups is "a,a"; it must be a list that names each member once');
   });
 });
 
@@ -249,7 +249,7 @@ describe.each([
 
   it('refuses too few members', () => {
     const members = [...'abcdefghi'].slice(0, times * 2);
-    expect(() => system(members, 2)).toThrow(`it must be at least ${times * 2 + 1} for 2 that may lie`);
+    expect(() => system(members, 2)).toThrow(`it must be at least ${times * 2 + 1} members to tolerate 2 faulty ones`);
   });
 });
 

@@ -46,7 +46,7 @@ describe('the configuration of an agent', () => {
 
   it('may have a name twice, with a warning', async () => {
     const { options, warnings } = await read('{ "keepRuns": 1,\n"keepRuns": 2, "programs": {} }');
-    expect([options.keepRuns, warnings]).toEqual([2, [expect.stringContaining('line 2: a name is there twice')]]);
+    expect([options.keepRuns, warnings]).toEqual([2, [expect.stringContaining('line 2: a name appears twice')]]);
   });
 
   it('loses unknown keys, each with the nearest name or its place', async () => {

@@ -29,7 +29,7 @@ export function parseDotenv(text: string): WrittenVariable[] {
       continue;
     }
     const [start, name] = NAME.exec(left) ?? [];
-    if (start === undefined || name === undefined) throw new LineError(line, 'a line has no NAME=value');
+    if (start === undefined || name === undefined) throw new LineError(line, 'a line is not of the form NAME=value');
     const { value, length } = valueOf(left.slice(start.length), line);
     variables.push({ name, text: value, line, isLiteral: left[start.length] === "'" });
     line += left.slice(0, start.length + length).split('\n').length - 1;
@@ -54,7 +54,7 @@ export function doubtOf({ text, isLiteral }: WrittenVariable): string | undefine
       ? 'single quotes keep ${ as it is; use double quotes, with ${NAME} for a reference or $${ for the text ${'
       : undefined;
   return /\$[a-z]|\$\$(?!\{)|\\\$/i.test(text)
-    ? 'programs differ on a $ without {; write ${NAME} for a variable, or put the value in single quotes'
+    ? 'a $ without { is ambiguous; write ${NAME} for a variable, or put the value in single quotes'
     : undefined;
 }
 
@@ -66,10 +66,10 @@ function valueOf(text: string, line: number): { readonly value: string; readonly
     return { value: whole.replace(/#[^]*$/, '').trim(), length: whole.length };
   }
   const end = text.indexOf(quote, 1);
-  if (end < 0) throw new LineError(line, `a text lacks its closing ${quote}`);
+  if (end < 0) throw new LineError(line, `a string lacks its closing ${quote}`);
   const value = text.slice(1, end);
-  if (quote === '"' && value.endsWith('\\')) throw new LineError(line, 'a text has \\": put it in quotes \' instead');
+  if (quote === '"' && value.endsWith('\\')) throw new LineError(line, 'a string contains \\": use single quotes');
   const rest = REST.exec(text.slice(end + 1));
-  if (rest === null) throw new LineError(line, `something comes after the closing ${quote}`);
+  if (rest === null) throw new LineError(line, `unexpected text after the closing ${quote}`);
   return { value: quote === '"' ? value.replaceAll('\\n', '\n') : value, length: end + 1 + rest[0].length };
 }

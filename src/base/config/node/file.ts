@@ -70,7 +70,7 @@ export function file(path: string | URL, options: FileOptions = {}): ConfigSourc
         for (const watch of watches) await watch.renew();
         const text = await readTextFile(name, MAX_BYTES);
         // A full disk leaves such files. Read as no settings, it would undo them all.
-        if (text.trim() === '') throw refused(name, 'the file is empty; if that is meant, write a comment into it');
+        if (text.trim() === '') throw refused(name, 'the file is empty; if that is intended, add a comment to it');
         const { lineOf, doubts, ...layer } = await parseText(text, format, variables).catch((error: unknown) => {
           throw error instanceof LineError ? explained(error, text) : error;
         });
@@ -85,7 +85,7 @@ export function file(path: string | URL, options: FileOptions = {}): ConfigSourc
       } catch (error) {
         const isMissing = (error as { readonly code?: unknown }).code === 'ENOENT';
         if (isMissing && isOptional) return { values: {} };
-        if (isMissing) throw refused(name, 'the file is not there; create it, or pass optional: true');
+        if (isMissing) throw refused(name, 'the file does not exist; create it, or pass optional: true');
         if (isQuorateError(error, 'too-large')) throw refused(name, `the file has more than ${MAX_BYTES} bytes`);
         if (isQuorateError(error, 'malformed')) throw refused(name, reasonOf(error.cause));
         if (error instanceof LineError) throw refused(`${name}:${error.line}`, error.message);
@@ -123,7 +123,7 @@ const PARSERS = { json: parseJson, yaml: parseYaml, toml: parseToml };
 
 /** `$$` and `$NAME`, which Compose would replace, before any comment. */
 const BARE_DOLLAR = /^(?!\s*\/\/)[^#]*\$(?:\$(?![${])|[A-Z][A-Z\d_]+\b)/;
-const DOLLAR_STAYS = 'a $ without { stays as it is; write ${NAME} for a variable, and pass passwords in variables';
+const DOLLAR_STAYS = 'a $ without { is not replaced; write ${NAME} for a variable, and pass passwords in variables';
 
 async function parseText(text: string, format: ConfigFormat, options: VariablesOptions): Promise<ParsedLayer> {
   if (format !== 'env') {

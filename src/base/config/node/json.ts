@@ -26,7 +26,7 @@ class JsonReader {
 
   read(): ParsedFile {
     const values = this.#value([]);
-    if (this.#next() !== undefined) this.#fail('something comes after the end; are there two values, or a } too many?');
+    if (this.#next() !== undefined) this.#fail('unexpected text after the end; look for an extra } or a second value');
     return { values, lineOf: (path) => this.#lines.get(path) };
   }
 
@@ -54,7 +54,7 @@ class JsonReader {
   }
 
   #value(path: Path): unknown {
-    if (path.length > MAX_DEPTH) this.#fail(`there are more than ${MAX_DEPTH} levels`);
+    if (path.length > MAX_DEPTH) this.#fail(`values are nested more than ${MAX_DEPTH} levels deep`);
     const sign = this.#next();
     this.#lines.set(path, this.#lineHere());
     if (sign === '{') return this.#group(path);
@@ -66,7 +66,7 @@ class JsonReader {
       return JSON.parse(word) as unknown;
     } catch {
       return this.#fail(
-        sign === undefined ? 'the file ends too early' : 'a value is missing, or a text without quotes "',
+        sign === undefined ? 'the file ends too early' : 'a value is missing, or a string lacks its double quotes',
       );
     }
   }
@@ -76,17 +76,17 @@ class JsonReader {
     try {
       return JSON.parse(found.replaceAll('\t', '\\t')) as string;
     } catch {
-      return this.#fail(found === '' ? 'a text lacks its closing "' : 'a text has a \\ that means nothing: write \\\\');
+      return this.#fail(found === '' ? 'a string lacks its closing "' : 'a string has an invalid escape: write \\\\ for a backslash');
     }
   }
 
   #group(path: Path): unknown {
     const parts = new Map<string, unknown>();
     this.#items('}', () => {
-      if (this.#next() !== '"') this.#fail('a name must be in quotes "');
+      if (this.#next() !== '"') this.#fail('a name must be in double quotes');
       const name = this.#string();
-      if (parts.has(name)) this.#fail('a name is there twice');
-      if (this.#next() !== ':') this.#fail('a name needs a : after it');
+      if (parts.has(name)) this.#fail('a name appears twice: remove one');
+      if (this.#next() !== ':') this.#fail('a colon is missing after a name');
       this.#at++;
       parts.set(name, this.#value([...path, name]));
     });
@@ -106,7 +106,7 @@ class JsonReader {
       readItem();
       const sign = this.#next();
       if (sign === ',') this.#at++;
-      else if (sign !== end) this.#fail(`a comma or ${end} is missing before this`);
+      else if (sign !== end) this.#fail(`a comma or ${end} is missing`);
     }
     this.#at++;
   }

@@ -18,8 +18,8 @@ export function explained(error: LineError, text: string): LineError {
   const { line, message } = error;
   const written = text.split('\n')[line - 1] ?? '';
   const fence = text.split('\n').findIndex((each) => /^(?:```|~~~)/.test(each)) + 1;
-  if (fence > 0 && fence <= line) return new LineError(fence, 'a line is a code fence of Markdown: remove it');
-  if (ODD_SPACE.test(written)) return new LineError(line, `a line has a no-break space: type a plain one (${message})`);
+  if (fence > 0 && fence <= line) return new LineError(fence, 'a line is a Markdown code fence: remove it');
+  if (ODD_SPACE.test(written)) return new LineError(line, `a line has a no-break space: use a normal space (${message})`);
   return error;
 }
 

@@ -11,7 +11,7 @@ export async function loadYaml(): Promise<typeof Yaml> {
     if (typeof yaml.LineCounter !== 'function') throw olderThan('yaml', '2');
     return yaml;
   } catch (cause) {
-    throw notLoaded('yaml', 'a file in YAML', cause);
+    throw notLoaded('yaml', 'a YAML file', cause);
   }
 }
 
@@ -19,6 +19,6 @@ export async function loadToml(): Promise<typeof Toml> {
   try {
     return exportsOf(await import('smol-toml'));
   } catch (cause) {
-    throw notLoaded('smol-toml', 'a file in TOML', cause);
+    throw notLoaded('smol-toml', 'a TOML file', cause);
   }
 }

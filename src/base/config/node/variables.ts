@@ -27,8 +27,8 @@ interface SettingVariables {
 export function checkVariables(options: VariablesOptions): VariablesOptions {
   const { prefix, names = {} } = checkOptions('options', options);
   if (prefix !== undefined && typeof prefix !== 'string')
-    throw new InvalidOptionError('prefix', prefix, "a text such as 'SHOP_'");
-  for (const [variable, setting] of checkRecord('names', names, "settings by variables: { PORT: 'port' }"))
+    throw new InvalidOptionError('prefix', prefix, "a string such as 'SHOP_'");
+  for (const [variable, setting] of checkRecord('names', names, "an object from variable to setting, such as { PORT: 'port' }"))
     if (typeof setting !== 'string' || setting === '')
       throw new InvalidOptionError(`names.${variable}`, setting, "the name of a setting, such as 'database.url'");
   return { ...(prefix !== undefined && { prefix }), names };
@@ -46,7 +46,7 @@ export function settingsOf(
     if (text === undefined || path === null) continue;
     found.set(keyOf(path), variable);
     if (put(values, path, text)) continue;
-    const message = 'is set twice, or is a value and a group at once; remove one of the variables';
+    const message = 'is set twice, or both as a value and as an object; remove one of the variables';
     throw new ConfigError([{ setting: path.join('.'), message, place: variable }]);
   }
   return { values, variableOf: (path) => found.get(keyOf(path)) };

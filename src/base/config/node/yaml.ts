@@ -6,14 +6,14 @@ const NO_SETTING = 'a line is not a setting such as port: 80; there must be a sp
 /** In our words: those of the parser may quote the file. */
 const MISTAKES: Readonly<Record<string, string>> = {
   TAB_AS_INDENT: 'a line is indented with a tab: use spaces',
-  BAD_INDENT: 'a line is indented differently from those beside it, or a bracket before it is not closed',
+  BAD_INDENT: 'a line is indented differently from its neighbours, or an earlier bracket is not closed',
   MISSING_CHAR: 'a quote, a bracket, a comma or a colon is missing',
   MULTIPLE_DOCS: 'there is more than one document: remove the --- and what follows, or save them as two files',
-  BLOCK_AS_IMPLICIT_KEY: 'a text has a colon, or a line is indented too far: put the text in quotes',
+  BLOCK_AS_IMPLICIT_KEY: 'a value contains a colon and needs quotes, or a line is indented too far',
   MULTILINE_IMPLICIT_KEY: NO_SETTING,
-  BAD_DQ_ESCAPE: 'a text in " has a \\ that means nothing: write \\\\, or use quotes \'',
+  BAD_DQ_ESCAPE: 'a string has an invalid escape: write \\\\ for a backslash, or use single quotes',
 };
-const SPECIAL = 'a value begins with a sign that has a meaning in YAML, such as ! * & @ %: put it in quotes';
+const SPECIAL = 'a value begins with a special character of YAML, such as ! * & @ %: put it in quotes';
 
 /** Reads YAML 1.2, with `<<` for what several groups share. Names without anything after them count as not written. */
 export async function parseYaml(text: string): Promise<ParsedFile> {
@@ -43,10 +43,10 @@ export async function parseYaml(text: string): Promise<ParsedFile> {
       const names = new Set<unknown>();
       for (const { key, value } of node.items as YamlPair<YamlNode, YamlNode | null>[]) {
         const name = isScalar(key) ? key.value : key;
-        if (names.has(name)) throw new LineError(lineAt(key.range?.[0] ?? 0), 'a name is there twice');
+        if (names.has(name)) throw new LineError(lineAt(key.range?.[0] ?? 0), 'a name appears twice: remove one');
         names.add(name);
         if (isScalar(key) && [key.source?.at(0), key.source?.at(-1)].some((sign = '') => ODD_SPACE.test(sign)))
-          throw new LineError(lineAt(key.range?.[0] ?? 0), 'a name begins or ends with it');
+          throw new LineError(lineAt(key.range?.[0] ?? 0), 'it is at the start or end of a name');
         const child = [...path, isScalar(key) ? String(key.value) : String(key)];
         lines.set(child, lineAt(key.range?.[0] ?? 0));
         if (isEmpty(value)) empty.push(child);
@@ -69,6 +69,6 @@ function valuesOf(document: { toJS(): unknown }): unknown {
   try {
     return document.toJS();
   } catch {
-    throw new LineError(1, 'aliases (*) make it too large');
+    throw new LineError(1, 'aliases (*) expand to too much data: use fewer');
   }
 }

@@ -37,7 +37,7 @@ export class EpochMismatchError extends QuorateError {
 export function checkEpoch(theirs: unknown, ours: number): void {
   checkNumber('ours', ours, { min: 1 });
   if (typeof theirs !== 'number' || !Number.isSafeInteger(theirs) || theirs < 1)
-    throw new MalformedError('an epoch must be a whole number from 1');
+    throw new MalformedError('an epoch must be a positive whole number');
   if (theirs !== ours) throw new EpochMismatchError(theirs, ours);
 }
 
@@ -55,6 +55,6 @@ export function newerMap(ours: ShardMap, theirs: ShardMap): ShardMap {
   checkMap('theirs', theirs);
   if (theirs.epoch !== ours.epoch) return theirs.epoch > ours.epoch ? theirs : ours;
   if (theirs !== ours && JSON.stringify(theirs) !== JSON.stringify(ours))
-    throw new QuorateError('epoch-conflict', `there are two different maps of epoch ${ours.epoch}`);
+    throw new QuorateError('epoch-conflict', `there are two different maps of epoch ${ours.epoch}; store the map with compare-and-set`);
   return ours;
 }

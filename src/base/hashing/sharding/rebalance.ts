@@ -58,7 +58,7 @@ export function rebalance(map: ShardMap, nodes: Nodes, options: RebalanceOptions
   const replicas = checkNumber('replicas', options.replicas ?? present, { min: 1, max: MAX_REPLICAS });
   const places = placesOf(nodes, options.zoneOf);
   if (places.length < replicas)
-    throw new InvalidOptionError('replicas', replicas, `at most ${places.length}, the number of nodes with a weight`);
+    throw new InvalidOptionError('replicas', replicas, `at most ${places.length}, the number of nodes with a weight above 0`);
   const targets = new Placement(map, replicas, places).targets();
   return map.shards.flatMap(({ id, nodes: before }, i) => movesBetween(id, before, targets[i]!));
 }
@@ -144,7 +144,7 @@ class Placement {
   /** @param pairs - of a shard and a node that it may go to */
   #requireRoom(pairs: number): void {
     if (pairs <= MAX_PLACES) return;
-    const allowed = `lower for ${this.#map.shards.length} shards on ${this.#places.length} nodes, or there must be fewer shards`;
+    const allowed = `lower for ${this.#map.shards.length} shards on ${this.#places.length} nodes; or use fewer shards`;
     throw new InvalidOptionError('replicas', this.#replicas, allowed);
   }
 

@@ -148,7 +148,7 @@ export class Rebalancer {
   #stop(step: MoveStep): OpenMove {
     const key = keyOf(step);
     const open = this.#running.get(key);
-    if (open === undefined) throw new InvalidOptionError('step', key, 'one that next() gave and that is under way');
+    if (open === undefined) throw new InvalidOptionError('step', key, 'a step from next() that is still running');
     this.#running.delete(key);
     return open;
   }

@@ -66,7 +66,7 @@ export function parseShardMap(value: unknown): ShardMapParts {
   const epoch = integer(map.epoch, 'epoch', 1, MAX_EPOCH);
   const nodes = list(map.nodes, 'nodes', 0, MAX_NODES);
   nodes.forEach((node, i) => isNodeName(node) || fail(`nodes[${i}]`, `a name of 1 to ${MAX_NODE_LENGTH} characters`));
-  if (new Set(nodes).size < nodes.length) fail('nodes', 'names that differ');
+  if (new Set(nodes).size < nodes.length) fail('nodes', 'a list without duplicates');
   const names = nodes as string[];
   const shards = list(map.shards, 'shards', 1, MAX_SHARDS);
   if (map.by === 'hash') {
@@ -82,11 +82,11 @@ export function parseShardMap(value: unknown): ShardMapParts {
 
 function parseRanges(shards: readonly Record<string, unknown>[], nextId: number): RangePartition {
   const ids = shards.map(({ id }, i) => integer(id, `shards[${i}].id`, 0, nextId - 1));
-  if (new Set(ids).size < ids.length) fail('shards', 'ids that differ');
+  if (new Set(ids).size < ids.length) fail('shards', 'a list without duplicate ids');
   const starts: string[] = [];
   for (const [i, { start }] of shards.entries()) {
     const fits = i === 0 ? start === '' : isSplitKey(start) && compareKeys(starts[i - 1]!, start) < 0;
-    if (!fits) fail(`shards[${i}].start`, i === 0 ? 'the empty key' : 'a split key after the one before');
+    if (!fits) fail(`shards[${i}].start`, i === 0 ? 'the empty key' : 'a key greater than the previous start');
     starts.push(start as string);
   }
   return new RangePartition(starts, ids, nextId);
@@ -95,7 +95,7 @@ function parseRanges(shards: readonly Record<string, unknown>[], nextId: number)
 function parseReplicas(value: unknown, what: string, nodes: readonly string[]): string[] {
   const numbers = list(value, what, 0, MAX_REPLICAS);
   const names = numbers.map((number) => nodes[integer(number, `a node of ${what}`, 0, nodes.length - 1)]!);
-  return new Set(names).size === names.length ? names : fail(what, 'nodes that differ');
+  return new Set(names).size === names.length ? names : fail(what, 'a list without duplicates');
 }
 
 function record(value: unknown, what: string): Record<string, unknown> {
@@ -106,7 +106,7 @@ function record(value: unknown, what: string): Record<string, unknown> {
 function list(value: unknown, what: string, min: number, max: number): readonly unknown[] {
   return Array.isArray(value) && value.length >= min && value.length <= max
     ? Array.from<unknown>(value) // without holes
-    : fail(what, `a list of ${min} to ${max}`);
+    : fail(what, `a list of ${min} to ${max} items`);
 }
 
 function integer(value: unknown, what: string, min: number, max: number): number {

@@ -96,7 +96,7 @@ export class ShardMap {
     checkNumber('number of ranges', starts.length, { min: 1, max: MAX_SHARDS });
     for (let i = 1; i < starts.length; i++)
       if (compareKeys(starts[i - 1]!, checkSplitKey('split key', starts[i]!)) >= 0)
-        throw new InvalidOptionError('split key', starts[i], 'greater than the one before it, in the order of UTF-8');
+        throw new InvalidOptionError('split key', starts[i], 'greater than the previous key, in UTF-8 order');
     const partition = new RangePartition([...starts], [...starts.keys()], starts.length);
     return new ShardMap(1, partition, shardsOf(partition, new Array<readonly string[]>(starts.length).fill([])));
   }
@@ -172,7 +172,7 @@ export class ShardMap {
     const range = shard.range!;
     const inside = compareKeys(range.start, checkSplitKey('at', at)) < 0;
     if (!inside || (range.end !== null && compareKeys(at, range.end) >= 0))
-      throw new InvalidOptionError('at', at, `a key within shard ${id}, after its first one`);
+      throw new InvalidOptionError('at', at, `a key within shard ${id}, after its first key`);
     const left = freezeShard({ ...shard, range: { start: range.start, end: at } });
     const right = freezeShard({ ...shard, id: ranges.nextId, range: { start: at, end: range.end } });
     return this.#next(this.shards.toSpliced(index, 1, left, right), ranges.split(index, at));
@@ -188,7 +188,7 @@ export class ShardMap {
     const index = this.#indexOf('id', id);
     const ranges = this.#ranges();
     const [left, right] = [this.shards[index]!, this.shards[index + 1]];
-    if (right === undefined) throw new InvalidOptionError('id', id, 'a shard that has another one after it');
+    if (right === undefined) throw new InvalidOptionError('id', id, 'a shard other than the last');
     const together = left.nodes.length === right.nodes.length && left.nodes.every((node) => right.nodes.includes(node));
     if (!together)
       throw new InvalidOptionError('id', id, `a shard on the same nodes as shard ${right.id}; move the replicas first`);
@@ -253,5 +253,5 @@ function checkReplicas(nodes: readonly string[]): readonly string[] {
 /** Returns what is a map. The JSON of one looks like it, up to the first key that is located. @throws InvalidOptionError */
 export function checkMap(option: string, map: ShardMap): ShardMap {
   if (typeof (map as Partial<ShardMap> | null | undefined)?.locate === 'function') return map;
-  throw new InvalidOptionError(option, map, 'a ShardMap; ShardMap.from(json) makes one of its JSON');
+  throw new InvalidOptionError(option, map, 'a ShardMap; to parse JSON, use ShardMap.from(json)');
 }

@@ -135,5 +135,5 @@ function measureAssignments(system: QuorumSystem, measure: Measure): Measured {
 
 function tooComplex(): QuorateError {
   const remedy = 'use fewer members, or nested parts that name each member once';
-  return new QuorateError('quorums-too-complex', `There are too many kinds of sets of members to look at; ${remedy}`);
+  return new QuorateError('quorums-too-complex', `the quorum system is too complex to analyze; ${remedy}`);
 }

@@ -63,8 +63,8 @@ export async function minimizeCost(columns: readonly Column[], rows: readonly Ro
     bound = Math.max(bound, boundOf(yalps, program, precision, best.cost));
     if (best.cost - bound <= tolerance * Math.max(best.cost, 1e-3)) return best.values;
   }
-  const remedy = 'use fewer members, or let their capacities differ less';
-  throw new QuorateError('quorums-too-complex', `The best strategy was not found; ${remedy}`);
+  const remedy = 'use fewer members, or make their capacities more similar';
+  throw new QuorateError('quorums-too-complex', `the best strategy was not found; ${remedy}`);
 }
 
 /** @returns null when the package says that the rows contradict each other; numbers that prove nothing when it gave up */

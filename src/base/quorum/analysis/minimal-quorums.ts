@@ -6,7 +6,7 @@ import { checkSystem, isSystem, type Part, type QuorumSystem } from '../system.j
 import { fatalFailures, namesOnce } from './failures.js';
 import { compareSets, DEFAULT_LIMIT, named, tooMany, Work, type Positions } from './sets.js';
 
-/** What to list, for {@link minimalQuorums}. */
+/** Options of {@link minimalQuorums}. */
 export interface MinimalQuorumsOptions {
   /**
    * How many members of a listed quorum can fail while the rest still form a quorum.
@@ -19,8 +19,8 @@ export interface MinimalQuorumsOptions {
 }
 
 /**
- * All quorums of which no member can be left out, in the order of `system.members`. Their number grows exponentially: a
- * majority of 19 has 92,378.
+ * Lists the minimal quorums (those that need all their members), in the order of `system.members`. Their number grows
+ * exponentially: a majority of 19 has 92,378.
  *
  * @throws InvalidOptionError; QuorateError with code `quorums-too-many` above the limit
  */

@@ -4,10 +4,10 @@ import type { ReadWriteSystem } from '../pairs.js';
 import type { QuorumSystem } from '../system.js';
 import { resilience } from './availability.js';
 
-/** What a strategy is judged by. */
+/** A measure of a strategy: the load of the busiest member, the members asked per request, or the latency. */
 export type Measure = 'load' | 'network' | 'latencyMs';
 
-/** No strategy fits. Code `no-strategy`. The message names the limit, and the best that is possible. */
+/** No strategy meets the limits. Code `no-strategy`. The message names the limit and the best possible value. */
 export class NoStrategyError extends QuorateError {
   static override get name(): string {
     return 'NoStrategyError';

@@ -27,7 +27,7 @@ export interface StrategyLimits {
   readonly latencyMs?: number;
 }
 
-/** What {@link optimalStrategy} needs to know. */
+/** Options of {@link optimalStrategy}. */
 export interface OptimalStrategyOptions {
   /** One system for all requests, or one to read and one to write with. */
   readonly system: QuorumSystem | ReadWriteSystem;
@@ -68,8 +68,8 @@ export async function optimalStrategy(options: OptimalStrategyOptions): Promise<
 }
 
 /**
- * The load of a system: the part of all requests that the busiest member gets with the best strategy. Takes the options of
- * {@link optimalStrategy}.
+ * The load of a system: the fraction of all requests that reach the busiest member, with the best strategy. Takes the
+ * options of {@link optimalStrategy}.
  */
 export async function load(options: OptimalStrategyOptions): Promise<number> {
   return (await optimalStrategy(options)).load(options.readFraction);
@@ -88,7 +88,7 @@ const MEASURES: readonly Measure[] = ['load', 'network', 'latencyMs'];
 function checkProblem(options: OptimalStrategyOptions): Problem {
   const { system, optimize = 'load', limits = {}, members = {}, readFraction = isPair(system) ? NaN : 0.5 } = options;
   checkOptionKeys('limits', limits, 'load network latencyMs');
-  checkRecord('members', members, 'figures by member');
+  checkRecord('members', members, 'an object with the capacity and latency of each member');
   if (!MEASURES.includes(optimize)) throw new InvalidOptionError('optimize', optimize, `one of ${MEASURES.join(', ')}`);
   for (const measure of MEASURES) {
     if (limits[measure] !== undefined) checkNumber(`limits.${measure}`, limits[measure], { min: 0, integer: false });
@@ -126,7 +126,7 @@ async function explain(problem: Problem): Promise<never> {
     throw new NoStrategyError(measure, `limits.${measure} is ${limits[measure]}; it must be at least ${least}`);
   }
   const together = asked.map((measure) => `limits.${measure} ${limits[measure]}`).join(' and ');
-  throw new NoStrategyError(null, `No strategy keeps ${together} together; raise one of them`);
+  throw new NoStrategyError(null, `no strategy meets ${together} together; raise one of them`);
 }
 
 /** What a strategy is wanted for, all checked. */

@@ -21,7 +21,7 @@ export function named(members: readonly NodeId[], set: Positions): NodeId[] {
 /** @returns the error that there are more quorums than a limit */
 export function tooMany(limit: number): QuorateError {
   const remedy = 'raise the limit, use fewer members, or nest them in groups';
-  return new QuorateError('quorums-too-many', `There are more than ${limit} quorums to look at; ${remedy}`);
+  return new QuorateError('quorums-too-many', `the system has more than ${limit} quorums; ${remedy}`);
 }
 
 /** How many steps each quorum may take. One is about a nanosecond, so that it is given up after some seconds. */
@@ -42,7 +42,7 @@ export class Work {
     this.#left -= steps;
     if (this.#left >= 0) return;
     const remedy = 'use fewer members, nest them in groups, or raise the limit';
-    const message = `${this.#limit} quorums of this system take too long to find; ${remedy}`;
+    const message = `listing up to ${this.#limit} quorums of this system takes too long; ${remedy}`;
     throw new QuorateError('quorums-too-many', message);
   }
 }

@@ -4,7 +4,7 @@ import { checkNumber, checkOptionKeys } from '../../core/options.js';
 /**
  * A distribution of durations: a function that draws one sample, in milliseconds. For example, `() => 5` is always 5.
  *
- * @param random - uniform in [0, 1), as `seededRandom` of core makes it
+ * @param random - uniform in [0, 1), such as `Math.random` or `seededRandom(1)`
  */
 export type Distribution = (random: () => number) => number;
 
@@ -40,7 +40,7 @@ export function pareto(minMs: number, shape: number): Distribution {
 export function mixture(parts: readonly (readonly [weight: number, distribution: Distribution])[]): Distribution {
   for (const [weight] of parts) checkNumber('weight', weight, { min: 0, integer: false });
   const total = parts.reduce((sum, [weight]) => sum + weight, 0);
-  if (!(total > 0)) throw new InvalidOptionError('parts', parts, 'at least one with a weight above 0');
+  if (!(total > 0)) throw new InvalidOptionError('parts', parts, 'a list with at least one weight above 0');
   return (random) => {
     let left = random() * total;
     const chosen = parts.find(([weight]) => (left -= weight) < 0) ?? parts.at(-1)!;
@@ -72,11 +72,11 @@ function checkCounts({ members, read, write }: PartialQuorums): void {
 }
 
 /**
- * The probability that a read misses the last `versions` writes, when quorums are random: 0 when read + write is more than
- * the number of members (Bailis et al., "Probabilistically Bounded Staleness for Practical Partial Quorums", VLDB 2012). If
- * writes go to all members reads are stale less often: see {@link sampleStaleness}.
+ * The probability that a read misses the last `versions` writes, if quorums are picked at random (Bailis et al.,
+ * "Probabilistically Bounded Staleness for Practical Partial Quorums", VLDB 2012). It is 0 if read + write exceeds the
+ * number of members. If writes are sent to all members, fewer reads are stale: see {@link sampleStaleness}.
  *
- * @param options - `versions`: how many versions old a read may be to count as stale. @defaultValue 1
+ * @param options - `versions`: how many of the latest writes a read must miss to count as stale. @defaultValue 1
  * @throws InvalidOptionError
  */
 export function staleProbability(options: PartialQuorums & { readonly versions?: number }): number {
@@ -103,10 +103,10 @@ export interface MessageDelays {
   readonly respond: Distribution;
 }
 
-/** What {@link sampleStaleness} needs to know. */
+/** Options of {@link sampleStaleness}. */
 export interface StalenessOptions extends PartialQuorums {
   readonly delays: MessageDelays;
-  /** Uniform in [0, 1), as `seededRandom` of core makes it. */
+  /** Uniform in [0, 1), such as `Math.random` or `seededRandom(1)`. */
   readonly random: () => number;
   /** How many writes to sample, each with one read. @defaultValue 100,000, for an error of some tenths of a percent */
   readonly trials?: number;
@@ -126,9 +126,9 @@ export interface Staleness {
 }
 
 /**
- * Simulates how soon after a write reads see it, from the delays of messages (the WARS model of Bailis et al. 2012): writes
- * and reads go to all members and wait for some. One write at a time, without failures and read repair. Equal seeds give
- * equal results. O(trials x members log members).
+ * Estimates how soon a write becomes visible to reads, by simulating message delays (the WARS model of Bailis et al.
+ * 2012). Each write and read goes to all members, and waits for `write` or `read` answers. The model has one write at a
+ * time, no failures and no read repair. Equal seeds give equal results. O(trials x members log members).
  *
  * @throws InvalidOptionError
  */

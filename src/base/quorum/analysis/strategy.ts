@@ -31,7 +31,7 @@ export function checkReadFraction(readFraction: ReadFraction): readonly Workload
   }
   const total = pairs.reduce((sum, [, weight]) => sum + weight, 0);
   if (total === 0)
-    throw new InvalidOptionError('readFraction', readFraction, 'one pair with a weight above 0, or more');
+    throw new InvalidOptionError('readFraction', readFraction, 'a list with at least one weight above 0');
   return pairs
     .filter(([, weight]) => weight > 0)
     .map(([fraction, weight]) => ({ fraction, probability: weight / total }));
@@ -51,7 +51,7 @@ export interface PickedQuorum {
 /** Quorums with weights that need not add up to 1. */
 export type WeightedQuorums = readonly (readonly [quorum: readonly NodeId[], weight: number])[];
 
-/** What a {@link Strategy} is made of. */
+/** Options of a {@link Strategy}. */
 export interface StrategyOptions {
   /** One system for all requests, or one to read and one to write with. */
   readonly system: QuorumSystem | ReadWriteSystem;
@@ -85,7 +85,7 @@ export class Strategy {
     const { system, reads, writes, members = {} } = checkOptionKeys('Strategy', options, 'system reads writes members');
     this.#isPair = isPair(system);
     this.system = isPair(system) ? system : { read: system, write: system };
-    checkRecord('members', members, 'figures by member');
+    checkRecord('members', members, 'an object with the capacity and latency of each member');
     if (writes === undefined && this.#isPair) throw new InvalidOptionError('writes', writes, 'quorums with weights');
     this.reads = normalized('reads', this.system.read, reads);
     this.writes = writes === undefined ? this.reads : normalized('writes', this.system.write, writes);
@@ -148,7 +148,7 @@ export class Strategy {
     return this.#memberLoad(member, meanFraction(this.#workloads(readFraction)));
   }
 
-  /** Picks a quorum to read with. @param random - uniform in [0, 1), as `seededRandom` and `systemRandom` of core are */
+  /** Picks a quorum to read with. @param random - uniform in [0, 1), such as `Math.random` */
   pickRead(random: () => number): readonly NodeId[] {
     return pick(this.reads, random());
   }

@@ -6,7 +6,7 @@ import { minimalQuorums, type MinimalQuorumsOptions } from './minimal-quorums.js
 import { requireResilience } from './no-strategy.js';
 import { Strategy, type WeightedQuorums } from './strategy.js';
 
-/** What {@link uniformStrategy} needs to know. */
+/** Options of {@link uniformStrategy}. */
 export interface UniformStrategyOptions extends MinimalQuorumsOptions {
   readonly system: QuorumSystem | ReadWriteSystem;
   /** The capacity and latency of each member. @defaultValue a capacity of 1 for each, and no latency */
@@ -14,8 +14,8 @@ export interface UniformStrategyOptions extends MinimalQuorumsOptions {
 }
 
 /**
- * The strategy that picks each minimal quorum equally often: the best one where all members are alike, as in a majority or
- * a grid. For others see `optimalStrategy`.
+ * Returns the strategy that picks each minimal quorum equally often. It is optimal if all members are alike, as in a
+ * majority or a grid. For other systems, use `optimalStrategy`.
  *
  * @throws InvalidOptionError; {@link NoStrategyError} when no quorum is that resilient; QuorateError with code
  * `quorums-too-many`

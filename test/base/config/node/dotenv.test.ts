@@ -24,10 +24,10 @@ describe('a .env file', () => {
   });
 
   it.each([
-    ['A="a\\"b"', 'a text has \\"'],
-    ['A: b', 'a line has no NAME=value'],
-    ['A="b', 'a text lacks its closing "'],
-    ['A="b"c', 'something comes after the closing "'],
+    ['A="a\\"b"', 'a string contains \\"'],
+    ['A: b', 'a line is not of the form NAME=value'],
+    ['A="b', 'a string lacks its closing "'],
+    ['A="b"c', 'unexpected text after the closing "'],
   ])('with %j is refused, since programs differ', (text, message) => {
     expect(() => read(`B=1\n${text}\nC=1`)).toThrow(message);
   });

@@ -105,25 +105,25 @@ describe.each(names)('%s', (name) => {
 
 describe('a file that is not what its ending says', () => {
   it.each([
-    ['a.json', '{\n "a": "hunter2\n}', 'a.json:2: a text lacks its closing "'],
-    ['a.json', '{\n "a": hunter2\n}', 'a.json:2: a value is missing, or a text without quotes "'],
-    ['a.json', '{\n "a": 1\n "b": 2}', 'a.json:3: a comma or } is missing before this'],
-    ['a.json', '{ "a": 1,\n "a": 2}', 'a.json:2: a name is there twice'],
+    ['a.json', '{\n "a": "hunter2\n}', 'a.json:2: a string lacks its closing "'],
+    ['a.json', '{\n "a": hunter2\n}', 'a.json:2: a value is missing, or a string lacks its double quotes'],
+    ['a.json', '{\n "a": 1\n "b": 2}', 'a.json:3: a comma or } is missing'],
+    ['a.json', '{ "a": 1,\n "a": 2}', 'a.json:2: a name appears twice'],
     ['a.json', '{ "a": 12345678901234567890 }', 'a.json:1: a number has too many digits to be exact'],
-    ['a.json', '{ "a": "C:\\dir" }', 'a.json:1: a text has a \\ that means nothing: write \\\\'],
-    ['a.json', '{ a: 1 }', 'a.json:1: a name must be in quotes "'],
-    ['a.json', '{ "a" 1 }', 'a.json:1: a name needs a : after it'],
-    ['a.json', '{}\n\n}', 'a.json:3: something comes after the end'],
-    ['a.json', '{', 'a.json:1: a name must be in quotes "'],
+    ['a.json', '{ "a": "C:\\dir" }', 'a.json:1: a string has an invalid escape: write \\\\'],
+    ['a.json', '{ a: 1 }', 'a.json:1: a name must be in double quotes'],
+    ['a.json', '{ "a" 1 }', 'a.json:1: a colon is missing after a name'],
+    ['a.json', '{}\n\n}', 'a.json:3: unexpected text after the end'],
+    ['a.json', '{', 'a.json:1: a name must be in double quotes'],
     ['a.json', '// only this', 'a.json:1: the file ends too early'],
-    ['a.yaml', ' \n', 'a.yaml: the file is empty; if that is meant, write a comment into it'],
-    ['a.json', '['.repeat(100_000), 'a.json:1: there are more than 100 levels'],
-    ['a.json', '[1]', 'a.json:1: must have settings by their names'],
-    ['a.yaml', 'a: 1\na: 2', 'a.yaml:2: a name is there twice'],
+    ['a.yaml', ' \n', 'a.yaml: the file is empty; if that is intended, add a comment to it'],
+    ['a.json', '['.repeat(100_000), 'a.json:1: values are nested more than 100 levels deep'],
+    ['a.json', '[1]', 'a.json:1: must be an object of settings'],
+    ['a.yaml', 'a: 1\na: 2', 'a.yaml:2: a name appears twice'],
     ['a.yaml', 'a:\n\tb: hunter2', 'a.yaml:2: a line is indented with a tab: use spaces'],
-    ['a.yaml', 'a: 1\nb: !hunter2', 'a.yaml:2: a value begins with a sign that has a meaning in YAML'],
-    ['a.yaml', 'a: 1\nb: *hunter2', 'a.yaml:2: a value begins with a sign that has a meaning in YAML'],
-    ['a.yaml', 'a: 1\nb: @hunter2', 'a.yaml:2: a value begins with a sign that has a meaning in YAML'],
+    ['a.yaml', 'a: 1\nb: !hunter2', 'a.yaml:2: a value begins with a special character of YAML'],
+    ['a.yaml', 'a: 1\nb: *hunter2', 'a.yaml:2: a value begins with a special character of YAML'],
+    ['a.yaml', 'a: 1\nb: @hunter2', 'a.yaml:2: a value begins with a special character of YAML'],
     ['a.yaml', 'a: "hunter2', 'a.yaml:1: a quote, a bracket, a comma or a colon is missing'],
     ['a.yaml', 'a: 1\n---\na: 2', 'a.yaml:2: there is more than one document'],
     ['a.yaml', 'a: 0644', 'a.yaml:1: a number begins with 0: put it in quotes, or remove the 0'],
@@ -133,7 +133,7 @@ describe('a file that is not what its ending says', () => {
     [
       'a.yaml',
       'a: [\nb: hunter2',
-      'a.yaml:2: a line is indented differently from those beside it, or a bracket before it',
+      'a.yaml:2: a line is indented differently from its neighbours, or an earlier bracket',
     ],
     ['a.yaml', 'a: 1\nb:\u00a0hunter2\nc: 1', 'a.yaml:2: a line has a no-break space'],
     ['a.yaml', 'a:\n\u00a0\u00a0b: hunter2', 'a.yaml:2: a line has a no-break space'],
@@ -141,12 +141,12 @@ describe('a file that is not what its ending says', () => {
     ...['a.json', 'a.yaml', 'a.toml', '.env'].map((name) => [
       name,
       '```\n{}\n```',
-      `${name}:1: a line is a code fence`,
+      `${name}:1: a line is a Markdown code fence`,
     ]),
     ['a.toml', 'a = 1\nb = hunter2', 'a.toml:2: invalid value'],
     ['a.toml', 'a = 1\na = 2', 'a.toml:2: trying to redefine'],
     ['a.toml', 'a = 12345678901234567890', 'a.toml:1: integer value cannot be represented losslessly'],
-    ['.env', 'A=1\nhunter2', '.env:2: a line has no NAME=value'],
+    ['.env', 'A=1\nhunter2', '.env:2: a line is not of the form NAME=value'],
   ])('%s with %j is refused with its line, and without its text', async (name, content, message) => {
     const reason = await refusal(name, content);
     expect(reason).toContain(`the settings are refused: ${message}`);
@@ -158,7 +158,7 @@ describe('a file', () => {
   it('that is missing is refused, unless it is optional', async () => {
     const path = join(write('shop.json', FILES['shop.json']), '../none.yaml');
     await expect(read(file(path))).rejects.toThrow(
-      'none.yaml: the file is not there; create it, or pass optional: true',
+      'none.yaml: the file does not exist; create it, or pass optional: true',
     );
     const config = await openConfig({ schema: z.object({}), sources: [file(path, { optional: true })] });
     expect(config.value).toEqual({});
@@ -197,7 +197,7 @@ describe('a file', () => {
   it('in YAML cannot grow by its aliases', async () => {
     const levels = Array.from({ length: 30 }, (_, i) => `a${i + 1}: &a${i + 1} [*a${i}, *a${i}]`);
     expect(await refusal('a.yaml', ['a0: &a0 [x, x]', ...levels].join('\n'))).toContain(
-      'aliases (*) make it too large',
+      'aliases (*) expand to too much data',
     );
   });
 

@@ -72,7 +72,7 @@ describe('the JSON of a map in place of a map', () => {
     ['rebalance', () => rebalance(json, ['a'])],
     ['Rebalancer', () => new Rebalancer(json, [])],
   ])('is refused by %s, which says how to make one of it', (_, call) => {
-    expect(call).toThrow('it must be a ShardMap; ShardMap.from(json) makes one of its JSON');
+    expect(call).toThrow('it must be a ShardMap; to parse JSON, use ShardMap.from(json)');
   });
 
   it('is taken by ShardMap.from, as is a map', () => {

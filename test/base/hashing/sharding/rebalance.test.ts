@@ -202,7 +202,7 @@ describe('rebalance', () => {
     expect(() => rebalance(map, ['a', ['b', 0]])).toThrow('replicas is 2; it must be at most 1, the number of nodes');
     expect(() => rebalance(map, ['a'], { replicas: 0 })).toThrow('replicas is 0');
     expect(() => rebalance(ShardMap.byHash(65_536), names(65), { replicas: 64 })).toThrow(
-      'replicas is 64; it must be lower for 65536 shards on 65 nodes, or there must be fewer shards',
+      'replicas is 64; it must be lower for 65536 shards on 65 nodes; or use fewer shards',
     );
   });
 

@@ -126,7 +126,7 @@ describe('a rebalancer', () => {
     const rebalancer = new Rebalancer(onNodes([['a']]), [{ shard: 0, from: 'a', to: 'b' }]);
     const sent = JSON.parse(JSON.stringify(rebalancer.next()[0]));
     expect(rebalancer.finished(sent).epoch).toBe(3);
-    expect(() => rebalancer.finished(sent)).toThrow('step is "add 0 b"; it must be one that next() gave');
+    expect(() => rebalancer.finished(sent)).toThrow('step is "add 0 b"; it must be a step from next()');
     expect(() => rebalancer.failed({ ...sent, shard: 7 })).toThrow('step is');
   });
 

@@ -107,7 +107,7 @@ describe('a shard map by range', () => {
     for (const at of ['', '\ud800', 'x'.repeat(4097)]) expect(() => map.split(2, at)).toThrow('at is');
     expect(map.merge(0).shard(0)!.nodes).toEqual(['a', 'b']);
     expect(() => map.merge(1)).toThrow('on the same nodes as shard 2; move the replicas first');
-    expect(() => map.merge(2)).toThrow('a shard that has another one after it');
+    expect(() => map.merge(2)).toThrow('a shard other than the last');
     expect(() => map.merge(9)).toThrow('id is 9');
   });
 

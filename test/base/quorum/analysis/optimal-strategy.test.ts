@@ -177,7 +177,7 @@ describe('published for ab + cd, reads of capacity 2 and writes of 1', () => {
     [
       { readFraction: 1, limits: { load: 0.25, latencyMs: 2000 }, optimize: 'network' as const },
       null,
-      'No strategy keeps limits.load 0.25 and limits.latencyMs 2000 together',
+      'no strategy meets limits.load 0.25 and limits.latencyMs 2000 together',
     ],
     [{ readFraction: 1, resilience: 2 }, 'resilience', 'resilience is 2; it must be at most 1'],
   ])('no strategy: %j', async (change, limit, message) => {

@@ -125,10 +125,10 @@ describe('a strategy made by hand', () => {
 
   it.each([
     [1.5, 'readFraction is 1.5'],
-    [[], 'readFraction is an array; it must be one pair with a weight above 0, or more'],
+    [[], 'readFraction is an array; it must be a list with at least one weight above 0'],
     [[[2, 1]], 'readFraction is 2'],
     [[[0.5, -1]], 'weight of readFraction 0.5 is -1'],
-    [[[0.5, 0]], 'one pair with a weight above 0'],
+    [[[0.5, 0]], 'at least one weight above 0'],
   ])('refuses a read fraction of %j', (readFraction, message) => {
     expect(() => strategy.load(readFraction as number)).toThrow(message);
   });

@@ -292,7 +292,7 @@ describe('the quorums', () => {
       'quorums is "x,x"; it must be made of members only',
     ],
     [{ members: ['b', 'c'] }, 'members is "b,c"; it must be a list of at most 64 ids that includes a'],
-    [{ members: ['a', 'a'] }, 'members is "a,a"; it must be each member once'],
+    [{ members: ['a', 'a'] }, 'members is "a,a"; it must be a list that names each member once'],
     [{ attemptMs: 0 }, 'attemptMs is 0'],
     [{ inquiryMs: Infinity }, 'inquiryMs is Infinity'],
   ])('%j are refused', (options, message) => {
