@@ -12,14 +12,18 @@ const HEADING = /^ {2}\/\/ ## (.+)$/m;
 const ROW = /^ {2}'?([a-z-]+)'?: .*, \/\/ (.+)$/gm;
 
 const INTRODUCTION = `---
-title: Errors
+title: Error codes
+description: What each error code means, whether a retry is safe, and what to do about it.
+api: [core]
 ---
 
 <!-- Written by npm run docs:errors. Edit src/base/core/error-table.ts or scripts/errors-page.ts instead. -->
 
-# Errors: what each code means
+# Error codes
 
-Errors of this library are \`QuorateError\`s. Compare their \`code\`, which is stable across versions. Messages may change.
+Errors of this library are \`QuorateError\`s. Compare their \`code\`, which is stable across versions. Messages may change. \`cause\` holds the underlying error, if there is one.
+
+Test for them with \`isQuorateError(error, code?)\`. Unlike \`instanceof\`, it also recognises errors from another copy of the package.
 
 \`\`\`ts
 import { isQuorateError, isTemporary, meaningOf, TimeoutError } from 'quorate/core';
@@ -40,12 +44,13 @@ Before you repeat a call, ask two questions:
 | \`meaningOf(error)\` | \`kind\`, \`outcome\`, \`duration\`, \`fault\` and the \`grpc\` status |
 | \`httpStatusOf(error)\` | the status with which an RPC server answers over HTTP; for your own codes, 422 if the outcome is \`failed\`, and 500 otherwise |
 | \`wasNotSent(error)\` | whether the error proves that no request left: a refused connection, a failed DNS lookup or a failed TLS handshake |
+| \`reasonOf(error)\` | the message of any thrown value, including all messages of an \`AggregateError\` |
 
 \`meaningOf\`, \`isTemporary\`, \`isFinal\` and \`wasNotSent\` also read wrapped errors through \`cause\`, and know the network errors of Node.js and \`fetch\`. The type \`ErrorCode\` lists all codes.
 
 ## Kinds
 
-Each code has a kind. Only errors that are the fault of the server say something about its health. An \`OverloadedError\` or \`RefusedError\` comes from a limit in your own process, so it counts as the fault of the caller. A \`MalformedError\` means that your process could not read what it got, so its kind is broken.
+Each code has a kind. Only errors that are the fault of the server say something about its health. An \`OverloadedError\` or \`RefusedError\` comes from a limit in your own process, so it counts as the fault of the caller. A \`MalformedError\` means that your process could not read what it got, so its kind is \`broken\`.
 
 `;
 

@@ -1,12 +1,12 @@
 import { BaseMachine, type NodeId } from 'quorate/core';
 
-/** I have seen this number. */
+/** The highest number that the sender knows. */
 export interface Message {
   readonly type: 'highest';
   readonly value: number;
 }
 
-/** Remember this number. Answered by an output of the same value, once that can no longer be forgotten. */
+/** Asks the node to remember a number. The output `raised` confirms it, once it is durable. */
 export interface Command {
   readonly type: 'raise';
   readonly value: number;
@@ -20,7 +20,7 @@ export interface Output {
 /** Plain data. */
 export interface State {
   highest: number;
-  /** All deadlines by name, `Infinity` for one that is not armed; `-Infinity` at first. */
+  /** Deadlines by name. `Infinity` means never, and `-Infinity` means at once. */
   timers: { gossip: number };
 }
 
@@ -28,12 +28,12 @@ export function initialState(): State {
   return { highest: 0, timers: { gossip: -Infinity } };
 }
 
-/** Folds one record of the journal in. */
+/** Applies one record of the journal to the state. */
 export function replay(state: State, record: number): void {
   state.highest = Math.max(state.highest, record);
 }
 
-/** Several nodes agree, in the end, on the highest number that any of them was told. */
+/** All nodes eventually agree on the highest number that any of them was given. */
 export class Highest extends BaseMachine<Message, Command, Output, number, State> {
   readonly #peers: readonly NodeId[];
 
