@@ -243,7 +243,8 @@ export function unsent(reason: DropReason, run: number, id: number): ErrorEnvelo
 
 function describe(error: unknown, run: number, id: number): ErrorEnvelope {
   if (!isQuorateError(error)) {
-    const message = 'the handler threw an error; its message is not sent, so see onError or the log of the serving node';
+    const message =
+      'the handler threw an error; its message is not sent, so see onError or the log of the serving node';
     return { type: 'error', run, id, code: 'internal', message, outcome: 'unknown' };
   }
   const { code, message, outcome } = error;

@@ -129,7 +129,10 @@ export class MemoryJournal implements Journal {
     checkCheckpoint(group, chunks, options);
     const state = this.#store.group(group);
     if (state.checkpointing) {
-      throw new QuorateError('checkpoint-under-way', `Group ${group} has a checkpoint under way; wait until it is written`);
+      throw new QuorateError(
+        'checkpoint-under-way',
+        `Group ${group} has a checkpoint under way; wait until it is written`,
+      );
     }
     const boundary = this.#store.end;
     const next = Math.max(state.next, options.keepFrom);

@@ -83,7 +83,8 @@ export async function restoreFrom(stateMachine: StateMachine, chunks: AsyncItera
   } catch (cause) {
     if (!(cause instanceof Error && MISTAKE.test(cause.name))) throw cause;
     const found = `the state machine threw in restore: ${cause.message}`;
-    const remedy = 'restore must read the chunks by `for await`, and their boundaries may differ from those of snapshot';
+    const remedy =
+      'restore must read the chunks by `for await`, and their boundaries may differ from those of snapshot';
     throw new QuorateError('state-machine', `${found}; ${remedy}`, { cause });
   }
 }

@@ -81,7 +81,9 @@ export function refusalError(code: SessionRefusal, outcome: Outcome): QuorateErr
 
 /** The error for an answer to another kind of command. */
 export function strange({ type }: SessionAnswer): QuorateError {
-  return new QuorateError('malformed', `the state machine gave an answer of the unexpected type ${type}`, { outcome: 'unknown' });
+  return new QuorateError('malformed', `the state machine gave an answer of the unexpected type ${type}`, {
+    outcome: 'unknown',
+  });
 }
 
 /**

@@ -67,7 +67,9 @@ export async function readTable(reader: SnapshotReader): Promise<SessionTable> {
   const table = new SessionTable();
   table.rules = await reader.count('its version');
   if (table.rules < FIRST_RULES || table.rules > NEWEST_RULES) {
-    throw malformed(`its version is ${table.rules}, and this server reads up to ${NEWEST_RULES}; install the version that wrote it`);
+    throw malformed(
+      `its version is ${table.rules}, and this server reads up to ${NEWEST_RULES}; install the version that wrote it`,
+    );
   }
   table.time.nowMs = await reader.count('its time');
   const counts: number[] = [];

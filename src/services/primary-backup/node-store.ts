@@ -58,9 +58,7 @@ export class RecordAccess {
     if (entry === null) return { record: null, revision: 0n };
     const record = parseRecord(entry.text);
     if (record !== undefined) return { record, revision: entry.revision };
-    throw new MalformedError(
-      `the value of ${key} is not a primary-backup record that this version can read`,
-    );
+    throw new MalformedError(`the value of ${key} is not a primary-backup record that this version can read`);
   }
 
   /** Gives up what is under way. */

@@ -206,6 +206,8 @@ describe('why a member cannot be reached over TCP:', () => {
     const a = await bench.node('a');
     const node = await member(a, null);
     for (let i = 0; i < 2; i++) await bench.client('b', [a]);
-    expect(await complaint(node, 'same-id')).toContain('b: two processes connect with this id and keep replacing each other');
+    expect(await complaint(node, 'same-id')).toContain(
+      'b: two processes connect with this id and keep replacing each other',
+    );
   });
 });

@@ -326,7 +326,8 @@ describe('on a server that was given', () => {
     expect(Buffer.concat(bare.received).toString()).toMatch(/^HTTP\/1.1 404 Not Found/);
     await expect(bench.node('c', only({ listen: { server, path: '/a' } }))).rejects.toMatchObject({
       code: 'address-in-use',
-      message: 'a transport listens on /a of this server already; close that transport first, or choose another listen.path',
+      message:
+        'a transport listens on /a of this server already; close that transport first, or choose another listen.path',
     });
     await bench.reset();
     await new Promise((resolve) => server.close(resolve));
@@ -469,7 +470,10 @@ describe('opening', () => {
       [{ origins: ['chrome-extension://id/page'] }, 'origins is "chrome-extension://id/page"'],
       [{ origins: 'https://app.example' }, 'origins is "https://app.example"; it must be a list of origins'],
       [{ tls: {} }, 'tls.ca is undefined'],
-      [{ tls: { ca: authority.pem }, WebSocket: Object }, 'WebSocket is a function; it must be left out when the option'],
+      [
+        { tls: { ca: authority.pem }, WebSocket: Object },
+        'WebSocket is a function; it must be left out when the option',
+      ],
       [{ keepAliveMs: -1 }, 'keepAliveMs is -1'],
       [{ listen: { host: '127.0.0.1', port } }, 'is in use; stop the program'],
     ];

@@ -115,7 +115,8 @@ async function readAll(read: ReadPiece, offset: number, bytes: number, sequence:
   for (let have = 0; have < bytes;) {
     const piece = await read(offset + have, bytes - have);
     if (piece === null || piece.sequence !== sequence) return null;
-    if (piece.data.length === 0) throw new QuorateError('journal-damaged', 'A checkpoint is shorter than its recorded size');
+    if (piece.data.length === 0)
+      throw new QuorateError('journal-damaged', 'A checkpoint is shorter than its recorded size');
     parts.push(piece.data);
     have += piece.data.length;
   }

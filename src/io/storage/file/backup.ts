@@ -178,7 +178,8 @@ async function copyFile(layer: FileLayer, from: SourceFile, path: string): Promi
     const chunk = Buffer.allocUnsafeSlow(Math.min(COPY_BYTES, bytes));
     for (let offset = 0; offset < bytes; offset += chunk.length) {
       const part = chunk.subarray(0, bytes - offset);
-      if ((await from.read(part, offset)) < part.length) throw corruption(path, offset, 'the file became shorter while it was being copied');
+      if ((await from.read(part, offset)) < part.length)
+        throw corruption(path, offset, 'the file became shorter while it was being copied');
       await file.write(part, offset);
     }
     await file.sync('segment-data');

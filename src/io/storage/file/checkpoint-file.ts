@@ -202,6 +202,7 @@ async function readFooter(file: OpenFile, path: string): Promise<CheckpointFacts
     throw corruption(path, jsonStart, 'the metadata of the checkpoint is damaged');
   const facts = JSON.parse(json.toString()) as StoredFacts;
   checkFormat(path, facts.format ?? 1);
-  if (facts.size !== jsonStart) throw corruption(path, jsonStart, 'the size of the checkpoint does not match its metadata');
+  if (facts.size !== jsonStart)
+    throw corruption(path, jsonStart, 'the size of the checkpoint does not match its metadata');
   return { ...facts, carry: facts.carry.map((data) => new Uint8Array(Buffer.from(data, 'base64'))) };
 }

@@ -116,7 +116,10 @@ export class FileJournal implements Journal {
     checkCheckpoint(group, chunks, options);
     const state = this.#store.group(group);
     if (state.checkpointing) {
-      throw new QuorateError('checkpoint-under-way', `Group ${group} has a checkpoint under way; wait until it is written`);
+      throw new QuorateError(
+        'checkpoint-under-way',
+        `Group ${group} has a checkpoint under way; wait until it is written`,
+      );
     }
     state.checkpointing = true;
     try {

@@ -39,7 +39,11 @@ export async function* replay(store: Store, options: ReplayOptions = {}): AsyncG
           options.signal?.throwIfAborted();
           await scanner.fill();
         } else if (next === 'bad') {
-          throw corruption(segment.path, segment.offsetOf(scanner.position), 'a record was damaged after the journal was opened');
+          throw corruption(
+            segment.path,
+            segment.offsetOf(scanner.position),
+            'a record was damaged after the journal was opened',
+          );
         } else if (isAlive(next, groups.get(next.group))) {
           yield { type: 'record', record: scanner.record(next) };
         }

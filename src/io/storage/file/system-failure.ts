@@ -84,7 +84,10 @@ export function writeFailure(path: string, cause: unknown): JournalError {
 
 /** The error for a call of which nothing reached the disk, since `failure` had ended the journal before. */
 export function neverBegun({ code, message, path, cause }: JournalError): JournalError {
-  return new JournalError(code, `Nothing of this call was stored: the journal had already failed. ${message}`, { path, cause });
+  return new JournalError(code, `Nothing of this call was stored: the journal had already failed. ${message}`, {
+    path,
+    cause,
+  });
 }
 
 /** The error for what the system says while a journal is being opened. A `QuorateError` passes through. */

@@ -139,7 +139,10 @@ export class Handshake {
   async #proven(proof: Uint8Array): Promise<Verdict> {
     const prover = this.#self.prover!;
     if (!(await prover.verify(this.#dialed === null ? 'dialer' : 'acceptor', this.#transcript!, proof))) {
-      return this.#refuse('unauthenticated', 'its proof is wrong: it has another secret, or replays a recorded handshake');
+      return this.#refuse(
+        'unauthenticated',
+        'its proof is wrong: it has another secret, or replays a recorded handshake',
+      );
     }
     if (this.#dialed === null) return { type: 'accepted', hello: this.#theirs! };
     const verdict = await this.#prove(prover, 'dialer', []);

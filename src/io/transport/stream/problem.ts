@@ -71,7 +71,10 @@ export function needsRepair(problem: PeerProblem | null): boolean {
 }
 
 /** Two processes connect by turns under one id, and each takes the connection of the other. */
-export const SAME_ID: PeerProblem = problem('same-id', 'two processes connect with this id and keep replacing each other');
+export const SAME_ID: PeerProblem = problem(
+  'same-id',
+  'two processes connect with this id and keep replacing each other',
+);
 
 function problem(reason: PeerProblemReason, message: string): PeerProblem {
   return { reason, message, remedy: REMEDIES[reason] };

@@ -42,7 +42,8 @@ export class SecureNode extends StreamNode implements SecureTransport {
 
   renewTls(tls: TlsOptions): void {
     const { tls: present, listen } = this.#secure;
-    if (present === null) throw new InvalidOptionError('tls', tls, 'left out, because the transport was opened without TLS');
+    if (present === null)
+      throw new InvalidOptionError('tls', tls, 'left out, because the transport was opened without TLS');
     const { clientCertificates } = present;
     this.#edge.renew(checkTls(this.id, { ...tls, clientCertificates }, listen !== null));
   }

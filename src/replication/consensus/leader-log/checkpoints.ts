@@ -99,7 +99,8 @@ export class IncomingSnapshot {
           this.#wakeReader = resolve;
         });
       }
-      if (this.#abandoned) throw new QuorateError('snapshot-abandoned', 'the snapshot is no longer needed: the log has caught up');
+      if (this.#abandoned)
+        throw new QuorateError('snapshot-abandoned', 'the snapshot is no longer needed: the log has caught up');
       const { data, done } = this.#offered!;
       this.#offered = null;
       if (data.length > 0) yield data;

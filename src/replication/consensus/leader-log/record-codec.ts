@@ -130,7 +130,9 @@ function decodeIntroduced(value: unknown): LeaderLogRecord {
 }
 
 function malformed(index: number, why: string): MalformedError {
-  return new MalformedError(`journal record with index ${index} was not written by Raft, Zab or primary-backup: ${why}`);
+  return new MalformedError(
+    `journal record with index ${index} was not written by Raft, Zab or primary-backup: ${why}`,
+  );
 }
 
 /** What a checkpoint begins with. */

@@ -60,7 +60,8 @@ function writeVote({ ballot, chosenIndex, entry }: VoteRecord): void {
  */
 export function decodeRecord({ index, data }: JournalRecord): MultiPaxosRecord {
   const record = index > 0 ? readVote(index, data) : parseKind(codec.decode(data), KINDS);
-  if (record === undefined) throw new MalformedError(`journal record with index ${index} was not written by Multi-Paxos`);
+  if (record === undefined)
+    throw new MalformedError(`journal record with index ${index} was not written by Multi-Paxos`);
   return record;
 }
 

@@ -239,7 +239,11 @@ export class RegisterNode<Changes extends ChangeFunctions = ChangeFunctions>
     checkCallOptions('change', options, 'signal once');
     const { changes } = this.#options.registers;
     if (getOwn(changes, name) === undefined) {
-      throw new InvalidOptionError('name', name, `the name of a function in changes: ${Object.keys(changes).join(', ')}`);
+      throw new InvalidOptionError(
+        'name',
+        name,
+        `the name of a function in changes: ${Object.keys(changes).join(', ')}`,
+      );
     }
     if (sizeOf(argument) === Infinity) throw new InvalidOptionError('argument', argument, PLAIN);
     const once = checkOnce(options?.once);

@@ -99,7 +99,10 @@ describe('a call', () => {
     { key: '', message: /^key is ""/ },
     { key: 'x'.repeat(257), message: /^key is "x/ },
     { key: '\ud800', message: /^key is/ },
-    { name: 'toString', message: /^name is "toString"; it must be the name of a function in changes: add, push, set, refuse/ },
+    {
+      name: 'toString',
+      message: /^name is "toString"; it must be the name of a function in changes: add, push, set, refuse/,
+    },
     { argument: new Map(), message: /^argument is a value of type Map; it must be plain data/ },
     { once: { client: 'a b', sequence: 1 }, message: /^once.client is "a b"/ },
     { once: { client: 'a', sequence: 0 }, message: /^once.sequence is 0/ },
