@@ -19,12 +19,18 @@ export function checkKey({ engine, caps }: Limits, key: string): string {
 /** @throws QuorateError with code `invalid-key` */
 export function checkPrefix({ engine, caps }: Limits, prefix: string): string {
   if (typeof prefix === 'string') return checkKeyText(engine, caps.maxKeyBytes, prefix);
-  throw new QuorateError('invalid-key', `the prefix is ${describeValue(prefix)}; it must be a string ('' for all keys)`);
+  throw new QuorateError(
+    'invalid-key',
+    `the prefix is ${describeValue(prefix)}; it must be a string ('' for all keys)`,
+  );
 }
 
 function checkKeyText(engine: string, maxBytes: number, key: string): string {
   if (key.includes('\0') || LONE_SURROGATE.test(key)) {
-    throw new QuorateError('invalid-key', `the key ${describeValue(key)} contains a NUL or a lone surrogate; remove it`);
+    throw new QuorateError(
+      'invalid-key',
+      `the key ${describeValue(key)} contains a NUL or a lone surrogate; remove it`,
+    );
   }
   const bytes = byteLength(key);
   if (bytes <= maxBytes) return key;

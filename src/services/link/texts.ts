@@ -20,7 +20,11 @@ export function checkName(option: string, name: unknown): string {
 export function checkLabel(option: string, text: unknown): string {
   const fits = typeof text === 'string' && (3 * text.length <= MAX_NAME_BYTES || byteLength(text) <= MAX_NAME_BYTES);
   if (fits && text !== '' && isWellFormed(text) && !text.includes('\0')) return text;
-  throw new InvalidOptionError(option, text, `a string of 1 to ${MAX_NAME_BYTES} bytes, without NUL or lone surrogates`);
+  throw new InvalidOptionError(
+    option,
+    text,
+    `a string of 1 to ${MAX_NAME_BYTES} bytes, without NUL or lone surrogates`,
+  );
 }
 
 /** A value as JSON. @throws QuorateError with code `not-encodable` or `too-large` */

@@ -59,7 +59,10 @@ export class KubernetesEndpoints implements AsyncIterable<readonly Endpoint[]>, 
     const wanted = (this.#wanted = checkWanted(options, client));
     const query = { labelSelector: `kubernetes.io/service-name=${wanted.service}` };
     const stop = new AbortController();
-    this.#report = reporter({ ...options, clock: client.clock }, 'the server list from Kubernetes could not be fully updated');
+    this.#report = reporter(
+      { ...options, clock: client.clock },
+      'the server list from Kubernetes could not be fully updated',
+    );
     this.#idle = new ListWatch({
       ...checkTiming(options),
       client,

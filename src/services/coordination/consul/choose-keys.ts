@@ -14,7 +14,8 @@ export async function chooseKeys(client: ConsulClient, prefix: string, report: R
   const rights = await rightsOn(client, encoded);
   if (rights === WRITE || (await rightsOn(client, literal)) <= rights) return encoded;
   const why = `the token may not write ${encoded.stored}, so the keys are under ${prefix}`;
-  const remedy = 'pass encodePrefix: false in all processes, or a process with more rights will miss these keys and locks';
+  const remedy =
+    'pass encodePrefix: false in all processes, or a process with more rights will miss these keys and locks';
   report(new QuorateError('unauthorized', `${why}; ${remedy}`));
   return literal;
 }

@@ -142,7 +142,9 @@ export class ConsulEngine implements StoreEngine {
     const { pairs, failure } = await this.#client.transact(operations, { kind, signal });
     if (failure === undefined) return BigInt(pairs.at(-1)?.ModifyIndex ?? 0);
     const unmet = UNMET.test(failure.What) ? steps[failure.OpIndex]?.unmet : undefined;
-    throw unmet?.() ?? unavailableError('Consul', `the key cannot be written yet: ${failure.What}`, { outcome: 'failed' });
+    throw (
+      unmet?.() ?? unavailableError('Consul', `the key cannot be written yet: ${failure.What}`, { outcome: 'failed' })
+    );
   }
 
   async close(): Promise<void> {

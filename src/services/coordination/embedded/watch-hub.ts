@@ -70,7 +70,8 @@ export class WatchHub {
     const { revision } = this.#local.head();
     const changes = after > revision ? null : this.#local.changesAfter(after, range);
     if (changes === null || changes.length > 0 || revision - after > PROGRESS_REVISIONS) return { changes, revision };
-    if (this.#waiting.size === MOST_WAITING) throw new OverloadedError('the number of watches on a member', MOST_WAITING);
+    if (this.#waiting.size === MOST_WAITING)
+      throw new OverloadedError('the number of watches on a member', MOST_WAITING);
     this.#revision = revision;
     return new Promise((resolve, reject) => {
       const waiting: Waiting = { ...range, deadline: this.#clock.now() + WATCH_MS, resolve };

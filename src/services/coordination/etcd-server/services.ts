@@ -87,7 +87,10 @@ function otherServices({ calls, member, guard, scheme }: ServiceParts): Record<s
       Status: unary(() => member.status()),
       Alarm: unary((fields) => {
         if (fields.choice('action', ['GET', 'ACTIVATE', 'DEACTIVATE']) === 'GET') return member.answer();
-        throw unimplemented('changes of alarms', 'a full store raises no alarm, and accepts writes again once it has room');
+        throw unimplemented(
+          'changes of alarms',
+          'a full store raises no alarm, and accepts writes again once it has room',
+        );
       }),
       ...missing('Snapshot', 'use "quorate cluster backup"'),
       ...missing('MoveLeader', 'use "quorate cluster transfer"'),

@@ -55,5 +55,8 @@ export async function confirm(watched: Watched, witness: Witness, signal: AbortS
     if (reasonOf(error).includes('compacted')) return findWitness(watched, signal);
     if (!reasonOf(error).includes('future revision')) throw error;
   }
-  throw new QuorateError('went-back', 'the history of etcd changed during the watch, as after a restore; list the keys again');
+  throw new QuorateError(
+    'went-back',
+    'the history of etcd changed during the watch, as after a restore; list the keys again',
+  );
 }

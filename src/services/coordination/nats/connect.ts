@@ -89,7 +89,9 @@ export async function connectNats(options: NatsOptions): Promise<CoordinationSto
   return startStore(engine, options, async () => {
     await engine.open();
     if (list.some((server) => server.startsWith('tls:')) && tls_required !== true && tls_available !== true)
-      unsafe('the NATS url has tls://, but the server offers no TLS, so nothing is encrypted; pass tls: true to require TLS');
+      unsafe(
+        'the NATS url has tls://, but the server offers no TLS, so nothing is encrypted; pass tls: true to require TLS',
+      );
   });
 }
 

@@ -177,7 +177,8 @@ export class NatsEngine implements StoreEngine {
         const { entry } = await this.#entries.find(until, key);
         if (entry === null) return false;
         if (ifRevision !== undefined && ifRevision !== entry.revision) throw conflictError(key, ifRevision);
-        if (entry.revision === tried) throw unavailableError(this.name, 'an outdated leader answered', { outcome: 'failed' });
+        if (entry.revision === tried)
+          throw unavailableError(this.name, 'an outdated leader answered', { outcome: 'failed' });
         tried = entry.revision;
         if (!(await this.#entries.remove(until, entry))) continue;
         this.#owned.get(entry.session)?.delete(key);

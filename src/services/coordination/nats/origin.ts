@@ -66,7 +66,9 @@ export class Origin {
     if (sequence <= Math.min(written, this.#latest)) {
       this.#lose(`went back from revision ${written} to ${sequence}`);
       await this.read(signal, () => this.#options.bucket.state(signal, null)).catch((cause: unknown) => {
-        throw unavailableError('NATS', 'it lost data, and the write may be in the old bucket or the new one', { cause });
+        throw unavailableError('NATS', 'it lost data, and the write may be in the old bucket or the new one', {
+          cause,
+        });
       });
     }
     this.#latest = Math.max(this.#latest, sequence);

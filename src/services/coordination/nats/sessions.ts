@@ -47,7 +47,9 @@ export class Sessions {
     if (message === null) return false;
     if ((await bucket.write(signal, id, '', { expected: message.sequence })) !== null) return true;
     if (!(await this.isAlive(signal, id))) return false;
-    throw unavailableError('NATS', 'a session renewal conflicted with an earlier one, or reached an outdated leader', { outcome: 'failed' });
+    throw unavailableError('NATS', 'a session renewal conflicted with an earlier one, or reached an outdated leader', {
+      outcome: 'failed',
+    });
   }
 
   async isAlive(signal: AbortSignal, id: string): Promise<boolean> {

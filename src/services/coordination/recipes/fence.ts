@@ -68,7 +68,11 @@ export class Fence {
    * @throws InvalidOptionError
    */
   check(request: Fenced): void {
-    const { engine: given, token: text, isShared = false } = checkOptions('request', request, 'the grant of a lock, or its JSON form');
+    const {
+      engine: given,
+      token: text,
+      isShared = false,
+    } = checkOptions('request', request, 'the grant of a lock, or its JSON form');
     const engine = checkEngine('engine', given);
     const cluster = checkCluster('cluster', request.cluster);
     const token = checkToken('token', text);

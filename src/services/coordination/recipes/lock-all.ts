@@ -82,7 +82,12 @@ function checkLocks(locks: readonly QueueLock[]): readonly QueueLock[] {
   for (const [at, { store, prefix }] of locks.entries()) {
     if (store !== first.store) throw new InvalidOptionError('locks', locks, 'locks of the same store');
     const isTwice = locks.findIndex((lock) => lock.prefix === prefix) !== at;
-    if (isTwice) throw new InvalidOptionError('locks', prefix, 'a list without duplicates: a lock that is listed twice would wait for itself');
+    if (isTwice)
+      throw new InvalidOptionError(
+        'locks',
+        prefix,
+        'a list without duplicates: a lock that is listed twice would wait for itself',
+      );
   }
   return locks;
 }

@@ -37,7 +37,11 @@ export function checkHttpOptions(options: HttpOptions, address: string): HttpSet
 function requesterOf(fetch: Fetch | undefined, tls: EngineTls): Requester {
   if (Object.keys(tls).length === 0) return { fetch: checkFetch(fetch), closeConnections: () => {} };
   if (fetch === undefined) return createTlsFetch(tls);
-  throw new InvalidOptionError('fetch', fetch, 'left out when tls has certificates or a servername: your fetch would not use them');
+  throw new InvalidOptionError(
+    'fetch',
+    fetch,
+    'left out when tls has certificates or a servername: your fetch would not use them',
+  );
 }
 
 /** The addresses of servers as the beginnings of URLs. */

@@ -50,7 +50,10 @@ function builtin(name: string): unknown {
   const { process } = globalThis as { readonly process?: { getBuiltinModule?(name: string): unknown } };
   const module = process?.getBuiltinModule?.(`node:${name}`);
   if (module !== undefined) return module;
-  throw new QuorateError('not-supported', `certificates in tls need node:${name}; on this runtime, pass a fetch that has the certificates`);
+  throw new QuorateError(
+    'not-supported',
+    `certificates in tls need node:${name}; on this runtime, pass a fetch that has the certificates`,
+  );
 }
 
 function contextOf(certificates: EngineTls): Tls.SecureContext {

@@ -101,7 +101,8 @@ function urlOfPod(): string {
       'KUBERNETES_SERVICE_HOST with KUBERNETES_SERVICE_PORT',
       `https://${formatAddress(host, Number(port))}`,
     );
-  const allowed = 'given when the program runs outside a pod (KUBERNETES_SERVICE_HOST or KUBERNETES_SERVICE_PORT is not set)';
+  const allowed =
+    'given when the program runs outside a pod (KUBERNETES_SERVICE_HOST or KUBERNETES_SERVICE_PORT is not set)';
   throw new InvalidOptionError('url', undefined, allowed);
 }
 

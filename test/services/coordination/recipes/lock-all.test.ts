@@ -55,7 +55,9 @@ describe('several locks', () => {
     const owners = new Owners();
     const store = owners.open();
     const { read, write } = new ReadWriteLock(store, 'page');
-    expect(() => lockAll([read, write])).toThrow('locks is "read-write-locks/page/"; it must be a list without duplicates');
+    expect(() => lockAll([read, write])).toThrow(
+      'locks is "read-write-locks/page/"; it must be a list without duplicates',
+    );
     expect(() => lockAll([])).toThrow('a list of at least one lock');
     expect(() => lockAll([read, new Mutex(owners.open(), 'a')])).toThrow('locks of the same store');
   });

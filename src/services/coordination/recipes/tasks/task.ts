@@ -160,7 +160,10 @@ export class RunningTask implements Task {
     const inputs = checkList('inputs', given, 'inputs of parts');
     checkNumber('inputs.length', inputs.length, { min: 0, max: MAX_PARTS });
     if (this.#stored.record.parts !== undefined) {
-      throw new QuorateError('already-split', `the task ${this.id} is already split; call gather() for the results of its parts`);
+      throw new QuorateError(
+        'already-split',
+        `the task ${this.id} is already split; call gather() for the results of its parts`,
+      );
     }
     for (let first = 0; first < inputs.length; first += BATCH) {
       const due = this.#table.now();
