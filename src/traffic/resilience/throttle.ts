@@ -88,7 +88,8 @@ export class AdaptiveThrottle implements Policy {
    */
   async run<T>(task: Task<T>, options?: CallOptions): Promise<T> {
     const signal = signalOf(options);
-    if (!this.allow()) throw new RefusedError('throttled', 'the call was not sent, since the server refused too many recent calls');
+    if (!this.allow())
+      throw new RefusedError('throttled', 'the call was not sent, since the server refused too many recent calls');
     let isAccepted = true;
     try {
       const result = await task(signal);

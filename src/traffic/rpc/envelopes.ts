@@ -68,7 +68,8 @@ export class EnvelopeReader {
 
   /** No more comes. @throws MalformedError when a message was begun */
   end(): void {
-    if (this.#flags !== -1 || this.#gathered.length > 0) throw new MalformedError('the stream ended in the middle of a message');
+    if (this.#flags !== -1 || this.#gathered.length > 0)
+      throw new MalformedError('the stream ended in the middle of a message');
   }
 
   #readPrefix(prefix: Uint8Array): void {

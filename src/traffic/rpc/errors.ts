@@ -26,9 +26,7 @@ export function errorOfHandler(error: unknown): unknown {
     // Through any number of services it is the code with which the trouble began.
     const { code: inner } = Object((error as RequestError).details) as { readonly code?: unknown };
     const isPassedOn = error.code === 'dependency-failed' && typeof inner === 'string';
-    const message = isPassedOn
-      ? error.message
-      : `a nested call failed (${error.code}): ${error.message}`;
+    const message = isPassedOn ? error.message : `a nested call failed (${error.code}): ${error.message}`;
     const details = { code: isPassedOn ? inner : error.code };
     const retryAfterMs = retryAfterOf(error);
     return new RequestError('dependency-failed', message, { outcome: 'unknown', cause: error, details, retryAfterMs });

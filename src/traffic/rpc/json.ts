@@ -26,7 +26,8 @@ export const exactJson: Codec = {
     if (!/\d{16}/.test(text)) return value;
     for (const [token] of text.matchAll(TOKENS)) {
       const isRounded = /^-?\d{16,20}$/.test(token) && BigInt(Number(token)) !== BigInt(token);
-      if (isRounded) throw new MalformedError('the JSON has an integer that is too large for a number; send it as a string');
+      if (isRounded)
+        throw new MalformedError('the JSON has an integer that is too large for a number; send it as a string');
     }
     return value;
   },

@@ -140,7 +140,10 @@ function streaming({ input: schema, stream }: Method, handler: Handler<CallConte
     const call = served(context);
     const { streams } = call;
     if (streams === undefined) {
-      throw new RequestError('not-supported', 'this method uses a stream, but was called without one; compare the contracts of both sides');
+      throw new RequestError(
+        'not-supported',
+        'this method uses a stream, but was called without one; compare the contracts of both sides',
+      );
     }
     const given = stream === 'server' ? await checkValue(schema, input, 'input') : checkedItems(streams, schema);
     const { signal } = context;

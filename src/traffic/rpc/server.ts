@@ -138,7 +138,8 @@ export class RpcServer implements AsyncDisposable {
 
   /** The same, with what `deliver` makes of the output. @internal */
   answerBy(deliver: Deliver, path: string, input: unknown, call: ArrivedCall): unknown {
-    if (this.#state === 'closed') throw new RequestError('draining', 'the server is shutting down; call another server');
+    if (this.#state === 'closed')
+      throw new RequestError('draining', 'the server is shutting down; call another server');
     const route = this.route(path);
     const context = new ServedCall(route, call, this.#signals, this.#report);
     this.#running++;

@@ -886,7 +886,10 @@ describe('reverseProxy', () => {
     ['maxHeaderBytes is 0', { servers: [], maxHeaderBytes: 0 }],
     ['requestHeaders is "a"', { servers: [], requestHeaders: 'a' }],
     ['x-user in requestHeaders has the character U+010D', { servers: [], requestHeaders: { 'x-user': 'Kovač' } }],
-    ['Content-Length in responseHeaders is managed by the proxy', { servers: [], responseHeaders: { 'Content-Length': 1 } }],
+    [
+      'Content-Length in responseHeaders is managed by the proxy',
+      { servers: [], responseHeaders: { 'Content-Length': 1 } },
+    ],
     ['preserveHost is "a"', { servers: [], preserveHost: 'a' }],
     ['sticky is an object', { servers: [], sticky: {} }],
     ['length of secret is 5', { servers: [], sticky: { cookie: 'a', secret: 'short' } }],

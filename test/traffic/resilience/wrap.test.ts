@@ -73,12 +73,7 @@ describe('wrap', () => {
     ['a fallback inside a breaker', [breaker, fallback], 'wrap(fallback, breaker)', 'hide failures'],
     ['a fallback inside a retry', [retry, fallback], 'wrap(fallback, retry)', 'hide failures'],
     ['a retry outside of a total time limit', [retry, total], 'wrap(total time limit, retry)', 'for each attempt'],
-    [
-      'a breaker outside of a retry',
-      [total, breaker, retry],
-      'wrap(total time limit, retry, breaker)',
-      'as one call',
-    ],
+    ['a breaker outside of a retry', [total, breaker, retry], 'wrap(total time limit, retry, breaker)', 'as one call'],
     [
       'a time limit for each attempt outside of a retry',
       [attempt, retry],

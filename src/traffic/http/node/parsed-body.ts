@@ -29,7 +29,9 @@ export function restoreBody(incoming: ParsedRequest, headers: Headers): Uint8Arr
     const text = textOf(incoming, type, plainLength);
     if (text === undefined) {
       const remedy = 'mount the listener before the body parser, or keep the bytes as request.rawBody';
-      throw new Error(`a middleware has read the body of the request, and it cannot be rebuilt from request.body; ${remedy}`);
+      throw new Error(
+        `a middleware has read the body of the request, and it cannot be rebuilt from request.body; ${remedy}`,
+      );
     }
     bytes = Buffer.from(text);
     if (type !== '') headers.set('content-type', type.replace(/(;\s*charset=)[^;]*/i, '$1utf-8'));

@@ -107,7 +107,11 @@ export class Failover {
   switchTo(target: string): void {
     const place = this.#placeOf(target);
     if (!this.#isStandby || this.#options.failback !== 'manual')
-      throw new InvalidOptionError('target', target, "chosen automatically; switchTo needs mode: 'standby' and failback: 'manual'");
+      throw new InvalidOptionError(
+        'target',
+        target,
+        "chosen automatically; switchTo needs mode: 'standby' and failback: 'manual'",
+      );
     this.#breakers[place]!.force(null);
     this.#switch(place);
   }

@@ -75,8 +75,7 @@ function checkBreaker(options: CircuitBreakerOptions): BreakerSettings {
   const most = checkNumber('windowCalls', windowCalls ?? 1_000_000, { min: 1, max: 1_000_000 });
   const openMs = checkNumber('openMs', options.openMs ?? 5000, positive);
   const failureRate = checkNumber('failureRate', options.failureRate ?? 0.5, { min: 0, max: 1, integer: false });
-  if (failureRate === 0)
-    throw new InvalidOptionError('failureRate', failureRate, 'more than 0');
+  if (failureRate === 0) throw new InvalidOptionError('failureRate', failureRate, 'more than 0');
   return {
     failureRate,
     window:

@@ -235,6 +235,10 @@ export abstract class SharedRateLimiter implements Policy {
   /** @throws RefusedError if calls are refused instead */
   #sharesWhileAway(): boolean {
     if (this.#whenAway !== 'refuse') return this.#whenAway === 'share';
-    throw new RefusedError('limit-unavailable', `cannot check the rate limit: ${this.#storeName} is unavailable`, this.#retryMs);
+    throw new RefusedError(
+      'limit-unavailable',
+      `cannot check the rate limit: ${this.#storeName} is unavailable`,
+      this.#retryMs,
+    );
   }
 }

@@ -89,9 +89,7 @@ export class ClientStream implements Carried {
     try {
       this.#stream = session.request(fields, this.#reset && { signal: this.#reset.signal });
     } catch (cause) {
-      this.#cancel(
-        new QuorateError('unreachable', `cannot open a stream to ${this.#request.attempt.to}`, { cause }),
-      );
+      this.#cancel(new QuorateError('unreachable', `cannot open a stream to ${this.#request.attempt.to}`, { cause }));
       return undefined;
     }
     const ended = (): void => this.#endedWithoutTrailers();
@@ -120,7 +118,9 @@ export class ClientStream implements Carried {
     const { attempt, target, connection } = this.#request;
     const [what, ms] = [`${target.path} on ${attempt.to}`, attempt.call.timeoutMs];
     if (this.#stream !== undefined) return new TimeoutError(what, ms);
-    const why = connection.isReady ? 'the server was at its limit of concurrent streams' : 'there was no connection yet';
+    const why = connection.isReady
+      ? 'the server was at its limit of concurrent streams'
+      : 'there was no connection yet';
     return new TimeoutError(what, ms, { outcome: 'failed', cause: new Error(why) });
   }
 

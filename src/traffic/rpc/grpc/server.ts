@@ -159,7 +159,8 @@ export class GrpcServer implements AsyncDisposable {
     const closed = this.#graceful.close();
     await waitAtMost({ clock: this.#server.clock, timeoutMs: delayMs + timeoutMs }, closed);
     const { size } = this.#calls;
-    if (this.status().state !== 'closed' && size > 0) this.#report(new TimeoutError(`${size} of the open calls`, timeoutMs));
+    if (this.status().state !== 'closed' && size > 0)
+      this.#report(new TimeoutError(`${size} of the open calls`, timeoutMs));
     this.#calls.close(new ClosedError('the gRPC server'));
     await closed;
   }

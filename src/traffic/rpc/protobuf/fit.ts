@@ -84,7 +84,8 @@ function checkField(field: Field, message: Fields, path: string): void {
     for (let i = 0; i < value.length; i++) checkValue(field, value[i], pathTo(path, i));
   } else {
     const rival = partOf?.oneof.find((other) => other !== name && (message[other] ?? null) !== null);
-    if (rival !== undefined) throw new NotEncodableError(path, `is in the same oneof as ${rival}; set only one of them`);
+    if (rival !== undefined)
+      throw new NotEncodableError(path, `is in the same oneof as ${rival}; set only one of them`);
     checkValue(field, value, path);
   }
 }

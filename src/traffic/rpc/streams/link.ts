@@ -141,7 +141,9 @@ export class Link implements ServedStreams {
     if (n > this.#received) return this.fail(lost(this.peer));
     if (this.#allowed <= 0)
       return this.fail(
-        new QuorateError('overloaded', `${this.peer} sent more stream data than flow control allows`, { outcome: 'unknown' }),
+        new QuorateError('overloaded', `${this.peer} sent more stream data than flow control allows`, {
+          outcome: 'unknown',
+        }),
       );
     const bytes = ITEM_BYTES + item.length;
     this.#allowed -= bytes;

@@ -92,7 +92,8 @@ export class RequestMessages {
 
   #open({ flags, bytes }: Envelope): Uint8Array | Promise<Uint8Array> {
     if (flags === 0) return bytes;
-    if (flags !== COMPRESSED) throw new MalformedError(`a message has the flags ${flags}, which are invalid in a request`);
+    if (flags !== COMPRESSED)
+      throw new MalformedError(`a message has the flags ${flags}, which are invalid in a request`);
     if (this.#isGzip) return decompress(bytes, this.#maxBytes);
     throw new MalformedError('a message is compressed, but connect-content-encoding names no compression');
   }

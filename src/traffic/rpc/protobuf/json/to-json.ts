@@ -33,7 +33,10 @@ export function toJson(type: MessageType, values: Values, path = ''): unknown {
     case 'Timestamp':
       return formatTimestamp(values as unknown as Time) ?? refuse(path, 'must be a time in the years 1 to 9999');
     case 'Duration':
-      return formatDuration(values as unknown as Time) ?? refuse(path, 'must be at most 10,000 years, with seconds and nanos of the same sign');
+      return (
+        formatDuration(values as unknown as Time) ??
+        refuse(path, 'must be at most 10,000 years, with seconds and nanos of the same sign')
+      );
     case 'FieldMask':
       return formatMask(values['paths'] as string[]) ?? refuse(path, 'must have paths in snake case, such as user_id');
     default:
