@@ -15,7 +15,7 @@ import { requestBody } from './request.js';
 const MAX_EARLY_BYTES = 65_536;
 
 const ONLY_GET =
-  'only a GET without a body can be upgraded; set the server's shouldUpgradeCallback to forward other requests without an upgrade';
+  'only a GET without a body can be upgraded; set shouldUpgradeCallback on the server to forward other requests without an upgrade';
 
 /**
  * A request that goes on with another protocol, such as a WebSocket: once the server agrees, bytes pass both ways until one side leaves.

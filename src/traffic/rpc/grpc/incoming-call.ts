@@ -135,7 +135,7 @@ export class IncomingCall implements ArrivedCall, ServedStreams {
     const change = Math.max(bytes, -this.#heldBytes);
     this.#heldBytes += change;
     if (this.#settings.hold(change) || change <= 0) return;
-    throw new RequestError('overloaded', 'the server's message buffers are full; try again later');
+    throw new RequestError('overloaded', 'the message buffers of the server are full; try again later');
   }
 
   /** A client that streams both ways may wait for the headers before it sends. */
