@@ -136,5 +136,7 @@ function readBytes(reader: ByteReader): Uint8Array {
 }
 
 function malformed(): MalformedError {
-  return new MalformedError('these bytes are not a merged state or a delta; pass the result of encode() or takeDelta()');
+  return new MalformedError(
+    'these bytes are not a merged state or a delta; pass the result of encode() or takeDelta()',
+  );
 }

@@ -197,7 +197,8 @@ export class SessionReplica {
     if (this.#closed) throw new ClosedError('the replica');
     const { clock, timeoutMs, maxWaiting } = this.#options;
     if (this.#missing(token) === null) return;
-    if (this.#waiting.size >= maxWaiting) throw new OverloadedError('the queue of calls waiting for this replica', maxWaiting);
+    if (this.#waiting.size >= maxWaiting)
+      throw new OverloadedError('the queue of calls waiting for this replica', maxWaiting);
     const reached = deferred<true>();
     const check = (): void => {
       try {
@@ -274,7 +275,10 @@ export class ReplicaBehindError extends QuorateError {
 /** What the session has seen was lost, and no replica will ever have it. Code `session-lost`. */
 function sessionLostError(shard: string, { epoch, index }: Position, end: number): QuorateError {
   const problem = `the session has seen index ${index} of epoch ${epoch} of shard ${JSON.stringify(shard)}, but that epoch ended at ${end}`;
-  return new QuorateError('session-lost', `${problem}: the later changes were lost; begin a new session with an empty token`);
+  return new QuorateError(
+    'session-lost',
+    `${problem}: the later changes were lost; begin a new session with an empty token`,
+  );
 }
 
 /** The positions of a replica do not fit into a token, and a shorter one would promise less. Code `token-too-large`. */

@@ -142,9 +142,7 @@ function parseShard(part: string): [string, Position] {
 }
 
 function malformed(): MalformedError {
-  return new MalformedError(
-    'the value is not a session token, such as 1:orders=2.50; send session.token unchanged',
-  );
+  return new MalformedError('the value is not a session token, such as 1:orders=2.50; send session.token unchanged');
 }
 
 function isPosition(value: Position | undefined): boolean {

@@ -154,7 +154,10 @@ export class Store {
     for (const { name: twin, collection } of this.#foreign) {
       if (!Object.hasOwn(this.#declared, twin) || isEmpty(collection)) continue;
       const left = name === 'migrate' ? collection : this.#declared[twin]!;
-      if (!isEmpty(left)) throw new Error(`it left data in the ${this.nameOf(left).kind} ${twin}, whose kind changes; move all entries out`);
+      if (!isEmpty(left))
+        throw new Error(
+          `it left data in the ${this.nameOf(left).kind} ${twin}, whose kind changes; move all entries out`,
+        );
     }
   }
 
@@ -201,7 +204,8 @@ export function isEmpty(collection: Collection): boolean {
 }
 
 function unknownCollection(name: string, kind: string): QuorateError {
-  const remedy = 'install the program that the other members have; if you changed the kind of the collection, rename it';
+  const remedy =
+    'install the program that the other members have; if you changed the kind of the collection, rename it';
   return new QuorateError(
     'unknown-collection',
     `the state has a ${kind} called ${name}, but this program does not; ${remedy}`,

@@ -228,7 +228,10 @@ class Router<Name extends string> implements ReplicaRouter<Name> {
   /** A write can wait long for a connection, a lock or a frozen server. What it commits on a former primary is lost. */
   #checkStillPrimary({ node, sample }: Route): void {
     if (sample.writer === this.#cluster.topology.latest!.writer) return;
-    throw new QuorateError('database-unavailable', `a failover replaced ${node} before the write was committed; try again`);
+    throw new QuorateError(
+      'database-unavailable',
+      `a failover replaced ${node} before the write was committed; try again`,
+    );
   }
 
   /** Ends a call whose work has thrown. */

@@ -134,13 +134,15 @@ export class Routing {
         `${problem}; tell the user that recent changes may be gone, and begin a new session`,
       );
     const mark = seen.marks.find((one) => !includes(sample, one));
-    if (mark === undefined) return lost('the primary failed before it reported the position of this session's write');
+    if (mark === undefined) return lost("the primary failed before it reported the position of this session's write");
     const has = `the session has seen ${describeMark(mark)}`;
     const down = [...this.#topology.servers.values()].filter(({ failure }) => failure !== undefined);
     // With GTIDs a mark names its server. One that was a replica when it last answered may have been promoted since.
     const author = down.find((one) => one.sample?.isWritable === false && one.sample.writer === mark.writer);
     if (author !== undefined && sample.timeline === undefined)
-      return this.noPrimary(`${has}, so ${author.name} may have taken over from ${name}; make ${author.name} reachable`);
+      return this.noPrimary(
+        `${has}, so ${author.name} may have taken over from ${name}; make ${author.name} reachable`,
+      );
     if (areForeign(sample, seen.marks)) {
       const remedy = 'begin a new session, and give each cluster its own prefix';
       return new QuorateError(

@@ -83,7 +83,8 @@ export class MergedCounter {
       replaced.push(...parts.of(other.owner));
       total += left;
     }
-    if (!Number.isSafeInteger(total)) throw new QuorateError('overflow', 'the counter would exceed the safe integers; use another key');
+    if (!Number.isSafeInteger(total))
+      throw new QuorateError('overflow', 'the counter would exceed the safe integers; use another key');
     this.#site.write(taken.length === 0 ? [total, run] : [total, run, taken], replaced);
   }
 }

@@ -51,7 +51,8 @@ export async function fetchBackup(
     async read(target, position) {
       for (let filled = 0; filled < target.length;) {
         const piece = await ask({ type: 'read', id, name, offset: position + filled });
-        if (!isBytes(piece) || piece.length === 0) throw new MalformedError('the leader sent an empty or invalid chunk of the backup');
+        if (!isBytes(piece) || piece.length === 0)
+          throw new MalformedError('the leader sent an empty or invalid chunk of the backup');
         const taken = piece.subarray(0, target.length - filled);
         target.set(taken, filled);
         filled += taken.length;

@@ -236,7 +236,11 @@ function checkMemberOptions(options: MemberOptions): Required<Pick<MemberOptions
   const allowed = "a record of addresses by id, such as { a: '10.0.0.1:4100' }";
   checkRecord('members', members, allowed);
   if (!Object.hasOwn(members, id)) {
-    throw new InvalidOptionError('members', Object.keys(members).join(), `${allowed}, that includes this member, ${id}`);
+    throw new InvalidOptionError(
+      'members',
+      Object.keys(members).join(),
+      `${allowed}, that includes this member, ${id}`,
+    );
   }
   return { members, cluster, listen: options.listen ?? parseAddress(`members.${id}`, members[id]) };
 }

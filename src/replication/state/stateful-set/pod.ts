@@ -228,7 +228,9 @@ class Pod implements Steward {
     const wasMember = Object.hasOwn(this.#node.status().addresses, step.id);
     const limit = { clock, timeoutMs: STEP_WITHIN * electionTimeoutMs, signal: this.#end.signal };
     try {
-      await withLimit({ ...limit, what: `the membership change for ${step.id}` }, (end) => changeFor(step, this.#node, set, end));
+      await withLimit({ ...limit, what: `the membership change for ${step.id}` }, (end) =>
+        changeFor(step, this.#node, set, end),
+      );
     } catch (error) {
       if (!this.#end.signal.aborted && !isRoutine(error)) this.#report(error);
       return;

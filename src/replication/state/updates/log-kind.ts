@@ -72,7 +72,12 @@ export class LogKind {
     const message = `${id} has replicate: 'calls', but the log cannot go back to calls: ${obstacle}`;
     return [
       ...problems,
-      { member: id, reason: 'version-differs', message, remedy: 'remove that obstacle, or remove the option replicate' },
+      {
+        member: id,
+        reason: 'version-differs',
+        message,
+        remedy: 'remove that obstacle, or remove the option replicate',
+      },
     ];
   }
 }

@@ -92,5 +92,8 @@ function parseGtidSet(text: string, isOrdered: boolean): Mark[] {
 }
 
 function withoutGtids(problem: string, settings: string): QuorateError {
-  return new QuorateError('wrong-server', `${problem}, so the router cannot read its replication position; turn on ${settings}`);
+  return new QuorateError(
+    'wrong-server',
+    `${problem}, so the router cannot read its replication position; turn on ${settings}`,
+  );
 }
