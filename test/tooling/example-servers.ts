@@ -24,7 +24,7 @@ const SERVERS: readonly (readonly [port: number, name: EngineName, start: () => 
   [2379, 'etcd', startEtcd],
   [3306, 'mariadb', startMariadb],
   [4222, 'nats', startNats],
-  [5432, 'postgres', startPostgres],
+  [5432, 'postgres', () => startPostgres(true)],
   [5672, 'rabbitmq', startRabbitMq],
   [6379, 'redis', () => startRedis('appendonly yes')],
   [6443, 'kubernetes', startKubernetesWithService],
