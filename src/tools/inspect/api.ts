@@ -73,7 +73,7 @@ export class Api {
     const isCommand = first === 'commands' && third !== undefined && rest.length === 0;
     if (isCommand && method === 'POST') return this.#command(who, second!, third, request.body);
     if (isCommand || method !== 'GET')
-      throw new QuorateError('wrong-method', `${path} does not accept ${method}; only commands use POST`);
+      throw new QuorateError('wrong-method', `${path} does not accept ${method}; use POST for commands, else GET`);
     if (path === '/cluster') return found((await this.#overview(authorization)).clusters);
     if (path === '/overview') return found(await this.#overview(authorization));
     if (path === '/status') {
