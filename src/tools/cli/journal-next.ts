@@ -18,8 +18,7 @@ export async function afterBackupText({ directory, cluster }: JournalReport): Pr
   const name = nextName(cluster);
   const restore = line('journal', 'restore', directory, name, '--as-new-cluster', name, ...memberOptions(members));
   const keys = voters.length === 0 ? ' Add --key-file if it is encrypted.' : '';
-  const how =
-    'stop all members, and create a new cluster from this backup. Members may get other names and addresses.';
+  const how = 'stop all members, and create a new cluster from this backup. Members may get other names and addresses.';
   return `\nIf the majority is lost for good, ${how}${keys}\n\n${restore}`;
 }
 
@@ -49,8 +48,7 @@ export function afterRestoreText(
   directories: readonly string[],
   groups: readonly SeededGroup[],
 ): string {
-  const end =
-    'Keep the old data until the new cluster works. No server of the old cluster may run again.\n';
+  const end = 'Keep the old data until the new cluster works. No server of the old cluster may run again.\n';
   // `quorate cluster start` runs the store on Raft alone.
   if (!groups.some(({ group, protocol }) => group === GROUP && protocol === undefined)) {
     const how = `start your program there with the option cluster: ${asText(JSON.stringify(cluster))}`;

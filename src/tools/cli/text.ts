@@ -15,7 +15,10 @@ export function reportText(report: JournalReport): string {
   ];
   if (unfinished !== null) {
     const { path, offset, bytes: rest } = unfinished;
-    facts.push(['unfinished', `${rest} bytes at byte ${offset} of ${path}: a write was interrupted, or is still in progress`]);
+    facts.push([
+      'unfinished',
+      `${rest} bytes at byte ${offset} of ${path}: a write was interrupted, or is still in progress`,
+    ]);
   }
   const rows = [['group', 'entries', 'checkpoint', 'other records'], ...groups.map(groupRow)];
   return `${table(facts)}\n${groups.length === 0 ? 'nothing is stored yet\n' : table(rows)}`;

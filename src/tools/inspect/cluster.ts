@@ -224,7 +224,6 @@ function judge({ leader, seen, well, mayFail, members, store }: Findings): Verdi
   if (members.some(({ problem }) => problem !== null))
     return { level: 'warning', verdict: 'The cluster works, but its members differ.' };
   if (total === 1) return { level: 'well', verdict: 'All is well, but there is only one voting member.' };
-  if (mayFail === 0)
-    return { level: 'well', verdict: 'All is well, but the cluster stops if one member fails.' };
+  if (mayFail === 0) return { level: 'well', verdict: 'All is well, but the cluster stops if one member fails.' };
   return { level: 'well', verdict: `All is well, and ${left}.` };
 }

@@ -100,7 +100,8 @@ function checkArguments({ args = {} }: PartCommand, given: unknown): CommandArgu
   const values = given as Readonly<Record<string, unknown>>;
   for (const name of Object.keys(values)) {
     const known = Object.keys(args).join(', ') || 'none';
-    if (!Object.hasOwn(args, name)) throw new InvalidOptionError('an argument', name, `an argument of this command: ${known}`);
+    if (!Object.hasOwn(args, name))
+      throw new InvalidOptionError('an argument', name, `an argument of this command: ${known}`);
   }
   const checked = Object.entries(args).map(([name, argument]) => [name, checkArgument(name, argument, values[name])]);
   return Object.fromEntries(checked.filter(([, value]) => value !== undefined)) as CommandArguments;

@@ -53,7 +53,10 @@ export class Peers {
     ) as Partial<PeerAnswer>;
     const isAnswer = Number.isInteger(status) && status! >= 200 && status! <= 599 && typeof body === 'string';
     if (isAnswer) return { status: status!, body };
-    throw new QuorateError('malformed', `${member} did not send a valid inspection response; upgrade that member first`);
+    throw new QuorateError(
+      'malformed',
+      `${member} did not send a valid inspection response; upgrade that member first`,
+    );
   }
 
   close(): Promise<void> {

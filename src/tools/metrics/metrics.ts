@@ -144,7 +144,11 @@ export class Metrics {
     const same = this.#named.get(name);
     if (same === undefined) return;
     if (same.metric.type !== type)
-      throw new InvalidOptionError('type', type, `${same.metric.type}, because another collector defines ${name} with that type`);
+      throw new InvalidOptionError(
+        'type',
+        type,
+        `${same.metric.type}, because another collector defines ${name} with that type`,
+      );
     if (same.keys.has(key))
       throw new InvalidOptionError(
         'labels',
@@ -216,7 +220,8 @@ function checkMetric({ type, name, help, labels }: Metric): void {
   if (typeof help !== 'string') throw new InvalidOptionError('help', help, `a sentence about ${name}`);
   if (!NAME.test(name)) throw new InvalidOptionError('name', name, 'letters, digits and _, and not start with a digit');
   const [, ending] = RESERVED.exec(name) ?? [];
-  if (type === 'counter' && ending !== 'total') throw new InvalidOptionError('name', name, 'a name that ends in _total, as for every counter');
+  if (type === 'counter' && ending !== 'total')
+    throw new InvalidOptionError('name', name, 'a name that ends in _total, as for every counter');
   if (type !== 'counter' && ending !== undefined) {
     throw new InvalidOptionError('name', name, `a name that does not end in _${ending}, since this is a ${type}`);
   }

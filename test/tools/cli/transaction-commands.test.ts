@@ -155,7 +155,9 @@ describe('quorate transactions', () => {
     await store.createTables();
     for (const id of ['a', 'b', 'c']) await store.create({ id, name: 'transfer', input: '{}', dueInMs: 0 });
     handle.close();
-    expect((await quorate('--database', `sqlite:${path}`, '--limit', '2')).out).toContain('\nshowing 2 of 3 open transactions;');
+    expect((await quorate('--database', `sqlite:${path}`, '--limit', '2')).out).toContain(
+      '\nshowing 2 of 3 open transactions;',
+    );
     expect((await quorate('--database', `sqlite:${path}`, '--stuck')).out).toBe('no transaction is stuck\n');
   });
 

@@ -73,7 +73,10 @@ it('refuses commands and parts that there are not, such as those of every object
 it('says of a command that is asked for by GET that it takes POST', async () => {
   const inspection = inspect({ part: { status: () => null } }, { token: TOKEN });
   const { status, json } = await ask(inspection, '/commands/part/pause', { headers: bearer });
-  expect([status, json.error.message]).toEqual([405, '/commands/part/pause does not accept GET; use POST for commands, else GET']);
+  expect([status, json.error.message]).toEqual([
+    405,
+    '/commands/part/pause does not accept GET; use POST for commands, else GET',
+  ]);
 });
 
 it('runs no more commands at a time than it may', async () => {

@@ -153,7 +153,9 @@ describe('Metrics refuses', () => {
   });
 
   it('a counter without _total', () => {
-    expect(() => add(counter('x', 'X.', () => 1))).toThrow('name is "x"; it must be a name that ends in _total, as for every counter');
+    expect(() => add(counter('x', 'X.', () => 1))).toThrow(
+      'name is "x"; it must be a name that ends in _total, as for every counter',
+    );
   });
 
   it.each(['le', '__name__', 'a-b', ''])('the label %j', (label) => {

@@ -171,7 +171,10 @@ describe('an agent that starts no process', () => {
   it.each(['./web --password hunter2', 'PASSWORD=hunter2'])('shows no secret of the program %s', async (name) => {
     const agent = await agents.open({ programs: { a: { command: [name] } } });
     const { message } = await next(agent, 'program-exited');
-    expect([message.includes('hunter2'), message]).toEqual([false, expect.stringContaining('its own element of command')]);
+    expect([message.includes('hunter2'), message]).toEqual([
+      false,
+      expect.stringContaining('its own element of command'),
+    ]);
   });
 
   it('takes no programs once it is closed', async () => {

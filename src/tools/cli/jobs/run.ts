@@ -72,7 +72,10 @@ async function act(queue: Queue, action: Exclude<QueueAction, { type: 'list' }>,
     }
     case 'add': {
       const added = await queue.add(action.input, action.options);
-      return done(added, added.isNew ? `added ${added.id}` : `${queue.name} already has a job ${added.id}; nothing was added`);
+      return done(
+        added,
+        added.isNew ? `added ${added.id}` : `${queue.name} already has a job ${added.id}; nothing was added`,
+      );
     }
     case 'pause':
       await queue.pause();

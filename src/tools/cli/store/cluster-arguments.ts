@@ -178,8 +178,7 @@ function startCommand(values: Values, environment: NodeJS.ProcessEnv): StartComm
 function keptBy(values: Values): StartCommand['keeps'] {
   if (values.group === undefined) return 'store';
   const group = KEPT.find((name) => name === values.group);
-  if (group === undefined)
-    throw wrong(`cluster start accepts only --group ${KEPT.join(' or --group ')}`);
+  if (group === undefined) throw wrong(`cluster start accepts only --group ${KEPT.join(' or --group ')}`);
   if (values['etcd-port'] !== undefined) throw wrong(`--etcd-port needs a store, not --group ${group}`);
   if (group === STREAMS && values['max-bytes'] !== undefined)
     throw wrong(`--max-bytes is not for --group ${group}; give each stream its maxBytes`);

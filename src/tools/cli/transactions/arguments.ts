@@ -73,7 +73,8 @@ export function parseTransactionCommand(args: readonly string[], environment: No
   if (values.group !== undefined) throw wrong('--group works only with --node');
   if (values.cluster !== undefined && values.member === undefined)
     throw wrong('--cluster works only with --member or --node');
-  if (verb !== 'list' && (stuck ?? limit) !== undefined) throw wrong('--stuck and --limit are only for listing transactions');
+  if (verb !== 'list' && (stuck ?? limit) !== undefined)
+    throw wrong('--stuck and --limit are only for listing transactions');
   if (verb !== 'abort' && reason !== undefined) throw wrong('--reason is only for transactions abort');
   switch (verb) {
     case 'list':
@@ -112,8 +113,7 @@ function placeChoice(values: Values, environment: NodeJS.ProcessEnv): PlaceChoic
   const { database, table, member = [], 'secret-file': secretFile = null } = values;
   const members = Object.fromEntries(member.map((text) => memberOf(text)));
   if (member.length > 0) {
-    if ((database ?? table) !== undefined)
-      throw wrong('--member cannot be combined with --database or --table');
+    if ((database ?? table) !== undefined) throw wrong('--member cannot be combined with --database or --table');
     return { database: null, table: '', members, cluster: clusterOf(values, environment), secretFile };
   }
   if (secretFile !== null) throw wrong('--secret-file works only with --member');

@@ -87,10 +87,7 @@ async function change(
 async function find(operator: TransactionOperator, id: string): Promise<TransactionHistory> {
   const history = await operator.get(id);
   if (history !== null) return history;
-  throw new QuorateError(
-    'unknown-transaction',
-    `there is no transaction ${id}; it may have finished and been deleted`,
-  );
+  throw new QuorateError('unknown-transaction', `there is no transaction ${id}; it may have finished and been deleted`);
 }
 
 /** Opens the store that a call names. @throws UsageError */

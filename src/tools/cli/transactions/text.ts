@@ -22,7 +22,10 @@ export function listText(
   const totals = counts.map(({ name, open, stuck, oldestMs, overdueMs }) =>
     [name, String(open), String(stuck), duration(oldestMs), duration(overdueMs)].map(oneLine),
   );
-  const more = all > records.length ? `showing ${records.length} of ${all} ${which} transactions; raise --limit to see more\n` : '';
+  const more =
+    all > records.length
+      ? `showing ${records.length} of ${all} ${which} transactions; raise --limit to see more\n`
+      : '';
   return [
     table([['name', 'id', 'state', 'age', 'attempts', 'problem'], ...rows]),
     more,

@@ -46,7 +46,11 @@ export const commitKind: Kind = {
       commands: {
         settle: {
           description: 'Commits or aborts a transaction on this node only. Other nodes may decide differently.',
-          args: { id, decision: { type: 'text', description: 'commit or abort', choices: () => ['commit', 'abort'] }, reason },
+          args: {
+            id,
+            decision: { type: 'text', description: 'commit or abort', choices: () => ['commit', 'abort'] },
+            reason,
+          },
           run: (args) =>
             part.settle(args['id'] as string, args['decision'] as CommitDecision, args['reason'] as string),
         },

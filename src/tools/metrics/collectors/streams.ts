@@ -34,7 +34,9 @@ export function streamMetrics(
       ofStreams('bytes', 'The size of the records in the stream, if the engine knows it.', ({ bytes }) => bytes),
       ofStreams('max_bytes', 'The maxBytes of the stream, if it has one.', ({ maxBytes }) => maxBytes),
       ofStreams('records', 'Offsets that the stream retains.', ({ records }) => records),
-      ofStreams('end', 'The sum of the end offsets of all partitions.', ({ bounds }) => sum(bounds.map(({ end }) => end))),
+      ofStreams('end', 'The sum of the end offsets of all partitions.', ({ bounds }) =>
+        sum(bounds.map(({ end }) => end)),
+      ),
       ofGroups('offset', 'The sum of the offsets of the group.', ({ partitions }) =>
         sum(partitions.map(({ offset }) => offset ?? 0)),
       ),
@@ -75,13 +77,21 @@ export function consumerMetrics(consumer: Pick<Consumer, 'status'>): Collector<C
       counter('quorate_consumer_attempts_total', 'Attempts that ended: handled, retried or dead.', ['outcome'], (all) =>
         OUTCOMES.map((outcome): MetricRow => [outcome, all[outcome]]),
       ),
-      gauge('quorate_consumer_partitions', 'Partitions that the consumer works on.', ({ partitions }) => partitions.length),
+      gauge(
+        'quorate_consumer_partitions',
+        'Partitions that the consumer works on.',
+        ({ partitions }) => partitions.length,
+      ),
       gauge(
         'quorate_consumer_stalled_seconds',
         'The longest time that a partition has had records and made no progress.',
         ({ partitions }) => Math.max(0, ...partitions.map(({ stalledMs }) => stalledMs)) / 1000,
       ),
-      gauge('quorate_consumer_problems', 'Problems that keep the consumer from working.', ({ problems }) => problems.length),
+      gauge(
+        'quorate_consumer_problems',
+        'Problems that keep the consumer from working.',
+        ({ problems }) => problems.length,
+      ),
     ],
   );
 }

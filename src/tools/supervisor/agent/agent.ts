@@ -310,7 +310,10 @@ export class Agent implements AsyncDisposable {
       if (this.#lastStates.get(name) === state) continue;
       if (state === 'ready') this.#tell('program-ready', `${name} is ready`);
       if (state === 'failed')
-        this.#fail('program-failed', new QuorateError('program-failed', `${name} ended too often, and will not be restarted`));
+        this.#fail(
+          'program-failed',
+          new QuorateError('program-failed', `${name} ended too often, and will not be restarted`),
+        );
       if (name === ' rollout') this.#tell('rollout-changed', rolloutText(rollout!));
       if (name !== ' change') continue;
       if (change!.phase === 'reverted')

@@ -41,7 +41,10 @@ export function readJson(path: string): unknown {
     return JSON.parse(text);
   } catch {
     // Without the error of the parser, which quotes the file.
-    throw new QuorateError('state-damaged', `${path} is damaged (not JSON); delete it to start without that saved state`);
+    throw new QuorateError(
+      'state-damaged',
+      `${path} is damaged (not JSON); delete it to start without that saved state`,
+    );
   }
 }
 

@@ -49,9 +49,11 @@ export class Versions {
   /** Begins to upgrade programs from the versions that they have. @throws QuorateError with code `in-fleet`, `no-versions`, `no-such-version` or `rollout-running` */
   deploy(version: string, members: Readonly<Record<string, string>>): void {
     const { versions } = this.#settings;
-    if (this.#isGiven) throw new QuorateError('in-fleet', 'the agent is part of a fleet; deploy through the fleet instead');
+    if (this.#isGiven)
+      throw new QuorateError('in-fleet', 'the agent is part of a fleet; deploy through the fleet instead');
     if (versions === null) {
-      const message = 'the programs have no versions; set the option versions to a folder with a subfolder for each version';
+      const message =
+        'the programs have no versions; set the option versions to a folder with a subfolder for each version';
       throw new QuorateError('no-versions', message);
     }
     const folder = join(versions, checkVersion(version));

@@ -71,8 +71,7 @@ export class FleetMember implements AsyncDisposable {
     const version = { type: 'text', description: 'the new version' } as const;
     this.commands = {
       deploy: {
-        description:
-          'Upgrades the programs of all hosts, one after the other, and rolls back if the version is bad.',
+        description: 'Upgrades the programs of all hosts, one after the other, and rolls back if the version is bad.',
         args: { version },
         run: (args, signal) => fleet.deploy(String(args.version), { signal }),
       },

@@ -41,7 +41,9 @@ function storing(test: JournalTest): ConformanceCase[] {
     test('has what was appended once the append has resolved', async (journal) => {
       for (let index = 1; index <= 5; index++) {
         await journal.append([entry('g', index)]);
-        same('the entry read right after the append', shown(await journal.read('g', index, index)), [`g${index}:g${index}`]);
+        same('the entry read right after the append', shown(await journal.read('g', index, index)), [
+          `g${index}:g${index}`,
+        ]);
       }
     }),
   ];

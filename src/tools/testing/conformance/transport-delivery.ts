@@ -145,8 +145,7 @@ async function keepsOrder(bench: TransportBench): Promise<void> {
   let last = -1;
   for (const message of atB.contents as number[]) {
     const inOrder = bench.supports.duplicates ? message >= last : message > last;
-    if (!inOrder)
-      throw new ConformanceError(`expected messages in the order of sending; saw ${message} after ${last}`);
+    if (!inOrder) throw new ConformanceError(`expected messages in the order of sending; saw ${message} after ${last}`);
     last = message;
   }
 }

@@ -202,7 +202,8 @@ class Measurement {
 function suspectedFrom(detector: FailureDetector, before: number, at: number, sequence: number): number {
   detector.heartbeat(at, sequence);
   const deadline = detector.deadline();
-  if (Number.isNaN(deadline)) throw new InvalidOptionError('detector', deadline, 'a detector whose deadline() returns a time');
+  if (Number.isNaN(deadline))
+    throw new InvalidOptionError('detector', deadline, 'a detector whose deadline() returns a time');
   if (before < at) return deadline > at ? deadline : before;
   return Math.max(deadline, at);
 }

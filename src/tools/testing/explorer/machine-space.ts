@@ -325,7 +325,11 @@ export class MachineSpace<Message, Command, Output, Write, State, History> imple
       const visit = (): void => this.#represent(compare);
       if (from === undefined) this.#starts(visit);
       else this.#expand(from, visit);
-      if (action === undefined) throw new QuorateError('not-deterministic', 'a machine gave different results for the same step; it must be deterministic');
+      if (action === undefined)
+        throw new QuorateError(
+          'not-deterministic',
+          'a machine gave different results for the same step; it must be deterministic',
+        );
       return { action, state: this.state(actual!) };
     });
   }

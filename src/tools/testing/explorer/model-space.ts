@@ -78,7 +78,11 @@ export class ModelSpace<State, Action> implements Space<State> {
       this.#model.next(steps.at(-1)!.state, (action, state) => {
         if (step === undefined && this.#matches(state, target)) step = { action: this.#describe(action), state };
       });
-      if (step === undefined) throw new QuorateError('not-deterministic', 'the model gave different results for the same step; it must be deterministic');
+      if (step === undefined)
+        throw new QuorateError(
+          'not-deterministic',
+          'the model gave different results for the same step; it must be deterministic',
+        );
       steps.push(step);
     }
     return steps;

@@ -85,7 +85,8 @@ interface ReturnLine {
 function applyReturn(operations: KeyValueOperation[], open: Map<number, number>, line: ReturnLine): void {
   const { id, fields, at, number } = line;
   const index = open.get(id);
-  if (index === undefined) throw malformed(number, `returns from call ${id}, which was never made or has already returned`);
+  if (index === undefined)
+    throw malformed(number, `returns from call ${id}, which was never made or has already returned`);
   open.delete(id);
   const { process, input, calledAt } = operations[index]!;
   const common = { process, input, calledAt, returnedAt: at };

@@ -24,7 +24,8 @@ const MAX_DEPTH = 64;
  */
 export function fromJson(value: unknown, depth = 1): unknown {
   if (depth > MAX_DEPTH) throw new MalformedError(`a message is nested deeper than ${MAX_DEPTH}`);
-  if (typeof value === 'number' && !Number.isFinite(value)) throw new MalformedError('a number in a message is not finite');
+  if (typeof value === 'number' && !Number.isFinite(value))
+    throw new MalformedError('a number in a message is not finite');
   if (typeof value !== 'object' || value === null) return value;
   if (Array.isArray(value)) return value.map((part) => fromJson(part, depth + 1));
   const fields = value as Readonly<Record<string, unknown>>;

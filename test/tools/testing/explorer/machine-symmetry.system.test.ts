@@ -176,7 +176,9 @@ describe('a symmetry that does not hold', () => {
 
   it('is refused when one node may do what another may not', () => {
     const commands: TokenModel['commands'] = (id, { has }) => (has ? [id === 'a' ? 'keep' : 'pass'] : []);
-    expect(() => exploreMachines(tokenModel({ commands }))).toThrow(/with renamed nodes, which leads to different states/);
+    expect(() => exploreMachines(tokenModel({ commands }))).toThrow(
+      /with renamed nodes, which leads to different states/,
+    );
   });
 
   it('is refused when the boundary prefers a node', () => {
