@@ -50,7 +50,8 @@ export class LamportClock {
    * @throws MalformedError for a time that is not a whole number, or more than 2^52, which no honest node reaches
    */
   receive({ time }: LamportTimestamp): LamportTimestamp {
-    if (!isCount(time) || time > MAX_TIME) throw new MalformedError('the received time must be a whole number from 0 to 2^52');
+    if (!isCount(time) || time > MAX_TIME)
+      throw new MalformedError('the received time must be a whole number from 0 to 2^52');
     this.#time = Math.max(this.#time, time);
     return this.tick();
   }

@@ -142,8 +142,7 @@ export class References {
   /** What a reference stands for. */
   #follow(reference: string, from: Path): Resolved {
     const form = formOf(reference, (name) => this.#settingOf(name) !== null || this.#originOf(name) !== undefined);
-    if (form === null)
-      return this.#mistake(from, 'uses shell syntax that is not supported; write $${ for the text ${');
+    if (form === null) return this.#mistake(from, 'uses shell syntax that is not supported; write $${ for the text ${');
     const { name, operator, word } = form;
     const found = this.#find(form, from);
     if (found === NOTHING) return found;
@@ -165,7 +164,8 @@ export class References {
     if (operator.endsWith('+')) return this.#text(isSet ? word : '', from);
     if (operator.endsWith('?')) return this.#mistake(from, `needs ${name}: ${word || 'set it'}`);
     // Without the name: in a password, `${` may be by chance.
-    if (operator === '') return this.#mistake(from, 'refers to an unknown setting or variable; write $${ for the text ${');
+    if (operator === '')
+      return this.#mistake(from, 'refers to an unknown setting or variable; write $${ for the text ${');
     const fallback = this.#text(word, from);
     if (operator.endsWith('=')) this.#assigned.set(name, fallback);
     return fallback;

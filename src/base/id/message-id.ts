@@ -40,7 +40,8 @@ export function messageIds(gpid: Gpid, options: MessageIdsOptions = {}): Message
   let next = checkNumber('first', checkOptions('options', options).first ?? 1, { min: 1 });
   return {
     next() {
-      if (next > Number.MAX_SAFE_INTEGER) throw new QuorateError('exhausted', `${prefix} has no ids left; use a gpid with another nonce`);
+      if (next > Number.MAX_SAFE_INTEGER)
+        throw new QuorateError('exhausted', `${prefix} has no ids left; use a gpid with another nonce`);
       return prefix + next++;
     },
   };

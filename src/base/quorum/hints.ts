@@ -58,7 +58,8 @@ export class Hints<Value> {
   add(home: NodeId, value: Value): void {
     const values = this.#values.get(home) ?? new Fifo<Value>();
     if (this.#count >= this.#maxHints) throw new OverloadedError('the number of hints', this.#maxHints);
-    if (values.length >= this.#maxPerMember) throw new OverloadedError(`the number of hints for ${home}`, this.#maxPerMember);
+    if (values.length >= this.#maxPerMember)
+      throw new OverloadedError(`the number of hints for ${home}`, this.#maxPerMember);
     this.#values.set(home, values);
     values.push(value);
     this.#count++;

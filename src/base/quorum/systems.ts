@@ -67,7 +67,11 @@ type Rows = readonly (readonly NodeId[])[];
 function checkRows(rows: Rows): Rows {
   const checked = checkList('rows', rows, 'rows').map((row) => checkList('row', row, 'members'));
   if (checked.length === 0 || checked.some((row) => row.length === 0)) {
-    throw new InvalidOptionError('rows', `${checked.length} rows`, 'at least one row, with at least one member in each');
+    throw new InvalidOptionError(
+      'rows',
+      `${checked.length} rows`,
+      'at least one row, with at least one member in each',
+    );
   }
   checkMembers('rows', checked.flat());
   return checked;
@@ -120,12 +124,15 @@ export function wall(rows: readonly (readonly NodeId[])[]): QuorumSystem {
  */
 export function hierarchical(groups: readonly (readonly NodeId[] | Readonly<Record<NodeId, number>>)[]): QuorumSystem {
   const pairs = checkList('groups', groups, 'groups').map((group) =>
-    isList(group) ? group.map((id) => [id, 1] as const) : checkRecord('group', group, 'a list, or an object of weights'),
+    isList(group)
+      ? group.map((id) => [id, 1] as const)
+      : checkRecord('group', group, 'a list, or an object of weights'),
   );
   const members = pairs.flatMap((group) => group.map(([id]) => id));
   checkMembers('groups', members);
   const voting = pairs.filter((group) => group.some(([, weight]) => weight > 0));
-  if (voting.length === 0) throw new InvalidOptionError('groups', `${pairs.length} groups`, 'at least one group with a weight above 0');
+  if (voting.length === 0)
+    throw new InvalidOptionError('groups', `${pairs.length} groups`, 'at least one group with a weight above 0');
   return choose(majoritySize(voting.length), ...voting.map((group) => weighted(group)));
 }
 

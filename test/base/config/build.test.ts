@@ -100,7 +100,7 @@ describe('references', () => {
     ['a setting that is not there', { a: '${passw0rd}' }, 'a (layer 0): refers to an unknown setting or variable'],
     ['itself', { a: '${b}', b: 'x${a}' }, 'refers to itself'],
     ['the group that it is in', { a: { b: '${a}' } }, 'refers to itself'],
-    ['nothing, without an end', { a: 'x${b' }, 'without its }'],
+    ['nothing, without an end', { a: 'x${b' }, 'without a closing }'],
     ['a group, within a text', { a: 'x${b}', b: { c: 1 } }, 'inserts an object or a list into a string'],
   ])('to %s are refused', async (_, values, message) => {
     const refused = read(anything, values);
@@ -121,7 +121,7 @@ describe('references', () => {
     expect(await read(anything, { ...chain(100), a0: 1 })).toMatchObject({ a100: 1 });
     await expect(read(anything, { ...chain(101), a0: 1 })).rejects.toThrow('over 100 references');
     await expect(read(anything, { a: `${'${x:'.repeat(10_000)}${'}'.repeat(10_000)}` })).rejects.toThrow(
-      'more than 100',
+      'over 100 references',
     );
   });
 });

@@ -70,7 +70,7 @@ describe('a reference', () => {
   });
 
   it('does not take a misspelled name with a hyphen for a default', async () => {
-    await expect(read(defaults({ a: '${max-siez}', maxSize: 5 }))).rejects.toThrow('not there');
+    await expect(read(defaults({ a: '${max-siez}', maxSize: 5 }))).rejects.toThrow('an unknown setting');
   });
 
   it('is loud where :- could be a minus sign', async () => {

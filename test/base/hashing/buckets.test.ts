@@ -260,7 +260,9 @@ describe('MementoHash', () => {
 
   it('refuses a state in which the last bucket went first, since it is then no bucket any more', () => {
     const state = { algorithm: 'memento', buckets: 3, nodes: ['a', 'b'], removed: [2] };
-    expect(() => MementoHash.from(state)).toThrow('state of memento hashing: removed must not begin with the last bucket');
+    expect(() => MementoHash.from(state)).toThrow(
+      'state of memento hashing: removed must not begin with the last bucket',
+    );
     expect(MementoHash.from({ ...state, nodes: ['a'], removed: [1, 2] }).nodes).toEqual(['a']);
     expect(MementoHash.from({ ...state, buckets: 0, nodes: [], removed: [] }).toJSON()).toEqual(
       new MementoHash().toJSON(),

@@ -55,7 +55,9 @@ describe('majority', () => {
   });
 
   it('refuses a member that is named twice, and what is no id', () => {
-    expect(() => majority(['a', 'b', 'a'])).toThrow('members is "a,b,a"; it must be a list that names each member once');
+    expect(() => majority(['a', 'b', 'a'])).toThrow(
+      'members is "a,b,a"; it must be a list that names each member once',
+    );
     expect(() => majority(['a b'])).toThrow('member is "a b"');
     expect(() => majority([null as unknown as string])).toThrow('member is null');
   });
@@ -214,7 +216,9 @@ describe('hierarchical', () => {
 
   it('refuses groups without weight, and a member of two', () => {
     expect(() => hierarchical([{ a: 0 }])).toThrow('at least one group with a weight above 0');
-    expect(() => hierarchical([['a'], { a: 1 }])).toThrow('groups is "a,a"; it must be a list that names each member once');
+    expect(() => hierarchical([['a'], { a: 1 }])).toThrow(
+      'groups is "a,a"; it must be a list that names each member once',
+    );
   });
 });
 

@@ -76,7 +76,9 @@ class JsonReader {
     try {
       return JSON.parse(found.replaceAll('\t', '\\t')) as string;
     } catch {
-      return this.#fail(found === '' ? 'a string lacks its closing "' : 'a string has an invalid escape: write \\\\ for a backslash');
+      return this.#fail(
+        found === '' ? 'a string lacks its closing "' : 'a string has an invalid escape: write \\\\ for a backslash',
+      );
     }
   }
 

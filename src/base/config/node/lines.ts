@@ -19,7 +19,8 @@ export function explained(error: LineError, text: string): LineError {
   const written = text.split('\n')[line - 1] ?? '';
   const fence = text.split('\n').findIndex((each) => /^(?:```|~~~)/.test(each)) + 1;
   if (fence > 0 && fence <= line) return new LineError(fence, 'a line is a Markdown code fence: remove it');
-  if (ODD_SPACE.test(written)) return new LineError(line, `a line has a no-break space: use a normal space (${message})`);
+  if (ODD_SPACE.test(written))
+    return new LineError(line, `a line has a no-break space: use a normal space (${message})`);
   return error;
 }
 

@@ -28,7 +28,11 @@ export function checkVariables(options: VariablesOptions): VariablesOptions {
   const { prefix, names = {} } = checkOptions('options', options);
   if (prefix !== undefined && typeof prefix !== 'string')
     throw new InvalidOptionError('prefix', prefix, "a string such as 'SHOP_'");
-  for (const [variable, setting] of checkRecord('names', names, "an object from variable to setting, such as { PORT: 'port' }"))
+  for (const [variable, setting] of checkRecord(
+    'names',
+    names,
+    "an object from variable to setting, such as { PORT: 'port' }",
+  ))
     if (typeof setting !== 'string' || setting === '')
       throw new InvalidOptionError(`names.${variable}`, setting, "the name of a setting, such as 'database.url'");
   return { ...(prefix !== undefined && { prefix }), names };

@@ -55,6 +55,9 @@ export function newerMap(ours: ShardMap, theirs: ShardMap): ShardMap {
   checkMap('theirs', theirs);
   if (theirs.epoch !== ours.epoch) return theirs.epoch > ours.epoch ? theirs : ours;
   if (theirs !== ours && JSON.stringify(theirs) !== JSON.stringify(ours))
-    throw new QuorateError('epoch-conflict', `there are two different maps of epoch ${ours.epoch}; store the map with compare-and-set`);
+    throw new QuorateError(
+      'epoch-conflict',
+      `there are two different maps of epoch ${ours.epoch}; store the map with compare-and-set`,
+    );
   return ours;
 }

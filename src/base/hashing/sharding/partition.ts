@@ -146,5 +146,9 @@ export function isSplitKey(key: unknown): key is string {
 /** @throws InvalidOptionError */
 export function checkSplitKey(name: string, key: string): string {
   if (isSplitKey(key)) return key;
-  throw new InvalidOptionError(name, key, `a string of 1 to ${MAX_SPLIT_KEY_LENGTH} characters without lone surrogates`);
+  throw new InvalidOptionError(
+    name,
+    key,
+    `a string of 1 to ${MAX_SPLIT_KEY_LENGTH} characters without lone surrogates`,
+  );
 }

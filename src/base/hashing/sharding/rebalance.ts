@@ -58,7 +58,11 @@ export function rebalance(map: ShardMap, nodes: Nodes, options: RebalanceOptions
   const replicas = checkNumber('replicas', options.replicas ?? present, { min: 1, max: MAX_REPLICAS });
   const places = placesOf(nodes, options.zoneOf);
   if (places.length < replicas)
-    throw new InvalidOptionError('replicas', replicas, `at most ${places.length}, the number of nodes with a weight above 0`);
+    throw new InvalidOptionError(
+      'replicas',
+      replicas,
+      `at most ${places.length}, the number of nodes with a weight above 0`,
+    );
   const targets = new Placement(map, replicas, places).targets();
   return map.shards.flatMap(({ id, nodes: before }, i) => movesBetween(id, before, targets[i]!));
 }

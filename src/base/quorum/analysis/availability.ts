@@ -51,7 +51,8 @@ export function failureProbability(
   probability: number | Readonly<Record<NodeId, number>>,
 ): number {
   if (isPair(system)) return failureProbability(joint(system.read, system.write), probability);
-  if (typeof probability !== 'number') checkRecord('probability', probability, 'a number, or an object with one for each member');
+  if (typeof probability !== 'number')
+    checkRecord('probability', probability, 'a number, or an object with one for each member');
   const range = { min: 0, max: 1, integer: false };
   const of = new Map<NodeId, number>();
   for (const member of system.members) {
