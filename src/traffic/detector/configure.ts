@@ -168,7 +168,8 @@ export class UnattainableQualityError extends QuorateError {
 
   constructor(requirement: QualityRequirement, wanted: number, best: number | null) {
     const bound = requirement === 'mistakeRecurrenceMs' ? 'at most' : 'at least';
-    const remedy = best === null ? 'raise it: no heartbeat arrives that fast' : `over this link it must be ${bound} ${best}`;
+    const remedy =
+      best === null ? 'raise it: no heartbeat arrives that fast' : `over this link it must be ${bound} ${best}`;
     super('unattainable-quality', `${requirement} is ${wanted}; ${remedy}`);
     this.requirement = requirement;
     this.best = best;

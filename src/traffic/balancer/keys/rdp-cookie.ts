@@ -22,7 +22,8 @@ export function rdpCookie(bytes: Uint8Array, name = 'mstshash'): { readonly cook
   if (high === undefined || low === undefined) return 'incomplete';
   const length = high * 256 + low;
   if (length < FIXED_BYTES || length > MAX_BYTES) throw malformed(`its length of ${length} is out of range`);
-  if (indicator !== undefined && indicator !== length - TPKT_BYTES - 1) throw malformed('its two length fields disagree');
+  if (indicator !== undefined && indicator !== length - TPKT_BYTES - 1)
+    throw malformed('its two length fields disagree');
   if (type !== undefined && type >> 4 !== CONNECTION_REQUEST) throw malformed('it is a packet of another type');
   if (bytes.length < length) return 'incomplete';
 

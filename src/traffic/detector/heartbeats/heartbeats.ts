@@ -300,7 +300,9 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
         this.#write('warn', 'process paused', output, `this process was paused for ${Math.round(output.ms)} ms`);
         return tell(() => this.emit('paused', output));
       case 'refused':
-        return this.#error(new OverloadedError(`cannot add ${output.peer}: the number of heartbeat peers`, output.limit));
+        return this.#error(
+          new OverloadedError(`cannot add ${output.peer}: the number of heartbeat peers`, output.limit),
+        );
       case 'left':
         return this.#left.resolve();
     }

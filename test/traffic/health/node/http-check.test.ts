@@ -256,7 +256,11 @@ describe('a check by HTTP', () => {
     ['expectedStatus', [null], 'expectedStatus is "[null]"'],
     ['headers', new Map([['a', 'b']]), 'headers is a value of type Map; it must be an object of names and values'],
     ['address', { host: 'a', port: 80 }, 'address is an object; it must be a function'],
-    ['bodyMatch', /up/g, 'bodyMatch is "/up/g"; it must be a non-empty string, or a regular expression without the flags g and y'],
+    [
+      'bodyMatch',
+      /up/g,
+      'bodyMatch is "/up/g"; it must be a non-empty string, or a regular expression without the flags g and y',
+    ],
     ['bodyMatch', '', 'bodyMatch is ""'],
     ['bodyMatch', 7, 'bodyMatch is "7"'],
     ['maxBodyBytes', 0, 'maxBodyBytes is 0'],
