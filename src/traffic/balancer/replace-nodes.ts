@@ -97,5 +97,6 @@ function undo(balancer: HasNodes, changes: readonly Change[], before: ReadonlySe
 function isFull(error: unknown, node: string): boolean {
   if (!isQuorateError(error, 'invalid-option')) return isQuorateError(error, 'overloaded');
   const { option, allowed } = error as InvalidOptionError;
-  return allowed.includes('of the others') || (option !== 'node' && !option.endsWith(` of ${node}`));
+  // NginxRing names the node, too, when the sum of its weights is too large.
+  return allowed.includes('given the other weights') || (option !== 'node' && !option.endsWith(` of ${node}`));
 }
