@@ -201,9 +201,13 @@ export class Access<Session> {
     await createMissing(database, this.schema).catch((cause: unknown) => {
       if (!isForbidden(cause)) throw cause;
       const message = `the tables of the ${what} cannot be created: ${fullReasonOf(cause)}`;
-      throw new QuorateError('no-permission', `${message}; as a user who may create tables, run the statements in ${what}.schema`, {
-        cause,
-      });
+      throw new QuorateError(
+        'no-permission',
+        `${message}; as a user who may create tables, run the statements in ${what}.schema`,
+        {
+          cause,
+        },
+      );
     });
     this.#hasTables = true;
     if (database.dialect !== 'postgres') return;

@@ -57,7 +57,10 @@ export function whenText({ definition, problem }: ScheduleInfo): string {
 
 /** What an operator gets for an id that a queue does not have. */
 export function missingJob(queue: Queue, id: string): QuorateError {
-  return new QuorateError('not-found', `the queue ${queue.name} has no job ${id}; it may have finished and been removed`);
+  return new QuorateError(
+    'not-found',
+    `the queue ${queue.name} has no job ${id}; it may have finished and been removed`,
+  );
 }
 
 /** Retries the jobs that are dead now, in the order in which they died. Says how many. */

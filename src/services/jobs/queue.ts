@@ -156,7 +156,8 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
     checkOptionKeys('list', checkOptions('options', options), 'after limit signal');
     const { after = null, limit = 100 } = options;
     if (!STATES.includes(state)) throw new InvalidOptionError('state', state, 'waiting, running, done or dead');
-    if (after !== null && typeof after !== 'string') throw new InvalidOptionError('after', after, 'the field next of the previous page');
+    if (after !== null && typeof after !== 'string')
+      throw new InvalidOptionError('after', after, 'the field next of the previous page');
     const page = { state, after, limit: checkNumber('limit', limit, { min: 1, max: MAX_BATCH }) };
     const { engine } = this.#link;
     const { jobs, next } = await this.#link.call(options.signal, (signal) => engine.list(this.name, page, { signal }));

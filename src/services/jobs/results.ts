@@ -54,7 +54,8 @@ class Results {
   /** @throws QuorateError with code `job-failed` or `not-found`; TimeoutError, OverloadedError, ClosedError; the reason of the signal */
   async of(id: string, timeoutMs: number, given: AbortSignal | undefined): Promise<unknown> {
     const { clock, closed } = this.#link;
-    if (this.#waiters.size >= MAX_WAITERS) throw new OverloadedError('the number of callers that wait for results', MAX_WAITERS);
+    if (this.#waiters.size >= MAX_WAITERS)
+      throw new OverloadedError('the number of callers that wait for results', MAX_WAITERS);
     const job = await withAnySignal([given, closed], (either) =>
       withLimit({ clock, timeoutMs, signal: either, what: `the job ${id}` }, (signal) => this.#end(id, signal)),
     );

@@ -62,7 +62,10 @@ export async function parseInput(schema: StandardSchema | undefined, text: strin
   if (schema === undefined) return input;
   const result = await schema['~standard'].validate(input);
   if (result.issues === undefined) return result.value;
-  throw new QuorateError('invalid-input', `the input of the job, read as JSON, fails the schema: ${describeIssues(result.issues)}`);
+  throw new QuorateError(
+    'invalid-input',
+    `the input of the job, read as JSON, fails the schema: ${describeIssues(result.issues)}`,
+  );
 }
 
 /** The share of a batch of {@link MAX_BATCH} that texts take, so that it has at most {@link MAX_CALL_BYTES}. */

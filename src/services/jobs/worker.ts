@@ -225,7 +225,12 @@ export class Worker implements AsyncDisposable {
     else if (ending.isUncounted !== true) this.#counts.retried++;
     if (error !== undefined) this.#reportJob(error.thrown, { queue, id, attempt, isDead });
     else if (!holds)
-      this.#reportJob(run.reason ?? leaseLost(id, 'the engine refused the outcome of this attempt'), { queue, id, attempt, isDead });
+      this.#reportJob(run.reason ?? leaseLost(id, 'the engine refused the outcome of this attempt'), {
+        queue,
+        id,
+        attempt,
+        isDead,
+      });
     this.#runs.delete(run);
     this.#sweeper.noteFinished();
     this.#pause.wake();
@@ -253,7 +258,9 @@ export class Worker implements AsyncDisposable {
   async #tryApart(run: Run): Promise<Attempted> {
     const link = this.#link;
     if (link.runsSuspect) {
-      const outcome = failureOf(leaseLost(run.stored.id, 'its last attempt is postponed, so that a crash of another job cannot end it'));
+      const outcome = failureOf(
+        leaseLost(run.stored.id, 'its last attempt is postponed, so that a crash of another job cannot end it'),
+      );
       const delayMs = Math.ceil(link.random() * this.#ttlMs);
       return { ending: { type: 'retry', delayMs, outcome, isUncounted: true } };
     }

@@ -72,7 +72,10 @@ export class Appender {
     const waiting = this.#waiting;
     if (this.log.link.closed.aborted) throw new ClosedError('Streams');
     if (waiting.records >= MAX_WAITING_RECORDS || waiting.bytes >= MAX_WAITING_MIB * 1024 ** 2)
-      throw new OverloadedError('the buffer of unsent records', `${MAX_WAITING_RECORDS} records or ${MAX_WAITING_MIB} MiB`);
+      throw new OverloadedError(
+        'the buffer of unsent records',
+        `${MAX_WAITING_RECORDS} records or ${MAX_WAITING_MIB} MiB`,
+      );
     const result = deferred<AppendResult>();
     checked?.catch(result.reject);
     waiting.records += records.length;

@@ -153,10 +153,16 @@ export class Log {
       const wanted = this.#wanted[option];
       if (wanted === undefined || wanted === info[option]) continue;
       const what = `the stream ${name} was created with ${option}: ${info[option]}, not ${wanted}`;
-      throw new QuorateError('layout-differs', `${what}; that cannot change, so keep the old value, or copy the records to a new stream`);
+      throw new QuorateError(
+        'layout-differs',
+        `${what}; that cannot change, so keep the old value, or copy the records to a new stream`,
+      );
     }
     if (info.hash === HASH || link.engine.partitionOf !== undefined) return info;
-    throw new QuorateError('unknown-format', `the stream ${name} partitions its keys by the unknown hash ${info.hash}; upgrade quorate`);
+    throw new QuorateError(
+      'unknown-format',
+      `the stream ${name} partitions its keys by the unknown hash ${info.hash}; upgrade quorate`,
+    );
   }
 }
 

@@ -54,10 +54,7 @@ export async function* readBatches(
 
 async function* following(log: Log, opened: Opened, from: Offsets, signal: AbortSignal): AsyncGenerator<PartitionPage> {
   const { clock, reporting } = log.link;
-  const report = reporter(
-    { ...reporting, clock },
-    `a reader of the stream ${log.name} has trouble; retrying`,
-  );
+  const report = reporter({ ...reporting, clock }, `a reader of the stream ${log.name} has trouble; retrying`);
   const cursor = new Cursor(log, opened, from, report);
   try {
     for (;;) yield await cursor.next(signal);

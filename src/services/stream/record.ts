@@ -101,7 +101,10 @@ export function toRecord(stored: StoredRecord, partition: number, head: string):
 export async function parseData(schema: StandardSchema, data: unknown, which: string): Promise<unknown> {
   const result = await schema['~standard'].validate(data);
   if (result.issues === undefined) return result.value;
-  throw new QuorateError('invalid-input', `the data of ${which}, read as JSON, fails the schema: ${describeIssues(result.issues)}`);
+  throw new QuorateError(
+    'invalid-input',
+    `the data of ${which}, read as JSON, fails the schema: ${describeIssues(result.issues)}`,
+  );
 }
 
 /** A record with what a schema makes of its data. @throws QuorateError with code `invalid-input` */

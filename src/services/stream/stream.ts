@@ -101,7 +101,8 @@ export class Stream<Input = unknown, Data = Input> {
     if (records.length === 0) throw new InvalidOptionError('records', given, 'at least one record');
     const expected = options?.expected === undefined ? null : checkNumber('expected', options.expected, { min: 0 });
     const other = expected === null ? undefined : records.find(({ key }) => key !== records[0]!.key);
-    if (other !== undefined) throw new InvalidOptionError('key', other.key, 'the same in all records when expected is given');
+    if (other !== undefined)
+      throw new InvalidOptionError('key', other.key, 'the same in all records when expected is given');
     const query = options !== undefined && 'query' in options ? checkFunction('query', options.query) : undefined;
     const checked = schema && Promise.all(records.map(({ data }) => parseData(schema, JSON.parse(data), 'a record')));
     checked?.catch(() => null); // the append rejects with it, unless it fails earlier

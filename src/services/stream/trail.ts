@@ -69,8 +69,7 @@ export class Trail {
     const before = page.records[0] !== undefined && page.records[0].offset < from ? page.records[0] : undefined;
     if (seen === undefined) mark(path, before);
     else if (before !== undefined && printOf(before) !== seen.print) {
-      const why =
-        'follows a record that no longer exists: the server has lost records in a failover or a restore';
+      const why = 'follows a record that no longer exists: the server has lost records in a failover or a restore';
       throw foreignPosition(this.#info, toPosition(this.#info, new Map([[partition, from]])), why);
     }
     if (page.next <= from && page.next < page.end) return undefined;

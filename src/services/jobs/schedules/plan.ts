@@ -27,14 +27,20 @@ export function redefine(name: string, text: string | null, definition: Definiti
     const empty = { last: null, missed: 0, skipped: 0, open: [], replaced: [] };
     const record: ScheduleRecord = { format: FORMAT, definition, since: now, next: firstOf(definition, now), ...empty };
     if (old === undefined) return { record };
-    return { record, warning: new QuorateError(old.code, `the stored schedule ${name} was damaged, and has been replaced`) };
+    return {
+      record,
+      warning: new QuorateError(old.code, `the stored schedule ${name} was damaged, and has been replaced`),
+    };
   }
   if (JSON.stringify(definition) === JSON.stringify(old.definition)) return {};
   const recent = old.replaced.filter(([, at]) => now - at < REMEMBER_MS);
   const { version } = old.definition;
   const wasReplaced = recent.some(([checksum]) => checksum === checksumOf(definition));
   if (definition.version < version || (definition.version === version && wasReplaced)) {
-    const why = definition.version < version ? `the stored one has the higher version ${version}` : 'the given one was replaced within a day';
+    const why =
+      definition.version < version
+        ? `the stored one has the higher version ${version}`
+        : 'the given one was replaced within a day';
     const remedy = `to go back on purpose, give it version: ${version + 1}`;
     const message = `the schedule ${name} keeps its stored definition, since ${why}; ${remedy}`;
     return { warning: new QuorateError('conflict', message) };
@@ -68,7 +74,11 @@ function checksumOf(definition: Definition): number {
 function firstOf(definition: Definition, now: number): number {
   const first = timingOf(definition).after(now);
   if (first !== null) return first;
-  throw new InvalidOptionError('cron', 'cron' in definition && definition.cron, 'an expression that matches a future time; this one never fires');
+  throw new InvalidOptionError(
+    'cron',
+    'cron' in definition && definition.cron,
+    'an expression that matches a future time; this one never fires',
+  );
 }
 
 /** What a replica knows when a slot is due. */

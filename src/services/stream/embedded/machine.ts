@@ -61,7 +61,8 @@ export class StreamsMachine<Answer> implements StateMachine<Answer> {
 
   #requireFiles(): void {
     const gap = this.#gaps?.[0];
-    if (gap !== undefined) throw missingFile(gap, 'there is no other member to fetch it from; put it back, or restore a backup');
+    if (gap !== undefined)
+      throw missingFile(gap, 'there is no other member to fetch it from; put it back, or restore a backup');
   }
 
   #begin(): void {

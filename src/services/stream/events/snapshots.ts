@@ -82,7 +82,10 @@ export class Snapshots {
     this.#log = log;
     this.#shared = options === undefined ? undefined : checkSnapshotOptions(options);
     this.#maxBytes = checkNumber('cacheBytes', maxBytes, { min: 0 });
-    this.#report = reporter({ ...reporting, clock }, `a snapshot of the stream ${log.name} failed, so its events are read instead`);
+    this.#report = reporter(
+      { ...reporting, clock },
+      `a snapshot of the stream ${log.name} failed, so its events are read instead`,
+    );
   }
 
   /** From memory. */

@@ -41,7 +41,8 @@ export class Topics {
 
   async open(definition: StreamDefinition, signal?: AbortSignal): Promise<StreamInfo> {
     const { name } = definition;
-    if (definition.versioned) throw new QuorateError('not-supported', 'Kafka does not support versioned streams; use another engine');
+    if (definition.versioned)
+      throw new QuorateError('not-supported', 'Kafka does not support versioned streams; use another engine');
     let partitions = await this.#look(name, signal);
     if (partitions === null) {
       await this.#create(definition, signal);

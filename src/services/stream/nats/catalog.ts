@@ -182,7 +182,10 @@ function requireSafe({ name, filter, stream }: Partition, config: StreamConfig):
   const needs: readonly (readonly [boolean, string])[] = [
     [config.subjects.join() === filter, `only the subject ${filter}`],
     [config.no_ack !== true, 'no_ack turned off, or appends get no answer'],
-    [config.duplicate_window >= KNOWN_MS * NANOS_PER_MS, 'a duplicate_window of 2 minutes, or retries duplicate records'],
+    [
+      config.duplicate_window >= KNOWN_MS * NANOS_PER_MS,
+      'a duplicate_window of 2 minutes, or retries duplicate records',
+    ],
     [!(stream.versioned && drops), 'no limit on age, bytes or messages, since it is versioned'],
   ];
   const wanted = needs.find(([isMet]) => !isMet)?.[1];

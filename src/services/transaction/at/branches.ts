@@ -141,7 +141,10 @@ export class AtBranches {
       throw isLockedByBranch(error) ? lockTimeout(context, error) : error;
     });
     if (verdict !== 'late') return result as Result;
-    throw new QuorateError('branch-ended', `${nameOf(context)} was cancelled before its work began; begin another transaction`);
+    throw new QuorateError(
+      'branch-ended',
+      `${nameOf(context)} was cancelled before its work began; begin another transaction`,
+    );
   }
 
   /** Each attempt is a transaction of its own, and one that fails leaves nothing. */

@@ -239,7 +239,11 @@ export class Undo {
       .map(({ seq }) => seq);
     return seqs.length > 0
       ? this.#refusal(restore.table, seqs, why, cause)
-      : undoRefused(this.#names, `restoring its rows changes a row of ${restore.table.text} permanently: ${why}`, cause);
+      : undoRefused(
+          this.#names,
+          `restoring its rows changes a row of ${restore.table.text} permanently: ${why}`,
+          cause,
+        );
   }
 
   #refusal(table: TableName, seqs: readonly string[], why: string, cause?: unknown): QuorateError {

@@ -241,7 +241,8 @@ function heuristicError({ transaction, participant, decision, outcome }: Heurist
 }
 
 function notInDoubt(transaction: string, inDoubt: readonly string[]): QuorateError {
-  const others = inDoubt.length === 0 ? 'no transaction is in doubt' : `in doubt are: ${inDoubt.slice(0, 10).join(', ')}`;
+  const others =
+    inDoubt.length === 0 ? 'no transaction is in doubt' : `in doubt are: ${inDoubt.slice(0, 10).join(', ')}`;
   return new QuorateError('not-in-doubt', `${transaction} is not in doubt at this node; ${others}`);
 }
 

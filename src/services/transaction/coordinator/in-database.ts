@@ -92,7 +92,10 @@ function operation({ transaction, branch }: BranchContext, name: string): Fenced
 function resultOf<Result>({ verdict, result }: FenceAnswer<Result>, context: BranchContext): Result {
   if (verdict === 'repeated' && firstCalls.has(context)) {
     const found = `the fence has step ${context.branch} of an earlier transaction ${context.transaction}`;
-    throw new QuorateError('id-reused', `${found}; choose a new id, or clean rows of the fence once they are older than keepMs`);
+    throw new QuorateError(
+      'id-reused',
+      `${found}; choose a new id, or clean rows of the fence once they are older than keepMs`,
+    );
   }
   if (verdict !== 'late') return result as Result;
   throw new FinalError('the step arrived after its undo');

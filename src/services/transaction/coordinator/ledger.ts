@@ -167,7 +167,8 @@ export class Ledger {
    * @throws ClaimLost
    */
   async begin(cause?: unknown): Promise<void> {
-    if (this.#beginning !== null && !(await this.#beginning.create(cause))) throw new ClaimLost('the transaction was not created');
+    if (this.#beginning !== null && !(await this.#beginning.create(cause)))
+      throw new ClaimLost('the transaction was not created');
   }
 
   /** How a branch does its work, if this ledger can write in the same transaction. */
@@ -180,7 +181,8 @@ export class Ledger {
   /** Writes in the transaction of a step. @throws ClaimLost: it must be rolled back */
   async writeIn(query: Query, change: TransactionChange): Promise<void> {
     const { store } = this.#settings;
-    if (this.#beginning !== null && !(await this.#beginning.createIn(query))) throw new ClaimLost('the transaction was not created');
+    if (this.#beginning !== null && !(await this.#beginning.createIn(query)))
+      throw new ClaimLost('the transaction was not created');
     if (!isLocal(store) || (await store.updateIn(query, this.id, this.token, change))) return;
     throw new ClaimLost('another process has claimed the transaction, or has decided it differently');
   }

@@ -59,7 +59,10 @@ export class TransactionOperator {
     const output = JSON.stringify({ error } satisfies StoredResult);
     await this.#change(id, ({ state }) => {
       if (state === 'committing' || state === 'committed')
-        throw new QuorateError('decided', `transaction ${id} is already decided to commit, and cannot be aborted; retry it, or settle it by hand`);
+        throw new QuorateError(
+          'decided',
+          `transaction ${id} is already decided to commit, and cannot be aborted; retry it, or settle it by hand`,
+        );
       return state === 'open' ? { state: 'aborting', output, attempts: 0, problem: null, dueInMs: 0 } : null;
     });
   }

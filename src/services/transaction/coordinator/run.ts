@@ -158,7 +158,10 @@ export class Run {
           await waitAtMost({ clock: this.#settings.clock, timeoutMs: GRACE_MS }, execution.rest()); // its answer decides
         if (ledger.state === 'open') return this.#abort(end.error);
         await execution.rest();
-        return this.#wait(ledger.attempts + 1, `the transaction can no longer abort, but its function threw: ${fullReasonOf(end.error)}`);
+        return this.#wait(
+          ledger.attempts + 1,
+          `the transaction can no longer abort, but its function threw: ${fullReasonOf(end.error)}`,
+        );
       case 'pause': {
         await execution.rest();
         const attempts = Math.max(end.attempts, this.#mostAttempts);

@@ -27,7 +27,8 @@ export class Waiters {
 
   /** @throws OverloadedError */
   requireRoom(): void {
-    if (this.#size >= this.#limit) throw new OverloadedError('the number of calls that wait for transactions', this.#limit);
+    if (this.#size >= this.#limit)
+      throw new OverloadedError('the number of calls that wait for transactions', this.#limit);
   }
 
   /** @param begun - if it rejects, this call does too */

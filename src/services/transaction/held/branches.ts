@@ -63,7 +63,11 @@ export class HeldBranches {
     }
     this.#fence = new BranchFence(database, { table });
     const namesOf = ({ transaction, branch }: BranchNames) => ({ transaction, branch });
-    this.#report = reporter<[BranchNames]>({ ...given, clock: database.clock }, 'a held branch ended without a decision, or failed to end', namesOf);
+    this.#report = reporter<[BranchNames]>(
+      { ...given, clock: database.clock },
+      'a held branch ended without a decision, or failed to end',
+      namesOf,
+    );
   }
 
   /** The statements that create the table, for your own migrations. */

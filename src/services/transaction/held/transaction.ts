@@ -27,7 +27,8 @@ export class HeldTransaction<Result> {
         await waits.begin(query, lockTimeoutMs);
       },
       end: async (query) => {
-        if (this.#ending === 'abort') throw new QuorateError('branch-ended', 'the branch was cancelled during its work');
+        if (this.#ending === 'abort')
+          throw new QuorateError('branch-ended', 'the branch was cancelled during its work');
         finished.resolve(result);
         await this.#decided.promise;
         await (this.#ending === 'commit' ? commit(query) : query('ROLLBACK').catch(() => {}));

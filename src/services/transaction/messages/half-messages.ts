@@ -113,7 +113,10 @@ export class HalfMessages {
     });
     if (answer.verdict === 'late') {
       const remedy = 'send it again with another id; if this happens often, raise checkAfterMs';
-      throw new QuorateError('checked-too-early', `the transaction of message ${id} began too late, after a check had discarded the message; ${remedy}`);
+      throw new QuorateError(
+        'checked-too-early',
+        `the transaction of message ${id} began too late, after a check had discarded the message; ${remedy}`,
+      );
     }
     const wasSubmitted = answer.verdict === 'repeated' && isNew;
     await (wasSubmitted ? this.discard(id) : this.#release(half)).catch(leaveToCheck);

@@ -56,7 +56,10 @@ const REMEDY =
 
 function conflict(table: string, mine: Target, other: Target): QuorateError {
   const [to, otherTo] = [mine, other].map(({ name, code }) => (name === undefined ? `function ${code}` : `"${name}"`));
-  return new QuorateError('relay-conflict', `${table} has a relay to ${otherTo}, but this relay sends to ${to}: ${REMEDY}`);
+  return new QuorateError(
+    'relay-conflict',
+    `${table} has a relay to ${otherTo}, but this relay sends to ${to}: ${REMEDY}`,
+  );
 }
 
 function warnOfSplit(options: LogOptions, what: string): void {

@@ -206,7 +206,10 @@ export class XaBranches {
     const operation = { transaction, branch: branch.branch, operation: BY_HAND };
     const { result } = await this.#fence.run(operation, () => record);
     if (result!.decision !== decision)
-      throw new QuorateError('settled', `an operator has already decided to ${result!.decision} ${name}: ${result!.reason}`);
+      throw new QuorateError(
+        'settled',
+        `an operator has already decided to ${result!.decision} ${name}: ${result!.reason}`,
+      );
     await this.#end(branch, decision);
   }
 

@@ -169,7 +169,9 @@ it('does not call a transaction undone whose pivot may have happened', async () 
     attentionAfter: 1,
   });
   await using coordinator = scene.open([kind]);
-  await expect(scene.settle(coordinator.run(kind, 't1'))).rejects.toThrow(/needs attention.*the step may have happened/);
+  await expect(scene.settle(coordinator.run(kind, 't1'))).rejects.toThrow(
+    /needs attention.*the step may have happened/,
+  );
 });
 
 it('leaves the rest of an undo to the next coordinator when it closes, which repeats none that was done', async () => {
