@@ -130,7 +130,7 @@ describe('the commands that use a store', () => {
     [['kv', 'get'], 'kv get needs a key'],
     [['kv', 'put', 'a'], 'kv put takes a key and a value'],
     [['kv', 'put', '', 'a'], 'it must be a non-empty string'],
-    [['kv', 'get', 'k'.repeat(4097)], 'takes 4097 bytes'],
+    [['kv', 'get', 'k'.repeat(4097)], 'has 4097 bytes'],
     [['kv', 'put', 'a', '-x'], "Unknown option '-x'"],
     [['lock', 'job', '--grace', 'x', '--', 'true'], '--grace must be a number'],
     [['kv', 'take', 'a'], 'found take'],

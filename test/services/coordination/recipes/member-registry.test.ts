@@ -208,7 +208,7 @@ describe('a registry on a group of members', () => {
   it('is named when it takes the room that setMetadata needs', async () => {
     const { b } = await registered();
     expect(() => b.membership.setMetadata({ x: 'x'.repeat(499) })).toThrow(
-      /it needs 500 bytes, and 4\d\d of 512 are free.* registrations/,
+      /it needs 500 bytes, and 4\d\d of 512 are free.* MemberRegistry/,
     );
   });
 

@@ -432,7 +432,7 @@ describe('a task with parts', () => {
     await tasks.add('a', [1]);
     work(owners.open(), (task) => (task.input === 1 ? 1 : task.split([1])), { maxAttempts: 1 });
     await owners.run(1000);
-    expect((await tasks.get('a'))?.error).toContain('the task a has parts');
+    expect((await tasks.get('a'))?.error).toContain('the task a is already split');
   });
 });
 
