@@ -345,8 +345,8 @@ export const mergeMutants: readonly Mutant[] = [
     name: 'a counter overflows downwards',
     suite: 'test/replication/merge/guards.test.ts',
     file: 'replication/merge/types/counter.ts',
-    find: 'if (!Number.isSafeInteger(total)) throw',
-    replace: 'if (total > Number.MAX_SAFE_INTEGER) throw',
+    find: 'if (!Number.isSafeInteger(total))\n      throw',
+    replace: 'if (total > Number.MAX_SAFE_INTEGER)\n      throw',
   },
   {
     name: 'long keys are written as short ones',

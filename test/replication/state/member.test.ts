@@ -126,7 +126,7 @@ describe('openMember', () => {
   it.each<[string, object, string, string]>([
     ['no state', { state: undefined }, 'state', 'the result of defineState'],
     ['no id', { id: undefined }, 'id', ''],
-    ['members without itself', { members: { b: '127.0.0.1:1' } }, 'members', 'with this member, a'],
+    ['members without itself', { members: { b: '127.0.0.1:1' } }, 'members', 'includes this member, a'],
     ['a list of members', { members: ['a'] }, 'members', 'a record of addresses by id'],
     ['an address without a port', { members: { a: 'localhost' } }, 'members.a', 'host:port'],
   ])('refuses %s before it opens anything', async (_, wrong, option, allowed) => {
