@@ -91,7 +91,7 @@ describe('--stateful-set', () => {
 
   it.each([
     [{ founders: '3' }, '--founders needs --stateful-set'],
-    [{ 'stateful-set': 'app', id: 'a' }, 'takes the place of --id'],
+    [{ 'stateful-set': 'app', id: 'a' }, 'replaces --id'],
     [{ 'stateful-set': ':4100' }, 'must be SERVICE or SERVICE:PORT'],
     [{ 'stateful-set': 'app:http' }, 'the port of --stateful-set'],
   ])('refuses %j', (values, message) => {
