@@ -151,7 +151,7 @@ export class LeaseElection implements AsyncDisposable {
     this.#resignation = new AbortController();
     if (term !== null) {
       term.grant.stopWork(reason);
-      const what = `the request to stop the leader's work on ${this.#remote.key}`;
+      const what = `the request to stop the work of the leader of ${this.#remote.key}`;
       await withLimit({ clock, timeoutMs: ttlMs, what }, () => term.stopped);
       await term.grant.release();
     }
