@@ -6,7 +6,8 @@ export default {
       entry: [
         'scripts/{bench,check,llms,matrix,quorum-guide,site,size}.ts',
         'scripts/matrix/programs/*',
-        'scripts/{build-when-needed,count-tests,site-api,site-plugin}.js',
+        'scripts/{build-when-needed,count-tests,site-plugin}.js',
+        'typedoc.site.js',
         'examples/*/main.ts',
         'examples/seats/{serve,page/page}.ts',
         'test/**/*.test.ts',

@@ -12,7 +12,10 @@ export default {
   out: 'docs/api',
   readme: 'none',
   plugin: ['./scripts/typedoc-plugin.js', './scripts/typedoc-usage.js'],
-  groupOrder: ['Classes', 'Functions', 'Variables', 'Errors', 'Types', '*', 'Machine', 'Inner', 'Deprecated'],
+  groupOrder: [
+    ...['Constructors', 'Properties', 'Accessors', 'Methods'],
+    ...['Classes', 'Functions', 'Variables', 'Errors', 'Types', '*', 'Machine', 'Inner', 'Deprecated'],
+  ],
   excludePrivate: true,
   excludeInternal: true,
   disableSources: true,

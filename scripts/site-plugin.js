@@ -1,9 +1,12 @@
 /** Ties the API reference to the guides of the site: modules are grouped as the guides are, and each page links to its guides. */
+import { readFileSync } from 'node:fs';
 import { CommentTag, Converter, ReflectionKind } from 'typedoc';
 import { guides, sections } from './manual.js';
+import { ShortTheme } from './site-theme.js';
 
 /** @param {import('typedoc-plugin-markdown').MarkdownApplication} app */
 export function load(app) {
+  app.renderer.defineTheme('short', ShortTheme);
   app.converter.on(Converter.EVENT_RESOLVE_BEGIN, ({ project }) => {
     for (const { name, comment } of project.children ?? []) {
       const section = sections.find((one) => one.guides.some(({ api }) => api.includes(name))) ?? sections[0];
@@ -12,7 +15,10 @@ export function load(app) {
   });
   app.renderer.markdownHooks.on('content.begin', ({ page: { model } }) => {
     const module = model.kindOf(ReflectionKind.Module) ? model : model.parent;
-    const own = guides.filter(({ api }) => api.includes(module?.name ?? ''));
+    const ofModule = guides.filter(({ api }) => api.includes(module?.name ?? ''));
+    const name = new RegExp(`\\b${model.name}\\b`);
+    const naming = ofModule.filter(({ path }) => name.test(readFileSync(`docs/${path}`, 'utf8')));
+    const own = model === module || naming.length === 0 ? ofModule : naming;
     const links = own.map(({ title, path }) => `[${title}](/${path})`).join(' ');
     return own.length === 0 ? '' : `<div class="related">\n\nGuides ${links}\n\n</div>`;
   });

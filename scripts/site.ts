@@ -42,7 +42,7 @@ async function build(): Promise<void> {
 
   console.log('2/3 The API reference');
   const output = ['--out', `${PAGES}/api`, '--navigationJson', `${PAGES}/api.json`];
-  run('typedoc', '--options', 'scripts/site-api.js', '--logLevel', 'Error', ...output);
+  run('typedoc', '--options', 'typedoc.site.js', '--logLevel', 'Error', ...output);
 
   console.log('3/3 The pages, which take some minutes');
   run('vitepress', 'build', 'docs');

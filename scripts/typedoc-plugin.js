@@ -8,7 +8,7 @@ import { Converter } from 'typedoc';
 /** @typedef {import('typedoc').DeclarationReflection} Declaration */
 
 /** What a default begins with when it is a value: a number with its unit, a string, a list, a name of the language. */
-const VALUE = /^(?:-?\d[\d_]*(?:\.\d+)?(?: (?:[KMG]iB|ms))?|'[^']*'|\[[^\]]*\]|true|false|null|Infinity)(?![\w-])/;
+const VALUE = /^(?:-?\d[\d_]*(?:,\d{3})*(?:\.\d+)?(?: (?:[KMG]iB|ms))?|'[^']*'|\[[^\]]*\]|true|false|null|Infinity)(?![\w-])/;
 
 /** @param {import('typedoc').Application} app */
 export function load(app) {
@@ -16,12 +16,25 @@ export function load(app) {
     const reflections = Object.values(project.reflections);
     const errors = new Map(reflections.flatMap((one) => (one.name.endsWith('Error') ? codeOf(one) : [])));
     for (const { comment } of reflections) {
+      if (comment !== undefined) joinThrows(comment);
       for (const tag of comment?.blockTags ?? []) {
         if (tag.tag === '@defaultValue') tag.content = defaultValue(tag.content);
         if (tag.tag === '@throws') tag.content = tag.content.flatMap((part) => withCodes(part, errors));
       }
     }
   });
+}
+
+/**
+ * Makes one list of several `@throws`, each of which would get a heading.
+ *
+ * @param {import('typedoc').Comment} comment
+ */
+function joinThrows(comment) {
+  const [first, ...more] = comment.getTags('@throws');
+  if (first === undefined || more.length === 0) return;
+  first.content = [first, ...more].flatMap(({ content }) => [{ kind: 'text', text: '\n- ' }, ...content]);
+  comment.blockTags = comment.blockTags.filter((tag) => !more.includes(tag));
 }
 
 /**

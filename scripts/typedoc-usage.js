@@ -2,12 +2,16 @@
  * Shows how to use each exported name: its example or its import line follows the first paragraph of its docstring. Also sorts
  * the names of a module into groups, so that errors, inner names and deprecated names stand apart.
  */
+import { readFileSync } from 'node:fs';
 import { CommentTag, Converter, ReflectionKind } from 'typedoc';
 import { readExamples } from './api-examples.js';
+import { entries } from './entries.js';
 
 /** @typedef {import('typedoc').DeclarationReflection} Declaration */
 /** @typedef {import('typedoc').CommentDisplayPart} Part */
 
+/** @type {Part} */
+const INTERNAL = { kind: 'text', text: 'This is internal. It is exported only because a release exported it.' };
 const TYPES = ReflectionKind.Interface | ReflectionKind.TypeAlias;
 
 /** @param {import('typedoc').Application} app */
@@ -15,9 +19,11 @@ export function load(app) {
   app.converter.on(Converter.EVENT_RESOLVE_BEGIN, ({ project }) => {
     const examples = examplesIn(project);
     for (const module of project.children ?? []) {
+      const deprecated = deprecatedExports(module.name);
       for (const one of module.children?.filter((child) => !child.isReference()) ?? []) {
         const comment = one.signatures?.[0]?.comment ?? one.comment;
         if (comment === undefined) continue;
+        if (deprecated.includes(one.name)) comment.blockTags.push(new CommentTag('@deprecated', [INTERNAL]));
         const group = groupOf(one);
         if (group !== undefined) {
           comment.removeTags('@group');
@@ -38,6 +44,13 @@ function examplesIn(project) {
       .map((one) => /** @type {const} */ ([one.isReference() ? one.getTargetReflectionDeep() : one, text]));
   });
   return new Map(pairs);
+}
+
+/** TypeDoc does not see a tag in a list of exports. @param {string} module */
+function deprecatedExports(module) {
+  const { source } = entries.find(({ name }) => name === `quorate/${module}`) ?? {};
+  const text = source === undefined ? '' : readFileSync(source, 'utf8');
+  return Array.from(text.matchAll(/@deprecated internal \*\/\s+(?:type )?(\w+)/g), ([, name]) => name);
 }
 
 /** @param {Declaration} one @returns {string | undefined} none where the docstring or the kind decides */

@@ -23,12 +23,14 @@ function histories<Input, Output>(kind: Kind<Input, Output>, callers: number): H
   );
 }
 
-/** Late in the history, one observation gets the output of an early one: often a violation. */
+/** Late in the history, one observation gets the output of an early one of its kind: often a violation. */
 function withWrongAnswer<Input, Output>(history: History<Input, Output>, seed: number): History<Input, Output> {
   const observations = history.flatMap((one) => (one.outcome === 'ok' && one.output !== undefined ? [one] : []));
   const target = observations[Math.max(0, observations.length - 1 - (seed % 20))];
   if (target === undefined) return history;
-  const { output } = observations[(seed % 20) % observations.length]!;
+  const kindOf = ({ input }: typeof target): unknown => (input as { op: string }).op;
+  const alike = observations.filter((one) => kindOf(one) === kindOf(target));
+  const { output } = alike[(seed % 20) % alike.length]!;
   return history.map((one) => (one === target ? { ...target, output } : one));
 }
 

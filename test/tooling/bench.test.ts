@@ -91,6 +91,10 @@ describe('npm run bench', () => {
     },
   );
 
+  it.runIf(isThorough)('makes only histories that the checker of linearizability accepts', () => {
+    expect(bench(['linearizability', '--rounds', '1'])).toMatchObject({ status: 0 });
+  });
+
   it('lists the suites when it does not know one', () => {
     const stderr: unknown = expect.stringContaining('The suites are: ');
     expect(bench(['no-such-suite'])).toMatchObject({ status: 2, stdout: '', stderr });

@@ -12,6 +12,7 @@ function shown(text: string): string {
 it.each([
   ['1000: ten heartbeats', '`1000`: ten heartbeats'],
   ['1 MiB: one batch', '`1 MiB`: one batch'],
+  ['30,000, or more', '`30,000`, or more'],
   ['0.1', '`0.1`'],
   ['true', '`true`'],
   ['Infinity, and more', '`Infinity`, and more'],

@@ -1,12 +1,13 @@
 /** The options with which TypeDoc writes the API reference as pages of the site. */
-import options from '../typedoc.config.js';
-import { sections } from './manual.js';
+import options from './typedoc.config.js';
+import { sections } from './scripts/manual.js';
 
 /** @type {Partial<import('typedoc').TypeDocOptions> & import('typedoc-plugin-markdown').PluginOptions} */
 export default {
   ...options,
-  plugin: ['typedoc-plugin-markdown', './typedoc-plugin.js', './typedoc-usage.js', './site-plugin.js'],
+  plugin: ['typedoc-plugin-markdown', ...(options.plugin ?? []), './scripts/site-plugin.js'],
   groupOrder: [...sections.map(({ title }) => title), ...(options.groupOrder ?? [])],
+  theme: 'short',
   skipErrorChecking: true, // `npm run docs` is the check
   treatWarningsAsErrors: false,
   entryFileName: 'index',
@@ -16,7 +17,7 @@ export default {
   pageTitleTemplates: {
     index: 'API reference',
     module: ({ name }) => (name === 'quorate' ? name : `quorate/${name}`),
-    member: ({ rawName }) => rawName,
+    member: ({ rawName }) => rawName.replace(/[<(].*/s, ''),
   },
   useCodeBlocks: true,
   expandParameters: true,
