@@ -52,9 +52,8 @@ async function build(): Promise<void> {
 /** On the site, the top of the repository and `docs` are one folder. So the links of a page are made anew. */
 function copyPage(file: string): void {
   const placeOf = (path: string): string => `/${path.replace(/^docs\//, '')}`;
-  const text = readFileSync(file, 'utf8').replace(
-    /(?<=\]\()[\w./-]+\.[a-z]+(?=[#)])/g,
-    (link) => placeOf(posix.join(dirname(file), link)),
+  const text = readFileSync(file, 'utf8').replace(/(?<=\]\()[\w./-]+\.[a-z]+(?=[#)])/g, (link) =>
+    placeOf(posix.join(dirname(file), link)),
   );
   const copy = join(PAGES, placeOf(file));
   mkdirSync(dirname(copy), { recursive: true });

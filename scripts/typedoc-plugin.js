@@ -8,7 +8,8 @@ import { Converter } from 'typedoc';
 /** @typedef {import('typedoc').DeclarationReflection} Declaration */
 
 /** What a default begins with when it is a value: a number with its unit, a string, a list, a name of the language. */
-const VALUE = /^(?:-?\d[\d_]*(?:,\d{3})*(?:\.\d+)?(?: (?:[KMG]iB|ms))?|'[^']*'|\[[^\]]*\]|true|false|null|Infinity)(?![\w-])/;
+const VALUE =
+  /^(?:-?\d[\d_]*(?:,\d{3})*(?:\.\d+)?(?: (?:[KMG]iB|ms))?|'[^']*'|\[[^\]]*\]|true|false|null|Infinity)(?![\w-])/;
 
 /** @param {import('typedoc').Application} app */
 export function load(app) {

@@ -26,10 +26,18 @@ export default defineConfig({
   outDir: 'site',
   metaChunk: true,
   head: [['link', { rel: 'icon', href: '/logo.svg' }]],
-  transformHead: ({ page }) => [['script', { 'data-root': `.${'/..'.repeat(page.split('/').length - 1)}` }, fromFolder]],
+  transformHead: ({ page }) => [
+    ['script', { 'data-root': `.${'/..'.repeat(page.split('/').length - 1)}` }, fromFolder],
+  ],
   markdown: {
     // As on GitHub, so that the same links work there.
-    anchor: { slugify: (heading) => heading.toLowerCase().replace(/[^\p{L}\p{N}_ -]/gu, '').replaceAll(' ', '-') },
+    anchor: {
+      slugify: (heading) =>
+        heading
+          .toLowerCase()
+          .replace(/[^\p{L}\p{N}_ -]/gu, '')
+          .replaceAll(' ', '-'),
+    },
     attrs: { disable: true },
     config: (markdown) => linkToApi(markdown, index),
   },

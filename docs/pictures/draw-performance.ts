@@ -30,7 +30,9 @@ function figure(section: string, [row, column]: Cell): number {
 }
 
 const picture = new Picture(WIDTH, TOP + COMPARISONS.length * ROW + 4, 'Operations a second, beside peers');
-picture.text(20, 28, 'Operations a second on two cores. Longer is faster; each pair has its own scale.', { bold: true });
+picture.text(20, 28, 'Operations a second on two cores. Longer is faster; each pair has its own scale.', {
+  bold: true,
+});
 for (const [at, [what, section, ours, peer, theirs]] of COMPARISONS.entries()) {
   const bars = [
     { name: 'quorate', rate: figure(section, ours), color: BLUE },

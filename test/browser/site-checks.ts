@@ -64,7 +64,10 @@ export const siteChecks: Readonly<Record<string, Check>> = {
       await page.goto(origin);
       await page.getByRole('link', { name: 'Find your tool' }).click();
       await page.getByRole('row', { name: need }).first().getByRole('link').first().click();
-      await page.locator('pre', { hasText: `from '${module}'` }).first().waitFor();
+      await page
+        .locator('pre', { hasText: `from '${module}'` })
+        .first()
+        .waitFor();
     }
   },
 

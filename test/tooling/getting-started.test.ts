@@ -6,8 +6,9 @@ import { startRedis } from '../engines/redis.js';
 import { blocksOf, GuideProgram, type RunningProgram } from './guide-program.js';
 
 const ids = ['a', 'b', 'c'];
-const [store = '', jobs = '', sqlLine = '', redisLine = '', job = '', etcdLine = '', postgresLine = ''] =
-  blocksOf('docs/guide/getting-started.md');
+const [store = '', jobs = '', sqlLine = '', redisLine = '', job = '', etcdLine = '', postgresLine = ''] = blocksOf(
+  'docs/guide/getting-started.md',
+);
 
 describe('the replicated store of the first steps', () => {
   let program: GuideProgram;

@@ -41,7 +41,12 @@ export class UserProject {
     const cwd = mkdtempSync(join(this.#folder, 'run-'));
     const compilerOptions = { module: ts.ModuleKind.ESNext, target: ts.ScriptTarget.ES2022 };
     writeFileSync(join(cwd, 'program.mjs'), ts.transpileModule(code, { compilerOptions }).outputText);
-    return promisify(execFile)(process.execPath, ['program.mjs'], { cwd, env: { ...process.env, ...env }, timeout: 50_000, killSignal: 'SIGKILL' });
+    return promisify(execFile)(process.execPath, ['program.mjs'], {
+      cwd,
+      env: { ...process.env, ...env },
+      timeout: 50_000,
+      killSignal: 'SIGKILL',
+    });
   }
 
   /** Removes its files. */
