@@ -14,7 +14,7 @@ const SECTIONS = {
   'Run jobs': 'jobs schedules engines/jobs-embedded engines/jobs-sql engines/jobs-redis engines/jobs-operating',
   'Stream events': `stream event-sourcing engines/stream-embedded engines/stream-sql engines/stream-redis
     engines/stream-nats engines/stream-kafka engines/stream-operating`,
-  'Commit across services': 'transactions databases orms outbox engines/rabbitmq commit',
+  Transactions: 'transactions databases orms outbox engines/rabbitmq commit',
   'Reach consensus': 'raft paxos registers zab primary-backup quorum sessions',
   'Send and store bytes': 'transport requests codec storage host',
   'Test your system': 'testing explorer linearizability conformance',

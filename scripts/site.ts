@@ -3,15 +3,18 @@ import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, posix } from 'node:path';
 import { Command } from 'commander';
+import { withNarrowCode } from './site-code.js';
 import { buildPlayground } from './site-playground.js';
 
 const SITE = 'docs/site';
 /** Where all pages are gathered for VitePress. */
 const PAGES = 'docs/.vitepress/pages';
+/** Of code, which fit beside the sidebar and the outline on a laptop. */
+const COLUMNS = 92;
 
 const flags = new Command('npm run site --')
   .description(`Makes the site in ${SITE}.`)
-  .option('--serve', 'serve the site on this machine; it is made first if it is missing')
+  .option('--serve', 'serve the site at port 4173; it is made first if it is missing')
   .option('--playground', 'make only the playground')
   .parse()
   .opts<{ serve?: true; playground?: true }>();
@@ -45,6 +48,8 @@ async function build(): Promise<void> {
   run('typedoc', '--options', 'typedoc.site.js', '--logLevel', 'Error', ...output);
 
   console.log('3/3 The pages, which take some minutes');
+  for (const file of readdirSync(PAGES, { recursive: true, encoding: 'utf8' }).filter((one) => one.endsWith('.md')))
+    writeFileSync(join(PAGES, file), await withNarrowCode(readFileSync(join(PAGES, file), 'utf8'), COLUMNS));
   run('vitepress', 'build', 'docs');
   rmSync(PAGES, { recursive: true });
 }

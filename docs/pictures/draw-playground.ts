@@ -16,7 +16,7 @@ const executablePath = process.env.CHROMIUM ?? '/usr/bin/chromium';
 const browser = await chromium.launch({ executablePath, args: ['--no-sandbox', '--disable-gpu'] });
 try {
   await buildPlayground(folder);
-  const page = await browser.newPage({ viewport: { width: 1200, height: 1040 } });
+  const page = await browser.newPage({ viewport: { width: 1200, height: 1100 } });
   await page.goto(`${pathToFileURL(join(folder, 'index.html')).href}#${RUN}`);
   await page.getByRole('slider', { name: 'Time' }).press('End');
   await page.getByText('559 ms', { exact: true }).waitFor();

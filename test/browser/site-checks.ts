@@ -21,7 +21,7 @@ const NEEDS = {
 /** What people expect of the site, beginning on its start page; each throws if it does not hold. */
 export const siteChecks: Readonly<Record<string, Check>> = {
   async 'opens the playground in one click, which leads back to the guides'(page) {
-    await page.getByRole('link', { name: 'Open the playground' }).click();
+    await page.locator('.actions').getByRole('link', { name: 'Playground' }).click();
     await page.getByRole('link', { name: 'Load balancing' }).waitFor();
     await page.getByRole('link', { name: 'Guides', exact: true }).click();
     await page.getByRole('heading', { name: 'Getting started' }).waitFor();
@@ -54,7 +54,7 @@ export const siteChecks: Readonly<Record<string, Check>> = {
 
   async 'stays dark in the playground after the reader chose dark pages'(page) {
     await page.getByRole('switch').click();
-    await page.getByRole('link', { name: 'Open the playground' }).click();
+    await page.locator('.actions').getByRole('link', { name: 'Playground' }).click();
     await page.getByRole('link', { name: 'Load balancing' }).waitFor();
     await page.waitForFunction(() => getComputedStyle(document.body).backgroundColor === 'rgb(27, 27, 31)');
   },
@@ -75,6 +75,7 @@ export const siteChecks: Readonly<Record<string, Check>> = {
     await page.goto(file);
     await page.getByRole('link', { name: 'Get started' }).click();
     await page.getByRole('link', { name: 'Load balancers' }).click();
+    await page.getByRole('heading', { name: 'Load balancers' }).waitFor();
     await page.waitForFunction(() => getComputedStyle(document.querySelector('.VPSidebar')!).position === 'fixed');
   },
 };

@@ -10,7 +10,7 @@ it('has less than 150 kB, compressed', async () => {
   try {
     await buildPlayground(folder);
     const files = readdirSync(folder);
-    expect(files.sort()).toEqual(['index.html', 'playground.css', 'playground.js']);
+    expect(files.sort()).toEqual(['index.html', 'logo.svg', 'playground.css', 'playground.js']);
     const bytes = files.reduce((sum, file) => sum + gzipSync(readFileSync(join(folder, file))).length, 0);
     expect(bytes).toBeLessThan(150_000);
   } finally {

@@ -1,4 +1,5 @@
+import theme from 'vitepress/theme-without-fonts';
 import './pages.css';
 import './start.css';
 
-export { default } from 'vitepress/theme-without-fonts';
+export default theme;

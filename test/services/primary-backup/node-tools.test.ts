@@ -32,7 +32,7 @@ describe('an inspection', () => {
     expect(await inspected(scene.node('a')).view()).toMatchObject({ level: 'well', mayFail: 1 });
     await cluster.stop('b');
     await scene.untilLeads('a', ['a']);
-    const verdict = 'The cluster works without b, but stands still if one more fails.';
+    const verdict = 'The cluster works without b, but stops if one more fails.';
     expect(await inspected(scene.node('a')).view()).toMatchObject({ level: 'warning', mayFail: 0, verdict });
   });
 

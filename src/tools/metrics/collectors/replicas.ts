@@ -10,7 +10,7 @@ export function replicaRouterMetrics(router: Pick<ReplicaRouter, 'status'>): Col
     [
       gauge(
         'quorate_replicas_role',
-        '1 for the current role of each server: primary, replica or unused.',
+        'Is 1 for the current role of each server: primary, replica or unused.',
         ['server', 'role'],
         ({ servers }) => servers.map(({ name, role }) => [name, role, 1]),
       ),

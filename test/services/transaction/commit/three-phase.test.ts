@@ -124,7 +124,9 @@ describe('three-phase commit', () => {
   });
 
   it('refuses quorums that do not overlap', () => {
-    expect(() => threePhaseCommit({ quorums: () => ({ commit: 1, abort: 1 }) })).toThrow(/quorums.*commit \+ abort/);
+    expect(() => threePhaseCommit({ quorums: () => ({ commit: 1, abort: 1 }) })).toThrow(
+      /quorums.*whose sum is more than 2/,
+    );
   });
 });
 
