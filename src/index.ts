@@ -1,7 +1,8 @@
 /**
- * All primitives that run anywhere, one namespace each. Import a primitive by its own subpath (`quorate/raft`) where
- * size matters, what needs Node by its subpath only (`quorate/transport/tcp`, `quorate/storage/file`,
- * `quorate/id/node`), and the test tools as `quorate/testing` and `quorate/state/testing`.
+ * All primitives that run anywhere, one namespace each. To keep a bundle small, import a primitive by its own subpath,
+ * such as `quorate/raft`. Modules that need Node.js have only a subpath: `quorate/transport/tcp`,
+ * `quorate/storage/file`, `quorate/id/node` and others. The test tools are in `quorate/testing` and
+ * `quorate/state/testing`.
  *
  * @module quorate
  */

@@ -1,5 +1,5 @@
 /**
- * Changes in several services and databases that happen together, or not at all.
+ * Makes changes across several services and databases so that either all of them happen or none does.
  *
  * @module transaction
  */

@@ -23,7 +23,7 @@ export class ByteWriter {
     return this.#used;
   }
 
-  /** Begins another message in the same memory. */
+  /** Starts a new message, which overwrites the previous one in the buffer. */
   begin(): void {
     if (this.#bytes.length > KEPT_BYTES) this.#allocate(INITIAL_BYTES);
     this.#used = 0;
@@ -34,7 +34,7 @@ export class ByteWriter {
     this.#used = Math.min(length, this.#used);
   }
 
-  /** One byte. */
+  /** Writes one byte. */
   byte(value: number): void {
     this.#reserve(1);
     this.#bytes[this.#used++] = value;
@@ -134,7 +134,7 @@ export class ByteReader {
     return this.#bytes.length - this.#at;
   }
 
-  /** One byte. */
+  /** Reads one byte. */
   byte(): number {
     return this.#bytes[this.#take(1)]!;
   }
@@ -192,7 +192,7 @@ export class ByteReader {
     this.#take(this.#length());
   }
 
-  /** @throws MalformedError if unread bytes remain after the message */
+  /** Checks that all bytes were read. @throws MalformedError if unread bytes remain after the message */
   end(): void {
     if (this.left > 0) throw new MalformedError(`${this.left} bytes too many`);
   }

@@ -49,7 +49,7 @@ export class EventQueue<T> {
     return first;
   }
 
-  /** Drops the events that are not wanted any more. O(n): worth it when half of them are not. */
+  /** Keeps only the wanted events. O(n), so call it when about half of the events are unwanted. */
   retain(isWanted: (event: T, at: number) => boolean): void {
     let kept = 0;
     for (let place = 0; place < this.size; place++) {

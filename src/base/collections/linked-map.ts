@@ -7,8 +7,8 @@ interface Link<Key, Value> {
 }
 
 /**
- * A map that finds its first and its last entry in O(1), for queues and for what was used last. A `Map` has the same order, but
- * finds the first one only behind all that were deleted before it.
+ * A map that finds its first and last entry in O(1), for queues and LRU lists. A `Map` has the same order, but must
+ * skip all deleted entries to find the first one.
  */
 export class LinkedMap<Key, Value> {
   readonly #links = new Map<Key, Link<Key, Value>>();
@@ -46,7 +46,7 @@ export class LinkedMap<Key, Value> {
     return this.#links.has(key);
   }
 
-  /** The value, whose entry is the last one from now on. */
+  /** Returns the value of a key and moves its entry to the end; `undefined` if the key is missing. */
   use(key: Key): Value | undefined {
     if (this.#end.before.key === key) return this.last; // the same key often comes many times in a row
     const link = this.#links.get(key);
@@ -56,7 +56,7 @@ export class LinkedMap<Key, Value> {
     return link.value;
   }
 
-  /** Puts an entry last, also one that was there. */
+  /** Sets the value of a key, and moves its entry to the end. */
   set(key: Key, value: Value): void {
     this.delete(key);
     const link = { key, value, before: this.#end, after: this.#end, isDeleted: false };
@@ -64,7 +64,7 @@ export class LinkedMap<Key, Value> {
     this.#append(link);
   }
 
-  /** Whether there was one. */
+  /** Removes a key. Returns whether the key was present. */
   delete(key: Key): boolean {
     const link = this.#links.get(key);
     if (link === undefined) return false;
@@ -82,7 +82,7 @@ export class LinkedMap<Key, Value> {
     last.after = end.before = link;
   }
 
-  /** All values, the first one first. Entries may be deleted meanwhile. */
+  /** All values, from first to last. You may delete entries while you iterate. */
   *values(): Generator<Value, void, undefined> {
     for (let link = this.#end.after; link !== this.#end; link = link.after) if (!link.isDeleted) yield link.value;
   }

@@ -1,9 +1,9 @@
 const FIRST_SLOTS = 16;
 
 /**
- * Values under whole numbers that come and go, such as those of requests under way. V8 makes a new table for a `Map` again and again
- * while entries come and go, and an old table keeps all later ones in memory until the next full collection. That can take more time
- * than all the rest. This one gets new tables only when it grows.
+ * A map with integer keys, for short-lived entries such as open requests. V8 keeps allocating new tables for a `Map`
+ * whose entries come and go, and an old table keeps all later ones in memory until the next full garbage collection.
+ * That can cost more than all other work. This map allocates tables only when it grows.
  */
 export class NumberMap<Value extends object> {
   #keys: number[] = new Array<number>(FIRST_SLOTS).fill(0);
@@ -13,7 +13,7 @@ export class NumberMap<Value extends object> {
   /** No key stands further behind its lowest bits. Without it, to delete the first of many keys in a row would look at all others. */
   #farthest = 0;
 
-  /** How many there are. */
+  /** The number of entries. */
   get size(): number {
     return this.#size;
   }
@@ -23,7 +23,7 @@ export class NumberMap<Value extends object> {
     return this.#values[this.#placeOf(key)];
   }
 
-  /** Puts a value under a key. */
+  /** Sets the value of a key. */
   set(key: number, value: Value): void {
     if (2 * this.#size >= this.#keys.length) this.#grow();
     const place = this.#placeOf(key);
@@ -33,7 +33,7 @@ export class NumberMap<Value extends object> {
     this.#values[place] = value;
   }
 
-  /** Whether there was one. */
+  /** Removes a key. Returns whether the key was present. */
   delete(key: number): boolean {
     const [keys, values, mask] = [this.#keys, this.#values, this.#keys.length - 1];
     let free = this.#placeOf(key);

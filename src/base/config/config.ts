@@ -190,7 +190,7 @@ export class Config<Value> implements AsyncDisposable {
     for (const end of this.#unwatch.splice(0)) end();
   }
 
-  /** As {@link Config.close}. */
+  /** The same as {@link Config.close}. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }

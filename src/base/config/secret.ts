@@ -18,12 +18,12 @@ export class Secret<Value = string> {
     return this.#value;
   }
 
-  /** `[secret]`. */
+  /** Returns the string `[secret]` instead of the value. */
   toString(): string {
     return TEXT;
   }
 
-  /** `[secret]`. */
+  /** Returns the string `[secret]`, so that JSON never shows the value. */
   toJSON(): string {
     return TEXT;
   }

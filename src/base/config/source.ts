@@ -13,11 +13,11 @@ export interface ConfigLayer {
   readonly variables?: ConfigValues;
   /** @internal Variables whose own references are followed, each with all its definitions in their order. */
   readonly definitions?: ReadonlyMap<string, readonly Definition[]>;
-  /** @internal The variable that makes a setting. */
+  /** @internal Returns the name of the variable that defines a setting. */
   readonly variableOf?: (path: readonly string[]) => string | undefined;
-  /** @internal What may have been meant otherwise, with its place. */
+  /** @internal Warnings about likely mistakes, each with its location. */
   readonly warnings?: readonly string[];
-  /** @internal Names that stand without a value, and count as not written. */
+  /** @internal Settings that are named without a value. They count as not set. */
   readonly empty?: readonly (readonly string[])[];
 }
 

@@ -29,7 +29,7 @@ export function parseAddress(option: string, address: unknown): HostPort {
   return { host: (match[1] ?? match[2])!, port };
 }
 
-/** The text form of an address: `host:port`, with an IPv6 host in brackets. @group Inner */
+/** Formats an address as `host:port`, with an IPv6 host in brackets. @group Inner */
 export function formatAddress(host: string, port: number): string {
   return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
 }

@@ -3,8 +3,8 @@ import { QuorateError } from './errors.js';
 const NO_BYTES = new Uint8Array(0);
 
 /**
- * Gathers what comes in pieces in memory of its own, which doubles as it fills: a peer can send a byte at a time, and objects for them would
- * take a hundred times as much.
+ * Collects chunks of bytes in one buffer, which doubles when it is full. A peer can send one byte at a time, and an
+ * object for each chunk would take a hundred times as much memory.
  */
 export class Gathered {
   length = 0;
@@ -21,7 +21,7 @@ export class Gathered {
     this.length = length;
   }
 
-  /** All of it. What comes later is gathered in other memory. */
+  /** Returns all bytes collected so far. Later chunks go into a new buffer. */
   take(): Uint8Array {
     const bytes = this.#bytes.subarray(0, this.length);
     this.#bytes = NO_BYTES;

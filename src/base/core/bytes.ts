@@ -38,7 +38,7 @@ export function copyBytes(bytes: Uint8Array): Uint8Array<ArrayBuffer> {
   return copy;
 }
 
-/** Pieces as one, in memory as of {@link allocateBytes}. */
+/** Concatenates byte arrays into memory from {@link allocateBytes}. */
 export function joinBytes(pieces: readonly Uint8Array[]): Uint8Array<ArrayBuffer> {
   let length = 0;
   for (const piece of pieces) length += piece.length;
@@ -57,8 +57,8 @@ export function compactBytes(bytes: Uint8Array): Uint8Array {
 }
 
 /**
- * Whether a value is a `Uint8Array`. Also one of another realm is, such as `node:vm`, a frame of a page or a test runner
- * makes, which `instanceof` does not recognise.
+ * Whether a value is a `Uint8Array`. Unlike `instanceof`, this also recognises arrays from another realm, such as
+ * `node:vm`, an iframe or a test runner.
  */
 export function isBytes(value: unknown): value is Uint8Array {
   if (value instanceof Uint8Array) return true;
@@ -66,7 +66,7 @@ export function isBytes(value: unknown): value is Uint8Array {
 }
 
 /**
- * Returns the option when it is bytes.
+ * Checks that an option is a byte array, and returns it.
  *
  * @throws {@link InvalidOptionError}
  */

@@ -6,7 +6,10 @@ export interface Cursor {
   at: number;
 }
 
-/** Writes a safe integer from 0, seven bits in each byte, the lowest first (LEB128). Returns the place behind it. */
+/**
+ * Writes a non-negative safe integer, seven bits per byte, lowest first (LEB128). Returns the offset after the last
+ * byte written.
+ */
 export function writeCount(bytes: Uint8Array, at: number, count: number): number {
   let rest = count;
   while (rest >= 0x80) {
@@ -17,7 +20,10 @@ export function writeCount(bytes: Uint8Array, at: number, count: number): number
   return at;
 }
 
-/** Reads what {@link writeCount} wrote, and moves the cursor behind it; -1 when there is no count. */
+/**
+ * Reads an integer that {@link writeCount} wrote, and moves the cursor past it. Returns -1 if the bytes are not a valid
+ * count.
+ */
 export function readCount(bytes: Uint8Array, cursor: Cursor): number {
   let count = 0;
   let scale = 1;

@@ -8,7 +8,7 @@ const TABLE = /* @__PURE__ */ Uint32Array.from({ length: 256 }, (_, byte) => {
 /**
  * CRC-32 as in zlib, gzip and Ethernet: from 0 to 2^32 - 1. O(length), a table of one kilobyte.
  *
- * @param previous - the CRC-32 of what comes before these bytes, to go on with; 0 at the beginning
+ * @param previous - the CRC-32 of the preceding bytes, to continue a checksum; 0 to start one
  */
 export function crc32(bytes: ArrayLike<number>, previous = 0): number {
   let crc = ~previous;
@@ -16,7 +16,7 @@ export function crc32(bytes: ArrayLike<number>, previous = 0): number {
   return ~crc >>> 0;
 }
 
-/** As {@link crc32}, of the four bytes of a number, the lowest first. */
+/** Like {@link crc32}, for the four bytes of a 32-bit number in little-endian order. */
 export function crc32Word(word: number, previous = 0): number {
   let crc = ~previous ^ word;
   for (let i = 0; i < 4; i++) crc = TABLE[crc & 255]! ^ (crc >>> 8);

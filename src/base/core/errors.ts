@@ -121,7 +121,7 @@ export class MalformedError extends QuorateError {
   }
 }
 
-/** A value of any type in a few words, for the message of an error. */
+/** Describes any value in a few words, for an error message. */
 export function describeValue(value: unknown): string {
   if (typeof value === 'string') return JSON.stringify(value.length > 80 ? `${value.slice(0, 77)}...` : value);
   if (typeof value === 'function') return 'a function';

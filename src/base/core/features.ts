@@ -1,9 +1,10 @@
 /**
- * What this version can do beyond the first one, as transports announce it when they greet a peer, see `features` of `PeerStatus`.
- * A newer form of a message or a log entry is used only between nodes that all name its feature, so that servers can be upgraded
- * one at a time. A transport of your own that has a greeting announces these, too.
+ * The protocol features added since the first version of this library. Transports announce them in their handshake: see
+ * `features` of `PeerStatus`. A newer format of a message or log entry is used only between nodes that all list its
+ * feature, so that servers can be upgraded one at a time. If your own transport has a handshake, announce these too.
  *
- * `first-command`: knows commands with which new logs begin. `state-updates`: knows logs of states that hold what commands did.
- * `leader-news`: tells clients of a new leader.
+ * - `first-command`: the node understands the command with which a new log begins.
+ * - `state-updates`: the node understands state logs whose entries hold the changes that commands made.
+ * - `leader-news`: the node tells clients about a new leader.
  */
 export const FEATURES: readonly string[] = ['first-command', 'state-updates', 'leader-news'];

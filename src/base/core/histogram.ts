@@ -8,7 +8,7 @@ export interface HistogramStatus {
   readonly within: readonly number[];
   /** How many values there were. */
   readonly count: number;
-  /** Their sum. */
+  /** The sum of all values. */
   readonly sum: number;
 }
 
@@ -43,7 +43,7 @@ export class Histogram {
     this.#sum += value;
   }
 
-  /** What was counted so far. O(limits). */
+  /** Returns the counts so far. O(limits). */
   status(): HistogramStatus {
     let count = 0;
     const within = this.#limits.map((_, place) => (count += this.#counts[place]!));

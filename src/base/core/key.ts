@@ -3,7 +3,10 @@ import { describeValue, QuorateError } from './errors.js';
 /** The key of an entry in a collection. Numbers sort before strings. Strings sort by UTF-16 code unit, as with `<`. */
 export type Key = string | number;
 
-/** A key that survives encoding as it is. @throws QuorateError with code `invalid-key` */
+/**
+ * Validates a key, and returns it as it will be after encoding: -0 becomes 0, and a lone surrogate becomes
+ * U+FFFD. @throws QuorateError with code `invalid-key`
+ */
 export function checkKey<K extends Key>(key: K): K {
   if (typeof key === 'string') return wellFormed(key) as K;
   if (Number.isFinite(key)) return (key === 0 ? 0 : key) as K; // not -0
@@ -15,7 +18,7 @@ interface ModernText {
   isWellFormed?(): boolean;
 }
 
-/** Half of a character of two units, which no encoding of texts has, becomes U+FFFD. */
+/** Replaces each lone surrogate in a string with U+FFFD, since UTF-8 cannot encode it. */
 export function wellFormed(text: string): string {
   if ((text as ModernText).isWellFormed?.() === true) return text;
   return text.replace(/\p{Surrogate}/gu, '\uFFFD');

@@ -7,7 +7,7 @@ export type LogLevel = 'trace' | 'debug' | 'info' | 'warn' | 'error' | 'fatal';
 /**
  * Writes a line to the log of the program.
  *
- * @param event - a fixed text that says what happened, such as `leader changed`
+ * @param event - a fixed string that says what happened, such as `leader changed`
  * @param fields - the details, as plain data; an `Error` is in the field `error`
  */
 export type Log = (level: LogLevel, event: string, fields?: Readonly<Record<string, unknown>>) => void;

@@ -85,8 +85,9 @@ export const NOTHING: Effects<never, never, never> = /* @__PURE__ */ Object.free
 });
 
 /**
- * Adds an item to a list of effects in the making, which began as the empty one of {@link NOTHING}, and returns the list. Most
- * get one or two items: a literal takes a fifth of the memory of an array that grows.
+ * Appends an item to a list of effects, and returns the list to use from now on. Start with an empty list of
+ * {@link NOTHING}. Lists of one or two items are array literals, which take a fifth of the memory of an array that
+ * grows.
  */
 export function addEffect<Effect>(list: readonly Effect[], item: Effect): readonly Effect[] {
   if (list.length === 0) return [item]; // the empty list is shared

@@ -1,6 +1,6 @@
 const RESOLVED = /* @__PURE__ */ Promise.resolve();
 
-/** As `queueMicrotask`, which takes three times as long in Node.js. */
+/** Like `queueMicrotask`, but three times as fast in Node.js. */
 export function inMicrotask(callback: () => void): void {
   void RESOLVED.then(callback);
 }

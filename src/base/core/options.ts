@@ -12,7 +12,7 @@ export interface NumberRange {
 }
 
 /**
- * Returns the option when it is a number in range.
+ * Checks that an option is a number within a range, and returns it.
  *
  * @throws {@link InvalidOptionError} naming the option, the value and what is allowed
  */
@@ -28,7 +28,7 @@ export function checkNumber(name: string, value: unknown, range: NumberRange): n
 }
 
 /**
- * Returns the option when it is a boolean.
+ * Checks that an option is a boolean, and returns it.
  *
  * @throws {@link InvalidOptionError}
  */
@@ -38,7 +38,7 @@ export function checkBoolean(name: string, value: unknown): boolean {
 }
 
 /**
- * Returns the option when it is a function.
+ * Checks that an option is a function, and returns it.
  *
  * @typeParam F - its type
  * @param allowed - what it must be, for the error message
@@ -54,9 +54,9 @@ export function checkFunction<F extends (...values: never[]) => unknown>(
 }
 
 /**
- * The options of a call.
+ * Checks that the options of a call are an object, and returns them.
  *
- * @param allowed - what they must be, with those that must be there
+ * @param allowed - describes the expected object and its required fields, for the error message
  * @throws {@link InvalidOptionError} when they are not an object
  */
 export function checkOptions<Options extends object>(
@@ -69,8 +69,8 @@ export function checkOptions<Options extends object>(
 }
 
 /**
- * The items of an option that is a list. A string is refused, though it is iterable: one name in place of a list of names
- * would count as a name for each letter.
+ * Checks that an option is a list, and returns its items. A string is rejected although it is iterable, since each of
+ * its letters would count as an item.
  *
  * @param items - what the list has, in the plural, for the error message
  * @throws {@link InvalidOptionError}
@@ -83,8 +83,8 @@ export function checkList<Item>(name: string, value: Iterable<Item>, items: stri
 }
 
 /**
- * The entries of an option that is a record. A `Map`, a `Set` and an array are refused: as objects they seem empty, or have
- * other keys.
+ * Checks that an option is a record, and returns its entries. A `Map`, a `Set` or an array is rejected, since it would
+ * look empty or have the wrong keys.
  *
  * @param allowed - what it must be, for the error message
  * @throws {@link InvalidOptionError}

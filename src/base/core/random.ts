@@ -21,7 +21,10 @@ export function seedRandom(seed: number, stream = 0): RandomState {
   return state;
 }
 
-/** A stream for {@link seedRandom}, so that nodes with one seed draw differently: FNV-1a of the node's id. */
+/**
+ * Hashes a node id (FNV-1a) into a `stream` for {@link seedRandom}, so that nodes with the same seed get different
+ * random numbers.
+ */
 export function streamOf(id: string): number {
   let hash = 0x811c_9dc5;
   for (let i = 0; i < id.length; i++) hash = Math.imul(hash ^ id.charCodeAt(i), 0x0100_0193);

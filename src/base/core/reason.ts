@@ -4,8 +4,8 @@ export function isError(value: unknown): value is Error {
 }
 
 /**
- * Describes an error as text, for use in another message. For an aggregate error, it lists all inner errors. Node.js
- * throws such an error, with an empty message, when no address of a host can be reached.
+ * Describes an error as a string, for use in another message. For an aggregate error, it lists all inner errors.
+ * Node.js throws such an error, with an empty message, when no address of a host can be reached.
  */
 export function reasonOf(error: unknown): string {
   if (!isError(error)) return textOf(error);

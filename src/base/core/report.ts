@@ -5,7 +5,7 @@ import { toLog, type Logger } from './log.js';
 import { reasonOf } from './reason.js';
 import { systemClock } from './system.js';
 
-/** The option `log`. */
+/** The option `log`, which says where warnings go. */
 export interface LogOptions {
   /**
    * Receives warnings, and also background failures if there is no `onError`: pino, winston, `console` or a function.

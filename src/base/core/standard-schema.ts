@@ -31,7 +31,7 @@ export type SchemaInput<Schema> = Schema extends StandardSchema<infer Input, inf
 /** The output type of a schema. */
 export type SchemaOutput<Schema> = Schema extends StandardSchema<infer _, infer Output> ? Output : never;
 
-/** @throws InvalidOptionError */
+/** Checks that an option follows Standard Schema, version 1, and returns it. @throws InvalidOptionError */
 export function checkSchema<Schema extends StandardSchema>(option: string, schema: Schema): Schema {
   // Schemas of some libraries are functions.
   const standard = (schema as Partial<Schema> | null | undefined)?.['~standard'];
@@ -43,7 +43,7 @@ export function checkSchema<Schema extends StandardSchema>(option: string, schem
   );
 }
 
-/** The issues in one line, each with the field that it is about: `items[2].price: must be a number; name: is missing`. */
+/** Formats validation issues as one line, each with its field: `items[2].price: must be a number; name: is missing`. */
 export function describeIssues(issues: readonly SchemaIssue[]): string {
   return issues.map(({ path, message }) => (path?.length ? `${pathText(path)}: ${message}` : message)).join('; ');
 }

@@ -17,14 +17,20 @@ export const systemClock: Clock = {
   soon: (callback) => afterSockets(callback),
 };
 
-/** The clock of an option, by default that of the platform. @throws InvalidOptionError for what is no clock */
+/**
+ * Checks the option `clock`, and returns it. The default is the system clock. @throws InvalidOptionError if the value
+ * is not a clock
+ */
 export function checkClock(clock: Clock = systemClock): Clock {
   const { now, after } = Object(clock) as Partial<Clock>;
   if (typeof now === 'function' && typeof after === 'function') return clock;
   throw new InvalidOptionError('clock', clock, 'a Clock, such as systemClock of quorate/core');
 }
 
-/** What {@link systemClock} says: one function for all that only ask for the time, so that engines can inline it. */
+/**
+ * Returns `now()` of {@link systemClock}. All callers share this one function, so that JavaScript engines can inline
+ * it.
+ */
 export const systemNow: () => number = () => systemClock.now();
 
 /** In Node: when all sockets that had something were read. Other platforms have no such moment. */

@@ -159,14 +159,14 @@ export type PeerProblemReason =
   | 'refused';
 
 /**
- * The last problem that kept a {@link Transport} from reaching a peer. Plain data. The texts are for people; programs
+ * The last problem that kept a {@link Transport} from reaching a peer. Plain data. The strings are for people; programs
  * compare `reason`.
  */
 export interface PeerProblem {
   readonly reason: PeerProblemReason;
   /** What is wrong, such as `nothing listens at 10.0.0.3:7000`. */
   readonly message: string;
-  /** What to do about it. */
+  /** What an operator can do to fix the problem. */
   readonly remedy: string;
 }
 

@@ -6,7 +6,7 @@ import { HashRing } from './ring.js';
 
 /** One unit of load on a node. It counts until you call `done`. */
 export interface Lease {
-  /** The node. */
+  /** The node that was chosen for the key. */
   readonly node: string;
   /** Releases the lease. Further calls do nothing. */
   readonly done: () => void;

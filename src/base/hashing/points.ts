@@ -32,7 +32,7 @@ export class PointList {
     return at;
   }
 
-  /** In order of hash, and of node where hashes are equal. */
+  /** Returns the points sorted by hash, and by node where hashes are equal. */
   sorted(): Points {
     let hashes = this.#hashes.subarray(0, this.#length);
     let nodes = this.#nodes.subarray(0, this.#length);
@@ -87,7 +87,8 @@ function unpacked(packed: ArrayLike<number>): [Uint32Array, Uint32Array] {
 }
 
 /**
- * The points of a ring in two typed arrays, 8 bytes each, and a table of where to begin a search, at most 2 more.
+ * The points of a hash ring, in two typed arrays (8 bytes per point), with an index that speeds up searches (at most 2
+ * more bytes per point).
  *
  * @group Inner
  */
@@ -129,7 +130,7 @@ export class Points {
     return point > 0 && this.#hashes[point] === this.#hashes[point - 1];
   }
 
-  /** How far ahead of a hash a point is, around the circle. */
+  /** The distance from a hash forward to a point, around the ring. */
   distance(hash: number, point: number): number {
     return (this.#hashes[point]! - hash) >>> 0;
   }

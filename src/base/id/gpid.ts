@@ -76,8 +76,8 @@ export function parseGpid(text: string): Gpid {
 }
 
 /**
- * Compares canonical gpids, as {@link parseGpid} returns them: by address (as text), port, start time, pid and nonce
- * (no nonce first). Returns 0 only if their strings are equal. Runs at one address sort from old to new. Between
+ * Compares canonical gpids, as {@link parseGpid} returns them: by address (as a string), port, start time, pid and
+ * nonce (no nonce first). Returns 0 only if their strings are equal. Runs at one address sort from old to new. Between
  * addresses, the order says nothing about time.
  */
 export function compareGpids(a: Gpid, b: Gpid): number {

@@ -2,7 +2,7 @@ const IPV4 = /^(?:(?:25[0-5]|2[0-4]\d|1\d\d|[1-9]?\d)(?:\.(?!$)|$)){4}$/;
 const GROUP = /^[\da-f]{1,4}$/i;
 
 /**
- * Returns the canonical form of an IP address, or `null` if the text is not an IP address. IPv4 must be four decimal
+ * Returns the canonical form of an IP address, or `null` if the string is not an IP address. IPv4 must be four decimal
  * numbers without leading zeros. IPv6 is formatted as in RFC 5952: lower case, no leading zeros, and `::` for the
  * longest run of zeros. An IPv4-mapped address (`::ffff:10.0.0.7`, as dual-stack sockets report their peers) becomes
  * plain IPv4. Host names are rejected. So are zones (`fe80::1%eth0`), because an interface name means nothing on

@@ -4,7 +4,7 @@ import { compareGpids, formatGpid, parseGpid, type Gpid } from './gpid.js';
 
 /** The parts of a message id. */
 export interface MessageId {
-  /** The run of the process that made it. */
+  /** The gpid of the process that made the id. */
   readonly gpid: Gpid;
   /** The sequence number of the id within that run, from 1. */
   readonly counter: number;
@@ -74,8 +74,8 @@ export function parseMessageId(text: string): MessageId {
 
 /**
  * A total order of message ids: by {@link compareGpids}, then by counter. Ids of one sender come in the order in which
- * they were made; the order between senders is arbitrary but the same everywhere. Texts do not sort this way: `/10`
- * comes before `/9`.
+ * they were made; the order between senders is arbitrary but the same everywhere. The strings do not sort this way:
+ * `/10` comes before `/9`.
  */
 export function compareMessageIds(a: MessageId, b: MessageId): number {
   return compareGpids(a.gpid, b.gpid) || a.counter - b.counter;

@@ -15,7 +15,7 @@ export class DisjointQuorumsError extends QuorateError {
 
   /** A quorum of the first system. */
   readonly first: readonly NodeId[];
-  /** A quorum of the second one that shares no member with it. */
+  /** A quorum of the second system that shares no member with `first`. */
   readonly second: readonly NodeId[];
 
   /** @param remedy - what to do about it, for people */

@@ -20,7 +20,7 @@ export function majority(members: readonly NodeId[]): QuorumSystem {
   return makeSystem(majoritySize(list.length), list);
 }
 
-/** Returns a list of members. @throws InvalidOptionError when a member is named twice */
+/** Validates a list of members, and returns it. @throws InvalidOptionError when a member is named twice */
 export function checkMembers(option: string, members: Iterable<NodeId>): readonly NodeId[] {
   const list = checkList(option, members, 'members');
   if (new Set(list).size === list.length) return list;

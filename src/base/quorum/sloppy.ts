@@ -18,7 +18,7 @@ export interface SloppyQuorumOptions<Answer> extends Omit<GatherOptions<Answer>,
 
 /** Says which member stores the value for a home. */
 export interface Held<Answer> {
-  /** The home, or the fallback that keeps a hint for it. */
+  /** The member that stores the value: the home itself, or a fallback that keeps a hint for the home. */
   readonly by: NodeId;
   readonly answer: Answer;
 }

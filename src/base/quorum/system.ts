@@ -128,7 +128,7 @@ export function dual(system: QuorumSystem): QuorumSystem {
   return makeSystem(total - threshold + 1, duals, weights);
 }
 
-/** A system as text: `and(a, choose(2, b, c, d))`. */
+/** Formats a quorum system as a string: `and(a, choose(2, b, c, d))`. */
 export function formatSystem(system: QuorumSystem): string {
   const { threshold, parts, weights } = checkSystem('system', system);
   const texts = parts.map((part) => (isSystem(part) ? formatSystem(part) : part));

@@ -18,11 +18,11 @@ export interface BackOff {
 export interface RetryOptions extends BackOff {
   readonly clock: Clock;
   readonly signal?: AbortSignal | undefined;
-  /** Uniform in [0, 1). @defaultValue `Math.random` */
+  /** Returns a random number in [0, 1). @defaultValue `Math.random` */
   readonly random?: (() => number) | undefined;
   /**
-   * For `retryTemporary`: gives a signal that aborts when an attempt has a new chance, as after an election. That ends the pause, and
-   * pauses are short again.
+   * For `retryTemporary`: returns a signal that aborts when a retry is worth making at once, as after an election. The
+   * current pause then ends, and the backoff is reset.
    */
   readonly news?: (() => AbortSignal) | undefined;
 }

@@ -1,12 +1,12 @@
 /**
- * Waits for one thing after another until it is ended: then what is awaited rejects at once, and so does all that comes later.
- * `Promise.race` with a promise that stays open would keep everything that it let through in memory meanwhile.
+ * Awaits operations one at a time, and can be interrupted: after `end`, the current wait and all later ones reject at
+ * once. Unlike `Promise.race` with a long-lived promise, it does not keep earlier results in memory.
  */
 export class Interruptible {
   #over: { readonly reason: unknown } | null = null;
   #reject: (reason: unknown) => void = () => {};
 
-  /** Begins something and waits for it: for one thing at a time. */
+  /** Starts an operation and waits for its result. Only one wait may be open at a time. */
   wait<T>(begin: () => T | PromiseLike<T>): Promise<T> {
     return new Promise<T>((resolve, reject) => {
       this.#reject = reject;
@@ -15,7 +15,10 @@ export class Interruptible {
     });
   }
 
-  /** Ends it. What was begun goes on, and nobody hears of it. */
+  /**
+   * Rejects the current wait and all later ones with `reason`. An operation that has started continues, and its result
+   * is ignored.
+   */
   end(reason: unknown): void {
     this.#over ??= { reason };
     this.#reject(reason);

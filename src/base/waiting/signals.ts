@@ -13,7 +13,7 @@ const listeners = new WeakMap<AbortSignal, Set<() => void>>();
 const lastErrors = new WeakMap<AbortSignal, LastError>();
 
 /**
- * Returns the signal of a call that may begin. `null` is no signal, as for `fetch`.
+ * Validates a signal and returns it, unless it has already aborted. `null` means no signal, as for `fetch`.
  *
  * @throws the reason of a signal that has aborted; InvalidOptionError for a value that is not a signal, such as its controller
  */
@@ -62,7 +62,7 @@ export function linkAbort(controller: AbortController, signals: readonly (AbortS
   };
 }
 
-/** Runs an action with a signal that aborts with the first of several. */
+/** Runs an action with a signal that aborts as soon as any of the given signals does. */
 export async function withAnySignal<Result>(
   signals: readonly (AbortSignal | undefined)[],
   action: (signal: AbortSignal) => Promise<Result>,

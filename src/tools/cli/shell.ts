@@ -2,13 +2,13 @@ import { parseArgs, type ParseArgsConfig } from 'node:util';
 import { linkAbort } from '../../base/waiting/index.js';
 import { asText } from './terminal.js';
 
-/** Where a command writes. */
+/** The output streams of a command. */
 export interface Streams {
   readonly out: (text: string) => void;
   readonly error: (text: string) => void;
   /** Whether `out` is a terminal, which gets values as text. @defaultValue false: values stay exact */
   readonly isTerminal?: boolean;
-  /** Aborts when `out` takes nothing more. Only a command that has no other purpose than to print ends then. */
+  /** Aborts when `out` is closed. Only commands that do nothing but print stop then. */
   readonly closed?: AbortSignal | undefined;
 }
 

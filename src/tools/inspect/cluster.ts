@@ -23,11 +23,11 @@ export interface MemberView {
    * @defaultValue `false`
    */
   readonly isUnknown?: boolean;
-  /** Its version of this library. @defaultValue it did not answer, or has 0.1 */
+  /** The member's version of this library. @defaultValue none, if the member did not answer or runs version 0.1 */
   readonly version?: string;
-  /** How many entries of the log it lacks; `null` when that is not known. */
+  /** How many log entries the member lacks; `null` if unknown. */
   readonly lag: number | null;
-  /** What is wrong with it, and what to do; `null` when all is well. */
+  /** What is wrong with the member, and how to fix it; `null` if the member is healthy. */
   readonly problem: Pick<MemberProblem, 'message' | 'remedy'> | null;
   /**
    * The status of each of the member's parts, by name, as at `/status`. The cluster's part has the member's own view of
@@ -41,7 +41,7 @@ export interface StoreView {
   readonly keys: number;
   /** Bytes of keys and values. */
   readonly bytes: number;
-  /** Above this, writes are refused; `null` when that is not known. */
+  /** The size in bytes above which the store refuses writes; `null` if unknown. */
   readonly maxBytes: number | null;
 }
 
@@ -53,7 +53,9 @@ export interface ClusterView extends Verdict {
   readonly mayFail: number;
   readonly leader: NodeId | null;
   readonly members: readonly MemberView[];
-  /** The size of the store, as reported by the leader if it answers. @defaultValue it is not a store */
+  /**
+   * The size of the store, as reported by the leader if it answers. @defaultValue none, if the cluster is not a store
+   */
   readonly store?: StoreView;
   /**
    * The last 20 events of each other member that answered.

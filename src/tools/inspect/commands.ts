@@ -14,17 +14,17 @@ import { toJson, type Json } from './to-json.js';
 
 /** The audit record of a command, whatever its outcome. */
 export interface CommandRecord {
-  /** Who gave it: the name of the token. */
+  /** Who ran the command: the name of the token. */
   readonly who: string;
   readonly part: string;
   readonly command: string;
   readonly args: CommandArguments;
-  /** When it began, as in ISO 8601. */
+  /** When the command began, in ISO 8601. */
   readonly at: string;
   readonly tookMs: number;
   /** `failed`: nothing was changed. `unknown`: the command may have taken effect, so check before you repeat it. */
   readonly outcome: 'done' | 'failed' | 'unknown';
-  /** Why it was not done. */
+  /** The error that ended the command. */
   readonly error?: { readonly code: string; readonly message: string };
 }
 

@@ -4,9 +4,9 @@ import type { PartEvent } from './part.js';
 
 /** A {@link PartEvent} with where and when it happened. */
 export interface InspectedEvent extends PartEvent {
-  /** Grows by one from event to event of this process. */
+  /** The sequence number of the event in this process. */
   readonly id: number;
-  /** When, as in ISO 8601. */
+  /** When the event happened, in ISO 8601. */
   readonly at: string;
   /** The name of the part. */
   readonly part: string;

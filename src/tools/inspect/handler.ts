@@ -34,7 +34,7 @@ const common = {
 const TEXT = 'text/plain; charset=utf-8';
 const JSON_TYPE = 'application/json';
 
-/** Answers requests that come over HTTP, and refuses those that a page of another site makes. */
+/** Answers the HTTP requests of an inspection, and refuses cross-site requests. */
 export class Handler {
   readonly #given: HandlerParts;
 

@@ -60,7 +60,7 @@ export interface InspectOptions extends ReportOptions {
 /** The keys of {@link InspectOptions}. */
 export const INSPECT_KEYS = 'token hosts path metrics onCommand transport clock onError log';
 
-/** Options that are checked. */
+/** The options of `inspect` after validation. */
 export interface Settings {
   readonly tokens: Tokens;
   readonly hosts: Hosts;

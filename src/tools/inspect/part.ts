@@ -73,9 +73,9 @@ export type CommandArguments = Readonly<Record<string, string | number | boolean
 /** An argument of a {@link PartCommand}. */
 export interface PartArgument {
   readonly type: 'text' | 'number' | 'boolean';
-  /** What it is, in a few words. */
+  /** What the argument means, in a few words. */
   readonly description: string;
-  /** Whether it may be left out. @defaultValue `false` */
+  /** Whether the argument may be omitted. @defaultValue `false` */
   readonly optional?: boolean;
   /** The values that are allowed, as of now. @defaultValue any value of the type */
   readonly choices?: () => readonly string[];

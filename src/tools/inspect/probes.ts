@@ -3,8 +3,8 @@ import { withLimit } from '../../base/waiting/index.js';
 import { failureOf, type NamedPart } from './parts.js';
 
 /**
- * What a probe asks. `livez`: whether only a restart helps. `readyz`: whether this process may have traffic. `startupz`: whether it has
- * begun: until then nothing else is asked.
+ * The kind of a health probe. `livez` fails if only a restart can help. `readyz` fails if this process should get no
+ * traffic. `startupz` fails until the process has started; the other probes are not sent before that.
  */
 export type Probe = 'livez' | 'readyz' | 'startupz';
 

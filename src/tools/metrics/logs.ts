@@ -48,7 +48,7 @@ export function logEvents<Result>(
   node: Pick<RaftNode<Result>, 'on'> | Pick<MultiPaxosNode<Result>, 'on'>,
   logger: Logger,
 ): void;
-/** The same for a node of Zab or primary-backup. */
+/** Logs the events of a Zab or primary-backup node. */
 export function logEvents(
   node: { on(event: 'leader', listener: (leader: NodeId | null) => void): unknown },
   logger: Logger,

@@ -23,7 +23,7 @@ export interface Metric<Source = unknown> {
   readonly help: string;
   /** The names of the labels. */
   readonly labels: readonly string[];
-  /** All values now, each with its labels. */
+  /** Returns the metric's current values, each with its labels. */
   readonly read: (source: Source) => Iterable<MetricRow>;
 }
 

@@ -4,7 +4,7 @@ import { chooseFormat, familyName, namesKept, type Format, type Named } from './
 import type { Metrics } from './metrics.js';
 import { joinFamilies } from './render.js';
 
-/** A `Registry` of the package `prom-client`, as far as it is used here. */
+/** The part of a `prom-client` `Registry` that this library uses. */
 export interface PromClientRegistry {
   readonly contentType: string;
   /** Adds a metric. */

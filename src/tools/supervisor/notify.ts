@@ -3,7 +3,7 @@ import { checkOptionKeys } from '../../base/core/options.js';
 
 /** What a program tells its supervisor. */
 export interface Notice {
-  /** Whether it can do its work. @defaultValue `true` */
+  /** Whether the program is ready to do its work. @defaultValue `true` */
   readonly ready?: boolean;
   /** Whether the program leads a group. Leaders are upgraded last. @defaultValue `false` */
   readonly leader?: boolean;

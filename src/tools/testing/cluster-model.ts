@@ -2,7 +2,7 @@ import type { Machine } from '../../base/core/machine.js';
 import type { NodeId } from '../../base/core/node-id.js';
 
 /**
- * How nodes of a protocol start, for the first time and again.
+ * Defines how the nodes of a protocol start and restart.
  *
  * @typeParam Message - what nodes send each other
  * @typeParam Command - what the local host asks for
@@ -49,10 +49,11 @@ export interface ClusterModel<Message, Command, Output, Write, State> extends Pr
    * @defaultValue none
    */
   commands?(id: NodeId, state: State, given: number): readonly Command[];
-  /** What is true in every state. @defaultValue nothing */
+  /** Named predicates that must hold in every state. @defaultValue nothing */
   readonly always?: Predicates<ClusterState<State>>;
   /**
-   * What is true in at least one state. Only `exploreMachines` checks it: random runs may miss a state that can be reached.
+   * Named predicates that must hold in at least one state. Only `exploreMachines` checks them: random runs may miss a
+   * state that can be reached.
    * @defaultValue nothing
    */
   readonly sometimes?: Predicates<ClusterState<State>>;

@@ -1,16 +1,16 @@
 import { NoNodeError, type Balancer, type Lease, type Nodes, type NodeState } from './balancer.js';
 import { checkNode, checkNodes, MAX_WEIGHT } from './checks.js';
 
-/** A node of a balancer. Strategies add what they know of it. */
+/** A server in a balancer. Each strategy extends it with its own data. */
 export abstract class Member {
   readonly node: string;
-  /** Grows from node to node in the order in which they were added. */
+  /** A sequence number that sorts servers in the order in which they were added. */
   readonly order: number;
   weight = 1;
   available = true;
-  /** Requests that are not done, where a strategy counts them. */
+  /** The number of open requests, if the strategy counts them. */
   inFlight = 0;
-  /** Set while the node is removed but still holds requests: called when the last of them is done. */
+  /** Called when the last request of a removed server ends. Set only while such a server has open requests. */
   idle: (() => void) | undefined = undefined;
 
   constructor(node: string, order: number) {
@@ -18,10 +18,10 @@ export abstract class Member {
     this.order = order;
   }
 
-  /** Is given a request. */
+  /** Assigns a request to this server, and returns the lease. */
   abstract lease(): Lease;
 
-  /** One of the requests that are counted is done. */
+  /** Records that a request in flight has ended. */
   ended(): void {
     if (--this.inFlight === 0) this.idle?.();
   }

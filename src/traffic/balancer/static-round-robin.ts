@@ -51,7 +51,7 @@ export class StaticRoundRobin extends Members<UncountedMember> {
   }
 
   /**
-   * @param weight - a whole number from 0 to 256. @defaultValue 1
+   * Adds a server, or changes its weight. @param weight - a whole number from 0 to 256. @defaultValue 1
    * @throws InvalidOptionError also when there are 4,096 nodes already
    */
   override add(node: string, weight = 1): void {

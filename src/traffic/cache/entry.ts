@@ -5,11 +5,11 @@
  * @group Inner
  */
 export class Entry {
-  /** `undefined` says that there is no value for this key. */
+  /** The cached value; `undefined` records that the key has no value. */
   value: unknown;
-  /** When it expires, by the clock of the cache; `null` is never. */
+  /** When the entry expires, by the clock of the cache; `null` for never. */
   freshUntil: number | null = null;
-  /** For the policy: 0 in a new entry. */
+  /** A number for the eviction policy's own use. In a new entry it is 0. */
   mark = 0;
   /** @internal */
   before: Entry = this;
@@ -18,9 +18,9 @@ export class Entry {
   key: unknown;
   /** Bytes that count towards the limit. */
   size = 0;
-  /** How long its load took, in milliseconds. */
+  /** How long the value took to load, in milliseconds. */
   loadMs = 0;
-  /** For the policy: any number in a new entry. */
+  /** A number for the eviction policy's own use. In a new entry it may have any value. */
   hash = 0;
 }
 

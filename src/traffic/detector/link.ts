@@ -89,7 +89,10 @@ export interface UnsynchronisedLink {
   readonly delay: Pick<DelayMoments, 'varianceMs2'>;
 }
 
-/** A link with a distribution of delays, which may be the worst that agrees with what is known. */
+/**
+ * A link's loss rate and delay distribution. The distribution may be the worst case that fits the known mean and
+ * variance.
+ */
 export interface Link {
   readonly loss: number;
   readonly delay: DelayDistribution;

@@ -2,9 +2,9 @@
 export interface Endpoint {
   /** The server's name, which is its address: `10.0.0.7:80`, `[2001:db8::7]:80` or `a.example:80`. */
   readonly node: string;
-  /** Its share relative to others, from 0. @defaultValue 1 */
+  /** The server's share of requests relative to other servers, from 0. @defaultValue 1 */
   readonly weight?: number;
-  /** Its level; lower ones are preferred, as in SRV records. @defaultValue unknown */
+  /** The server's priority level; lower levels are preferred, as in SRV records. @defaultValue unknown */
   readonly priority?: number;
   /** The server's zone. @defaultValue unknown */
   readonly zone?: string;

@@ -11,7 +11,7 @@ import type { HealthSource } from './health-source.js';
 
 /** The health of a server, as plain data. */
 export interface ThresholdState {
-  /** Whether it is healthy. */
+  /** Whether the server is healthy. */
   healthy: boolean;
   /** Checks that passed in a row. */
   successes: number;
@@ -21,9 +21,9 @@ export interface ThresholdState {
 
 /** How many equal results in a row change the state. */
 export interface Thresholds {
-  /** Passed checks that make a server healthy. */
+  /** How many checks must pass in a row to make a server healthy. */
   readonly healthyThreshold: number;
-  /** Failed checks that make it unhealthy. */
+  /** How many checks must fail in a row to make a server unhealthy. */
   readonly unhealthyThreshold: number;
 }
 
@@ -142,7 +142,7 @@ function settingsOf(options: HealthChecksOptions): Settings {
 
 /** What is known about a server. */
 export interface HealthCheckStatus extends Readonly<ThresholdState> {
-  /** Its name, as it was added. */
+  /** The server's name, as it was added. */
   readonly node: string;
   /** How many checks have ended. */
   readonly checks: number;

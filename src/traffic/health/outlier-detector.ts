@@ -44,13 +44,13 @@ const OUTLIER_KEYS = `intervalMs baseEjectionMs maxEjectionMs maxEjected consecu
 
 /** What is known about a server, as of the last call. */
 export interface OutlierStatus extends OutlierCounts {
-  /** Its name. */
+  /** The server's name. */
   readonly node: string;
-  /** Until when it is ejected, in milliseconds of `now`; null when it is not. */
+  /** When the server's ejection ends, in milliseconds of `now`; null if it is not ejected. */
   readonly ejectedUntil: number | null;
   /** The length of its last ejection as a multiple of `baseEjectionMs`, minus one for each full interval since. */
   readonly multiplier: number;
-  /** Failures since its last success. */
+  /** The number of failures since the server's last success. */
   readonly consecutiveFailures: number;
 }
 
@@ -277,7 +277,10 @@ export interface OutlierCounts {
 
 /** When a success rate is too low; the defaults are those of Envoy and gRPC. */
 export interface SuccessRateOptions {
-  /** How many standard deviations below the mean. @defaultValue 1.9 */
+  /**
+   * A server is ejected if its success rate is more than this many standard deviations below the mean. @defaultValue
+   * 1.9
+   */
   readonly stdevFactor?: number;
   /**
    * The rule applies only if at least this many servers have `minRequests`.

@@ -5,7 +5,7 @@ import { causesOf, reasonOf } from '../../base/core/reason.js';
 export interface FailedAttempt {
   /** The URL of the server. */
   readonly server: string;
-  /** Why it failed. */
+  /** Why the attempt failed. */
   readonly error: unknown;
 }
 

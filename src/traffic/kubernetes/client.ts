@@ -43,7 +43,7 @@ export interface ApiConnection {
   close(): void;
 }
 
-/** What a client is made of, all checked. */
+/** The validated settings of a Kubernetes client. */
 export interface ClientSettings {
   readonly url: string;
   readonly namespace: string;

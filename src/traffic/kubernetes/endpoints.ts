@@ -19,7 +19,7 @@ export interface KubernetesEndpointsOptions extends ReportOptions {
   readonly namespace?: string | undefined;
   /** The address family to use, so that a dual-stack pod counts once. @defaultValue `IPv4` if there are any, else `IPv6` */
   readonly family?: 'IPv4' | 'IPv6' | undefined;
-  /** The most endpoints in all slices together. With more, the last list is kept. @defaultValue 16384 */
+  /** The maximum number of endpoints in all slices together. Beyond it, the last list is kept. @defaultValue 16384 */
   readonly maxNodes?: number | undefined;
   /**
    * Each watch is restarted after one to two times this interval, in milliseconds. A stalled watch can go unnoticed for

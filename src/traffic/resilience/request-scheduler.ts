@@ -9,7 +9,7 @@ import { WaitingQueue } from './waiting-queue.js';
 export interface RequestSchedulerOptions {
   /** How many requests may be open at a time. */
   readonly maxConcurrent: number;
-  /** How many may wait. @defaultValue 1000 */
+  /** How many requests may wait. @defaultValue 1000 */
   readonly maxQueued?: number;
   /** How long a request waits at most. @defaultValue 5000: users seldom wait longer */
   readonly queueTimeoutMs?: number;

@@ -12,9 +12,9 @@ export interface RetryBudgetOptions {
   readonly ratio?: number;
   /** How many retries a second are always allowed. @defaultValue 10, as in Finagle */
   readonly minPerSecond?: number;
-  /** How long a request counts. @defaultValue 10000, as in Finagle */
+  /** How long a request counts towards the budget, in milliseconds. @defaultValue 10000, as in Finagle */
   readonly windowMs?: number;
-  /** Monotonic milliseconds. @defaultValue `performance.now` */
+  /** Returns the time of a monotonic clock, in milliseconds. @defaultValue `performance.now` */
   readonly now?: () => number;
 }
 

@@ -14,7 +14,7 @@ export interface AdaptiveThrottleOptions {
    * @defaultValue 2, as at Google: recovery is noticed quickly
    */
   readonly multiplier?: number;
-  /** How long a call counts. @defaultValue 120000 */
+  /** The length of the window in which calls are counted, in milliseconds. @defaultValue 120000 */
   readonly windowMs?: number;
   /**
    * Classifies an error: `failed` means that the server did not accept the call.
@@ -22,7 +22,7 @@ export interface AdaptiveThrottleOptions {
    * @defaultValue as in `CircuitBreaker`, except that the server's rate limit counts as `failed`
    */
   readonly judge?: (error: unknown, signal: AbortSignal | undefined) => Verdict;
-  /** Uniform in [0, 1). @defaultValue `Math.random` */
+  /** Returns a random number in [0, 1). @defaultValue `Math.random` */
   readonly random?: () => number;
   /** @defaultValue `systemClock` */
   readonly clock?: Clock;

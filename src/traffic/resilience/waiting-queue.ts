@@ -36,7 +36,7 @@ export class WaitingQueue<Request, T> {
   #length = 0;
   #closed = false;
 
-  /** @param what - the queue, in errors */
+  /** @param what - the name of the queue in error messages */
   constructor(what: string, limit: number, timeoutMs: number, clock: Clock) {
     this.#what = what;
     this.#limit = limit;

@@ -48,7 +48,7 @@ const SHARED_TIME = "all attempts would share one time limit (if you want that, 
 
 /** Several policies around each call, made by {@link wrap}. */
 export class WrappedPolicy implements Policy {
-  /** The outermost first. */
+  /** The wrapped policies, the outermost first. */
   readonly parts: readonly Policy[];
 
   /** @throws InvalidOptionError, PolicyOrderError */

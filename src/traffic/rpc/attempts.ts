@@ -18,11 +18,11 @@ export type AnyBalancer = Balancer<any>;
 
 /** One attempt of a call. */
 export interface Attempt {
-  /** The server that gets it. */
+  /** The server that this attempt goes to. */
   readonly to: NodeId;
   readonly input: unknown;
   readonly call: OutgoingCall;
-  /** What is left of the time of the call; may be `Infinity`. */
+  /** The time left for the call, in milliseconds; may be `Infinity`. */
   readonly leftMs: number;
   readonly signal: AbortSignal | undefined;
 }

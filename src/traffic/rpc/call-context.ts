@@ -24,11 +24,11 @@ export interface CallContext extends Call {
 export interface ServedStreams extends AsyncIterable<unknown> {
   /** How many items were sent. */
   readonly sent: number;
-  /** Lets the caller send. */
+  /** Allows the caller to start sending items. */
   accept(): void;
   /** Sends all items of a source. `report` gets what the source throws when it is ended early. */
   sendAll(items: AsyncIterable<unknown> | Iterable<unknown>, report?: (error: unknown) => void): Promise<void>;
-  /** Ends both directions. */
+  /** Ends the streams in both directions with an error. */
   fail(reason: unknown): void;
 }
 
@@ -36,7 +36,7 @@ export interface ServedStreams extends AsyncIterable<unknown> {
 export interface ArrivedCall {
   /** The id of the caller. */
   readonly from: string;
-  /** As an object, or as text with a line `name:value` for each. */
+  /** The call's metadata: an object, or a string with one `name:value` line per entry. */
   readonly metadata: Metadata | string;
   /** The caller's timeout in milliseconds; `Infinity` for none. */
   readonly timeoutMs: number;

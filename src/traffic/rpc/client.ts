@@ -104,7 +104,7 @@ export class RpcClient implements AsyncDisposable {
     return serviceClient(definition, this.#settingsWith((Object(definition) as ServiceDefinition).codec));
   }
 
-  /** A server stops soon, and wants no further calls. @internal */
+  /** Called when a server announces that it stops soon and wants no further calls. @internal */
   serverLeaves(server: NodeId): void {
     this.#servers.leaves(server);
   }

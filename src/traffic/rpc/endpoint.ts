@@ -24,7 +24,7 @@ interface Client {
 
 const endpoints = new WeakMap<Transport, Endpoint>();
 
-/** The calls of one transport, in both directions: a server and any number of clients share them. */
+/** The RPC state of one transport, for incoming and outgoing calls. One server and any number of clients share it. */
 export class Endpoint {
   readonly requests: ChannelRequests;
   readonly #transport: Transport;
@@ -43,7 +43,7 @@ export class Endpoint {
     });
   }
 
-  /** That of a transport, made on first use. @throws InvalidOptionError */
+  /** Returns the endpoint of a transport, and creates it on first use. @throws InvalidOptionError */
   static of(transport: Transport, clock: Clock): Endpoint {
     checkOptions('transport', transport, 'a transport, such as that of openTcpTransport');
     const endpoint = endpoints.get(transport) ?? new Endpoint(transport, clock);
@@ -51,7 +51,7 @@ export class Endpoint {
     return endpoint;
   }
 
-  /** @throws QuorateError with code `already-served` */
+  /** Makes `server` answer the calls that arrive on this transport. @throws QuorateError with code `already-served` */
   serve(server: RpcServer): void {
     if (this.#server !== null && !this.#server.isClosed) {
       const remedy = 'give all services to one server, or close the first one';
@@ -60,13 +60,13 @@ export class Endpoint {
     this.#server = server;
   }
 
-  /** @throws RequestError with code `not-served` */
+  /** The server that listens on this transport. @throws RequestError with code `not-served` */
   get server(): RpcServer {
     if (this.#server !== null) return this.#server;
     throw new RequestError('not-served', 'this node has no RPC server; call server.listen(transport) on it');
   }
 
-  /** False once another server has taken the place of this one. */
+  /** Whether `server` is the current server of this transport. False once another server has replaced it. */
   isServedBy(server: RpcServer): boolean {
     return this.#server === server;
   }
@@ -75,7 +75,10 @@ export class Endpoint {
     this.#clients.add(client);
   }
 
-  /** A server that has closed goes on refusing calls, so that callers learn of it at once. */
+  /**
+   * Removes a client, and closes the endpoint if no client or server is left. A closed server still counts: it goes on
+   * refusing calls, so that callers learn at once that it has closed.
+   */
   async removeClient(client: Client): Promise<void> {
     this.#clients.delete(client);
     if (this.#clients.size > 0 || this.#server !== null) return;

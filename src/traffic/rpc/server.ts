@@ -136,7 +136,7 @@ export class RpcServer implements AsyncDisposable {
     return this.answerBy(asItIs, path, input, call);
   }
 
-  /** The same, with what `deliver` makes of the output. @internal */
+  /** Like `answer`, but passes the output through `deliver`. @internal */
   answerBy(deliver: Deliver, path: string, input: unknown, call: ArrivedCall): unknown {
     if (this.#state === 'closed')
       throw new RequestError('draining', 'the server is shutting down; call another server');
@@ -158,7 +158,7 @@ export class RpcServer implements AsyncDisposable {
     return this.#deliver(deliver, result, call, context);
   }
 
-  /** What answers the calls of a method. @throws RequestError with code `unknown-method` @internal */
+  /** Returns the route that handles the calls of a method. @throws RequestError with code `unknown-method` @internal */
   route(path: string): Route {
     const route = this.routes.get(path);
     if (route !== undefined) return route;

@@ -36,9 +36,9 @@ export type StreamCall<M extends Method> = (
 /** What the calls of a client have in common. */
 export interface ClientSettings {
   readonly middleware: readonly Middleware<OutgoingCall>[];
-  /** How long a call may take when neither it nor its method says so. */
+  /** The default timeout of a call, in milliseconds, used if neither the call nor its method sets one. */
   readonly timeoutMs: number;
-  /** Has a server answer the call. */
+  /** Sends the call to a server, and returns the answer. */
   readonly send: (input: unknown, call: OutgoingCall) => Promise<unknown>;
 }
 

@@ -212,7 +212,7 @@ function zonesOf(places: readonly Place[], replicas: number): Zone[] {
   return members.map((inZone, i) => ({ places: inZone, ...limits[i]! }));
 }
 
-/** What one may get, and in relation to what others get. */
+/** A claim to a share of some total: a weight relative to other claims, and the minimum and maximum share. */
 export interface Claim {
   readonly weight: number;
   readonly min: number;

@@ -11,7 +11,7 @@ export interface HashShardMapJson {
   /** The seed of `hashKey32`. */
   readonly seed: number;
   readonly nodes: readonly string[];
-  /** The nodes of shard 0, 1 ... */
+  /** The nodes of each shard, indexed by shard id. */
   readonly shards: readonly (readonly number[])[];
 }
 

@@ -26,7 +26,7 @@ export interface Shard {
   readonly id: number;
   /** The nodes of its replicas; the first is the primary, if there is one. */
   readonly nodes: readonly string[];
-  /** Its keys in a map by range; null in a map by hash. */
+  /** The shard's range of keys; null in a map by hash. */
   readonly range: KeyRange | null;
 }
 

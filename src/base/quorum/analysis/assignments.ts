@@ -14,19 +14,20 @@ const MAX_SUMS = 50_000_000;
 const MAX_SUMS_AT_ONCE = 1_000_000;
 
 /**
- * A number for each set of members, made of one for each member, such that sets which are decided alike can be taken together.
- * `either` of a member that is up and of the same one that is not must be `empty`: then who is left open does not matter.
+ * Assigns a number, such as a probability, to each set of members by combining one number per member. Sets with the
+ * same result can then be counted together. `either` of a member's up value and its down value must equal `empty`, so
+ * that undecided members do not affect the result.
  */
 export interface Measure {
-  /** Of one member that is up, or not. */
+  /** Returns the number for one member that is up or down. */
   of(member: NodeId, up: boolean): number;
-  /** Of all sets that are put together of one of these and one of those, which have no members in common. */
+  /** Combines the numbers of two groups that share no member ("and"). */
   both(one: number, other: number): number;
-  /** Of all sets of two kinds. */
+  /** Combines the numbers of two alternatives ("or"). */
   either(one: number, other: number): number;
-  /** Of the set without members: `both` with it changes nothing. */
+  /** The number for the set without members: the identity of `both`. */
   readonly empty: number;
-  /** Of no set at all: `either` with it changes nothing. */
+  /** The number for no set at all: the identity of `either`. */
   readonly none: number;
 }
 

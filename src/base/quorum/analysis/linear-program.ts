@@ -28,8 +28,9 @@ export interface Column {
 type Entry = readonly [row: number, value: number];
 
 /**
- * What the sum over all columns, each times its coefficient, must be: at most `max`, or 1. Where it must be 1, more would
- * only cost more: coefficients are not less than 0, and so are those of the same columns in rows with a maximum.
+ * A constraint of a linear program: the sum of all columns, each times its coefficient, must be at most `max`, or equal
+ * 1. In a row that must equal 1, a larger sum would only cost more: its coefficients are not negative, nor are those of
+ * the same columns in rows with a maximum.
  */
 export type Row = { readonly max: number } | { readonly equal: 1 };
 

@@ -93,20 +93,20 @@ export function staleProbability(options: PartialQuorums & { readonly versions?:
 
 /** How long messages take, one way each. */
 export interface MessageDelays {
-  /** A write, from the coordinator to a replica: W of WARS. */
+  /** The delay of a write from the coordinator to a replica: W in the WARS model. */
   readonly write: Distribution;
-  /** The acknowledgement of a write: A. */
+  /** The delay of a write's acknowledgement: A in the WARS model. */
   readonly acknowledge: Distribution;
-  /** A read, from the coordinator to a replica: R. */
+  /** The delay of a read from the coordinator to a replica: R in the WARS model. */
   readonly read: Distribution;
-  /** The answer to a read: S. */
+  /** The delay of the answer to a read: S in the WARS model. */
   readonly respond: Distribution;
 }
 
 /** Options of {@link sampleStaleness}. */
 export interface StalenessOptions extends PartialQuorums {
   readonly delays: MessageDelays;
-  /** Uniform in [0, 1), such as `Math.random` or `seededRandom(1)`. */
+  /** Returns a random number in [0, 1), like `Math.random` or `seededRandom(1)`. */
   readonly random: () => number;
   /** How many writes to sample, each with one read. @defaultValue 100,000, for an error of some tenths of a percent */
   readonly trials?: number;

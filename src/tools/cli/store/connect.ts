@@ -97,7 +97,7 @@ export function natsOptions(url: StoreUrl): Pick<NatsOptions, 'servers' | 'repli
   return { servers: hosts, ...given({ ...login, credentials, nkey, tls, replicas: count }) };
 }
 
-/** How members of an embedded store are reached, by each other and by clients. */
+/** Returns the options for connecting to an embedded store: its members, cluster name and secret. */
 export async function connectionOf(choice: Omit<StoreChoice, 'url'>): Promise<ConnectStoreOptions> {
   const { members, cluster } = choice;
   return { members, ...given({ cluster }), ...(await secretOf(choice)) };

@@ -26,10 +26,10 @@ interface ConfigFile extends Omit<AgentOptions, 'gate'> {
   readonly fleet?: FleetChoice;
 }
 
-/** What a configuration says. */
+/** The parsed configuration of `quorate supervise`. */
 export interface Configuration {
   readonly options: AgentOptions;
-  /** Who gives the agent its programs; `null`: the configuration. */
+  /** The fleet that gives the agent its programs; `null` if the configuration lists them. */
   readonly fleet: FleetChoice | null;
 }
 

@@ -53,13 +53,13 @@ export type TransactionCommand = { readonly json: boolean } & (
   | NodeCommand
 );
 
-/** What changes a transaction. */
+/** A parsed command line that retries, aborts or settles a transaction. */
 export interface ChangeCommand {
   readonly json: boolean;
   readonly type: 'retry' | 'abort' | 'settle';
   readonly at: PlaceChoice;
   readonly id: string;
-  /** Why it is aborted. */
+  /** The reason for aborting the transaction. */
   readonly reason: string | undefined;
 }
 

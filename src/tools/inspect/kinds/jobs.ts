@@ -37,9 +37,9 @@ export interface QueueView extends QueueCounts {
   readonly moreSchedules: number;
 }
 
-/** A dead job. Long texts are cut. */
+/** A job that has failed for good. Long strings are truncated. */
 export interface DeadLetter extends Pick<JobInfo, 'id' | 'key' | 'attempts' | 'finishedAt'> {
-  /** As JSON. */
+  /** The job's input, as JSON. */
   readonly input: string;
   readonly error: string;
   readonly stack: string;

@@ -39,9 +39,9 @@ export interface StreamsView extends EngineView {
 
 /** A group, with its oldest dead letters. Only trimmed partitions and those that lag most are listed. */
 export interface GroupView extends GroupStatus {
-  /** Whether retention has removed records that it has not handled. */
+  /** Whether retention has removed records that the group has not handled. */
   readonly isTrimmed: boolean;
-  /** Data and headers are JSON. Long texts are cut. */
+  /** The group's oldest dead letters. Data and headers are JSON, and long strings are truncated. */
   readonly deadLetters: readonly (Omit<DeadLetter<string>, 'headers'> & { readonly headers: string })[];
 }
 

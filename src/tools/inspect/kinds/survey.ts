@@ -23,7 +23,7 @@ export interface EngineView {
   readonly engine: string;
   /** Why there are no counts. */
   readonly problem: string | null;
-  /** How long ago the counting began. */
+  /** How long ago these counts were requested from the engine, in milliseconds. */
   readonly ageMs: number;
 }
 

@@ -23,7 +23,7 @@ export interface OpenInspectionOptions extends Omit<InspectOptions, 'path'> {
   readonly host?: string;
 }
 
-/** An inspection that listens. Made by {@link openInspection}. */
+/** An inspection with its own HTTP server. Made by {@link openInspection}. */
 export interface OpenInspection extends AsyncDisposable {
   /** The URL of the page. */
   readonly url: string;

@@ -143,7 +143,7 @@ const metrics: readonly Metric<LogReading<AnyStatus>>[] = [
  * transport or disk metrics; to get them, pass `{ node, transport, journal }`.
  */
 export function raftMetrics(source: ObservedNode | ObservedMember): Collector<MemberReading>;
-/** The same metrics, under the same names, for Zab and primary-backup. */
+/** Collects the metrics of a Zab or primary-backup log, under the same names as for Raft. */
 export function raftMetrics<Status extends LeaderLogStatus>(source: ObservedLog<Status>): Collector<LogReading<Status>>;
 export function raftMetrics<Status extends AnyStatus>(source: ObservedLog<Status>): Collector<LogReading<Status>> {
   const { node, transport, journal } = 'node' in source ? source : { node: source };

@@ -15,7 +15,7 @@ import {
 
 /** Options of {@link callSpans}. */
 export interface CallSpansOptions extends OpenTelemetryOptions {
-  /** On which side of the calls this is. */
+  /** Whether the middleware runs on the client or on the server. */
   readonly side: 'client' | 'server';
   /** @defaultValue `systemClock` */
   readonly clock?: Clock;

@@ -87,7 +87,7 @@ async function lock(directory: string): Promise<() => Promise<void>> {
 export class Agent implements AsyncDisposable {
   /** Identifies this kind of part to the page of `quorate/inspect`. */
   readonly kind = 'agent';
-  /** What operators can do on that page. */
+  /** The commands that operators can run on the page of `quorate/inspect`. */
   readonly commands: Readonly<Record<string, PartCommand>>;
   readonly #directory: string;
   readonly #settings: AgentSettings;
@@ -456,7 +456,7 @@ export class Agent implements AsyncDisposable {
     this.#release();
   }
 
-  /** Closes it: for `await using`. */
+  /** The same as `close`, for `await using`. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }

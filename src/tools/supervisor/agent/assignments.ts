@@ -21,11 +21,11 @@ import type { AgentSettings, Program } from './options.js';
 import { PRIVATE, readJson, writeJson } from './state-files.js';
 import { Versions } from './versions.js';
 
-/** What a program should run as now. */
+/** The options and the version that a program should run with now. */
 export interface Assignment {
   readonly program: Program;
   readonly version: string | null;
-  /** Differs from that of another assignment when the program must start again to get from one to the other. */
+  /** Identifies the assignment. If the key changes, the program must restart. */
   readonly key: string;
 }
 

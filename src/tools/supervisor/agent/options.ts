@@ -32,7 +32,7 @@ export interface ProgramOptions {
    * @defaultValue `'started'`
    */
   readonly ready?: string;
-  /** How long it has to end after SIGTERM, in milliseconds; then it is killed. @defaultValue 10,000 */
+  /** How long the program has to exit after SIGTERM before it is killed, in milliseconds. @defaultValue 10,000 */
   readonly stopMs?: number;
 }
 

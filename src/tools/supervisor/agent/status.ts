@@ -13,15 +13,15 @@ export interface ProgramStatus {
   readonly state: ProgramState;
   readonly version: string | null;
   readonly pid: number | null;
-  /** Whether it says that it leads a group. */
+  /** Whether the program reports that it leads a group. */
   readonly leader: boolean;
   /** The status text that the program reported, or else why its HTTP address does not count as ready. */
   readonly says: string;
-  /** How many times in a row it has exited by itself. */
+  /** How many times in a row the program has exited by itself. */
   readonly ends: number;
-  /** How its last run ended; `null` when none has. */
+  /** How the program's last run ended; `null` if no run has ended yet. */
   readonly lastEnd: EndedRun | null;
-  /** The folder of its run, with the file `output`; `null` when it does not run. */
+  /** The folder of the current run, which has the file `output`; `null` if the program is not running. */
   readonly run: string | null;
 }
 

@@ -15,9 +15,9 @@ import { readJson, writeJson } from './state-files.js';
 
 /** How the last run of a program ended. */
 export interface EndedRun extends Exit {
-  /** When, as an ISO date. */
+  /** When the run ended, in ISO 8601. */
   readonly at: string;
-  /** Whether the agent has stopped it. */
+  /** Whether the agent stopped the program. */
   readonly stopped: boolean;
 }
 

@@ -50,7 +50,7 @@ const BACK_OFF = { backoffMs: 250, maxBackoffMs: 2000 };
 export class FleetMember implements AsyncDisposable {
   /** Identifies this kind of part to the page of `quorate/inspect`. */
   readonly kind = 'fleet';
-  /** What operators can do on that page. */
+  /** The commands that operators can run on the page of `quorate/inspect`. */
   readonly commands: Readonly<Record<string, PartCommand>>;
   readonly #joined: Required<Joined>;
   readonly #entries = new Map<string, Entry>();
@@ -217,7 +217,7 @@ export class FleetMember implements AsyncDisposable {
     await waitAtMost({ clock: this.#joined.store.clock, timeoutMs: CLOSE_MS }, this.#work);
   }
 
-  /** Closes it: for `await using`. */
+  /** The same as `close`, for `await using`. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }

@@ -21,7 +21,7 @@ import {
   type FleetView,
 } from './view.js';
 
-/** Options of a {@link Fleet}. Give all agents of a fleet the same. */
+/** Options of a {@link Fleet}. Use the same options for all agents of a fleet. */
 export interface FleetOptions extends ReportOptions {
   /** The pace of upgrades. */
   readonly rollout?: RolloutOptions;

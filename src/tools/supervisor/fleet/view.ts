@@ -18,7 +18,7 @@ import { isUnderWay, type RolloutStatus, type VersionRecord } from '../rollout/u
 
 /** A program of a fleet. */
 export interface FleetProgram extends ProgramOptions {
-  /** The hosts that run it, by the names under which their agents joined. */
+  /** The hosts that run the program, by the names under which their agents joined. */
   readonly hosts: readonly string[];
 }
 
@@ -29,7 +29,7 @@ export interface FleetPlan {
   readonly version?: string;
 }
 
-/** What an agent tells the fleet of a program. */
+/** The status of one program, as its agent reports it to the fleet. */
 export interface HostProgram {
   readonly name: string;
   readonly state: ProgramState;
@@ -42,10 +42,10 @@ export interface HostProgram {
   readonly change?: string;
 }
 
-/** What an agent tells the fleet. */
+/** The status that an agent reports to the fleet. */
 export interface HostRecord {
   readonly programs: readonly HostProgram[];
-  /** What its upgrade waits for, if this agent is the controller; otherwise `null`. */
+  /** What the upgrade is waiting for, if this agent is the controller; otherwise `null`. */
   readonly controls: { readonly waitsFor: string | null; readonly stuck: boolean } | null;
   /**
    * Like `controls`, for changes of the plan. Missing if the agent's version is too old to roll out changes; it then

@@ -14,7 +14,7 @@ export type RestartStrategy = 'one' | 'all' | 'rest';
 export interface Exit {
   readonly code: number | null;
   readonly signal: string | null;
-  /** Why it could not be started. */
+  /** Why the program could not be started. */
   readonly error?: string;
 }
 

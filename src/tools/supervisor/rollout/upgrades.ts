@@ -21,7 +21,7 @@ export interface VersionRecord {
 
 /** The status of an upgrade. */
 export interface RolloutStatus extends RolloutRecord {
-  /** What it waits for; `null` when it is over. */
+  /** What the upgrade is waiting for; `null` when it is over. */
   readonly waitsFor: string | null;
   /** Whether an operator should look at the upgrade: a step is ten minutes late, or the rollback cannot continue. */
   readonly stuck: boolean;

@@ -11,7 +11,7 @@ export interface JournalSetup {
 
 /** Where the journal of one case is stored. */
 export interface JournalPlace {
-  /** Opens the journal that is stored there. */
+  /** Opens the journal in this storage. */
   open(): Journal | Promise<Journal>;
   /**
    * Simulates a power cut: open journals become unusable, and {@link JournalPlace.open} finds the data that survived.

@@ -133,7 +133,7 @@ export interface NetworkModel {
   readonly maxInFlight?: number;
 }
 
-/** A message on its way. */
+/** A message in flight, with its sender and receiver. */
 export interface Envelope<Message> {
   readonly from: NodeId;
   readonly to: NodeId;
@@ -148,7 +148,7 @@ export interface HistoryModel<Message, Output, History> {
   readonly initial: History;
   /** Called when a node receives a message that has an effect, before the calls for that effect. */
   readonly received?: (history: History, envelope: Envelope<Message>) => History;
-  /** A node sent a message. */
+  /** Called when a node sends a message. */
   readonly sent?: (history: History, envelope: Envelope<Message>) => History;
   /** Called when a node emits an output to its host. */
   readonly output?: (history: History, id: NodeId, output: Output) => History;
@@ -160,7 +160,7 @@ export interface ExploredNode<State> {
   readonly state: State;
   /** The state that the node would restart with; `null` if the model has no crashes. */
   readonly durable: State | null;
-  /** Writes under way, as they were issued. */
+  /** The writes that are not durable yet, in the order in which they were issued. */
   readonly pending: readonly (readonly unknown[])[];
   /**
    * Effects that wait for a write: first the outputs in order, then the messages, which are sorted unless their order
@@ -169,7 +169,7 @@ export interface ExploredNode<State> {
   readonly held: readonly unknown[];
   /** The number of writes since the node last started, or since they were renumbered. */
   readonly written: number;
-  /** How many of those are durable. */
+  /** How many of the writes counted in `written` are durable. */
   readonly stored: number;
 }
 
@@ -179,11 +179,11 @@ export interface MachinesState<Message, State, History> {
   /** Messages under way. */
   readonly messages: readonly Envelope<Message>[];
   readonly history: History;
-  /** Crashes so far. */
+  /** The number of crashes so far in the run. */
   readonly crashes: number;
-  /** Commands so far. */
+  /** The number of commands so far in the run. */
   readonly commands: number;
-  /** `peer` inputs so far. */
+  /** The number of `peer` inputs so far in the run. */
   readonly notices: number;
   /** Messages lost so far, where their number is limited; else 0. */
   readonly losses: number;

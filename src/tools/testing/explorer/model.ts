@@ -62,7 +62,7 @@ export type PropertyKind = 'always' | 'sometimes' | 'eventually';
 export interface Property<State> {
   readonly kind: PropertyKind;
   readonly name: string;
-  /** Whether it holds in a state. Must be a pure function. */
+  /** Whether the property holds in a state. Must be a pure function. */
   readonly holds: (state: State) => boolean;
 }
 

@@ -17,15 +17,15 @@ export type NodeInput =
   | { readonly type: 'crash'; readonly keep: number }
   | { readonly type: 'start' };
 
-/** Where a step of a node leads. */
+/** The result of one step of a node. */
 export interface Outcome<Message, Output> {
-  /** Its number among all outcomes. */
+  /** The id of this outcome, unique among all outcomes. */
   readonly id: number;
-  /** The node afterwards. */
+  /** The id of the node's state after the step. */
   readonly node: number;
-  /** Envelopes that it sent. */
+  /** The ids of the envelopes that the node sent. */
   readonly sent: readonly number[];
-  /** All that left it, in order. */
+  /** The messages and outputs of the step, in order. */
   readonly events: readonly Event<Message, Output>[];
 }
 

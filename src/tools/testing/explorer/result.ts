@@ -50,9 +50,9 @@ export interface ExploreOptions {
   readonly onProgress?: (progress: ExploreProgress) => void;
 }
 
-/** How far a search is. */
+/** The progress of a search. */
 export interface ExploreProgress {
-  /** Different states so far. */
+  /** The number of distinct states found so far. */
   readonly distinct: number;
   /** Initial states and transitions so far. */
   readonly generated: number;
@@ -78,8 +78,8 @@ export interface PropertyResult<State> {
    */
   readonly outcome: 'holds' | 'violated' | 'undecided';
   /**
-   * The counterexample of a violated `always` or `eventually`, or the example of a `sometimes` that holds. For a run that
-   * goes in circles, `loopsTo` says where.
+   * The counterexample of a violated `always` or `eventually`, or the example of a `sometimes` that holds. If the run
+   * loops, `loopsTo` says where the loop starts.
    */
   readonly path: readonly Step<State>[] | null;
   /**
@@ -101,7 +101,7 @@ export interface ExploreResult<State> {
   readonly complete: boolean;
   /** What ended an incomplete search; `null` for a complete one. */
   readonly stopped: StopReason | null;
-  /** One for each property, in their order. */
+  /** One result for each property, in the order of the properties. */
   readonly properties: readonly PropertyResult<State>[];
   /** The first property that is violated; `null` for none. */
   readonly violation: PropertyResult<State> | null;

@@ -28,6 +28,6 @@ export interface Space<State> {
 export interface Step<State> {
   /** A readable description of the step; `start` for the initial state. */
   readonly action: string;
-  /** The state after it. */
+  /** The state after this step. */
   readonly state: State;
 }

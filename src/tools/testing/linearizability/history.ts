@@ -2,7 +2,7 @@
 export interface OperationBase<Input> {
   /** The caller, which makes one call at a time. Used only in the timeline; the check ignores it. */
   readonly process: number | string;
-  /** What was asked for. */
+  /** The operation and its arguments. */
   readonly input: Input;
   /** When the call began, in any unit. All operations of a history must use the same clock. */
   readonly calledAt: number;

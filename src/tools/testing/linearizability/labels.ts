@@ -1,7 +1,7 @@
 import { canonicalText } from './canonical.js';
 import type { HistoryOperation } from './history.js';
 
-/** What an operation did, in a few words: `put "a" 1`, `read → 2`. */
+/** Describes an operation in a few words: `put "a" 1`, `read → 2`. */
 export type Describe<Input, Output> = (operation: HistoryOperation<Input, Output>) => string;
 
 /**

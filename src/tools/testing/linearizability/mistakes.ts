@@ -3,7 +3,7 @@ export interface Mistake {
   /** Which part of the operation, such as `output` or `input.key`. */
   readonly part: string;
   readonly value: unknown;
-  /** What it must be, for the error message. */
+  /** The form that the model expects, for the error message. */
   readonly allowed: string;
 }
 

@@ -2,13 +2,13 @@ import type { Mistake } from './mistakes.js';
 
 /** An operation as {@link SequentialModel.hindsight} sees it. */
 export interface HindsightOperation<Input, Output> {
-  /** What was asked for. */
+  /** The operation and its arguments. */
   readonly input: Input;
-  /** What it returned; `undefined` when the outcome is unknown. */
+  /** The result of the operation; `undefined` if the outcome is unknown. */
   readonly output: Output | undefined;
-  /** When it was called. */
+  /** When the operation was called. */
   readonly calledAt: number;
-  /** When it returned; `Infinity` if it may never have taken effect. */
+  /** When the operation returned; `Infinity` if it may never have taken effect. */
   readonly returnedAt: number;
 }
 

@@ -11,7 +11,7 @@ export type QueueOutput = { readonly value: unknown } | null | undefined;
 /** An operation on a queue that is to be placed. */
 export type QueueOperation = HindsightOperation<QueueInput, QueueOutput>;
 
-/** When something happens, at the earliest and at the latest; `Infinity` twice: never. */
+/** The earliest and the latest time of an event. Both are `Infinity` if the event never happens. */
 export interface Span {
   from: number;
   until: number;

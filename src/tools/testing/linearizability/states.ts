@@ -7,7 +7,7 @@ export const IMPOSSIBLE = -1;
 const STATE_BYTES = 240;
 const STEP_BYTES = 32;
 
-/** An operation as a model wants it. */
+/** The input and output of an operation, as passed to a model. */
 export interface Step<Input, Output> {
   readonly input: Input;
   readonly output: Output | undefined;

@@ -51,7 +51,7 @@ export function formatHeader(node: NodeId): string {
   return JSON.stringify({ recording: VERSION, node });
 }
 
-/** One event as a line. */
+/** Formats a recorded event as one line of JSON. */
 export function formatEvent(event: RecordedEvent): string {
   return JSON.stringify('message' in event ? { ...event, message: toJson(event.message) } : event);
 }

@@ -54,7 +54,7 @@ function limitsOfCondition(name: string): NumberRange {
   return { min: 0, max: name === 'clockDrift' ? 0.99 : 1, integer: false };
 }
 
-/** A message on its way. */
+/** A message in flight in a simulation. */
 export interface Delivery {
   readonly from: NodeId;
   readonly to: NodeId;

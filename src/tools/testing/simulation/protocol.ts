@@ -16,7 +16,7 @@ export interface SimulatedProtocol<Message, Command, Output, Write, State, Appli
   ): { machine: Machine<Message, Command, Output, Write, State>; application: Application };
   /** Handles an output of the machine, or starts to. Send answers back with `host.command`. */
   deliver(host: SimulatedHost<Command, Write, State, Application, Checkpoint>, output: Output): void;
-  /** Looks at writes before they reach the disk. */
+  /** Called with a node's writes before they reach the disk. */
   written?(host: SimulatedHost<Command, Write, State, Application, Checkpoint>, writes: readonly Write[]): void;
   /** Runs after each step of a node; throws an {@link InvariantViolation} when something is wrong. */
   check(host: SimulatedHost<Command, Write, State, Application, Checkpoint>): void;
@@ -26,7 +26,7 @@ export interface SimulatedProtocol<Message, Command, Output, Write, State, Appli
 export interface SimulatedHost<Command, Write, State, Application, Checkpoint> {
   readonly id: NodeId;
   readonly up: boolean;
-  /** Whether it will never start again: its disk is lost. */
+  /** Whether the node's disk is lost, so that the node will never start again. */
   readonly lost: boolean;
   /** The node's application. While the node is down, the one that it ran last. */
   readonly application: Application;

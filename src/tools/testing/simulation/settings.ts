@@ -7,7 +7,7 @@ import {
   type NumberRange,
 } from '../../../base/core/options.js';
 
-/** The least and the most of something that is drawn uniformly. */
+/** The minimum and maximum of a value that is drawn uniformly at random. */
 export type Range = readonly [least: number, most: number];
 
 /**

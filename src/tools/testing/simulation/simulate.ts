@@ -118,7 +118,7 @@ export function simulate<Message, const Command, Output, Write, State>(
   options: SimulateOptions & Partial<ClusterModel<Message, Command, Output, Write, State>>,
   make?: (seed: number) => InferredScenario<Message, Command, Output, Write, State>,
 ): SimulateResult;
-/** The same, with explicit type arguments. */
+/** Tests a machine in many seeded simulations. Use this overload to give the type arguments explicitly. */
 export function simulate<Message, Command, Output, Write, State, Checkpoint>(
   options: SimulateOptions,
   make: (seed: number) => Scenario<Message, Command, Output, Write, State, Checkpoint>,

@@ -33,13 +33,14 @@ export interface SimulationOptions {
 
 /** A message that a node of a {@link Simulation} sends. A duplicated message is reported twice. */
 export interface SentMessage {
-  /** Virtual milliseconds. */
+  /** When the message was sent, in virtual milliseconds. */
   readonly at: number;
   readonly from: NodeId;
   readonly to: NodeId;
   readonly message: unknown;
   /**
-   * When it will arrive, if its link is not cut or clogged then and its receiver is up; `null` when it is lost at once.
+   * When the message will arrive, unless its link is cut or clogged or its receiver is down by then; `null` if it is
+   * lost at once.
    */
   readonly arrivesAt: number | null;
 }

@@ -3,7 +3,7 @@ import type { NodeId } from '../../../base/core/node-id.js';
 
 /** One event of a simulation: an input that a node took, or what happened to it. */
 export interface TraceEvent {
-  /** Virtual milliseconds. */
+  /** When the event happened, in virtual milliseconds. */
   readonly at: number;
   readonly node: NodeId;
   /** The input, or a fault or start. */

@@ -13,7 +13,7 @@ import type { World } from './world.js';
 export interface TestCaller<State extends AnyState = AnyState> {
   /** A call for each function of the state: `await seats.state.hold('1A', 'ann')`. */
   readonly state: Calls<State>;
-  /** The same calls with a signal, or with local reads. */
+  /** Returns the calls of `state` with options: a signal, or local reads. */
   with(settings: CallSettings): Calls<State>;
   /** Follows a query. Waiting for an answer moves the clock just far enough to deliver it: for an expiry, call `advance`. */
   readonly watch: WatchQuery<State>;
@@ -21,16 +21,16 @@ export interface TestCaller<State extends AnyState = AnyState> {
 
 /** A client of a {@link TestCluster}, with a session of its own. It closes with the cluster. */
 export interface TestClient<State extends AnyState = AnyState> extends TestCaller<State>, AsyncDisposable {
-  /** Its name in `partition` and `isolate`. */
+  /** The client's id, for `partition` and `isolate`. */
   readonly id: NodeId;
-  /** Ends it; calls under way reject. Closing twice is harmless. */
+  /** Closes the client; open calls reject. Closing twice is harmless. */
   close(): Promise<void>;
 }
 
 /** A member in a test. The handle outlives restarts. While the member is down, its calls fail with code `closed`. */
 export interface TestMember<State extends AnyState = AnyState> extends TestCaller<State> {
   readonly id: NodeId;
-  /** Whether it runs now. */
+  /** Whether the member is running. */
   readonly isRunning: boolean;
   /** Synchronous queries on this member's current copy of the state. */
   readonly local: LocalQueries<State>;

@@ -43,7 +43,7 @@ export interface Settings extends Required<
   Pick<TestStateOptions, 'seed' | 'wallMs' | 'electionTimeoutMs' | 'openNode'>
 > {
   readonly ids: readonly NodeId[];
-  /** As they were given. Members check their own. */
+  /** The options as they were passed. Each member validates those that it uses. */
   readonly options: TestStateOptions;
 }
 

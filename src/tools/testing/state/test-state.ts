@@ -18,7 +18,7 @@ export interface TestState<State extends AnyState = AnyState> extends TestMember
    * @throws what opening a member throws; you can then restart it with another program
    */
   restart<Next extends AnyState = State>(definition?: Next): Promise<TestState<Next>>;
-  /** Ends it; calls under way reject. Closing twice is harmless. */
+  /** Closes the member; open calls reject. Closing twice is harmless. */
   close(): Promise<void>;
 }
 

@@ -179,7 +179,7 @@ function levels(text: string, depth: number): number {
  * and `a+b` are one key. If several parameters have that name, the first is used. Without the parameter there is no
  * key.
  *
- * @throws InvalidOptionError when the name is not a text; the function that it returns never throws
+ * @throws InvalidOptionError when the name is not a string; the function that it returns never throws
  */
 export function urlParameter(name: string): (request: Pick<HttpRequest, 'url'>) => string | undefined {
   if (typeof name !== 'string') throw new InvalidOptionError('parameter', name, 'a name');

@@ -85,8 +85,8 @@ export const FAILED: RequestResult = { failed: true, aborted: false };
 export const ABORTED: RequestResult = { failed: false, aborted: true };
 
 /**
- * What the balancer learns from an attempt that ended with an error. A caller that gives up says nothing about the
- * server, unless its time was up, as with `AbortSignal.timeout`.
+ * Converts the error of an attempt into a result for the balancer. An abort by the caller does not count against the
+ * server, unless it was a timeout, as with `AbortSignal.timeout`.
  *
  * @param hadAllTime - whether it was the first attempt; later ones have only the time that is left
  */

@@ -90,7 +90,10 @@ export class ConnectionLimits<Context = void> extends Layer<Context> implements 
     return this.#inFlight.get(node)?.count ?? 0;
   }
 
-  /** @throws NoNodeError; OverloadedError when all available servers are full */
+  /**
+   * Picks a server that is not full, without waiting. @throws NoNodeError; OverloadedError when all available servers
+   * are full
+   */
   override pick(context: Context): Lease {
     try {
       if (!this.#mayPanic || this.#full.size === 0) return super.pick(context);

@@ -178,15 +178,15 @@ interface Told {
   part: number;
 }
 
-/** Nodes that belong together, the balancer that chooses among them, and how many can be picked. */
+/** A group of servers, with the balancer that picks among them and counts of how many can be picked. */
 export class Group<Key, Context> {
   readonly key: Key;
   readonly balancer: Balancer<Context>;
-  /** Nodes that have a weight. */
+  /** The number of servers with a weight above 0. */
   hosts = 0;
-  /** Those of them that are available. */
+  /** The number of available servers with a weight above 0. */
   available = 0;
-  /** How many nodes that is, when those that start slowly count in part. */
+  /** Like `available`, but a server in slow start counts only as a fraction. */
   ready = 0;
   #panics = false;
   readonly #told = new Map<string, Told>();
@@ -196,7 +196,7 @@ export class Group<Key, Context> {
     this.balancer = balancer;
   }
 
-  /** Whether nodes that are not available may be picked as well. */
+  /** Whether the group is in panic mode, in which unavailable servers may be picked too. */
   get panics(): boolean {
     return this.#panics;
   }
@@ -207,29 +207,29 @@ export class Group<Key, Context> {
     for (const [node, { available }] of this.#told) this.balancer.setAvailable(node, available || panics);
   }
 
-  /** Without any node, whether these have weights or not. */
+  /** Whether the group has no servers, not even with weight 0. */
   get empty(): boolean {
     return this.#told.size === 0;
   }
 
-  /** The nodes that are available and have a weight, in the order in which they came. */
+  /** The available servers with a weight above 0, in the order in which they were added. */
   *pickable(): Generator<string> {
     for (const [node, { weight, available }] of this.#told) if (available && weight > 0) yield node;
   }
 
-  /** Whether no node can be picked, but some with a weight of 0 finish what they have. O(nodes). */
+  /** Whether the group is draining: its only available servers have weight 0. O(servers). */
   get drains(): boolean {
     return this.available === 0 && [...this.#told.values()].some(({ available }) => available);
   }
 
-  /** Of the nodes that are available, together. O(nodes): a sum that is kept up to date would drift. */
+  /** The total weight of the available servers. O(servers), because a running sum would drift. */
   get availableWeight(): number {
     let sum = 0;
     for (const { weight, available } of this.#told.values()) if (available) sum += weight;
     return Math.min(sum, MAX_WEIGHT);
   }
 
-  /** Whether a node of the group is available. */
+  /** Whether a server of the group is available. */
   isAvailable(node: string): boolean {
     return this.#told.get(node)?.available === true;
   }
@@ -238,7 +238,7 @@ export class Group<Key, Context> {
     return this.#told.get(node);
   }
 
-  /** Adds a node, or changes its weight. Nothing has changed when that is refused. @throws InvalidOptionError */
+  /** Adds a server, or changes its weight. If this throws, nothing has changed. @throws InvalidOptionError */
   add(node: string, weight: number, available: boolean, part = 1): void {
     this.balancer.add(node, weight);
     const before = this.#told.get(node);
@@ -257,7 +257,7 @@ export class Group<Key, Context> {
     this.balancer.remove(node);
   }
 
-  /** Returns whether that is news. */
+  /** Marks a server as available or down. Returns whether its availability changed. */
   setAvailable(node: string, available: boolean): boolean {
     const told = this.#told.get(node);
     if (told === undefined || told.available === available) return false;

@@ -20,18 +20,18 @@ interface Told {
  * @typeParam Context - the context of the inner balancer
  */
 export abstract class Layer<Context = void> implements Balancer<Context> {
-  /** The balancer inside. */
+  /** The balancer that this layer wraps. */
   protected readonly inner: Balancer<Context>;
-  /** Whether a node that this layer lets be picked again has been unwell meanwhile, not only full, or not wanted. @internal */
+  /** Whether this layer blocks servers because they are unhealthy, rather than full or unwanted. @internal */
   readonly judgesHealth: boolean = false;
-  /** Whether it remembers which node a request belongs to, of all that there are. @internal */
+  /** Whether this layer remembers the server of each session. @internal */
   readonly remembersNodes: boolean = false;
   /**
    * Set while a node is picked for a further attempt of a request, which may be given up for an earlier one: what is remembered of
    * the request changes when the attempt is answered, not now. Only in layers that remember nodes. @internal
    */
   isFurtherAttempt = false;
-  /** Called when it has passed on something of a node. @internal */
+  /** Called after this layer has updated a server in the inner balancer. @internal */
   onTold: (() => void) | undefined;
   /** Called when a server has proved that it is healthy again, if the layer knows that. @internal */
   onRecovery: ((node: string) => void) | undefined;
@@ -65,7 +65,10 @@ export abstract class Layer<Context = void> implements Balancer<Context> {
   /** Does what is due by now; called before each request. @internal */
   update(): void {}
 
-  /** Changes a lease before the caller gets it, for instance to learn how it ends. */
+  /**
+   * Called with each lease before the caller gets it. Override it to wrap the lease, for example to learn how the
+   * request ends.
+   */
   protected given(lease: Lease): Lease {
     return lease;
   }

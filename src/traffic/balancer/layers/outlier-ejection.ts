@@ -61,7 +61,7 @@ export class OutlierEjection<Context = void> extends Layer<Context> {
   }
 
   /**
-   * Ends the ejection of a server that is none of these, if there is one: for a request that all others have failed.
+   * Ends the ejection of one server that is not in `tried`, if there is one, for a request that all others have failed.
    *
    * @internal
    */

@@ -21,17 +21,17 @@ export interface PriorityLevelsOptions<Context = void> extends GroupedOptions<Co
   readonly random?: () => number;
 }
 
-/** The state of a level. */
+/** The state of one priority level. */
 export interface PriorityLevel {
   /** The level's number, as returned by `priorityOf`. */
   readonly priority: number;
-  /** How many of its servers have a weight above 0. */
+  /** How many servers of the level have a weight above 0. */
   readonly hosts: number;
-  /** How many of these are available. */
+  /** How many of the servers counted in `hosts` are available. */
   readonly available: number;
-  /** The percentage of the requests that it gets, a whole number. */
+  /** The percentage of requests that the level gets, a whole number. */
   readonly load: number;
-  /** Whether it uses all its servers. */
+  /** Whether the level is in panic mode, in which it also uses unavailable servers. */
   readonly panics: boolean;
 }
 

@@ -64,7 +64,7 @@ export interface FleetCacheStatus {
   readonly own: CacheStatus;
   /** The cache of values fetched from other members. */
   readonly hot: CacheStatus;
-  /** How often it loaded a value because the owner did not answer. */
+  /** How often this member loaded a value itself because the owner did not answer. */
   readonly ownersAway: number;
   /** Members that have not confirmed all deletes yet. */
   readonly behind: readonly NodeId[];

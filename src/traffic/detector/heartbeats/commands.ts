@@ -62,9 +62,9 @@ export type SuspicionReason = 'silence' | 'disconnected';
 /** A peer restarted and lost its in-memory state. The new run is trusted. */
 export interface PeerRestarted {
   readonly peer: NodeId;
-  /** The text of the new run's gpid. */
+  /** The gpid of the peer's new run, as a string. */
   readonly run: string;
-  /** The text of the former run's gpid. */
+  /** The gpid of the peer's previous run, as a string. */
   readonly previous: string;
 }
 

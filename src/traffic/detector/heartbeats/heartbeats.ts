@@ -44,9 +44,9 @@ export interface HeartbeatsOptions extends HeartbeatOptions, ReportOptions {
 
 /** Receives log lines. This is the type of the deprecated option `logger`. */
 export interface HeartbeatsLogger {
-  /** A peer came, came back, or stopped. */
+  /** Called when a peer appears, comes back or stops. */
   info(line: string): void;
-  /** A peer is suspected, this process was paused, or an error occurred. */
+  /** Called when a peer is suspected, this process was paused, or an error occurred. */
   warn(line: string): void;
 }
 
@@ -320,5 +320,5 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
   }
 }
 
-/** What `Emitter` has besides. */
+/** Adds the remaining methods of an event emitter to `Heartbeats`. */
 export interface Heartbeats extends NodeEmitter {}

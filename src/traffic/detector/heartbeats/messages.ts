@@ -7,11 +7,14 @@ export type HeartbeatMessage = Heartbeat | Stopping;
 /** A heartbeat, which shows that this run of the sender is alive. @group Machine */
 export interface Heartbeat {
   readonly type: 'beat';
-  /** The text of the sender's gpid. */
+  /** The sender's gpid, as a string. */
   readonly run: string;
-  /** How many intervals after the start of the run it was due. A number that is missing was lost, or never sent. */
+  /**
+   * The number of intervals from the start of the run until this heartbeat was due. A gap means that a heartbeat was
+   * lost or never sent.
+   */
   readonly sequence: number;
-  /** When it was sent, in milliseconds of the sender's monotonic clock: only differences mean something. */
+  /** When the heartbeat was sent, in milliseconds of the sender's monotonic clock. Only differences are meaningful. */
   readonly sentAt: number;
   /** The sender's heartbeat interval, in milliseconds. */
   readonly intervalMs: number;

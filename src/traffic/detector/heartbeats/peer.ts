@@ -172,11 +172,11 @@ export class Peer {
 export interface HeartbeatPeer {
   readonly id: NodeId;
   readonly condition: PeerCondition;
-  /** Why it is suspected; `null` when it is not. */
+  /** Why the peer is suspected; `null` if it is not. */
   readonly reason: SuspicionReason | null;
   /** The gpid of the peer's run, as a string; `null` before its first message. */
   readonly run: string | null;
-  /** How strongly its detector suspects it; 0 before the first heartbeat of the run. */
+  /** How strongly the detector suspects the peer; 0 before the first heartbeat of the run. */
   readonly suspicion: number;
   /** The suspicion level at which the peer is suspected; `null` before the first heartbeat of the run. */
   readonly threshold: number | null;

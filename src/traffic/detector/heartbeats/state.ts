@@ -34,17 +34,17 @@ export type PeerCondition = 'awaited' | 'trusted' | 'suspected' | 'stopped';
 export interface PeerState {
   id: NodeId;
   condition: PeerCondition;
-  /** Why it is suspected, if it is. */
+  /** Why the peer is suspected, if it is. */
   reason: SuspicionReason | null;
   run: string | null;
   /** The peer's most recent replaced runs, oldest first. */
   retired: RetiredRun[];
-  /** As it said in the first heartbeat of its run. */
+  /** The heartbeat interval that the peer announced in the first heartbeat of its run. */
   intervalMs: number;
   /** The numbers of the first and the last heartbeat of this run; -1 before the first. */
   first: number;
   last: number;
-  /** How many of this run came. */
+  /** How many heartbeats of this run have arrived. */
   heartbeats: number;
   /**
    * When heartbeat 0 would have arrived, judging by the last heartbeat; `-Infinity` if no arrival time was reliable.
@@ -54,7 +54,7 @@ export interface PeerState {
   sentAt: number;
   load: number | null;
   metadata: HeartbeatMetadata | null;
-  /** When it is suspected if no heartbeat ever comes; not used after the first. */
+  /** When the peer will be suspected if its first heartbeat does not arrive. Unused after that heartbeat. */
   awaitedUntil: number;
   /**
    * The time from which the peer's silence counts, if this process was paused since the peer's last heartbeat;
@@ -65,11 +65,11 @@ export interface PeerState {
   lostUntil?: number;
   /** Whether the peer is watched only through `watchAll`. Such peers are forgotten some time after they are gone. */
   guest?: boolean;
-  /** Since when it is suspected, or has stopped; `Infinity` when neither. */
+  /** When the peer became suspected or stopped; `Infinity` if it is neither. */
   goneAt?: number;
-  /** When it is looked at again, at the latest when it is to be suspected; `Infinity` for never. */
+  /** When the peer is checked next, at the latest when it is due to be suspected; `Infinity` for never. */
   lookAt: number;
-  /** The state of its detector; `null` when it has none. */
+  /** The state of the peer's failure detector; `null` if there is none. */
   detector: readonly number[] | null;
 }
 
@@ -89,7 +89,7 @@ export interface HeartbeatCounters {
   sent: number;
   /** How often heartbeats were withheld because of `progressTimeoutMs`. */
   withheld: number;
-  /** Heartbeats received from watched peers, and not dropped for one of the reasons below. */
+  /** Heartbeats received from watched peers, and not dropped for a reason that another counter covers. */
   received: number;
   /** Heartbeats that were out of order, duplicated, or received after their run announced its stop. */
   stale: number;
@@ -109,7 +109,7 @@ export interface HeartbeatCounters {
   pauses: number;
 }
 
-/** The state of a machine that has just been made. @throws InvalidOptionError @group Machine */
+/** Returns the initial state of a heartbeat machine. @throws InvalidOptionError @group Machine */
 export function initialState(options: HeartbeatOptions): HeartbeatState {
   resolveOptions(options);
   return {

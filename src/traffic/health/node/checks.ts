@@ -18,7 +18,8 @@ export interface Target extends HostPort {
 const ATTEMPT_MS = 1000;
 
 /**
- * Where nodes listen: as the option says, or as they are named, `10.0.0.1:80` or `[::1]:80`.
+ * Returns a function that gives the host and port of a server: from the option `address`, or else from its name, such
+ * as `10.0.0.1:80` or `[::1]:80`.
  *
  * @throws InvalidOptionError, at once and for each node
  */

@@ -150,7 +150,7 @@ export class DnsEndpoints implements AsyncIterable<readonly Endpoint[]>, AsyncDi
     return (this.#next ??= this.#feed.next().finally(() => (this.#next = undefined)));
   }
 
-  /** Closes it: `break` in a `for await` does this. */
+  /** Ends all queries and timers. A `break` in a `for await` loop calls it. */
   return(): Promise<IteratorResult<readonly Endpoint[], undefined>> {
     return this.#feed.return();
   }

@@ -21,7 +21,7 @@ export interface DnsResolver {
 /** An address from DNS. */
 export interface AddressRecord {
   readonly address: string;
-  /** How long it may be used, in seconds. */
+  /** How long the address may be cached, in seconds. */
   readonly ttl: number;
 }
 

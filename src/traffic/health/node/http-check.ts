@@ -99,8 +99,8 @@ export interface HttpExpectation {
    */
   readonly expectedStatus?: readonly (number | readonly [from: number, to: number])[];
   /**
-   * What the body must contain: a text, or a regular expression without the flags `g` and `y`. @defaultValue none: the body
-   * is not read
+   * What the body must contain: a string, or a regular expression without the flags `g` and `y`. @defaultValue none:
+   * the body is not read
    */
   readonly bodyMatch?: string | RegExp;
   /**

@@ -33,9 +33,9 @@ export const NO_BYTES = Buffer.alloc(0);
 /** One request to one server, by the client of `node:http`. */
 export class Call {
   readonly outgoing: ClientRequest;
-  /** Whether the server may have seen any of the request. Nothing is written before the connection is there. */
+  /** Whether the server may have seen any of the request. Nothing is written until the connection is open. */
   isSent = false;
-  /** Whether the head of the answer is over the limit, as it would be from any other server. */
+  /** Whether the response headers exceed the size limit, as they would from any other server. */
   isTooLarge = false;
   readonly #agent: ServerAgent;
   readonly #own: Fields;
@@ -67,9 +67,10 @@ export class Call {
   }
 
   /**
-   * Tells the listener when it can write.
+   * Calls the listener once the request can be written.
    *
-   * @param checksFirst - whether to read what has arrived before a kept connection is used: its server may have closed it
+   * @param checksFirst - whether to handle pending input before reusing a keep-alive connection, in case the server has
+   * closed it
    */
   begin(checksFirst: boolean): void {
     const { outgoing } = this;
@@ -87,17 +88,17 @@ export class Call {
     this.#listener.onReady(this);
   }
 
-  /** Whether it has failed only because its server had closed the kept connection before. */
+  /** Whether the call failed only because the server had already closed the keep-alive connection. */
   get wasStale(): boolean {
     return this.outgoing.reusedSocket && !this.isSent;
   }
 
-  /** Whether the answer waits for the client to read. */
+  /** Whether the response is paused until the client reads more. */
   get isPaused(): boolean {
     return this.#answer?.isPaused() === true;
   }
 
-  /** Whether the server has taken all that there is of the request, and that is not all. */
+  /** Whether the request body is incomplete, and all of it that has arrived was sent to the server. */
   get lacksBody(): boolean {
     return this.isSent && !this.outgoing.writableEnded && this.outgoing.writableLength === 0;
   }
@@ -121,7 +122,7 @@ export class Call {
     listener.onUpgrade(head, answer, socket, first);
   }
 
-  /** Writes the body of the answer to a client, no faster than that reads. */
+  /** Streams the response body to the client, no faster than the client reads. */
   passBody(client: Writable & Flushable): void {
     const answer = this.#answer!;
     // By then the parser has seen all that came with the head, which for most answers is all.
@@ -162,14 +163,14 @@ export class Call {
     } else this.fail(error);
   }
 
-  /** Closes the connection, and tells the listener. */
+  /** Closes the connection, and reports the error to the listener. */
   fail(error: Error): void {
     const listener = this.#listener;
     this.abandon();
     listener?.onFailure(error);
   }
 
-  /** Closes the connection: nobody waits for the answer any more. */
+  /** Closes the connection, because the response is no longer needed. */
   abandon(): void {
     this.#listener = undefined;
     this.outgoing.destroy();

@@ -137,7 +137,7 @@ export class Degradation implements Policy {
     return (await fallback()) as T;
   }
 
-  /** The level, and what is off. */
+  /** Returns the current level, and the features that are off. */
   status(): DegradationStatus {
     const off = [...this.#features.keys()].filter((name) => !this.isOn(name));
     return { level: this.#level, isFixed: this.#isFixed, off };

@@ -9,7 +9,10 @@ import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from
 import { breakerVerdictOf, type Verdict } from '../verdict.js';
 import { CountWindow, TimeWindow, type OutcomeWindow } from './outcome-window.js';
 
-/** `closed`: calls pass. `open`: none does. `half-open`: some pass as probes. */
+/**
+ * The state of a circuit breaker. `closed`: calls pass. `open`: calls are refused. `half-open`: a few calls pass as
+ * probes.
+ */
 export type BreakerState = 'closed' | 'open' | 'half-open';
 
 /** Options of {@link CircuitBreaker}. */
@@ -48,9 +51,9 @@ export interface CircuitBreakerOptions {
    * `rate-limited`; otherwise `failed`
    */
   readonly judge?: (error: unknown, signal: AbortSignal | undefined) => Verdict;
-  /** Called after each change. */
+  /** Called after each change of the circuit's state. */
   readonly onStateChange?: (state: BreakerState) => void;
-  /** Uniform in [0, 1). @defaultValue `Math.random` */
+  /** Returns a random number in [0, 1). @defaultValue `Math.random` */
   readonly random?: () => number;
   /** @defaultValue `systemClock` */
   readonly clock?: Clock;
@@ -100,12 +103,12 @@ const SPREAD = 0.2;
 /** What {@link CircuitBreaker.status} returns. */
 export interface CircuitBreakerStatus {
   readonly state: BreakerState;
-  /** Whether `force` keeps it in this state. */
+  /** Whether `force` holds the circuit in this state. */
   readonly forced: boolean;
   /** Calls in the window, and how many of them failed. */
   readonly calls: number;
   readonly failures: number;
-  /** How many calls were refused since it was made. */
+  /** How many calls were refused since the breaker was created. */
   readonly refused: number;
   /** Milliseconds until a call may pass; 0 if one may pass now. */
   readonly retryAfterMs: number;

@@ -36,11 +36,11 @@ export function isLastWord(error: unknown, { wasNotDone }: RepeatRules): boolean
   return isValidNo(error) && wasNotDone?.(error) !== true;
 }
 
-/** What {@link backOff} needs besides the time. */
+/** Options of {@link backOff}. */
 export interface BackOffOptions {
   /** Ends the wait when it aborts. */
   readonly signal?: AbortSignal | undefined;
-  /** Uniform in [0, 1). @defaultValue `Math.random` */
+  /** Returns a random number in [0, 1). @defaultValue `Math.random` */
   readonly random?: () => number;
   /** @defaultValue `systemClock` */
   readonly clock?: Clock;

@@ -35,7 +35,7 @@ export interface RetryOptions extends RepeatRules {
    * @defaultValue 2000
    */
   readonly maxBackoffMs?: number;
-  /** Uniform in [0, 1). @defaultValue `Math.random` */
+  /** Returns a random number in [0, 1). @defaultValue `Math.random` */
   readonly random?: () => number;
   /** @defaultValue `systemClock` */
   readonly clock?: Clock;

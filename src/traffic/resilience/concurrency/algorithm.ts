@@ -106,7 +106,7 @@ export function nextLimit(limit: number, longMs: number, shortMs: number): numbe
 
 /** Options of {@link vegas}. */
 export interface VegasOptions extends LimitRange {
-  /** Uniform in [0, 1). @defaultValue `Math.random` */
+  /** Returns a random number in [0, 1). @defaultValue `Math.random` */
   readonly random?: () => number;
 }
 

@@ -6,7 +6,7 @@ import { signalOf, type CallOptions, type Policy, type Task } from '../policy.js
 export interface BulkheadOptions {
   /** How many calls may be open at a time. */
   readonly maxConcurrent: number;
-  /** How many of them may have the same key. @defaultValue `maxConcurrent` */
+  /** How many open calls may have the same key. @defaultValue `maxConcurrent` */
   readonly maxPerKey?: number;
 }
 
@@ -15,7 +15,7 @@ export interface BulkheadStatus {
   readonly inFlight: number;
   /** How many keys have open calls. */
   readonly keys: number;
-  /** How many calls were refused since it was made. */
+  /** How many calls were refused since the bulkhead was created. */
   readonly refused: number;
 }
 

@@ -33,7 +33,7 @@ export interface ConcurrencyLimiterStatus {
   /** How many calls may be open now. */
   readonly limit: number;
   readonly inFlight: number;
-  /** How many were refused since it was made. */
+  /** How many calls were refused since the limiter was created. */
   readonly refused: number;
 }
 

@@ -13,11 +13,14 @@ export interface ExpressRateLimitHits {
 export interface ExpressRateLimitStore {
   /** Separates the keys of different limits that apply to the same request. */
   readonly prefix: string;
-  /** @throws InvalidOptionError if `limit` or `windowMs` differs from the limiter's, which applies nevertheless */
+  /**
+   * Called by the middleware with its options. @throws InvalidOptionError if `limit` or `windowMs` differs from the
+   * limiter's, which applies nevertheless
+   */
   init(options: { readonly limit: unknown; readonly windowMs: number }): void;
   /** Counts a request, if it is allowed. */
   increment(key: string): Promise<ExpressRateLimitHits>;
-  /** Takes a request back. */
+  /** Refunds a request that was counted. */
   decrement(key: string): Promise<void>;
   /** Returns the usage of a key without counting a request. */
   get(key: string): Promise<ExpressRateLimitHits>;

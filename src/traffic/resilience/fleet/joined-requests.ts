@@ -13,10 +13,10 @@ import {
 import { RefusedError } from '../policy.js';
 import { debtAfter, passing, type Charge, type LimitStore } from './limit-store.js';
 
-/** What the store says of one call. */
+/** The store's decision on one call. */
 export interface Answer {
   readonly allowed: boolean;
-  /** Of its key, with the call if that is allowed. */
+  /** The key's debt (the time until its full limit is back), including this call if it is allowed. */
   readonly debt: number;
 }
 

@@ -4,7 +4,7 @@ import { InvalidOptionError } from '../../../base/core/errors.js';
 export interface RateRule {
   readonly limit: number;
   readonly windowMs: number;
-  /** How many may pass at once. */
+  /** How many calls may pass at once. */
   readonly burst: number;
 }
 
@@ -13,7 +13,7 @@ export interface RateRule {
  * starting at index `at`, and is all zeros at first.
  */
 export interface LimitAlgorithm {
-  /** How many numbers a key has. */
+  /** How many elements of `numbers` the state of one key takes. */
   readonly width: number;
   /** A key without calls for this long has its whole limit again, and can be forgotten. */
   readonly keepMs: number;

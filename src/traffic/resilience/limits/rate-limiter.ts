@@ -13,7 +13,7 @@ export interface RateLimiterOptions {
   readonly limit: number;
   /** The length of the window in milliseconds. Any length works, even months. */
   readonly windowMs: number;
-  /** How many may pass at once. `slidingCounter` and `slidingLog` always allow `limit`. @defaultValue `limit` */
+  /** How many calls may pass at once. `slidingCounter` and `slidingLog` always allow `limit`. @defaultValue `limit` */
   readonly burst?: number;
   /** `gcra`, `slidingCounter`, `slidingLog`, or your own. @defaultValue `gcra`: exact, and one number a key */
   readonly algorithm?: (rule: RateRule) => LimitAlgorithm;
@@ -31,7 +31,7 @@ export interface RateLimiterOptions {
 export interface RateLimiterStatus {
   readonly allowed: number;
   readonly refused: number;
-  /** How many keys are kept. Some may count twice. */
+  /** How many keys are stored. Some keys may be counted twice. */
   readonly keys: number;
   /** How many keys were forgotten because there were more than `maxKeys`. */
   readonly forgotten: number;

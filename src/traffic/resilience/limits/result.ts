@@ -2,7 +2,7 @@
 export interface RateLimitState {
   /** How many calls may pass at once, at most. */
   readonly limit: number;
-  /** How many may pass now. */
+  /** How many calls may pass now. */
   readonly remaining: number;
   /** Milliseconds until `limit` calls may pass again. */
   readonly resetMs: number;
@@ -25,7 +25,10 @@ export interface RateLimitResult extends RateLimitState {
 /** Sums of fractions are a little off, which must not add a second. */
 const seconds = (ms: number): number => Math.max(0, Math.ceil(ms / 1000 - 1e-7));
 
-/** @param paceMs - the time in which a key regains one call */
+/**
+ * Builds the result of `consume`, with its HTTP headers, from a decision and the state of the key. @param paceMs - the
+ * time in which a key regains one call
+ */
 export function resultOf(allowed: boolean, state: RateLimitState, paceMs: number): RateLimitResult {
   const { limit, remaining, resetMs } = state;
   const retryAfterMs = allowed ? 0 : state.retryAfterMs;

@@ -16,7 +16,7 @@ export interface CallLimits extends Omit<CallSettings, 'hold'> {
 /** How many bytes of all calls together may wait to be read or sent, unless four of the largest message need more. */
 const MAX_HELD_BYTES = 256 << 20;
 
-/** The open calls of a server, with their deadlines and what they hold in memory. */
+/** The open calls of a gRPC server, with their deadlines and buffered bytes. */
 export class Calls {
   readonly #open = new Set<IncomingCall>();
   readonly #clock: Clock;
@@ -44,7 +44,7 @@ export class Calls {
     return this.#open.size;
   }
 
-  /** Answers the call on a stream. */
+  /** Handles the call that arrives on an HTTP/2 stream. */
   take(stream: ServerHttp2Stream, fields: IncomingHttpHeaders, from: string, server: RpcServer): void {
     const call = new IncomingCall(stream, fields, from, this.#settings);
     this.#open.add(call);

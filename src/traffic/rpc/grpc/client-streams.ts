@@ -35,7 +35,7 @@ export class ClientStreams implements StreamOwner {
     return this.#open.size;
   }
 
-  /** Sends an attempt, and resolves with its output. @throws at once what keeps it from being sent */
+  /** Sends an attempt, and resolves with its output. @throws synchronously if the attempt cannot be sent */
   request(attempt: Attempt, target: Target): Promise<unknown> {
     const { to, input, call, signal } = attempt;
     const { maxCalls, authority, compresses } = this.settings;

@@ -21,7 +21,10 @@ import { ENCODINGS, framed, IncomingMessages, writeMessage } from './messages.js
 export interface CallSettings {
   readonly maxMessageBytes: number;
   readonly compresses: boolean;
-  /** Counts bytes that wait to be read or sent; negative once they are. False when there are too many. */
+  /**
+   * Adds to the count of buffered bytes; pass a negative number once they are read or sent. Returns false if the total
+   * exceeds the limit.
+   */
   readonly hold: (bytes: number) => boolean;
 }
 

@@ -8,7 +8,7 @@ import type { Middleware } from '../middleware.js';
 export interface LimitedOptions {
   /** Returns the key of a call, for limits per user or address. @defaultValue none: all calls share the limit */
   readonly key?: (context: CallContext) => string;
-  /** From 0, the most important, to 7. @defaultValue 0 for all */
+  /** Returns the priority of a call, from 0 (the most important) to 7. @defaultValue 0 for all */
   readonly priority?: (context: CallContext) => number;
 }
 

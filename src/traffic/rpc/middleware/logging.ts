@@ -11,9 +11,9 @@ export interface CallRecord {
   readonly durationMs: number;
   /** `ok`, or the code of the error that the caller got; `internal` for errors without one. */
   readonly code: string;
-  /** The trace, when there is one. */
+  /** The call's `traceparent` metadata, if it has any. */
   readonly traceparent?: string;
-  /** What the call was rejected with. */
+  /** The error with which the call was rejected. */
   readonly error?: unknown;
   /** The message of `error`, since JSON loggers omit it from an `Error`. */
   readonly message?: string;

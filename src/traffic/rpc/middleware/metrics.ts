@@ -23,7 +23,7 @@ const MAX_CODES = 64;
 
 /** Middleware that counts calls. Made by {@link callMetrics}. */
 export interface CallMetrics extends CommonMiddleware {
-  /** What was counted so far, by `service/method`. */
+  /** Returns the counters so far, by `service/method`. */
   status(): Readonly<Record<string, MethodMetrics>>;
 }
 

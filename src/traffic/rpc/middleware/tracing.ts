@@ -7,11 +7,11 @@ import { formatTraceparent, randomId, takeParent, type TraceContext } from '../t
 
 /** One call as a part of a trace. */
 export interface Span extends TraceContext {
-  /** `service/method`. */
+  /** The name of the span: `service/method`. */
   readonly name: string;
   /** The span of the caller; `null` for the first one of a trace. */
   readonly parentId: string | null;
-  /** When it began, in milliseconds since the Unix epoch. */
+  /** When the call began, in milliseconds since the Unix epoch. */
   readonly startMs: number;
   readonly durationMs: number;
   /** What the call was rejected with; `undefined` when it was answered. */

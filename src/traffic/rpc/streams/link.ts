@@ -38,11 +38,11 @@ export interface LinkOptions {
   readonly codec: Codec;
 }
 
-/** One end of a stream: sends items as fast as the other end reads them, and gives those that arrive. */
+/** One end of a stream. It sends items as fast as the other end reads them, and yields the items that arrive. */
 export class Link implements ServedStreams {
   readonly id: number;
   readonly peer: NodeId;
-  /** Called when the other end first says something: it has taken the call. */
+  /** Called at the first message from the other end, which shows that it has accepted the call. */
   onTaken: () => void = () => {};
   /** How many items were sent. */
   sent = 0;
@@ -61,7 +61,10 @@ export class Link implements ServedStreams {
   #wakeSender: () => void = () => {};
   #wakeReader: () => void = () => {};
 
-  /** @param credit - what may be sent before the other end says more; `allowed` what may arrive */
+  /**
+   * @param credit - how much this end may send before the other end grants more; `allowed` is how much the other end
+   * may send
+   */
   constructor(
     id: number,
     peer: NodeId,
@@ -123,7 +126,7 @@ export class Link implements ServedStreams {
     else if (reason !== null) this.fail(lost(this.peer));
   }
 
-  /** Takes a message from the other end, as it came from outside. */
+  /** Handles an untrusted message from the other end. */
   receive(message: Readonly<Record<string, unknown>>): void {
     this.onTaken();
     const { n, item, raw, credit, end } = message;
@@ -156,7 +159,7 @@ export class Link implements ServedStreams {
     this.#wakeReader();
   }
 
-  /** So many items came in all. */
+  /** Ends the incoming stream, which had `total` items. Fails the link if a different number arrived. */
   endAfter(total: number): void {
     if (total === this.#received) this.#total = total;
     else this.fail(lost(this.peer)); // what was sent before arrives before

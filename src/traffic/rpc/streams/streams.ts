@@ -52,7 +52,7 @@ export class Streams {
     if (link?.peer === from) link.receive(message);
   }
 
-  /** Makes a call of a client with its streams. Resolves with the output that is not streamed, if there is one. */
+  /** Sends a client's streaming call. Resolves with the output that is not streamed, if there is one. */
   async request(
     requests: Requests,
     to: NodeId,
@@ -89,7 +89,7 @@ export class Streams {
     }
   }
 
-  /** The end of a server for the streams of a call. @throws MalformedError */
+  /** Creates the server's end of a call's streams. @throws MalformedError */
   accept(from: NodeId, stream: unknown, codecs?: MethodCodecs): Link {
     const { id, window } = Object(stream) as Readonly<Record<string, unknown>>;
     if (!isCount(id) || !isCount(window) || this.#links.has(id))
@@ -108,7 +108,7 @@ export class Streams {
     return link;
   }
 
-  /** The call is over. */
+  /** Closes and forgets a link when its call is over. */
   close(link: Link): void {
     this.#links.delete(link.id);
     link.fail(new ClosedError('the stream'));

@@ -103,9 +103,9 @@ export function splitPrefix(value: string): { readonly token: string; readonly r
  * Signs cookies, so that clients cannot invent them: `hmacSigner` of `quorate/balancer/node`, or one of another platform.
  */
 export interface Signer {
-  /** The signature of a text, in characters that cookies may have, except `|` and `~`. */
+  /** Returns the signature of a string. The signature may use any characters allowed in cookies, except `|` and `~`. */
   sign(text: string): string;
-  /** Whether a signature matches the text. It must compare in constant time, and never throw. */
+  /** Whether a signature matches the string. It must compare in constant time, and never throw. */
   verify(text: string, signature: string): boolean;
 }
 

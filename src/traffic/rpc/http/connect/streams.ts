@@ -13,7 +13,10 @@ import { ConnectCall, type ConnectSettings, type Target } from './call.js';
 import { RequestMessages } from './input.js';
 import { addFields, connectErrorOf, endMessage } from './wire.js';
 
-/** A call with streams. Its answer always has the status 200, and its last message says how it has ended. */
+/**
+ * A streaming call of the Connect protocol. The response always has status 200, and its last message says how the call
+ * ended.
+ */
 export class StreamCall implements ServedStreams {
   sent = 0;
   readonly #request: Request;
@@ -35,7 +38,10 @@ export class StreamCall implements ServedStreams {
     this.#output = new BodyWriter(settings.server.clock, () => this.#call.cancel());
   }
 
-  /** Resolves at the first item or at the end: until then the handler may set header fields. */
+  /**
+   * Runs the call, and resolves with the response at the first item or at the end. Until then the handler may set
+   * headers.
+   */
   answer(): Promise<Response> {
     this.#call
       .answer(
@@ -59,7 +65,7 @@ export class StreamCall implements ServedStreams {
     for (let bytes; (bytes = await this.#input!.next()) !== undefined;) yield decodeValue(input, bytes);
   }
 
-  /** Nothing to do: the request is read when its items are. */
+  /** Does nothing: the request body is read when the handler reads its items. */
   accept(): void {}
 
   sendAll(items: AsyncIterable<unknown> | Iterable<unknown>, report?: (error: unknown) => void): Promise<void> {

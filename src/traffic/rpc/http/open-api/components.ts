@@ -1,4 +1,4 @@
-/** A part of a document. */
+/** Any object within an OpenAPI document. */
 export type Part = Record<string, unknown>;
 
 const SCHEMAS = '#/components/schemas/';
