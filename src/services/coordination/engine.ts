@@ -26,7 +26,7 @@ export interface PutConditions extends WriteConditions {
 }
 
 /**
- * A session at an engine.
+ * A session as a store engine implements it.
  *
  * @group Inner
  */
@@ -43,7 +43,7 @@ export interface EngineSession {
    * @defaultValue the last one that was answered
    */
   countedAt?(): number;
-  /** Ends it, and deletes its keys. */
+  /** Ends the session, and deletes its keys. */
   end(): Promise<void>;
 }
 
@@ -73,9 +73,9 @@ export interface StoreEngine {
   readonly isInProcess?: boolean;
   readonly caps: StoreCapabilities;
   readonly clock: Clock;
-  /** The shortest TTL that it grants, in milliseconds. @defaultValue 1000 */
+  /** The shortest TTL that the engine grants, in milliseconds. @defaultValue 1000 */
   readonly minTtlMs?: number;
-  /** Opens a session that lives for this long after each renewal. */
+  /** Opens a session that lives for `ttlMs` milliseconds after each renewal. */
   openSession(ttlMs: number, signal?: AbortSignal): Promise<EngineSession>;
   /** Reads the entry of a key. Resolves with `null` if the key does not exist. */
   get(key: string, signal?: AbortSignal): Promise<Entry | null>;
@@ -90,7 +90,8 @@ export interface StoreEngine {
    */
   list(prefix: string, signal?: AbortSignal, limit?: number): Promise<Listing>;
   /**
-   * About how many keys begin with a prefix, without reading their values. The prefix ends with `/`, and no key has a further `/` after it.
+   * Returns the approximate number of keys that begin with a prefix, without reading their values. The prefix ends with
+   * `/`, and no key has a further `/` after the prefix.
    *
    * @defaultValue `Tasks` lists keys to count them
    */
@@ -116,7 +117,7 @@ export interface StoreEngine {
    * @param gap - call it when changes may have been missed; the store then subscribes again
    * @param options - `signal` cancels the attempt to subscribe; call `report` for an outage from which the engine
    * recovers by itself
-   * @returns a function that ends it
+   * @returns a function that ends the subscription
    */
   subscribe?(
     prefix: string,
@@ -129,7 +130,10 @@ export interface StoreEngine {
    * May resolve with no changes after a while.
    */
   changesAfter?(prefix: string, revision: bigint, signal?: AbortSignal): Promise<ChangesAfter>;
-  /** Waits until something under a prefix may have changed since a listing. Engines whose `caps` say `poll` have it. */
+  /**
+   * Waits until a key under a prefix may have changed since a listing. An engine with `caps.watch` of `poll` implements
+   * this method.
+   */
   changed?(prefix: string, listing: Listing, signal: AbortSignal): Promise<void>;
   /**
    * Waits until a key is gone. For engines where this is cheaper than watching the key as a prefix.

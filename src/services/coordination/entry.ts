@@ -5,7 +5,7 @@ export interface Entry {
   readonly key: string;
   /** The revision of the last write of this key. */
   readonly revision: bigint;
-  /** The value as a text. Bytes that are not UTF-8 become U+FFFD. */
+  /** The value as a string. Bytes that are not UTF-8 become U+FFFD. */
   readonly text: string;
   /** The value as bytes: a copy. */
   readonly bytes: Uint8Array;

@@ -1,4 +1,4 @@
-/** From the first key to before the second one. */
+/** A range of keys: from the first key, inclusive, to the second key, exclusive. */
 export type KeyRange = readonly [string, string];
 
 /** After all keys: none has so many bytes. */

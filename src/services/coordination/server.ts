@@ -12,7 +12,7 @@ import { checkEngineTls, type EngineTls, type EngineTlsOptions } from './tls.js'
 export interface ServerStoreOptions extends StoreOptions {
   /** How long a call may take, in milliseconds. @defaultValue 5000: longer than a failover should take */
   readonly callTimeoutMs?: number;
-  /** @defaultValue `systemClock` */
+  /** The clock for sessions, pauses and time limits. @defaultValue `systemClock` */
   readonly clock?: Clock;
   /**
    * Encrypts the connections. `true` trusts the platform's certificate authorities.

@@ -45,7 +45,7 @@ export interface Session extends AsyncDisposable {
    * @throws SessionLostError; ClosedError
    */
   requireValid(): void;
-  /** Ends it, and deletes its keys. Closing twice is harmless. */
+  /** Ends the session, and deletes its keys. Closing twice is harmless. */
   close(): Promise<void>;
 }
 

@@ -102,7 +102,7 @@ export interface Enqueued {
 
 /** The entries under a prefix, at one revision. */
 export interface Listing {
-  /** In the order of their keys. */
+  /** The entries, sorted by key. */
   readonly entries: readonly Entry[];
   /** The store's revision at that moment. */
   readonly revision: bigint;
@@ -134,7 +134,7 @@ export interface CoordinationStore extends AsyncDisposable {
    * instead of waiting for an outage to end.
    */
   readonly hasAnswered?: boolean;
-  /** What the engine promises. */
+  /** The guarantees and features of the store's engine. */
   readonly caps: StoreCapabilities;
   /** The clock for sessions and pauses. */
   readonly clock: Clock;
@@ -144,13 +144,13 @@ export interface CoordinationStore extends AsyncDisposable {
   get(key: string, options?: CallOptions): Promise<Entry | null>;
   /** Stores a value, and resolves with its revision. */
   put(key: string, value: string | Uint8Array, options?: PutOptions): Promise<bigint>;
-  /** Deletes a key, and says whether it was there. */
+  /** Deletes a key, and returns whether the key existed. */
   delete(key: string, options?: WriteOptions): Promise<boolean>;
   /** Lists the entries under a prefix: all of them, or the first `limit`. */
   list(prefix: string, options?: ListOptions): Promise<Listing>;
   /**
    * Returns the entry under a prefix that was written last before `revision`: the predecessor in a queue. Returns
-   * `null` if there is none.
+   * `null` if there is no such entry.
    */
   previous(prefix: string, revision: bigint, options?: CallOptions): Promise<Entry | null>;
   /**

@@ -15,7 +15,7 @@ import type { CallOptions } from '../../io/requests/call-options.js';
 import { newsOf, randomOf, whenLasting } from './background.js';
 import type { CoordinationStore } from './store.js';
 
-/** Options of calls that wait for others. */
+/** Options of calls that wait for other processes, such as `lock`. */
 export interface LockOptions extends CallOptions {
   /**
    * How long to wait for other processes or for an unavailable store, in milliseconds. With 0, a free lock is still

@@ -9,12 +9,12 @@ import { pauseAfter, retryWatch } from './waits.js';
 export type StoreChange = Exclude<WatchEvent, { readonly type: 'resync' }>;
 
 /**
- * What happened after a revision.
+ * The changes after a revision.
  *
  * @group Inner
  */
 export interface ChangesAfter {
-  /** In order; `null` when the engine has forgotten some of them. */
+  /** The changes, in order; `null` if the engine no longer has all of them. */
   readonly changes: readonly StoreChange[] | null;
   /** The answer includes all changes up to this revision. */
   readonly revision: bigint;

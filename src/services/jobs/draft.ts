@@ -14,12 +14,17 @@ export interface JobOptions {
    * The job's id, up to 255 bytes. While the queue keeps a job with this id, adding another one with the same id does
    * nothing.
    *
-   * @defaultValue a new one
+   * @defaultValue a new id
    */
   readonly id?: string | undefined;
   /** Jobs of one key run in the order in which they were added, one at a time. Up to 255 bytes. @defaultValue none */
   readonly key?: string | undefined;
-  /** From -1000 to 1000. A higher one goes first, but not before an earlier job of its key. @defaultValue 0 */
+  /**
+   * The job's priority, from -1000 to 1000. A job with a higher priority starts first, but not before an earlier job of
+   * its key.
+   *
+   * @defaultValue 0
+   */
   readonly priority?: number | undefined;
   /** The delay before the job may start, in milliseconds. Later jobs of its key wait behind it. @defaultValue 0 */
   readonly delayMs?: number | undefined;
@@ -58,7 +63,7 @@ export class JobDraft {
     this.#children = children;
   }
 
-  /** Checks its input and those of its children. @internal */
+  /** Validates the inputs of the job and of its children. @internal */
   check(): Promise<unknown> | undefined {
     if (this.#schema === undefined && this.#children.length === 0) return undefined;
     return (this.#checked ??= Promise.all([parseInput(this.#schema, this.job.input), checkAll(this.#children)]));

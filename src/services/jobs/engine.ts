@@ -24,21 +24,21 @@ export interface JobRate {
 export interface JobLimits {
   /** How many jobs run at once. @defaultValue any number */
   readonly concurrency?: number;
-  /** @defaultValue none */
+  /** The rate limit on job starts for the whole queue. @defaultValue none */
   readonly rate?: JobRate;
   /** How many jobs of one key have started and not finished. They start in order. @defaultValue 1 */
   readonly keyConcurrency?: number;
-  /** @defaultValue none */
+  /** The rate limit on job starts for each key. @defaultValue none */
   readonly keyRate?: JobRate;
 }
 
 /** The fields of a job that never change after it is added. */
 export interface JobFields {
   readonly queue: string;
-  /** Unique in its queue. */
+  /** The job's id, unique in its queue. */
   readonly id: string;
   readonly key: string | null;
-  /** From -1000 to 1000. Higher goes first. */
+  /** The job's priority, from -1000 to 1000. A job with a higher priority starts first. */
   readonly priority: number;
   readonly input: string;
   /** Metadata of the layer above the engine, such as a trace. Often empty. */
@@ -65,12 +65,12 @@ export interface StoredJob extends JobFields {
   readonly state: JobState;
   /** The number of claims that count as attempts. */
   readonly attempts: number;
-  /** The number of all claims, counted or not. */
+  /** The number of all claims of the job, including those that do not count as attempts. */
   readonly token: number;
   /** The number of children that the job was added with. */
   readonly children: number;
   readonly addedAt: number;
-  /** When it is or was due; `null` while children are open. */
+  /** When the job is or was due; `null` while it waits for children. */
   readonly runAt: number | null;
   readonly finishedAt: number | null;
   readonly progress: string | null;
@@ -81,7 +81,7 @@ export interface StoredJob extends JobFields {
 
 /** A worker's request for jobs to run. */
 export interface Claim {
-  /** New for each claim. Settlements name it. */
+  /** The id of the claim, new for each claim. Settlements refer to the claim by this id. */
   readonly id: string;
   /**
    * Whether this repeats a claim whose answer may have been lost. If jobs are running under that claim, the engine
@@ -120,7 +120,7 @@ export type Settlement = {
   | { readonly type: 'done' | 'dead' }
 );
 
-/** How a child ended. A parent keeps these until it is removed itself. */
+/** How a child job ended. The parent job keeps the outcomes of its children until the parent is removed. */
 export interface ChildOutcome {
   readonly state: 'done' | 'dead' | 'removed';
   readonly outcome: string | null;
@@ -128,9 +128,9 @@ export interface ChildOutcome {
 
 /** How many jobs a queue has. */
 export interface JobCounts extends Readonly<Record<JobState, number>> {
-  /** How many waiting jobs are waiting for a time. Counts only jobs that have no key or are next for their key. */
+  /** How many waiting jobs are not yet due. Counts only jobs that have no key or are next for their key. */
   readonly delayed: number;
-  /** How long the oldest job that is ready to start has been ready, in milliseconds; 0 if there is none. */
+  /** How long the oldest job that is ready to start has been ready, in milliseconds; 0 if no job is ready. */
   readonly oldestMs: number;
   readonly isPaused: boolean;
 }
@@ -138,7 +138,7 @@ export interface JobCounts extends Readonly<Record<JobState, number>> {
 /** One page of a list of jobs. */
 export interface JobPage<Job> {
   readonly jobs: readonly Job[];
-  /** Pass it as `after` for the next page; `null` at the end. */
+  /** The cursor to pass as `after` for the next page; `null` on the last page. */
   readonly next: string | null;
 }
 
@@ -148,12 +148,15 @@ export interface StoredSchedule {
   readonly text: string;
 }
 
-/** Sets a schedule, if its text is still `expected`. `null` stands for a missing schedule. */
+/**
+ * A change that sets a schedule only if its stored string still equals `expected`. `null` stands for a missing
+ * schedule.
+ */
 export interface ScheduleChange {
   readonly name: string;
   readonly expected: string | null;
   readonly text: string | null;
-  /** Added in the same step, as by `add`. */
+  /** Jobs to add in the same atomic step, as `add` does. */
   readonly jobs: readonly NewJob[];
 }
 
@@ -174,12 +177,12 @@ export interface JobCapabilities {
  * - Each call is atomic and durable, and may be repeated after an error. Temporary errors have the code `unavailable`
  *   or `timeout`.
  * - Times are whole milliseconds since the Unix epoch, by the clock of the engine.
- * - Texts are opaque, well-formed and without NUL. Ids and keys have up to 255 bytes, and others up to 1 MiB.
+ * - Strings are opaque, well-formed and without NUL. Ids and keys have up to 255 bytes, and others up to 1 MiB.
  * - A call has up to 1,000 jobs or ids and about 4 MiB, and only `add` may have an id twice. An answer ends with the
  *   item that takes it over 2 MiB.
  */
 export interface JobEngine {
-  /** Such as `postgres`. */
+  /** The engine's name, such as `postgres`. */
   readonly name: string;
   readonly caps: JobCapabilities;
   /**
@@ -196,7 +199,7 @@ export interface JobEngine {
   ): Promise<readonly boolean[]>;
   /**
    * Starts jobs, without waiting for any: first those whose lease ran out, then due ones by priority, then by how long
-   * they have been ready to start. A paused queue gives none.
+   * they have been ready to start. A paused queue returns no jobs.
    *
    * Of the jobs of a key that have not started, only the one that was added first can start, and only while fewer than
    * `keyConcurrency` have started and not finished. So a delay or a retry holds up its key, and a dead job does not.
@@ -212,11 +215,11 @@ export interface JobEngine {
    * is claimed, retried or removed.
    */
   settle(queue: string, settlements: readonly Settlement[], options?: CallOptions): Promise<readonly boolean[]>;
-  /** A job; `null` if there is none. */
+  /** Returns the job with this id, or `null` if the job does not exist. */
   get(queue: string, id: string, options?: CallOptions): Promise<StoredJob | null>;
-  /** The state of each job; `null` if there is none. */
+  /** Returns the state of each job; `null` for a job that does not exist. */
   states(queue: string, ids: readonly string[], options?: CallOptions): Promise<readonly (JobState | null)[]>;
-  /** Up to `limit` jobs in a state. Finished ones come newest first, and others in any fixed order. */
+  /** Lists up to `limit` jobs in a state. Finished jobs come newest first, and other jobs in any fixed order. */
   list(
     queue: string,
     page: { readonly state: JobState; readonly after: string | null; readonly limit: number },
@@ -270,7 +273,7 @@ export interface JobEngine {
    * such as at the start. Extra calls are allowed.
    */
   watch(queue: string, topic: 'ready' | 'finished', wake: () => void): Cancel;
-  /** Closes what it opened. Later calls reject with code `closed`. Closing twice is harmless. */
+  /** Closes the resources that the engine opened. Later calls reject with code `closed`. Closing twice is harmless. */
   close(): Promise<void>;
 }
 

@@ -36,9 +36,9 @@ export interface AddedJob {
 
 /** Options of {@link Queue.list}. */
 export interface ListJobsOptions extends CallOptions {
-  /** `next` of the page before. @defaultValue none: the first page */
+  /** The `next` cursor of the previous page. @defaultValue none: the first page */
   readonly after?: string | null;
-  /** At most 1,000. Pages of large jobs are shorter. @defaultValue 100 */
+  /** The page size, up to 1,000. Pages of large jobs are shorter. @defaultValue 100 */
   readonly limit?: number;
 }
 
@@ -120,7 +120,8 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
   }
 
   /**
-   * Runs a handler for each job. If it throws, the job is tried again after a pause, and is dead after `maxAttempts` or a `FinalError`.
+   * Starts a worker that runs a handler for each job. If the handler throws, the job is retried after a pause. The job
+   * is dead after `maxAttempts` attempts or a `FinalError`.
    *
    * @throws InvalidOptionError, ClosedError
    */
@@ -131,7 +132,8 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
   /**
    * Waits until a job has finished, in any process, and gives its result. By default it waits without a limit.
    *
-   * @throws QuorateError with code `job-failed` if it is dead, with the handler's error as `cause`; with `not-found` if it is not kept
+   * @throws QuorateError with code `job-failed` if the job is dead, with the handler's error as `cause`; `not-found` if
+   * the queue does not have the job
    */
   async result(id: string, options: CallOptions & { readonly timeoutMs?: number } = {}): Promise<Result> {
     checkOptionKeys('result', checkOptions('options', options), 'timeoutMs signal');
@@ -144,7 +146,7 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
     return (await results.of(checkLabel('id', id), timeoutMs, checkSignal(options.signal))) as Result;
   }
 
-  /** Returns the job with this id, or `null` if there is none. */
+  /** Returns the job with this id, or `null` if the queue has no such job. */
   async get(id: string, options?: CallOptions): Promise<JobInfo<Input, Result> | null> {
     checkLabel('id', id);
     const job = await this.#call('get', options, (engine, signal) => engine.get(this.name, id, { signal }));
@@ -176,7 +178,7 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
     return this.#call('pause', options, (engine, signal) => engine.setPaused(this.name, true, { signal }));
   }
 
-  /** Ends a pause. */
+  /** Resumes a paused queue, so that workers start jobs again. */
   resume(options?: CallOptions): Promise<void> {
     return this.#call('resume', options, (engine, signal) => engine.setPaused(this.name, false, { signal }));
   }
@@ -214,7 +216,7 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
     return new QueueSchedules(this.#link, this.#rules).remove(name, options?.signal);
   }
 
-  /** The stored schedules, by name. */
+  /** Lists the queue's stored schedules, sorted by name. */
   async schedules(options?: CallOptions): Promise<ScheduleInfo<Input>[]> {
     const all = await this.#call('schedules', options, (engine, signal) =>
       engine.schedules(this.name, null, { signal }),

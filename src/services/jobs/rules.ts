@@ -32,7 +32,11 @@ export interface QueueOptions<Schema extends StandardSchema = StandardSchema> {
   readonly backoffMs?: number;
   /** The longest pause between attempts, in milliseconds. @defaultValue 600000, or `backoffMs` if that is more */
   readonly maxBackoffMs?: number;
-  /** How long an attempt may take, in milliseconds. Then its signal aborts, and it has failed. @defaultValue 3600000 */
+  /**
+   * How long an attempt may take, in milliseconds. Then its signal aborts, and the attempt counts as failed.
+   *
+   * @defaultValue 3600000
+   */
   readonly timeoutMs?: number;
   /** Limits that apply across all workers. @defaultValue one job of a key at a time */
   readonly limits?: JobLimits;

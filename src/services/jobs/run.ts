@@ -5,10 +5,10 @@ import type { Link } from './link.js';
 import { encode } from '../link/texts.js';
 import { decode, failedError, weightOf, type Meta, type Outcome } from './values.js';
 
-/** What a handler gets. */
+/** A running job, as its handler sees it. */
 export interface Job<Input = unknown> {
   readonly queue: string;
-  /** The same in each attempt: use it to make the work safe to repeat. */
+  /** The job's id. It is the same in each attempt, so use it to make the work safe to repeat. */
   readonly id: string;
   /** The job's input, as parsed by the queue's schema. */
   readonly input: Input;
@@ -41,7 +41,8 @@ export interface Job<Input = unknown> {
    */
   checkpoint(value: unknown): Promise<void>;
   /**
-   * The results of its children, in the order in which they were given. Those that are dead or were removed are `rejected`.
+   * Returns the results of the job's children, in the order in which the children were given. Children that are dead or
+   * were removed are `rejected`.
    *
    * @throws QuorateError with code `too-large` if they have over 128 MiB together
    */

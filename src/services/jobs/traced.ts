@@ -3,7 +3,10 @@ import type { NewJob } from './engine.js';
 import type { Run } from './run.js';
 import { decode, type Meta } from './values.js';
 
-/** What subscribers of the tracing channel `quorate:job-add` get: jobs that are added in one step, until they are stored. */
+/**
+ * The event of the tracing channel `quorate:job-add`. It covers jobs that are added in one step, and ends when they are
+ * stored.
+ */
 export interface TracedAdd extends TracedWork {
   readonly queue: string;
   readonly ids: readonly string[];
@@ -16,12 +19,15 @@ export interface TracedAdd extends TracedWork {
   traceparent?: string;
 }
 
-/** What subscribers of the tracing channel `quorate:job-run` get: an attempt, until its handler returns or is given up. */
+/**
+ * The event of the tracing channel `quorate:job-run`. It covers one attempt, and ends when the handler returns or is
+ * given up.
+ */
 export interface TracedAttempt extends TracedWork {
   readonly queue: string;
   readonly id: string;
   readonly attempt: number;
-  /** What was stored with the job. */
+  /** The W3C Trace Context that was stored with the job. */
   readonly traceparent: string | undefined;
 }
 

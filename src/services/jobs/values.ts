@@ -13,7 +13,7 @@ export interface JobError {
   readonly stack?: string;
 }
 
-/** What is known of a job. Times are milliseconds since the Unix epoch, by the clock of the engine. */
+/** The status of a job. Times are milliseconds since the Unix epoch, by the clock of the engine. */
 export interface JobInfo<Input = unknown, Result = unknown> {
   readonly queue: string;
   readonly id: string;
@@ -22,10 +22,10 @@ export interface JobInfo<Input = unknown, Result = unknown> {
   readonly input: Input;
   readonly key: string | null;
   readonly priority: number;
-  /** How often it was started. */
+  /** The number of attempts so far that count toward `maxAttempts`. */
   readonly attempts: number;
   readonly addedAt: number;
-  /** When it is or was due; `null` while it waits for children. */
+  /** When the job is or was due; `null` while it waits for children. */
   readonly runAt: number | null;
   readonly finishedAt: number | null;
   /** What the handler last reported. */

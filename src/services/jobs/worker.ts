@@ -57,19 +57,21 @@ export interface WorkerOptions extends LogOptions {
 /** A worker's current activity, and its counters since it started. */
 export interface WorkerStatus {
   readonly state: 'working' | 'draining' | 'closed';
-  /** Handlers that have not returned. */
+  /** The number of handlers that are running. */
   readonly running: number;
   readonly done: number;
-  /** Attempts that failed and are repeated. */
+  /** The number of attempts that failed and led to a retry. */
   readonly retried: number;
   readonly dead: number;
-  /** Attempts whose outcome was refused, because another worker had the job or the job was removed. */
+  /** The number of attempts whose outcome was refused, because another worker had the job or the job was removed. */
   readonly lost: number;
 }
 
 /** How long the attempts of a worker waited and ran, since it began. */
 export interface WorkerDurations {
-  /** From the time when a job was due, by the clock of the engine, to its start, by the clock of this process. */
+  /**
+   * How long attempts waited: from when the job was due, by the engine's clock, to its start, by this process's clock.
+   */
   readonly waitSeconds: HistogramStatus;
   readonly runSeconds: HistogramStatus;
 }

@@ -11,8 +11,8 @@ export interface Acquired {
 }
 
 /**
- * The writes of one call that wants a Lease, from the first attempt to the release. Each call has an identity of its own: two holders
- * with one identity would both take the Lease for theirs.
+ * The writes of one call to a Lease, from the first attempt to the release. Each call has its own identity: two holders
+ * with the same identity would both believe that they hold the Lease.
  */
 export class Claim {
   readonly #remote: RemoteLease;

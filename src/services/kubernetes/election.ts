@@ -103,7 +103,7 @@ export class LeaseElection implements AsyncDisposable {
     return this.#stepDown(new ClosedError('the campaign'));
   }
 
-  /** Returns the current leader, or `null` if there is none. The answer may already be out of date. */
+  /** Returns the current leader, or `null` if there is no leader. The answer may already be out of date. */
   async leader(options?: CallOptions): Promise<LeaseHolder | null> {
     const reading = this.#remote.read(signalOf('leader', options));
     return (await whileHeld(this.#remote.settings.clock, reading)).holder;

@@ -23,7 +23,7 @@ export interface LinkOptions extends ReportOptions {
    * @defaultValue 250; 5000 for an engine that sends notifications
    */
   readonly pollMs?: number;
-  /** @defaultValue `systemClock` */
+  /** The clock for pauses and time limits. @defaultValue `systemClock` */
   readonly clock?: Clock;
   /** The source of randomness for retry jitter and ids. @defaultValue the platform's */
   readonly random?: () => number;
@@ -37,7 +37,7 @@ export const BACK_OFF = { backoffMs: 50, maxBackoffMs: 2000 };
 /** A request that hangs for this long is made again. */
 export const ATTEMPT_MS = 10_000;
 
-/** What must end before the engine closes. */
+/** A component that must be closed before the engine closes. */
 export interface Part {
   close(): Promise<void>;
 }
@@ -48,7 +48,7 @@ export function withUnknownOutcome(error: unknown): unknown {
   return new QuorateError(error.code, error.message, { cause: error, outcome: 'unknown' });
 }
 
-/** An engine, with what all its users in a process share: retries, time limits, ids and closing. */
+/** An engine, with the state that its users in one process share: retries, time limits, ids and closing. */
 export class Link<Engine extends LinkedEngine> {
   readonly engine: Engine;
   readonly clock: Clock;
@@ -85,12 +85,16 @@ export class Link<Engine extends LinkedEngine> {
     return this.#closed.signal;
   }
 
-  /** An id that no process has had. */
+  /** Returns an id that is unique across processes. */
   newId(): string {
     return `${this.#idPrefix}-${(this.#ids++).toString(36)}`;
   }
 
-  /** Closes a part before the engine, unless the returned function was called. @throws ClosedError */
+  /**
+   * Registers a part to be closed before the engine. Returns a function that unregisters the part.
+   *
+   * @throws ClosedError
+   */
   own(part: Part): () => void {
     if (this.#closing !== undefined) throw new ClosedError(this.#owner);
     this.#parts.add(part);
@@ -108,7 +112,8 @@ export class Link<Engine extends LinkedEngine> {
   }
 
   /**
-   * An awaited call, repeated while the engine is away. Once an attempt may have had an effect, no error says `failed`.
+   * Makes a call that the user awaits, and retries it while the engine is unavailable. Once an attempt may have had an
+   * effect, no error has the outcome `failed`.
    *
    * @throws TimeoutError, ClosedError; the reason of the signal; what the engine throws
    */

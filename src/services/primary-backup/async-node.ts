@@ -195,7 +195,7 @@ export class AsyncPrimaryBackupNode<Result = unknown>
     );
   }
 
-  /** Resolves when it makes sense to propose again, after `overloaded`. */
+  /** Resolves when the node has room for proposals again, after an `overloaded` error. */
   async drained(options?: CallOptions): Promise<void> {
     return this.#call(options, (node) => node.drained(options));
   }
@@ -246,14 +246,14 @@ export class AsyncPrimaryBackupNode<Result = unknown>
     await this.close();
   }
 
-  /** Closes it at once. Closing twice is harmless. */
+  /** Closes the node at once. Closing twice is harmless. */
   async close(): Promise<void> {
     this.#isClosed = true;
     await this.#node.close();
     await this.#rewinding;
   }
 
-  /** Closes it: for `await using`. */
+  /** Closes the node, for `await using`. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close();
   }

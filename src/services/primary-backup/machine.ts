@@ -5,8 +5,8 @@ import { PRIMARY_BACKUP } from './rules.js';
 import type { PrimaryBackupState } from './state.js';
 
 /**
- * A primary or a backup as a `Machine`. It asks its host to read and write the record in the store, and does no I/O. Use a
- * `PrimaryBackupNode` to run one, and this to simulate, check or embed one.
+ * A primary or a backup as a `Machine`. The machine does no I/O: it asks its host to read and write the record in the
+ * store. Use this class to simulate, check or embed a member, and `PrimaryBackupNode` to run a member.
  *
  * @group Machine
  */

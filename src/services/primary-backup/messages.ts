@@ -5,7 +5,7 @@ import { parseLogMessage } from '../../replication/consensus/leader-log/parse.js
 import type { EpochRecord } from './record.js';
 import type { PrimaryBackupRole } from './state.js';
 
-/** What a primary and its backups send each other. `term` is the epoch. @group Machine */
+/** A message between a primary and its backups. `term` is the epoch. @group Machine */
 export type PrimaryBackupMessage = FailoverMessage | LeaderLogMessage;
 
 /** The messages of a failover. @group Machine */
@@ -27,11 +27,12 @@ export type FailoverMessage =
   /** A backup is being stopped, so the primary need not wait for it. */
   | { readonly type: 'leaving' };
 
-/** What the local host asks of the machine, and its answers. @group Machine */
+/** The input from the local host to the machine: requests, and answers to the machine's outputs. @group Machine */
 export type PrimaryBackupCommand = FailoverCommand | LeaderLogCommand;
 
 /**
- * The commands that are not about the log. Revisions are those of the store, as texts; `'0'` while there is no record.
+ * The commands for failover, as opposed to those for the log. Revisions are the store's revisions as strings; `'0'`
+ * while there is no record.
  *
  * @group Machine
  */
@@ -45,10 +46,10 @@ export type FailoverCommand =
   /** Answers them too. After `unknown` the write may take place at any later time. */
   | { readonly type: 'recordFailed'; readonly id: number; readonly outcome: 'conflict' | 'failed' | 'unknown' };
 
-/** What the machine decides, and what it needs of its host. @group Machine */
+/** An output of the machine: a decision, or a request to its host. @group Machine */
 export type PrimaryBackupOutput = FailoverOutput | LeaderLogOutput<PrimaryBackupRole>;
 
-/** The outputs that are not about the log. @group Machine */
+/** The outputs for failover, as opposed to those for the log. @group Machine */
 export type FailoverOutput =
   /** Read the record. The host must answer, if need be with a failure. */
   | { readonly type: 'readRecord'; readonly id: number }
@@ -63,13 +64,13 @@ export type FailoverOutput =
   /** The state machine has applied some of them. The machine applies nothing more: start the server anew. */
   | { readonly type: 'rewind' };
 
-/** Entries that a primary may have acknowledged, and that the next one did not have. */
+/** Entries that a primary may have acknowledged, and that the next primary did not have. */
 export interface LostRange {
-  /** The epoch of that primary. */
+  /** The epoch of the primary that wrote the lost entries. */
   readonly epoch: number;
   /** The first lost index. */
   readonly from: number;
-  /** The last one. */
+  /** The last lost index. */
   readonly to: number;
 }
 

@@ -21,7 +21,10 @@ import {
 /** Options of a {@link PrimaryBackupNode}. */
 export interface PrimaryBackupNodeOptions<Result = unknown>
   extends Omit<PrimaryBackupOptions, 'id' | 'trailingEntries'>, LeaderLogNodeOptions<Result> {
-  /** Keeps the epoch and the in-sync set. It must be linearizable, give fencing tokens, and not run on these members. You close it. */
+  /**
+   * The store that keeps the epoch and the in-sync set. It must be linearizable, give fencing tokens, and not run on
+   * these members. You close the store yourself.
+   */
   readonly store: CoordinationStore;
   /**
    * The key of the cluster's record in the store. Use the same key on all members, and a different key for each
@@ -29,7 +32,8 @@ export interface PrimaryBackupNodeOptions<Result = unknown>
    */
   readonly key: string;
   /**
-   * How long a request to the store may take.
+   * How long a request to the store may take, in milliseconds.
+   *
    * @defaultValue two election timeouts
    */
   readonly storeTimeoutMs?: number;

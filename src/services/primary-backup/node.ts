@@ -148,7 +148,7 @@ export class PrimaryBackupNode<Result = unknown> extends LeaderLogNode<Result, P
     return this.host.requireOpen().requests.ask((id) => passed(command(id)), options);
   }
 
-  /** As on a `RaftNode`. */
+  /** Proposes a command, as `propose` of a `RaftNode` does. */
   override propose(command: Uint8Array, options?: CallOptions): Promise<Result> {
     if (this.#state.role !== 'leader') this.#proposalsAsBackup++;
     return super.propose(command, options);

@@ -21,11 +21,11 @@ export interface EpochRecord {
   readonly primary: NodeId;
   /** The members whose copies count, the primary among them; ascending. Only these can be promoted. */
   readonly inSync: readonly NodeId[];
-  /** How many of them must have an entry before it is committed. */
+  /** How many members of `inSync` must have an entry before the entry is committed. */
   readonly copies: number;
   /** The first entry of the last epoch that is known to have begun. A log that ends before it is an old copy. */
   readonly start: Position;
-  /** The last entry of earlier epochs; ascending. */
+  /** The last entry of each recent earlier epoch, in ascending order. */
   readonly ends: readonly Position[];
 }
 

@@ -4,7 +4,10 @@ import { blankState, type LeaderLogState } from '../../replication/consensus/lea
 import { resolveOptions, type PrimaryBackupOptions, type ResolvedPrimaryBackupOptions } from './options.js';
 import type { EpochRecord } from './record.js';
 
-/** The primary is the `leader`, and backups are `follower`s. A `candidate` has got an epoch from the store, and fences the others. */
+/**
+ * The role of a server. The primary is the `leader`, and backups are `follower`s. A `candidate` has got an epoch from
+ * the store, and is fencing the other members.
+ */
 export type PrimaryBackupRole = 'follower' | 'candidate' | 'leader';
 
 /**
@@ -18,7 +21,7 @@ export interface PrimaryBackupState extends LeaderLogState {
   store: StoreView;
   /** The current attempt to become the primary, if any. */
   promotion: Promotion | null;
-  /** Whether it has just let a backup with a longer log go first. */
+  /** Whether this server has already let a backup with a longer log try first. It does so only once per failover. */
   hasDeferred: boolean;
   /** The state that only the primary keeps. */
   office: Office | null;
@@ -31,19 +34,19 @@ export interface PrimaryBackupState extends LeaderLogState {
   mustRewind: boolean;
 }
 
-/** What a server knows of the store. It makes one request at a time. @group Machine */
+/** A server's view of the store. The server makes one request to the store at a time. @group Machine */
 export interface StoreView {
-  /** As it was last read or written; `null` for none. */
+  /** The record as it was last read or written; `null` if no record is known. */
   record: EpochRecord | null;
-  /** Its revision; `null` before the store has answered. */
+  /** The record's revision; `null` before the store has answered. */
   revision: string | null;
-  /** Whether the last request failed. The next one is a read then. */
+  /** Whether the last request failed. If so, the next request is a read. */
   hasFailed: boolean;
-  /** The request whose answer counts. */
+  /** The pending request. Answers to other requests are ignored. */
   request: { readonly id: number; readonly isWrite: boolean } | null;
   /** How many requests were made. */
   requests: number;
-  /** When to read it next. */
+  /** When to read the record next. */
   readAt: number;
 }
 
@@ -53,19 +56,22 @@ export interface Promotion {
   readonly cause: 'timeout' | 'handover' | 'call' | 'force';
   /** The id of the `promote` call; 0 if there is none. */
   callId: number;
-  /** It reads the record, asks the others, writes the next epoch into the record, and fences the others. */
+  /**
+   * The current step. In order: `read` the record, `poll` the other members, `claim` the next epoch in the record, and
+   * `fence` the other members.
+   */
   step: 'read' | 'poll' | 'claim' | 'fence';
-  /** Who has answered the poll, and whether this server's log is as recent as theirs. */
+  /** For each member that answered the poll: whether this server's log is at least as recent as that member's log. */
   answers: Record<NodeId, boolean>;
-  /** When to repeat what has no answer. */
+  /** When to resend the question to members that have not answered. */
   resendAt: number;
-  /** When to give up on the others. */
+  /** When the attempt fails if too few members have agreed. */
   endAt: number;
 }
 
 /** The state that only the primary has: its record and the lag of each backup. @group Machine */
 export interface Office {
-  /** Its record, as the store has confirmed it. */
+  /** The primary's record, as the store has confirmed it. */
   record: EpochRecord;
   /**
    * The record that will replace `record`. Entries must satisfy both records, from before the write until the primary
@@ -74,10 +80,13 @@ export interface Office {
   next: EpochRecord | null;
   /** Whether a write of `next` got no answer, so that it may still take place. */
   isUnsure: boolean;
-  /** After the store has lost the record: the round of heartbeats that must be answered before it is written again. Else 0. */
+  /**
+   * After the store has lost the record: the heartbeat round that must be answered before the primary writes the record
+   * again. Otherwise 0.
+   */
   repairRound: number;
   lags: Record<NodeId, Lag>;
-  /** When to look at the lags next. */
+  /** When the primary next checks the lag of its backups. */
   reviewAt: number;
 }
 
@@ -92,7 +101,7 @@ export interface Lag {
   goneUntil: number;
 }
 
-/** What the rules work on. */
+/** The server object on which the protocol's rules operate. */
 export type Member = Server<PrimaryBackupState, ResolvedPrimaryBackupOptions>;
 
 /**

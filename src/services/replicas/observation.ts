@@ -36,7 +36,7 @@ export interface Sample extends Observation {
   readonly answeredAt: number;
 }
 
-/** Asks one server how far it is. Needs no special rights, and leaves nothing on the connection. */
+/** Queries the replication position of one server. Needs no special rights, and leaves no state on the connection. */
 export type Probe = (query: Query) => Promise<Observation>;
 
 /** The last mark that a primary has of the log and writer of `mark`. */

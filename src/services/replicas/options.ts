@@ -59,9 +59,9 @@ export interface ReplicaRouterOptions<Name extends string = string> extends Repo
   readonly maxWaiting?: number;
   /** How many milliseconds a call waits for a server. Your driver limits the statements. @defaultValue 5000 */
   readonly timeoutMs?: number;
-  /** @defaultValue `systemClock` */
+  /** The clock for polls and time limits. @defaultValue `systemClock` */
   readonly clock?: Clock;
-  /** For the default balancer. @defaultValue `systemRandom` */
+  /** The source of randomness for the default balancer. @defaultValue `systemRandom` */
   readonly random?: () => number;
 }
 

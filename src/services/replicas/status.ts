@@ -3,16 +3,16 @@ import type { Topology } from './topology.js';
 
 /** What a router knows of one server. */
 export interface RoutedServerStatus {
-  /** Its name in `servers`. */
+  /** The server's name in the option `servers`. */
   readonly name: string;
-  /** `replica`: it answers, and follows the primary. `unused`: see `problem`. */
+  /** The server's role. `replica`: the server answers and follows the primary. `unused`: `problem` says why. */
   readonly role: 'primary' | 'replica' | 'unused';
   /**
    * For a replica, an upper bound on how far it is behind the last poll of the primary, in milliseconds. Otherwise
    * `null`.
    */
   readonly lagMs: number | null;
-  /** What is wrong with it, if anything. */
+  /** What is wrong with the server, if anything. */
   readonly problem: string | null;
 }
 
@@ -22,9 +22,9 @@ export interface RoutedServerStatus {
  * @typeParam Name - the names of the servers
  */
 export interface ReplicaRouterStatus<Name extends string = string> {
-  /** `null` while none is known. */
+  /** The name of the primary; `null` while no primary is known. */
   readonly primary: Name | null;
-  /** In the order of the option `servers`. */
+  /** The status of each server, in the order of the option `servers`. */
   readonly servers: readonly RoutedServerStatus[];
   /**
    * How many reads went to a replica, to the primary by choice, and to the primary because no replica could serve them.
@@ -32,7 +32,7 @@ export interface ReplicaRouterStatus<Name extends string = string> {
   readonly reads: Readonly<Record<'replica' | 'primary' | 'fallback', number>>;
   /** How many calls wait for a server now. */
   readonly waiting: number;
-  /** How many failovers it has followed. */
+  /** How many failovers the router has followed. */
   readonly failovers: number;
 }
 

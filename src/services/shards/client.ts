@@ -18,7 +18,7 @@ import type { ShardOwner, Shards } from './shards.js';
 
 /** Options of {@link shardClient}. */
 export interface ShardClientOptions {
-  /** Reaches the owners, each by its `id` and `address`. It stays open when the client closes. */
+  /** The transport that reaches the owners, each by its `id` and `address`. It stays open when the client closes. */
   readonly transport: Transport;
   /** Middleware that wraps each call, including all its attempts. The first one is outermost. @defaultValue none */
   readonly middleware?: Iterable<Middleware<OutgoingCall>>;

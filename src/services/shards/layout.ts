@@ -8,7 +8,7 @@ import type { CoordinationStore, WatchEvent } from '../coordination/store.js';
 /** A process that takes shards. */
 export interface ShardMember {
   readonly id: string;
-  /** Where calls reach it; `null` if it gave none. */
+  /** The address at which calls reach the process; `null` if the process gave no address. */
   readonly address: string | null;
 }
 

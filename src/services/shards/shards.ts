@@ -19,7 +19,7 @@ import { Waiters } from './waiters.js';
 
 /** Options of {@link openShards}. */
 export interface ShardsOptions extends ReportOptions, CallOptions {
-  /** Processes with the same name share the shards. */
+  /** The name of the set of shards. Processes that use the same name share the shards. */
   readonly name: string;
   /**
    * The number of shards, up to 1,024. It cannot be changed later. About ten per expected process gives an even spread.
@@ -49,10 +49,10 @@ export interface ShardsOptions extends ReportOptions, CallOptions {
   readonly unsafe?: boolean;
 }
 
-/** Who has the shards, as far as this process knows. */
+/** The owners of the shards, as far as this process knows. */
 export interface ShardsStatus {
   readonly members: readonly ShardMember[];
-  /** The owner of each shard; `null` for a shard without one. */
+  /** The owner of each shard; `null` for a shard that has no owner. */
   readonly owners: readonly (ShardMember | null)[];
   /** The shards of this process. */
   readonly owned: readonly number[];
@@ -61,9 +61,9 @@ export interface ShardsStatus {
 /** The process that has the shard of a key. */
 export interface ShardOwner extends ShardMember {
   readonly shard: number;
-  /** Higher than that of each earlier owner. */
+  /** A fencing token, higher than that of every earlier owner. */
   readonly token: bigint;
-  /** Whether it is this process. */
+  /** Whether the owner is this process. */
   readonly isLocal: boolean;
 }
 
@@ -155,14 +155,14 @@ export class Shards implements AsyncDisposable {
     return shardOf(checkLabel('key', key), this.#rules.count);
   }
 
-  /** A shard, if this process owns it and is not handing it over. */
+  /** Returns a shard if this process owns it and is not handing it over. */
   owned(shard: number): OwnedShard | undefined {
     return this.#holding(shard)?.owned;
   }
 
   /**
-   * The owner of a key, according to the last update from the store. Waits while there is none. The shard may have
-   * moved since, so the owner must check, by {@link Shards.runOwned}.
+   * Returns the owner of a key, according to the last update from the store. Waits while the key has no owner. The
+   * shard may have moved since, so the owner must check, by {@link Shards.runOwned}.
    *
    * @throws TimeoutError with outcome `failed`; OverloadedError when 10,000 calls wait; ClosedError; InvalidOptionError
    */

@@ -22,7 +22,7 @@ export interface AppendResult<Known = Position> {
    * their offsets at the commit.
    */
   readonly position: Known;
-  /** The version of its last record; `null` unless the stream is versioned. */
+  /** The version of the last appended record; `null` unless the stream is versioned. */
   readonly version: number | null;
   /** How many records were new. The others had an id that the stream knows. */
   readonly added: number;

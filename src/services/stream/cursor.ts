@@ -17,7 +17,10 @@ export interface PartitionPage extends RecordPage {
 /** Makes a request for a page when there is room for it. */
 type InTurn = (signal: AbortSignal, read: () => Promise<RecordPage>) => Promise<RecordPage>;
 
-/** Follows some partitions, which take turns. Catching up and following are the same reads, so there is no seam between them. */
+/**
+ * Reads several partitions in turn. Catching up and following use the same reads, so no record is missed between the
+ * two.
+ */
 export class Cursor {
   readonly offsets: Map<number, number>;
   readonly close: Cancel;

@@ -6,9 +6,9 @@ import { byteLength } from '../link/texts.js';
 
 /** The settings of a stream that never change after it is created. */
 export interface StreamLayout {
-  /** From 1 to 256. */
+  /** The number of partitions, from 1 to 256. */
   readonly partitions: number;
-  /** Names the function from keys to partitions. */
+  /** The name of the hash function that maps keys to partitions. */
   readonly hash: string;
   /** Whether the records of each key are counted from 1, and can be read and erased by key. Such a stream is never trimmed. */
   readonly versioned: boolean;
@@ -26,7 +26,7 @@ export interface StreamRetention {
 
 /** A stream as an engine stores it. */
 export interface StreamInfo extends StreamLayout, StreamRetention {
-  /** Up to 128 letters, digits and `_.-`. Upper and lower case differ. */
+  /** The stream's name: up to 128 letters, digits and `_.-`. Names are case-sensitive. */
   readonly name: string;
   /** Distinguishes this stream from an earlier one with the same name: up to 64 letters, digits and `_-`. */
   readonly id: string;
@@ -37,33 +37,36 @@ export interface StreamInfo extends StreamLayout, StreamRetention {
 /** A stream to open. Limits that are left out stay as they are, or are `null` for a new stream. */
 export interface StreamDefinition extends Omit<StreamInfo, keyof StreamRetention | 'gaps'>, Partial<StreamRetention> {}
 
-/** A record to append. Texts are well-formed and without NUL. */
+/** A record to append. Its strings are well-formed and contain no NUL. */
 export interface NewRecord {
-  /** Up to 255 bytes. */
+  /** The record's id, up to 255 bytes. */
   readonly id: string;
-  /** Up to 255 bytes; never `null` in a versioned stream. */
+  /** The record's key, up to 255 bytes; never `null` in a versioned stream. */
   readonly key: string | null;
-  /** JSON. */
+  /** The record's data, as a JSON string. */
   readonly data: string;
-  /** Names have up to 64 letters, digits and `_.-`. Values may be empty, or have line breaks. */
+  /** The record's headers. Names have up to 64 letters, digits and `_.-`. Values may be empty, or have line breaks. */
   readonly headers: Readonly<Record<string, string>>;
 }
 
 /** A record as an engine stores it. */
 export interface StoredRecord extends NewRecord {
-  /** Its place in its partition: a safe integer that grows, perhaps with gaps. */
+  /** The record's place in its partition: a safe integer that grows, perhaps with gaps. */
   readonly offset: number;
-  /** When it was appended. */
+  /** When the record was appended, in milliseconds since the Unix epoch. */
   readonly time: number;
-  /** Its number among the records of its key; `null` unless the stream is versioned. */
+  /** The record's number among the records of its key; `null` unless the stream is versioned. */
   readonly version: number | null;
 }
 
-/** Records for one partition, of one caller. */
+/** Records that one caller appends to one partition. */
 export interface Append {
   readonly partition: number;
   readonly records: readonly NewRecord[];
-  /** The version that the key must have, 0 for a new key; `null` for any. With a version all records have one key, and all are written or none. */
+  /**
+   * The version that the key must have: 0 for a new key, `null` for any version. If a version is given, all records
+   * have the same key, and are written atomically.
+   */
   readonly expected: number | null;
 }
 
@@ -80,9 +83,9 @@ export type Appended =
   /** Nothing of it was written. The error is one of `versionConflict`, `keyErased` and `streamFull`. */
   | { readonly refused: QuorateError };
 
-/** Which offsets a partition has. */
+/** The range of offsets in a partition. */
 export interface Bounds {
-  /** Records below it were trimmed. At first 0 or more. */
+  /** The offset at which the partition starts; records below it were trimmed. In a new partition it is 0 or more. */
   readonly start: number;
   /** An offset after all records, and at most the offset of the next record. Reading from `start` reaches it. */
   readonly end: number;
@@ -93,7 +96,7 @@ export interface RecordPage {
   readonly records: readonly StoredRecord[];
   /** The offset to read from next. Greater than `from`, unless there is nothing to read. */
   readonly next: number;
-  /** As in {@link Bounds}. */
+  /** The end offset of the partition, as in {@link Bounds}. */
   readonly end: number;
 }
 
@@ -105,17 +108,26 @@ export interface StreamCapabilities {
   readonly versions: boolean;
   /** Whether `open`, `append` and `readKey` take `query`. */
   readonly transactions: boolean;
-  /** Whether a record is dropped if its partition got its id within the last two minutes. Otherwise a repeated append may double it. */
+  /**
+   * Whether the engine drops a record whose id the partition received within the last two minutes. Otherwise a repeated
+   * append may store the record twice.
+   */
   readonly deduplicates: boolean;
-  /** Whether it creates, trims and deletes streams, and sets their retention. Otherwise the tools of the server do. */
+  /**
+   * Whether the engine creates, trims and deletes streams, and sets their retention. Otherwise use the server's own
+   * tools for that.
+   */
   readonly administers: boolean;
-  /** Whether a failover can lose records and give their offsets to others. Readers then read their last record again, to notice it. */
+  /**
+   * Whether a failover can lose records and give their offsets to new records. If so, readers read their last record
+   * again to detect the loss.
+   */
   readonly reusesOffsets?: boolean;
 }
 
 /** Options of engine calls that may be a part of the user's transaction. */
 export interface InTransaction extends CallOptions {
-  /** The user's transaction. The call needs no other connection then. */
+  /** The `query` function of the user's transaction. With it, the call needs no other connection. */
   readonly query?: DriverQuery | undefined;
 }
 
@@ -131,7 +143,7 @@ export interface InTransaction extends CallOptions {
  *   1,000 records and 4 MiB. An answer has up to 1,000 records, and ends with the record that takes it over 1 MiB.
  */
 export interface StreamEngine {
-  /** Such as `postgres`. */
+  /** The engine's name, such as `postgres`. */
   readonly name: string;
   readonly caps: StreamCapabilities;
   readonly groups: GroupEngine;
@@ -146,7 +158,7 @@ export interface StreamEngine {
    * @throws QuorateError with code `stream-full` beyond 1,000 streams, or a higher limit of the engine
    */
   open(definition: StreamDefinition, options?: InTransaction): Promise<StreamInfo>;
-  /** The first 1,000 streams by name. */
+  /** Lists the first 1,000 streams, sorted by name. */
   list(options?: CallOptions): Promise<readonly StreamInfo[]>;
   /**
    * Performs the appends in order, and returns the result of each. After an error, any of them may have been applied.
@@ -156,13 +168,17 @@ export interface StreamEngine {
    */
   append(stream: StreamInfo, appends: readonly Append[], options?: InTransaction): Promise<readonly Appended[]>;
   /**
-   * Records from an offset on, without waiting for any. A later read never shows a record below `next` that this one left out.
+   * Reads records from an offset on, without waiting for new records. A later read never shows a record below `next`
+   * that this read left out.
    *
    * @param from - above `end`, the page is empty and `next` is `from`
    * @throws `trimmed` if `from` is below `start`
    */
   read(stream: StreamInfo, partition: number, from: number, options?: CallOptions): Promise<RecordPage>;
-  /** By partition. `bytes` is about the sum of `recordBytes`; `null` if the engine does not know it. */
+  /**
+   * Returns the offsets and the size of each partition. `bytes` is about the sum of `recordBytes`; `null` if the engine
+   * does not know the size.
+   */
   bounds(stream: StreamInfo, options?: CallOptions): Promise<readonly (Bounds & { readonly bytes: number | null })[]>;
   /**
    * Returns an offset between `start` and `end`. Reading from it gives first the earliest record appended at or after
@@ -170,8 +186,9 @@ export interface StreamEngine {
    */
   offsetAt(stream: StreamInfo, partition: number, time: number, options?: CallOptions): Promise<number>;
   /**
-   * The records of a key in a versioned stream after a version, and the version that the key has. The cost must not grow with other keys.
-   * With `query` it also has what that transaction has appended, and offsets mean nothing.
+   * Reads the records of a key in a versioned stream after a version, and the key's current version. The cost must not
+   * grow with other keys. With `query`, the result includes the records that this transaction has appended, and its
+   * offsets are meaningless.
    *
    * @throws `keyErased`
    */
@@ -184,7 +201,10 @@ export interface StreamEngine {
   erase(stream: StreamInfo, partition: number, key: string, options?: CallOptions): Promise<void>;
   /** Raises `start` of a partition that is not versioned to `before`, or to `end` if that is lower. */
   trim(stream: StreamInfo, partition: number, before: number, options?: CallOptions): Promise<void>;
-  /** Removes some records that are beyond the limits, unless the server does that itself. Says whether more are left. */
+  /**
+   * Removes some records that are beyond the retention limits, unless the server does that itself. Returns whether more
+   * such records are left.
+   */
   sweep(stream: StreamInfo, options?: CallOptions): Promise<boolean>;
   /** Deletes a stream with its records. A stream that is already gone is not an error. */
   delete(stream: StreamInfo, options?: CallOptions): Promise<void>;
@@ -193,14 +213,14 @@ export interface StreamEngine {
    * may have missed an append, such as at the start.
    */
   watch(stream: StreamInfo, wake: (partition: number | null) => void): Cancel;
-  /** Closes what it opened. Later calls reject with code `closed`. Closing twice is harmless. */
+  /** Closes the resources that the engine opened. Later calls reject with code `closed`. Closing twice is harmless. */
   close(): Promise<void>;
 }
 
 /** A partition that one member of a group works on. */
 export interface Assignment {
   readonly partition: number;
-  /** Higher than that of each earlier owner. */
+  /** A fencing token, higher than that of every earlier owner of the partition. */
   readonly token: bigint;
   /** The offset at which the group continues; `null` if it has no position yet. */
   readonly offset: number | null;
@@ -226,27 +246,31 @@ export interface Assignment {
    * @throws QuorateError with code `not-held` once a later owner has begun; the reason of `signal`
    */
   commit(offset: number, isCopy?: boolean, passed?: Assignment['passed']): Promise<void>;
-  /** As `read` of the engine, but it waits for a page whose `next` is above `from`. @defaultValue `read` and `watch` of the engine */
+  /**
+   * Reads as the engine's `read` does, but waits for a page whose `next` is above `from`.
+   *
+   * @defaultValue `read` and `watch` of the engine
+   */
   read?(from: number, signal: AbortSignal): Promise<RecordPage>;
 }
 
 /** A process in a group. */
 export interface GroupMember {
   readonly id: string;
-  /** How long its partitions stay with it after it died. */
+  /** How long partitions stay with this member after it died, in milliseconds. */
   readonly ttlMs: number;
-  /** How long a partition that moves waits for `run`. */
+  /** How long a partition that moves waits for `run` to end, in milliseconds. */
   readonly drainMs: number;
   /**
    * With `from: 'end'`, the end offsets at the time this member joins. If it can, an engine keeps the first member's
    * offsets for partitions that have no position.
    */
   readonly starts?: ReadonlyMap<number, number> | undefined;
-  /** Gets failures in the background. */
+  /** Called with errors of background work. */
   readonly report: (error: unknown) => void;
   /**
-   * Works on a partition until `releasing` aborts. If it ends while the member still has the partition, it is called
-   * again. If it threw, the error is reported and there is a pause first.
+   * Works on a partition until `releasing` aborts. If the function ends while the member still has the partition, it is
+   * called again. If the function threw, the error is reported and there is a pause first.
    */
   readonly run: (assignment: Assignment) => Promise<void>;
 }
@@ -254,9 +278,9 @@ export interface GroupMember {
 /** A group as an engine stores it. */
 export interface StoredGroup {
   readonly isPaused: boolean;
-  /** The ids of its members. */
+  /** The ids of the group's members. */
   readonly members: readonly string[];
-  /** By partition. */
+  /** The group's offset and owner for each partition, indexed by partition number. */
   readonly partitions: readonly { readonly offset: number | null; readonly owner: string | null }[];
 }
 
@@ -280,7 +304,7 @@ export interface GroupEngine {
   }>;
   /** The names of the first 1,000 groups of a stream, sorted. */
   list(stream: StreamInfo, options?: CallOptions): Promise<readonly string[]>;
-  /** A group that was never used has no members and no offsets. */
+  /** Returns the members and offsets of a group. A group that was never used has no members and no offsets. */
   get(stream: StreamInfo, group: string, options?: CallOptions): Promise<StoredGroup>;
   /** Pauses or resumes a group. Members of a paused group work on no partitions. */
   setPaused(stream: StreamInfo, group: string, isPaused: boolean, options?: CallOptions): Promise<void>;
@@ -294,7 +318,7 @@ export interface GroupEngine {
     offsets: ReadonlyMap<number, number>,
     options?: CallOptions & { readonly id?: string },
   ): Promise<void>;
-  /** Forgets a group. @throws `groupInUse` */
+  /** Removes a group. @throws `groupInUse` */
   remove(stream: StreamInfo, group: string, options?: CallOptions): Promise<void>;
 }
 

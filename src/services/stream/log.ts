@@ -30,11 +30,11 @@ export function checkFrom(option: string, from: From): From {
   return Number.isFinite(time) ? from : checkPosition(option, from, "'start', 'end', a Date, or ");
 }
 
-/** A stream by its name. It is opened by the first call, and again after it was deleted. */
+/** A handle to a stream by name. The first call opens the stream, and so does the first call after it was deleted. */
 export class Log {
   readonly link: StreamLink;
   readonly name: string;
-  /** So that a thousand readers in a process cost the engine about as much as one. */
+  /** Merges equal requests, so that a thousand readers in a process cost the engine about as much as one reader. */
   readonly shared = new SharedRequests();
   readonly #wanted: Wanted;
   #opened: Opened | undefined;
@@ -45,7 +45,7 @@ export class Log {
     this.#wanted = wanted;
   }
 
-  /** One attempt to open it. @throws QuorateError with code `layout-differs` */
+  /** Makes one attempt to open the stream. @throws QuorateError with code `layout-differs` */
   async open(signal: AbortSignal): Promise<Opened> {
     if (this.#opened !== undefined) return this.#opened;
     const info = await this.#define({ signal });
@@ -58,7 +58,7 @@ export class Log {
     return this.noticing(opened, request(opened));
   }
 
-  /** An awaited request, repeated while the engine is away. */
+  /** Makes a request that the user awaits, and retries it while the engine is unavailable. */
   call<Result>(
     given: AbortSignal | undefined,
     request: (info: StreamInfo, signal: AbortSignal) => Promise<Result>,
@@ -85,18 +85,18 @@ export class Log {
     }
   }
 
-  /** The next call opens it again. */
+  /** Forgets the opened stream, so that the next call opens it again. */
   forget(): void {
     this.#opened?.sweeper.stop();
     this.#opened = undefined;
   }
 
-  /** One attempt, shared with other callers. */
+  /** Reads the bounds of the partitions in one attempt, shared with other callers. */
   bounds(info: StreamInfo, given: AbortSignal): ReturnType<StreamEngine['bounds']> {
     return this.shared.ask(`bounds ${info.id}`, given, (signal) => this.link.engine.bounds(info, { signal }));
   }
 
-  /** One attempt, shared with other callers. */
+  /** Reads a page in one attempt, shared with other callers. */
   read(info: StreamInfo, partition: number, from: number, given: AbortSignal): Promise<RecordPage> {
     return this.shared.ask(`read ${info.id} ${partition} ${from}`, given, (signal) =>
       this.link.engine.read(info, partition, from, { signal }),
@@ -108,7 +108,7 @@ export class Log {
   }
 
   /**
-   * The offsets of a place. One attempt.
+   * Resolves a starting point to offsets, in one attempt.
    *
    * @param partitions - those that are needed; by default all, or those that a position covers
    * @throws QuorateError with code `foreign-position`; InvalidOptionError

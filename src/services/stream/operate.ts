@@ -8,9 +8,9 @@ import type { Streams } from './streams.js';
 
 /** A stream with its groups. */
 export interface StreamCounts extends StreamInfo, Pick<StreamStatus, 'bounds'> {
-  /** How many records it keeps. Erased ones and other gaps between offsets may count. */
+  /** How many records the stream keeps. The count may include erased records and other gaps between offsets. */
   readonly records: number;
-  /** `null` where the engine does not know it. */
+  /** The size of the stream in bytes; `null` if the engine does not know the size. */
   readonly bytes: number | null;
   readonly groups: readonly GroupStatus[];
 }

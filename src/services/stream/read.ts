@@ -12,11 +12,16 @@ import { Trail } from './trail.js';
 
 /** Options of `read` and `readBatches`. */
 export interface ReadOptions extends CallOptions {
-  /** @defaultValue `'start'` */
+  /** Where reading begins. @defaultValue `'start'` */
   readonly from?: From | undefined;
   /** Reads only this partition. @defaultValue all, in turns: records are in order within each */
   readonly partition?: number;
-  /** Whether it waits for new records, also through outages. Otherwise it ends with those that were there at its start. @defaultValue `false` */
+  /**
+   * Whether the read waits for new records, even through outages. Otherwise the read ends after the records that
+   * existed when it started.
+   *
+   * @defaultValue `false`
+   */
   readonly follow?: boolean;
 }
 

@@ -8,7 +8,7 @@ import type { Position } from './position.js';
 
 /** A record to append. */
 export interface RecordDraft<Data = unknown> {
-  /** Stored as JSON. */
+  /** The record's data, stored as JSON. */
   readonly data: Data;
   /** Records with one key are in one partition, and are handled in order. Up to 255 bytes. @defaultValue none */
   readonly key?: string | null | undefined;
@@ -16,10 +16,10 @@ export interface RecordDraft<Data = unknown> {
    * The record's id, up to 255 bytes. Give one if your program may append the record again: a record with a known id is
    * dropped.
    *
-   * @defaultValue a new one
+   * @defaultValue a new id
    */
   readonly id?: string | undefined;
-  /** Up to 32 texts, of 8 KiB together. Names have letters, digits and `_.-`. @defaultValue none */
+  /** Up to 32 headers with string values, of 8 KiB in all. Names have letters, digits and `_.-`. @defaultValue none */
   readonly headers?: Readonly<Record<string, string>> | undefined;
 }
 
@@ -29,12 +29,12 @@ export interface StreamRecord<Data = unknown> {
   readonly key: string | null;
   readonly data: Data;
   readonly headers: Readonly<Record<string, string>>;
-  /** When it was appended, in milliseconds since the Unix epoch, by the clock of the engine. */
+  /** When the record was appended, in milliseconds since the Unix epoch, by the clock of the engine. */
   readonly time: number;
-  /** Its number among the records of its key, from 1; `null` unless the stream is versioned. */
+  /** The record's number among the records of its key, from 1; `null` unless the stream is versioned. */
   readonly version: number | null;
   readonly partition: number;
-  /** Grows within its partition, perhaps with gaps. */
+  /** The record's place in its partition. Offsets grow, perhaps with gaps. */
   readonly offset: number;
   /** The position from which to continue after this record. From `read`, it covers all partitions of that read. */
   readonly position: Position;

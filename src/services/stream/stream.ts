@@ -37,7 +37,7 @@ export interface ReadKeyOptions extends CallOptions {
 
 /** The status of a stream. */
 export interface StreamStatus extends StreamInfo {
-  /** By partition. `bytes` is `null` where the engine does not know it. */
+  /** The offsets and the size of each partition. `bytes` is `null` if the engine does not know the size. */
   readonly bounds: readonly (Bounds & { readonly bytes: number | null })[];
   /** The position after all records. */
   readonly end: Position;
@@ -83,8 +83,9 @@ export class Stream<Input = unknown, Data = Input> {
     options: AppendOptions & { readonly query: DriverQuery },
   ): Promise<AppendResult<null>>;
   /**
-   * Appends a record, or 1 to 1,000 of up to 4 MiB. Calls of one process keep their order, and share requests. After an error with the
-   * outcome `unknown` some records may be there: append them again with the same ids.
+   * Appends one record, or 1 to 1,000 records of up to 4 MiB in all. Calls of one process keep their order, and share
+   * requests. After an error with the outcome `unknown` some records may be stored: append them again with the same
+   * ids.
    *
    * @throws QuorateError with code `too-large`, `invalid-input`, `layout-differs`, `conflict`, `erased` or `stream-full`
    */
@@ -172,7 +173,7 @@ export class Stream<Input = unknown, Data = Input> {
     return new Group(this.#parts, checkGroupName(name));
   }
 
-  /** The names of its groups, up to 1,000. */
+  /** Lists the names of the stream's consumer groups, up to 1,000. */
   async groups(options?: CallOptions): Promise<readonly string[]> {
     const { groups } = this.#log.link.engine;
     return this.#log.call(signalOf('groups', options), (info, signal) => groups.list(info, { signal }));

@@ -28,7 +28,12 @@ export interface StreamOptions<Schema extends StandardSchema = StandardSchema> {
    * @defaultValue 1 for a new stream
    */
   readonly partitions?: number;
-  /** Counts the records of each key, for `expected`, `readKey`, `erase` and aggregates. It cannot change. @defaultValue `false` for a new stream */
+  /**
+   * Whether the stream numbers the records of each key, as `expected`, `readKey`, `erase` and aggregates require. It
+   * cannot be changed later.
+   *
+   * @defaultValue `false` for a new stream
+   */
   readonly versioned?: boolean;
   /**
    * The size limit, in bytes. Beyond it the oldest records are removed, even if unread. A versioned stream refuses

@@ -2,7 +2,10 @@ import { trace, tracingChannel, type TracedWork } from '../../io/requests/traced
 import type { NewRecord } from './engine.js';
 import type { StreamRecord } from './record.js';
 
-/** What subscribers of the tracing channel `quorate:stream-append` get: the records of one call, until they are stored. */
+/**
+ * The event of the tracing channel `quorate:stream-append`. It covers the records of one call, and ends when they are
+ * stored.
+ */
 export interface TracedAppend extends TracedWork {
   readonly stream: string;
   readonly ids: readonly string[];
@@ -15,7 +18,7 @@ export interface TracedAppend extends TracedWork {
   traceparent?: string;
 }
 
-/** What subscribers of the tracing channel `quorate:stream-handle` get: one attempt of a consumer at a record. */
+/** The event of the tracing channel `quorate:stream-handle`. It covers one attempt of a consumer to handle a record. */
 export interface TracedHandling extends TracedWork {
   readonly stream: string;
   readonly group: string;

@@ -8,7 +8,7 @@ import type { BranchFence } from './fence.js';
 export interface BranchContext {
   /** The id of the transaction. */
   readonly transaction: string;
-  /** The branch: unique within the transaction, and the same when its work is repeated. */
+  /** The name of the branch: unique within the transaction, and the same when the branch's work is repeated. */
   readonly branch: string;
   /**
    * Aborts when the transaction aborts, or when the coordinator stops. After a stop the work is repeated later, perhaps

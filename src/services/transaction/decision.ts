@@ -7,7 +7,10 @@ import type { TransactionHistory, TransactionState } from './store/store.js';
  * result of its `get`: the steps show which branches failed.
  */
 export interface DecisionStore {
-  /** Resolves with `null` for a transaction that it does not know: it was aborted, or has ended everywhere. */
+  /**
+   * Returns the state of a transaction. Resolves with `null` for an unknown transaction, which was aborted or has ended
+   * everywhere.
+   */
   get(transaction: string): Promise<{ readonly state: TransactionState } | null>;
 }
 

@@ -13,7 +13,7 @@ import { checkName, SqlTable, tableOf } from '../../io/sql/table.js';
 export interface FencedOperation {
   /** The id of the transaction that spans several services. */
   readonly transaction: string;
-  /** The part of it that this service does, such as `debit`. */
+  /** The part of the transaction that this service does, such as `debit`. */
   readonly branch: string;
   /** What is done with the branch, such as `try`, `confirm` or `cancel`. */
   readonly operation: string;
@@ -31,7 +31,7 @@ export type FenceVerdict = 'first' | 'repeated' | 'empty' | 'late';
 /** What {@link BranchFence.run} resolves with. */
 export interface FenceAnswer<Result> {
   readonly verdict: FenceVerdict;
-  /** What the work returned when it was done, now or earlier; `undefined` if it was not. */
+  /** What the work returned, in this call or an earlier call; `undefined` if the work was not done. */
   readonly result: Result | undefined;
 }
 
@@ -40,13 +40,14 @@ const MAX_LIKELY_LENGTH = 100;
 
 /** Options of a {@link BranchFence}. */
 export interface BranchFenceOptions {
-  /** The table of the fence. @defaultValue `'quorate_fence'` */
+  /** The name of the fence's table. @defaultValue `'quorate_fence'` */
   readonly table?: string;
 }
 
 /**
- * Lets each operation of a distributed transaction happen at most once in a database, in whatever order calls arrive, and however often. It
- * inserts a row with the names of the operation in the same transaction as the work. The first one wins; others wait for it.
+ * Lets each operation of a distributed transaction happen at most once in a database, even if calls are repeated or
+ * reordered. The fence inserts a row that identifies the operation, in the same transaction as the work. The first call
+ * wins, and concurrent calls wait for it.
  */
 export class BranchFence {
   readonly database: Database;
@@ -96,7 +97,7 @@ export class BranchFence {
     return this.#table.name;
   }
 
-  /** Creates the table unless it is there. */
+  /** Creates the fence's table if it is missing. */
   createTable(): Promise<void> {
     return this.#table.create();
   }
@@ -222,7 +223,7 @@ export class BranchFence {
     );
   }
 
-  /** The operations of a transaction that have committed. Waits for none. @internal */
+  /** Lists the operations of a transaction that have committed. Does not wait for open operations. @internal */
   async doneIn(transaction: string): Promise<FencedOperation[]> {
     const text = `SELECT branch, operation FROM ${this.table} WHERE transaction_id = $1 AND inserted_by = operation`;
     const rows = await this.database.connection((query) => statement(this.database.dialect, text)(query, transaction));
@@ -230,9 +231,9 @@ export class BranchFence {
   }
 
   /**
-   * Deletes rows that are older than `olderThanMs`, at most `limit` of them. Keep them longer than any call can be repeated.
+   * Deletes up to `limit` rows that are older than `olderThanMs`. Keep rows for longer than any call can be repeated.
    *
-   * @returns how many were deleted: call it again while it is `limit`
+   * @returns the number of deleted rows; call again while that number equals `limit`
    */
   clean(olderThanMs: number, limit = 1000): Promise<number> {
     return this.#table.clean(olderThanMs, limit);

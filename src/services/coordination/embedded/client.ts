@@ -18,7 +18,7 @@ import type { StoreStatus } from './service.js';
 import { storeState } from './state.js';
 import { WATCH_MS } from './watch-hub.js';
 
-/** Options of {@link openStoreClient}: those of `openClient`, without a state. */
+/** Options of {@link openStoreClient}: the options of `openClient`, except `state`. */
 export type StoreClientOptions = Omit<ClientOptions<typeof storeState>, 'state'>;
 
 /** A client of an embedded store. Made by {@link openStoreClient}. */

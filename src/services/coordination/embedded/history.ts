@@ -15,11 +15,11 @@ export interface HistoryReader {
   bytesOf(revision: number): number;
 }
 
-/** The changes of the last revisions. */
+/** The changes of the most recent revisions. */
 export interface History extends HistoryReader {
-  /** Adds a revision, whose rows are frozen. Returns how many bytes it takes. */
+  /** Adds a revision, whose rows are frozen. Returns the size of the revision in bytes. */
   add(revision: number, changes: Changes): number;
-  /** Forgets a revision that it has. Returns how many bytes it took. */
+  /** Removes a revision, which must be in the history. Returns the size of the revision in bytes. */
   forget(revision: number): number;
 }
 

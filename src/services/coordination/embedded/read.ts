@@ -2,10 +2,10 @@ import type { Changes } from './history.js';
 import { headOf, places, type ReadableStore, type Row } from './rows.js';
 import { refusal } from './write.js';
 
-/** Which keys are asked for. */
+/** The range of keys to read. */
 export interface KeyRange {
   readonly from: string;
-  /** The key before which it ends. @defaultValue none: it goes on to the last key */
+  /** The end of the range, exclusive. @defaultValue none: the range includes the last key */
   readonly to?: string;
 }
 

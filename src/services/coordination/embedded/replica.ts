@@ -36,7 +36,7 @@ export type WithoutState<Options> = Omit<
   'state' | 'onRequest' | 'onWarning' | 'replicate' | 'revertTo' | 'maxApplyDelayMs'
 >;
 
-/** Options of {@link openStoreReplica}: those of `openReplica`, without a state. */
+/** Options of {@link openStoreReplica}: the options of `openReplica`, except `state`. */
 export type StoreReplicaOptions = WithoutState<ReplicaOptions<typeof storeState>> & StoreLimits;
 
 /** A member of a replicated store. Offers the store's methods and access to the cluster member. */

@@ -8,7 +8,7 @@ import type { storeState } from './state.js';
 import type { Operation, Transaction } from './transaction.js';
 import { MAX_BYTES } from './write.js';
 
-/** The limit of a store. */
+/** The size limit of an embedded store. */
 export interface StoreLimits {
   /**
    * How many bytes keys and values may take, counting 100 more for each key; at most 2 GiB. Beyond it, writes that add

@@ -27,7 +27,7 @@ export interface Head {
   readonly keeper: number;
 }
 
-/** A lease: what it is called, and how long it lives. */
+/** A lease: its id and its TTL in milliseconds. */
 export type Lease = readonly [id: string, ttlMs: number];
 
 /** What a store is made of. */

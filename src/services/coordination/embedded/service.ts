@@ -42,9 +42,11 @@ export interface StoreStatus {
 
 /** Statistics of one member's local copy of a store. */
 export interface StoreContents extends Pick<StoreStatus, 'revision' | 'keys' | 'leases' | 'bytes' | 'maxBytes'> {
-  /** Keys that end with their lease: locks that are held or waited for, leaders, registered services. */
+  /**
+   * The number of keys that are deleted when their lease ends: held or awaited locks, leaders and registered services.
+   */
   readonly leasedKeys: number;
-  /** Watches that wait for a change on this member. */
+  /** The number of watches that wait for a change on this member. */
   readonly watches: number;
 }
 

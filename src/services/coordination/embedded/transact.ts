@@ -28,7 +28,7 @@ export type StoreStep =
 
 /** An atomic transaction: runs the steps of `then` if all conditions hold, and those of `else` otherwise. */
 export interface StoreTransaction {
-  /** All must hold. @defaultValue none */
+  /** The conditions, all of which must hold. @defaultValue none */
   readonly if?: readonly StoreCondition[];
   /** The steps to run if all conditions hold. Each key may be written only once. */
   readonly then: readonly StoreStep[];

@@ -2,8 +2,8 @@ import type { KeyRow, RangeResult } from '../embedded/read.js';
 import type { OperationResult, TransactionResult } from '../embedded/transaction.js';
 
 /**
- * An answer with the fields of etcd's `.proto` file, in their order, ready to be written as JSON or as Protobuf. Bytes are binary texts,
- * and the ids of leases are decimal texts.
+ * A response with the fields of etcd's `.proto` file, in their order, ready to be written as JSON or as Protobuf. Bytes
+ * are binary strings, and lease ids are decimal strings.
  */
 export interface Answer {
   readonly header: { readonly revision: number };

@@ -6,9 +6,9 @@ export function malformed(message: string): QuorateError {
   return new QuorateError('malformed', `etcdserver: ${message}`);
 }
 
-/** An error as clients of etcd get it. */
+/** An error in the form that etcd clients receive. */
 export interface Refusal {
-  /** A status of gRPC. */
+  /** A gRPC status code. */
   readonly code: number;
   readonly text: string;
 }

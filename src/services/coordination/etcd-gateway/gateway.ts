@@ -14,7 +14,7 @@ import { JsonFields, parseObjects, toJson } from './json.js';
 import { toWatchRequest, type WatchStreamRequest } from './requests.js';
 import { WatchStream } from './watch-stream.js';
 
-/** Answers a request of an HTTP server. */
+/** The request handler of the etcd gateway, for an HTTP server. */
 export type GatewayHandler = (request: Request) => Promise<Response>;
 
 /** The largest body, in bytes: base64 and JSON add to a request. */

@@ -21,7 +21,7 @@ export interface GatewayOptions {
   readonly token?: Token | undefined;
 }
 
-/** Decides who is answered. */
+/** Decides which requests the gateway answers. */
 export class Guard {
   readonly #hosts: Hosts;
   readonly #tokens: Tokens;
@@ -56,7 +56,7 @@ export class Guard {
     throw new QuorateError('wrong-host', `the gateway refuses requests for the host ${host}; ${remedy}`);
   }
 
-  /** Whether a text is a token. Clients of etcd send it without `Bearer`. */
+  /** Returns whether a string is a valid token. etcd clients send the token without `Bearer`. */
   async accepts(text: string): Promise<boolean> {
     const given = text.replace(/^Bearer /i, '');
     if (!this.#accepted.has(given) && (await this.#tokens.ownerOf(`Bearer ${given}`)) !== null)

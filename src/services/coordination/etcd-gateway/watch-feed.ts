@@ -9,7 +9,9 @@ import { unlessRefused } from '../errors.js';
 import type { CoordinationStore } from '../store.js';
 import { retryWatch } from '../waits.js';
 
-/** A change, with the row that was there before its revision: `undefined` where {@link WatchFeed.rowBefore} must read that. */
+/**
+ * A change of a key, with the key's previous row. That row is `undefined` if {@link WatchFeed.rowBefore} must read it.
+ */
 export type WatchEvent = readonly [key: string, revision: number, row: Row | null, before?: Row | null | undefined];
 
 /** The changes of all keys up to a revision; `null` when some of them are forgotten. */

@@ -21,9 +21,12 @@ import { StreamEnds } from './streams.js';
 
 /** Options of {@link openEtcdServer}. Clients of gRPC send the `token` as the password of any user. */
 export interface EtcdServerOptions extends GatewayOptions, ReportOptions {
-  /** Where it listens, such as `{ host: '127.0.0.1', port: 2379 }`. Any host but loopback needs `token` or `tls.ca`. */
+  /**
+   * The address to listen on, such as `{ host: '127.0.0.1', port: 2379 }`. Any host but loopback needs `token` or
+   * `tls.ca`.
+   */
   readonly listen: HostPort;
-  /** Its certificate and key; with `ca`, clients need a certificate too. @defaultValue none: plain text */
+  /** The server's certificate and key. With `ca`, clients need a certificate too. @defaultValue none: plain text */
   readonly tls?: GrpcTlsOptions | undefined;
   /**
    * The cluster name. `cluster_id` in responses is a hash of it. Give all members the same name.
@@ -33,11 +36,11 @@ export interface EtcdServerOptions extends GatewayOptions, ReportOptions {
   readonly cluster?: string | undefined;
 }
 
-/** A port that answers clients of etcd. Made by {@link openEtcdServer}. */
+/** A server that answers etcd clients. Made by {@link openEtcdServer}. */
 export interface EtcdServer extends AsyncDisposable {
-  /** The port on which it listens. */
+  /** The port on which the server listens. */
   readonly port: number;
-  /** The same as `host:port`. */
+  /** The server's address, as `host:port`. */
   readonly address: string;
   /** Replaces the certificates for new connections. @throws InvalidOptionError */
   setTls(tls: GrpcTlsOptions): void;

@@ -47,7 +47,10 @@ export class StreamEnds {
 /** How many requests of a stream are read ahead. */
 export const MAX_BATCH = 1000;
 
-/** The requests of a stream in batches: all that came while the last one was answered. */
+/**
+ * Yields the requests of a stream in batches. A batch holds the requests that arrived while the previous batch was
+ * handled.
+ */
 export async function* inBatches(
   requests: AsyncIterable<Fields>,
   clock: Clock,

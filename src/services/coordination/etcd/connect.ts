@@ -14,7 +14,7 @@ export interface EtcdOptions extends ServerStoreOptions {
    * @defaultValue `'http://127.0.0.1:2379'`
    */
   readonly endpoints?: string | readonly string[];
-  /** The user, where etcd has authentication. @defaultValue none */
+  /** The user name, if etcd has authentication enabled. @defaultValue none */
   readonly username?: string;
   readonly password?: string;
   /** The prefix of all keys in etcd. Stores with different prefixes share no data. @defaultValue `''` */

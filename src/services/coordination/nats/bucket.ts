@@ -15,17 +15,17 @@ export interface Message {
 
 /** How a message is written. */
 export interface WriteOptions {
-  /** Writes only if the last message of the subject has this sequence; 0: only if there is none. */
+  /** Writes only if the subject's last message has this sequence number; 0: only if the subject has no message. */
   readonly expected?: number | undefined;
   readonly headers?: MsgHdrs | undefined;
 }
 
-/** What a bucket is like. */
+/** The configuration and state of a bucket. */
 export interface BucketState {
   readonly config: StreamConfig;
-  /** When it was made. Servers may name another time after a restart. */
+  /** When the bucket was created. Servers may report a different time after a restart. */
   readonly created: string;
-  /** The sequence of the last message of all. */
+  /** The sequence number of the bucket's last message. */
   readonly last: number;
   readonly bytes: number;
   /** The keys that were asked for. */

@@ -18,7 +18,7 @@ import { loginOf } from './login.js';
 
 /** Options of {@link connectNats}. */
 export interface NatsOptions extends ServerStoreOptions {
-  /** Where the servers are, such as `['nats://host:4222']`. They run with JetStream. */
+  /** The URLs of the servers, such as `['nats://host:4222']`. JetStream must be enabled on the servers. */
   readonly servers: string | readonly string[];
   /** The name of the user. @defaultValue none */
   readonly username?: string;

@@ -15,7 +15,7 @@ import type { StoreLimits } from '../embedded/room.js';
 import { storeState } from '../embedded/state.js';
 import { defaultMaxBytes } from './heap.js';
 
-/** Options of {@link openStore}: those of `openMember`, without a state. */
+/** Options of {@link openStore}: the options of `openMember`, except `state`. */
 export type OpenStoreOptions = WithoutState<MemberOptions<typeof storeState>> & StoreLimits;
 
 /**
@@ -37,7 +37,7 @@ export async function openStore(options: OpenStoreOptions | InStatefulSet<OpenSt
   return Object.assign(store, { close: () => close().finally(release) });
 }
 
-/** Options of {@link connectStore}: those of `connect`, without a state. */
+/** Options of {@link connectStore}: the options of `connect`, except `state`. */
 export type ConnectStoreOptions = Omit<ConnectOptions<typeof storeState>, 'state'>;
 
 /** A client of a store over TCP. Made by {@link connectStore}. */

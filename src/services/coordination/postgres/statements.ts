@@ -5,7 +5,7 @@ import { unlessRefused } from '../errors.js';
 import type { ServerSettings } from '../server.js';
 import { isCollision, storeError } from './errors.js';
 
-/** A value of a statement: a text for all types but bytes. */
+/** A parameter of a statement: bytes, `null`, or a string for every other type. */
 export type PostgresValue = string | Uint8Array | null;
 
 /** A row of a result, by the names of its columns. */

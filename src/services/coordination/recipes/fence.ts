@@ -5,9 +5,9 @@ import { checkOptions } from '../../../base/core/options.js';
 export interface Fenced {
   /** The engine that gave the token. */
   readonly engine: string;
-  /** Which cluster of that engine. @defaultValue unknown */
+  /** Identifies the cluster that issued the token. @defaultValue unknown */
   readonly cluster?: string | undefined;
-  /** The token; as a text, when it was sent as JSON. */
+  /** The fencing token. It is a string if it was sent as JSON. */
   readonly token: bigint | string;
   /** Whether others may hold the lock at the same time, as readers do. @defaultValue `false` */
   readonly isShared?: boolean;
@@ -20,7 +20,7 @@ export interface FenceState {
   readonly cluster?: string;
   /** The highest token of an exclusive lock. */
   readonly exclusive: string;
-  /** The highest token of all. */
+  /** The highest token of any lock, shared or exclusive. */
   readonly highest: string;
 }
 
@@ -41,7 +41,7 @@ export class Fence {
   #highest = 0n;
 
   /**
-   * @param stored - the `state` of an earlier one; `null` for none
+   * @param stored - the `state` of an earlier fence; `null` to start without tokens
    * @throws InvalidOptionError
    */
   constructor(stored: FenceState | null = null) {

@@ -25,7 +25,7 @@ export interface Grant extends Guard, AsyncDisposable {
   readonly engine: string;
   /** Identifies the engine's cluster, if known. Tokens of different clusters cannot be compared. */
   readonly cluster?: string | undefined;
-  /** Whether others may hold it at the same time, as readers do. */
+  /** Whether other processes may hold the lock at the same time, as readers do. */
   readonly isShared: boolean;
   /**
    * The time, by the store's clock, until which the lock is certainly held. It advances while the owner is alive. The

@@ -76,7 +76,7 @@ export class IdBlocks {
   }
 
   /**
-   * The next number.
+   * Returns the next unique number.
    *
    * @throws whatever {@link IdBlocks.take} throws, when a new block is needed
    */
@@ -101,7 +101,7 @@ export class IdBlocks {
   }
 
   /**
-   * Takes a whole block.
+   * Reserves a whole block of numbers, and returns its range.
    *
    * @throws QuorateError with code `unavailable` or `timeout` when the engine does not answer: call it again, no number is given twice
    * @throws QuorateError with code `went-back` when the store has lost numbers that it gave

@@ -9,7 +9,7 @@ import type { QueueLock } from './queue-lock.js';
 export class HeldLocks implements AsyncDisposable {
   /** The grants, in the order in which the locks were passed to `lockAll`. */
   readonly grants: readonly Grant[];
-  /** Aborts when one of them is lost. */
+  /** Aborts when any of the locks is lost. */
   readonly signal: AbortSignal;
   readonly #unlink: () => void;
 
@@ -32,7 +32,7 @@ export class HeldLocks implements AsyncDisposable {
     await Promise.all(this.grants.map((grant) => grant.release()));
   }
 
-  /** As `release`. */
+  /** The same as `release`. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.release();
   }
@@ -42,7 +42,7 @@ export class HeldLocks implements AsyncDisposable {
  * Acquires several locks of one store. All callers take the locks in the same order, so they cannot deadlock each
  * other.
  *
- * @throws TimeoutError with outcome `failed` after `timeoutMs`: then none is held
+ * @throws TimeoutError with outcome `failed` after `timeoutMs`: no lock is held then
  * @throws InvalidOptionError for a lock that is given twice
  */
 export function lockAll(locks: Iterable<QueueLock>, options: LockOptions = {}): Promise<HeldLocks> {

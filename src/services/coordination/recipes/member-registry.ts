@@ -64,7 +64,11 @@ export class MemberRegistry implements ServiceRegistry {
     }
   }
 
-  /** The instances of a service, by address, as this member knows them. O(members). @throws ClosedError when the membership is closed */
+  /**
+   * Lists the instances of a service that this member knows, sorted by address. O(members).
+   *
+   * @throws ClosedError when the membership is closed
+   */
   async list(service: string, options: CallOptions = {}): Promise<readonly RegisteredInstance[]> {
     signalOf('list', options);
     return this.#instances(prefixOf(service));

@@ -17,7 +17,11 @@ import { sharedSession } from './shared-session.js';
 
 /** Options of {@link NodeNumbers}. A number is held like a lock. */
 export interface NodeNumbersOptions extends OwnerOptions {
-  /** How many numbers there are, from 0; 1 to 65,536. @defaultValue 1024: the 10 bits that Snowflake ids have for them */
+  /**
+   * How many numbers are available; 1 to 65,536. The numbers start at 0.
+   *
+   * @defaultValue 1024: a Snowflake id has 10 bits for the node number
+   */
   readonly count?: number;
 }
 

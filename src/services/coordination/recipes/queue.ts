@@ -79,10 +79,10 @@ interface JoinOptions extends PlaceKind {
 /** Places that are taken here get numbers, so that each has a name of its own. */
 let places = 0;
 
-/** A queue in a store: its places have the order in which they were taken, and last as long as their owners live. */
+/** A queue of waiters in a store. Places are ordered by when they were taken, and last as long as their owners live. */
 export class Queue {
   readonly store: CoordinationStore;
-  /** What all its keys begin with. */
+  /** The prefix of all keys of the queue. */
   readonly prefix: string;
   readonly report: Report;
   readonly #ttlMs: number;
@@ -102,7 +102,7 @@ export class Queue {
     this.report = reporterOf(store, options, LOCK_FAILED);
   }
 
-  /** Takes the last place and does something there. The place is given up if that fails. */
+  /** Joins the end of the queue and runs `action`. Leaves the queue if `action` fails. */
   async join<Result>(
     action: (turn: Turn) => Promise<Result>,
     given?: AbortSignal,
@@ -153,7 +153,8 @@ export class Queue {
   }
 
   /**
-   * As `join`, for what takes long: waits while the store is away, and begins again, at the end of the queue, when the place is lost.
+   * As `join`, for long waits: waits through outages of the store, and rejoins at the end of the queue if the place is
+   * lost.
    *
    * @throws QuorateError with code `unavailable` or `timeout` when the store has never answered
    */
@@ -161,12 +162,12 @@ export class Queue {
     return retryWhenLost(this.store, signal, () => this.join(action, signal, { ...kind, waits: true, linesUp: true }));
   }
 
-  /** Who stands first. */
+  /** Returns the owner of the first place, or `null` if the queue is empty. */
   async first(signal?: AbortSignal): Promise<Holder | null> {
     return (await this.holders(signal)).at(-1) ?? null;
   }
 
-  /** Who stands in it, from the last to the first. */
+  /** Returns the owners of all places, from the last to the first. */
   async holders(signal?: AbortSignal): Promise<Holder[]> {
     const { entries } = await this.store.list(this.prefix, { signal });
     const holders = entries.map(({ key, revision, text }) => ({ key, token: revision, owner: text }));

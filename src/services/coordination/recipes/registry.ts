@@ -20,7 +20,7 @@ import { stoppable } from './stoppable.js';
  * reported, by default in the same way as the store's errors.
  */
 export interface RegistryOptions extends ReportOptions {
-  /** How long others find an instance whose process died, in milliseconds. @defaultValue 15,000, as for locks */
+  /** How long an instance stays listed after its process died, in milliseconds. @defaultValue 15,000, as for locks */
   readonly ttlMs?: number;
 }
 
@@ -68,7 +68,7 @@ export class Registry implements ServiceRegistry {
     return Registration.open(this.#store, instance, given, signalOf('register', options));
   }
 
-  /** The instances of a service, by address. */
+  /** Lists the instances of a service, sorted by address. */
   async list(service: string, options?: CallOptions): Promise<readonly RegisteredInstance[]> {
     const { entries } = await this.#store.list(prefixOf(service), { signal: signalOf('list', options) });
     return new Instances().replace(entries).list();

@@ -25,7 +25,7 @@ export class Semaphore {
   readonly #line: QueueLock;
 
   /**
-   * @param permits - how many there are: the same number in all processes
+   * @param permits - the number of permits; use the same number in all processes
    * @throws InvalidOptionError
    * @throws QuorateError with code `no-fencing` on an engine without tokens
    */

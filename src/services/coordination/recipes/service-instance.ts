@@ -6,13 +6,16 @@ import { parseObject } from './json.js';
 
 /** A process that offers a service. */
 export interface ServiceInstance {
-  /** Where it listens, as balancers name it: `10.0.0.7:80`, `[2001:db8::7]:80` or `a.example:80`. */
+  /**
+   * The address on which the instance listens, in the form that balancers use: `10.0.0.7:80`, `[2001:db8::7]:80` or
+   * `a.example:80`.
+   */
   readonly address: string;
-  /** Its share of the requests relative to others, from 0. @defaultValue 1 */
+  /** The instance's share of the requests, relative to other instances; 0 or more. @defaultValue 1 */
   readonly weight?: number;
   /** The zone in which the instance runs. @defaultValue unknown */
   readonly zone?: string;
-  /** Which version of the program it runs. @defaultValue unknown */
+  /** The version of the program that the instance runs. @defaultValue unknown */
   readonly version?: string;
   /** Any other data for clients. @defaultValue nothing */
   readonly metadata?: Readonly<Record<string, string>>;
@@ -73,7 +76,7 @@ export function parseInstance(text: string): RegisteredInstance | null {
 export interface ServiceRegistry {
   /** Registers an instance of a service, for as long as its process lives. @throws InvalidOptionError */
   register(service: string, instance: ServiceInstance, options?: CallOptions): Promise<ServiceRegistration>;
-  /** The instances of a service, by address. */
+  /** Lists the instances of a service, sorted by address. */
   list(service: string, options?: CallOptions): Promise<readonly RegisteredInstance[]>;
   /** Yields all instances of a service, and again after changes. Changes that arrive together give one list. */
   watch(service: string, options?: CallOptions): AsyncIterableIterator<readonly RegisteredInstance[]>;
@@ -88,7 +91,7 @@ export interface ServiceRegistry {
 export interface ServiceRegistration extends AsyncDisposable {
   /** The instance as other processes see it. */
   readonly instance: RegisteredInstance;
-  /** Whether others can find it now, as far as this process knows. */
+  /** Whether other processes can find the instance now, as far as this process knows. */
   readonly isRegistered: boolean;
   /**
    * Changes the registered instance. Each field that is given is replaced, `metadata` as a whole. `isDraining: false`

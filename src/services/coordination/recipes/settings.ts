@@ -14,12 +14,12 @@ import { signalOf } from '../waits.js';
 import { parseObject, toJson } from './json.js';
 import { stoppable } from './stoppable.js';
 
-/** Settings as they were at one time. */
+/** One version of the settings. */
 export interface SettingsVersion<Value> {
   /** The number of changes so far. Version 0 is the option `initial`. */
   readonly version: number;
   readonly value: Value;
-  /** When they were set, in milliseconds since 1970, by the clock of the process that set them. */
+  /** When this version was set, in milliseconds since 1970, by the clock of the process that set it. */
   readonly changedAt: number;
   /** The reason for the change, for people to read. */
   readonly note: string;
@@ -27,9 +27,9 @@ export interface SettingsVersion<Value> {
 
 /** Local storage for this process's copy of the settings, such as a file. */
 export interface SettingsCache {
-  /** Returns the text that was saved last, or `null` if there is none. */
+  /** Returns the string that was saved last, or `null` if nothing was saved. */
   load(): string | null | Promise<string | null>;
-  /** Replaces the saved text. May return a promise. */
+  /** Replaces the saved string. May return a promise. */
   save(text: string): unknown;
 }
 
@@ -225,7 +225,7 @@ export class Settings<Value> {
    * Yields the current settings, then each change. Changes that `check` refuses are skipped, so that one mistake does
    * not stop all processes. Starts from the cache if the store is unavailable.
    *
-   * @throws what `check` throws for the first settings: the process has none to go on with
+   * @throws what `check` throws for the first settings: the process has no earlier settings to use instead
    */
   watch(options: CallOptions = {}): AsyncIterableIterator<SettingsVersion<Value>> {
     return stoppable(signalOf('watch', options), (signal) => this.#follow(signal));

@@ -47,7 +47,7 @@ export class ScriptClient {
   readonly #closed = new AbortController();
   #isListening = false;
 
-  /** @param keys - those that each call has. The first is also the name of the channel. */
+  /** @param keys - the Redis keys that each call passes. The first key is also the name of the channel. */
   constructor(Redis: RedisClient, settings: ScriptSettings, lua: string, keys: readonly string[]) {
     const { clock, callTimeoutMs } = settings;
     const tell = (message: string | null): void => this.#listeners.forEach((listener) => listener(message));
@@ -75,7 +75,7 @@ export class ScriptClient {
     }
   }
 
-  /** By which of its settings the server may lose data. @param what - such as `jobs` */
+  /** Describes the settings of the server that may cause data loss. @param what - such as `jobs` */
   risks(what: string): Promise<readonly string[]> {
     return this.#calls.run(undefined, async (signal) => {
       const policy = await this.#connections.evictionPolicy(signal);

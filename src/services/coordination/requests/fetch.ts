@@ -4,7 +4,7 @@ import { InvalidOptionError, isQuorateError, QuorateError } from '../../../base/
 import { reasonOf } from '../../../base/core/reason.js';
 import { unavailableError } from '../errors.js';
 
-/** What sends requests: `fetch` of the platform, or one like it. */
+/** A function that sends HTTP requests: the platform's `fetch`, or a compatible function. */
 export type Fetch = (url: string, init: RequestInit) => Promise<Response>;
 
 /** That of the platform, as it is at each call: programs replace it, for instance in tests. */

@@ -25,7 +25,7 @@ export interface SqlStoreOptions extends StoreOptions {
   readonly pollMs?: number;
   /** How long a call may take, in milliseconds. @defaultValue 5000 */
   readonly callTimeoutMs?: number;
-  /** @defaultValue `systemClock` */
+  /** The clock for sessions, pauses and time limits. @defaultValue `systemClock` */
   readonly clock?: Clock;
 }
 
@@ -33,7 +33,7 @@ export interface SqlStoreOptions extends StoreOptions {
 export interface SqlStore extends CoordinationStore {
   /** The statements that create the tables, for your own migrations. */
   readonly schema: readonly string[];
-  /** Creates the tables unless they are there. The first call that needs them does so too. */
+  /** Creates the tables if they are missing. The first call that needs the tables also creates them. */
   createTables(): Promise<void>;
 }
 

@@ -8,15 +8,15 @@ import type { EngineTls } from '../tls.js';
 import { CONNECTION_LOSS } from './errors.js';
 import type { Address, ConnectionManager, Failure } from './load.js';
 
-/** What the package is adapted with. */
+/** Options of the adapter for the ZooKeeper client package. */
 export interface DriverOptions {
   readonly tls: EngineTls | null;
   /** Whether the session has a connection. */
   readonly isConnected: () => boolean;
-  /** Gets why a connection has ended without a session. */
+  /** Called with the reason when a connection ends without a session. */
   readonly onRefused: (error: Error) => void;
   readonly onWrongServer: () => void;
-  /** Gets what fails outside of calls. */
+  /** Called with errors that occur outside of calls. */
   readonly report: Report;
 }
 

@@ -8,7 +8,9 @@ export const EMPTY = Buffer.alloc(0);
 /** The revision of a node; `0n` for none. */
 export const revisionOf = (stat: Stat | null | undefined): bigint => stat?.mzxid.readBigUInt64BE() ?? 0n;
 
-/** The requests of one call. Each resolves with `null` when the nodes are not as it expects them. */
+/**
+ * The znode requests of one call. A request resolves with `null` if the znodes are not in the state that it expects.
+ */
 export class Nodes {
   readonly #connection: Connection;
   readonly #signal: AbortSignal;
@@ -45,7 +47,7 @@ export class Nodes {
     return this.#connection.ask(this.#signal, (client, done) => client.create(path, EMPTY, access, mode, done));
   }
 
-  /** Fails for a node with others below it. @param version - `-1` for any */
+  /** Removes a znode. Fails if the znode has children. @param version - `-1` for any */
   remove(path: string, version: number): Promise<[] | null> {
     return this.#connection.ask(this.#signal, (client, done) => client.remove(path, version, done));
   }
@@ -60,7 +62,10 @@ export class Nodes {
     return answer === null ? null : revisionOf(answer[0].find(({ stat }) => stat !== undefined)?.stat);
   }
 
-  /** The nodes above one that is not there, as far as they are missing too, and itself. Looks no higher: the user may have no rights there. */
+  /**
+   * Returns the missing ancestors of a missing znode, followed by the znode itself. Stops at the first ancestor that
+   * exists, since the user may have no rights above it.
+   */
   async missing(path: string): Promise<string[]> {
     const above = path.slice(0, path.lastIndexOf('/'));
     if (above === '' || (await this.stat(above)) !== null) return [path];

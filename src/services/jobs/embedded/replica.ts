@@ -14,10 +14,10 @@ import { jobsState, type JobsLimits, type JobsState } from './state.js';
 /** The group of the queues, so that another state can use the same transport and journal. */
 export const GROUP = 'jobs';
 
-/** Options of {@link openJobsReplica}: those of `openReplica` without a state, and those of `Jobs`. */
+/** Options of {@link openJobsReplica}: the options of `Jobs`, and those of `openReplica` except `state`. */
 export type JobsReplicaOptions = WithoutState<ReplicaOptions> & JobsOptions & JobsLimits;
 
-/** Options of {@link openJobsClient}: those of `openClient` without a state, and those of `Jobs`. */
+/** Options of {@link openJobsClient}: the options of `Jobs`, and those of `openClient` except `state`. */
 export type JobsClientOptions = Omit<ClientOptions, 'state'> & JobsOptions;
 
 /** Queues in a process that is a member of their cluster. Closing them drains the workers, and then stops the member. */

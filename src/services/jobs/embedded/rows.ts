@@ -70,7 +70,7 @@ const UNUSED: Readonly<Tally> = {
 
 export const TEXTS = ['input', 'meta', 'progress', 'checkpoint', 'outcome'] as const;
 
-/** A job without its texts. */
+/** A job without its string payloads. */
 export interface Row {
   readonly number: number;
   readonly queue: string;
@@ -79,12 +79,15 @@ export interface Row {
   readonly priority: number;
   readonly addedAt: number;
   state: JobState;
-  /** Its place in the order of adding, or of finishing. */
+  /** The job's place in the order of adding, or of finishing. */
   order: number;
   runAt: number | null;
-  /** From when it can start, until when it has its lease, or when it finished. `null` while its key or its children hold it up. */
+  /**
+   * When the job can start, when its lease ends, or when it finished, depending on its state. `null` while the job
+   * waits for its key or its children.
+   */
   at: number | null;
-  /** The last claim since it was added or an operator retried it. */
+  /** The last claim since the job was added or an operator retried it. */
   claim: string | null;
   attempts: number;
   token: number;

@@ -9,12 +9,13 @@ import { countsOf, outcomesOf, outdated, pageOf, sentJob, type SentJob, type Swe
 import { collections, named, rowAt, rowOf, within, type Readable, type Writable } from './rows.js';
 import { ENTRY_BYTES, Write } from './write.js';
 
-/** The limit of an embedded engine. */
+/** The size limit of an embedded job engine. */
 export interface JobsLimits {
   /**
-   * How many bytes all jobs may take, also finished ones: the length of their texts, and about 300 for each. At most 2
-   * GiB. Beyond it `add` rejects with `queue-full`, and workers go on. The leader's limit applies, so give all members
-   * the same value. Allow four times as much heap: a member has a second copy of the data while it receives a snapshot.
+   * How many bytes all jobs may take, also finished ones: the length of their strings, plus about 300 per job. At most
+   * 2 GiB. Beyond it `add` rejects with `queue-full`, and workers go on. The leader's limit applies, so give all
+   * members the same value. Allow four times as much heap: a member has a second copy of the data while it receives a
+   * snapshot.
    *
    * @defaultValue with `openJobs` a quarter of the Node.js heap space for data; otherwise 2 GiB
    */

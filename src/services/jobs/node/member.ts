@@ -17,10 +17,10 @@ import { LINK_KEYS } from '../../link/link.js';
 import { stopping } from '../../link/node/stopping.js';
 import type { JobsOptions } from '../link.js';
 
-/** Options of {@link openJobs}: those of `openMember` without a state, and those of `Jobs`. */
+/** Options of {@link openJobs}: the options of `Jobs`, and those of `openMember` except `state`. */
 export type OpenJobsOptions = WithoutState<MemberOptions> & JobsOptions & JobsLimits;
 
-/** Options of {@link connectJobs}: those of `connect` without a state, and those of `Jobs`. */
+/** Options of {@link connectJobs}: the options of `Jobs`, and those of `connect` except `state`. */
 export interface ConnectJobsOptions extends Omit<ConnectOptions, 'state'>, JobsOptions {
   /** Whether SIGINT and SIGTERM drain the workers before they end the process. @defaultValue `false` */
   readonly stopOnSignals?: boolean;

@@ -9,7 +9,7 @@ import { timingOf, type When } from './timing.js';
 
 /** What a schedule does with its slots, the times at which it is due. */
 export interface ScheduleRules<Input = unknown> {
-  /** What each run gets, as JSON. In a queue it may have about 1,300 bytes. @defaultValue none */
+  /** The input of each run, stored as JSON. In a queue the input may take about 1,300 bytes. @defaultValue none */
   readonly input?: Input;
   /**
    * What to do with missed slots: those that passed while no replica ran, or that are more than 30 seconds late. `skip`
@@ -37,7 +37,7 @@ export interface ScheduleRules<Input = unknown> {
   readonly version?: number;
 }
 
-/** When a schedule is due, and what it does then. */
+/** When a schedule is due, and the rules for its runs. */
 export type ScheduleDefinition<Input = unknown> = ScheduleRules<Input> &
   (
     | {

@@ -18,7 +18,10 @@ import { isoOf } from './timing.js';
 /** This process's participation in a schedule. It keeps the process alive. */
 export interface Schedule extends AsyncDisposable {
   readonly name: string;
-  /** Stops it in this process. The schedule stays stored, and other replicas go on. Closing twice is harmless. */
+  /**
+   * Stops running the schedule in this process. The schedule stays stored, and other replicas go on. Closing twice is
+   * harmless.
+   */
   close(): Promise<void>;
 }
 

@@ -92,7 +92,7 @@ export interface Moment {
 
 /** One atomic step of a schedule. */
 export interface Step {
-  /** Without the new runs in `open`. */
+  /** The schedule's record, without the new runs in `open`. */
   readonly record: ScheduleRecord;
   /** The slots that get a run, oldest first. */
   readonly slots: readonly number[];

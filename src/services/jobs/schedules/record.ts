@@ -22,14 +22,14 @@ export interface ScheduleRecord {
   readonly replaced: readonly (readonly [checksum: number, at: number])[];
 }
 
-/** What is known of a schedule. Times are milliseconds since the Unix epoch. */
+/** The status of a schedule. Times are milliseconds since the Unix epoch. */
 export interface ScheduleInfo<Input = unknown> {
   readonly name: string;
-  /** The definition, with defaults filled in; `null` if the stored text cannot be read. */
+  /** The definition, with defaults filled in; `null` if the stored schedule cannot be read. */
   readonly definition: ScheduleDefinition<Input> | null;
-  /** The next slot; `null` if there is none. */
+  /** The next time at which the schedule is due; `null` if it is never due again. */
   readonly next: number | null;
-  /** The last slot that got a run. */
+  /** The last slot (a time at which the schedule was due) that got a run. */
   readonly last: number | null;
   /**
    * How many slots got no run because they were too late. For a cron expression, counting stops at about 1,000 per
@@ -38,7 +38,7 @@ export interface ScheduleInfo<Input = unknown> {
   readonly missed: number;
   /** How many slots got no run because earlier runs had not finished. */
   readonly skipped: number;
-  /** Why the stored text cannot be read: it is damaged, or of a newer version. */
+  /** Why the stored schedule cannot be read: it is damaged, or a newer version wrote it. */
   readonly problem?: string;
 }
 

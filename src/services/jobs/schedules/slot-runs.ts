@@ -17,20 +17,27 @@ export interface SlotRun<Input = unknown> {
   readonly slot: number;
   /** The input of the stored definition. */
   readonly input: Input;
-  /** 1 at first, and higher after a replica died in this slot. The slot is given up after 5. */
+  /**
+   * The number of this attempt, from 1. It rises when a replica dies while running this slot. The slot is given up
+   * after 5 attempts.
+   */
   readonly attempt: number;
-  /** Higher than that of each earlier run: a fencing token. */
+  /** A fencing token, higher than that of every earlier run. */
   readonly token: bigint;
   /** Aborts when the handler must stop: after `timeoutMs` or `drainMs`, or when its lock is lost. */
   readonly signal: AbortSignal;
 }
 
-/** Does the work of a slot. */
+/** The handler of a schedule. Called for each slot, which is a time at which the schedule is due. */
 export type SlotHandler<Input = unknown> = (run: SlotRun<Input>) => unknown;
 
 /** Options for running slots. Each run holds a `Mutex`, configured by `ttlMs`, `owner` and `unsafe`. */
 export interface SlotRunOptions extends OwnerOptions {
-  /** How long a run may take, in milliseconds. Then its signal aborts, and it has failed. @defaultValue 3600000 */
+  /**
+   * How long a run may take, in milliseconds. Then its signal aborts, and the run counts as failed.
+   *
+   * @defaultValue 3600000
+   */
   readonly timeoutMs?: number;
   /** How long `close` lets runs finish, in milliseconds. @defaultValue 8000 */
   readonly drainMs?: number;

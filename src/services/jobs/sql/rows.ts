@@ -4,11 +4,11 @@ import { MAX_ANSWER_BYTES, type StoredJob } from '../engine.js';
 import { numberOrNull, raw, textOf, textOrNull, type Sql } from '../../../io/sql/template.js';
 import { stateOf } from './tables.js';
 
-/** A job without its texts. */
+/** A job without its string payloads. */
 export interface Entry {
   readonly seq: number;
   readonly path: string;
-  /** Its queue and key, until it has finished. */
+  /** The job's queue and key, until the job has finished. */
   readonly line: string | null;
   readonly stage: number;
   readonly tier: number;
@@ -17,10 +17,10 @@ export interface Entry {
   readonly priority: number;
   readonly runAt: number | null;
   readonly claim: string | null;
-  /** What its children are found by. */
+  /** The value by which the job's children are looked up. */
   readonly family: string | null;
   readonly parent: Parent | null;
-  /** The size of its texts; 0 unless it was read with {@link bytesOf}. */
+  /** The size of the job's string payloads; 0 unless the job was read with {@link bytesOf}. */
   readonly bytes: number;
 }
 

@@ -4,7 +4,7 @@ import { joined, raw, sql, type Sql } from '../../../io/sql/template.js';
 import { bytesOf, ENTRY, entryOf, JOB, type Entry } from './rows.js';
 import type { Table } from './tables.js';
 
-/** The tables of the jobs by one connection. */
+/** Accesses the job tables through one connection. */
 export class Session extends SqlSession<Table> {
   /** A query for the jobs of a stage, in their order. */
   inStage(columns: Sql, queue: string, stage: number, condition = NOTHING): Sql {
@@ -21,7 +21,7 @@ export class Session extends SqlSession<Table> {
     return (await this.run`${query}`).map(entryOf);
   }
 
-  /** The jobs that are there, by their paths. */
+  /** Returns the jobs that exist, indexed by their paths. */
   async find(paths: readonly string[], locking?: Locking): Promise<Map<string, Entry>> {
     const isLockedAtOnce = this.dialect !== 'mysql' || locking === undefined;
     const rows = await this.each(paths, (part) => {
@@ -33,7 +33,7 @@ export class Session extends SqlSession<Table> {
     return new Map(entries.map(entryOf).map((entry) => [entry.path, entry]));
   }
 
-  /** Columns of those jobs that are still there, in their order. */
+  /** Reads columns of the given jobs, in the given order. Skips jobs that no longer exist. */
   async reread(entries: readonly Entry[], columns = JOB, locking?: Locking): Promise<Row[]> {
     const seqs = entries.map(({ seq }) => seq);
     const rows = await this.each(
@@ -67,7 +67,10 @@ export class Session extends SqlSession<Table> {
     if (this.dialect === 'mysql') await this.delete('ids', 'path', paths);
   }
 
-  /** Takes the lock of a queue until the transaction ends, and says whether it has it. No transaction of a user ever holds it. */
+  /**
+   * Locks a queue until the transaction ends, and returns whether it got the lock. A user's transaction never holds
+   * this lock.
+   */
   async lockQueue(queue: string, locking: Locking): Promise<boolean> {
     const find = sql`SELECT 1 AS found FROM ${this.table('queues')} WHERE queue = ${queue}`;
     const lock = async (): Promise<boolean> => (await this.run`${find} ${this.lock(locking)}`).length > 0;

@@ -37,7 +37,7 @@ export class SqlJobs extends Jobs {
     return (this.engine as SqlEngine).access.schema;
   }
 
-  /** Creates the tables unless they are there. The first call that needs them does so too. */
+  /** Creates the tables if they are missing. The first call that needs the tables also creates them. */
   createTables(): Promise<void> {
     return (this.engine as SqlEngine).access.createTables();
   }

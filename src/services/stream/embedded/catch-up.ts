@@ -34,7 +34,7 @@ export function parsePieceRequest(body: unknown): PieceRequest {
   throw new MalformedError('the request for a file of records is invalid');
 }
 
-/** A file that a member has only up to a position of its partition. */
+/** A segment file of which this member has only the first part. */
 export interface Gap extends Segment {
   readonly partition: Partition;
   readonly have: number;

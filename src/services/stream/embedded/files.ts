@@ -4,19 +4,25 @@
  * `truncate`, `remove` or `sync` stops the member.
  */
 export interface SegmentFiles {
-  /** The size of each file in bytes, by name. */
+  /** Returns the size of each file in bytes, by file name. */
   list(): Promise<ReadonlyMap<string, number>>;
-  /** Reads `length` bytes from `position`. Returns fewer at the end of the file, and none if the file is missing. */
+  /**
+   * Reads `length` bytes from `position`. Returns fewer bytes at the end of the file, and no bytes if the file is
+   * missing.
+   */
   read(name: string, position: number, length: number): Promise<Uint8Array>;
-  /** Writes at a position, and creates the file if it is missing. A crash may undo any of it until `sync`. */
+  /**
+   * Writes bytes at a position, and creates the file if it is missing. Until `sync`, a crash may undo any part of the
+   * write.
+   */
   write(name: string, position: number, bytes: Uint8Array): Promise<void>;
-  /** Gives a file a size, and creates it if it is missing. */
+  /** Sets the size of a file, and creates the file if it is missing. */
   truncate(name: string, size: number): Promise<void>;
   /** Removes a file. A missing file is not an error. */
   remove(name: string): Promise<void>;
   /** Resolves once the contents of these files, and the list of files, are durable. */
   sync(names: readonly string[]): Promise<void>;
-  /** The last call of a member. @defaultValue nothing is open */
+  /** Closes the files. The member makes no call after this one. @defaultValue nothing is closed */
   close?(): Promise<void>;
 }
 

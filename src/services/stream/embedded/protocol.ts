@@ -48,7 +48,7 @@ export interface Stamp {
 
 export type Command = (Change | Cut) & Stamp;
 
-/** What came of an append. */
+/** The result of an append. */
 export type Outcome = readonly [added: number, next: number, version: number] | { code: string; message: string };
 
 /** The answer to `read`. */

@@ -42,7 +42,7 @@ export interface StreamsLimits {
 
 export const LIMIT_KEYS = 'maxKeys segmentBytes';
 
-/** Options of {@link openStreamsReplica}: those of `openReplica` without a state, and those of `Streams`. */
+/** Options of {@link openStreamsReplica}: the options of `Streams`, and those of `openReplica` except `state`. */
 export type StreamsReplicaOptions = WithoutState<ReplicaOptions> &
   StreamsOptions &
   StreamsLimits & {
@@ -50,7 +50,7 @@ export type StreamsReplicaOptions = WithoutState<ReplicaOptions> &
     readonly files: SegmentFiles;
   };
 
-/** Options of {@link openStreamsClient}: those of `openClient` without a state, and those of `Streams`. */
+/** Options of {@link openStreamsClient}: the options of `Streams`, and those of `openClient` except `state`. */
 export type StreamsClientOptions = Omit<ClientOptions, 'state'> & StreamsOptions;
 
 /** Streams in a process that is a member of their cluster. Closing them drains the consumers, and then stops the member. */

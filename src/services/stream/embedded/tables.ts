@@ -89,7 +89,7 @@ const FULL_GENERATIONS = 4;
 /** An id is known for `KNOWN_MS`, unless so many others come sooner. */
 export const KNOWN_IDS = FULL_GENERATIONS * GENERATION_IDS;
 
-/** When the first and the last id of a generation came. */
+/** When the first and the last id of a generation arrived. */
 export type Span = readonly [first: number, last: number];
 
 /** The recent ids of all streams, each with the version of its record. They are forgotten a generation at a time. */
@@ -135,11 +135,11 @@ export class KnownIds {
 export interface Key {
   readonly version: number;
   readonly last: number;
-  /** Of its last record whose version is a multiple of `LEAP`. */
+  /** The position of the key's last record whose version is a multiple of `LEAP`. */
   readonly leap: number;
-  /** In `recordBytes`. */
+  /** The size of the key's records, measured by `recordBytes`. */
   readonly bytes: number;
-  /** The index of the command that erased it; 0 if none has. */
+  /** The index of the command that erased the key; 0 if the key is not erased. */
   readonly erasedAt: number;
 }
 

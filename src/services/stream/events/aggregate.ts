@@ -27,11 +27,17 @@ import { Snapshots, type SnapshotOptions } from './snapshots.js';
 export interface AggregateOptions<State, Command, Written, Event = Written> {
   /** Makes the state of a key without events, a new object each time. */
   readonly initial: () => State;
-  /** The events that a command causes: one, several, or `[]`. Throw to refuse it. It runs again after a conflict, so it must have no effects. */
+  /**
+   * Returns the events that a command causes: one, several, or `[]`. Throw to refuse the command. The function runs
+   * again after a conflict, so it must have no side effects.
+   */
   readonly decide: [Written] extends [unknown] // always; it has TypeScript use the stream's type, and keep literals such as `type: 'paid'`
     ? (command: Command, state: State) => Written | readonly Written[] | PromiseLike<Written | readonly Written[]>
     : never;
-  /** The state after an event. It may change `state` and return it, and must depend on nothing but its arguments. */
+  /**
+   * Returns the state after an event. The function may change `state` and return it, and must depend only on its
+   * arguments.
+   */
   readonly evolve: (state: State, event: Event) => State;
   /** How many times a command is tried when it conflicts with writes of other processes to its key. @defaultValue 20 */
   readonly maxAttempts?: number;
@@ -57,7 +63,7 @@ export interface ExecuteOptions extends CallOptions {
 export interface AggregateState<State, Known = Position> {
   /** A copy of the state, which you may change. */
   readonly state: State;
-  /** How many events it has. */
+  /** The number of events of the key. */
   readonly version: number;
   /**
    * The position after the key's last event, for `waitFor` of a projection. It fits in a header or a cookie. `null`
@@ -138,8 +144,8 @@ export class Aggregate<State, Command, Written, Event = Written> {
     options: ExecuteOptions & { readonly query: DriverQuery },
   ): Promise<CommandResult<State, Event, null>>;
   /**
-   * Decides a command on the newest state, and appends all its events or none. After an error with the outcome `unknown` they may be
-   * there: repeat the command with the same `id`.
+   * Runs `decide` for a command on the newest state, and appends its events atomically. After an error with the outcome
+   * `unknown` the events may be stored: repeat the command with the same `id`.
    *
    * @throws what `decide` or `evolve` throws, and then nothing is written
    * @throws QuorateError with code `conflict` after `maxAttempts`, `erased`, or one of those of `append`
@@ -171,8 +177,8 @@ export class Aggregate<State, Command, Written, Event = Written> {
   }
 
   /**
-   * Removes the events and the snapshots of a key, and refuses the key from now on. Call it again if it throws. Copies stay in
-   * projections, dead letters and backups.
+   * Removes the events and the snapshots of a key, and refuses the key from now on. If the call throws, call it again.
+   * Copies stay in projections, dead letters and backups.
    */
   async erase(key: string, options?: CallOptions): Promise<void> {
     const signal = signalOf('erase', options);

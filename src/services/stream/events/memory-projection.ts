@@ -16,7 +16,10 @@ import { checkEvolved, partsOf } from './checks.js';
 export interface MemoryProjectionOptions<State, Event> extends CallOptions, ReportOptions {
   /** Makes the state before the first event. */
   readonly initial: () => State;
-  /** The state after an event. It may change `state` and return it. Events are in order for each key, and not between keys. */
+  /**
+   * Returns the state after an event. The function may change `state` and return it. Events are in order for each key,
+   * but not across keys.
+   */
   readonly evolve: (state: State, event: Event, record: StreamRecord<Event>) => State;
 }
 
@@ -84,18 +87,31 @@ export class MemoryProjection<State> implements AsyncDisposable {
     this.#following = this.#follow(report).finally(disown);
   }
 
-  /** The state as far as this process has read. Do not change it. @throws what has stopped the projection, unless that was `close` */
+  /**
+   * The state after the records that this process has read so far. Do not change it.
+   *
+   * @throws what has stopped the projection, unless that was `close`
+   */
   get state(): State {
     if (this.#failure !== undefined) throw this.#failure.error;
     return this.#state;
   }
 
-  /** The state, once it has the records up to a position: for a reader that must see its own write. @throws TimeoutError */
+  /**
+   * Waits until the projection has applied the records up to a position, and returns the state. Use it to read your own
+   * write.
+   *
+   * @throws TimeoutError
+   */
   async waitFor(position: Position, options: GroupWaitOptions = {}): Promise<State> {
     return this.#until('waitFor', checkPosition('position', position), options, this.#log.link.timeoutMs);
   }
 
-  /** The state, once it has all records that the stream has now. @throws TimeoutError */
+  /**
+   * Waits until the projection has applied all records that the stream has now, and returns the state.
+   *
+   * @throws TimeoutError
+   */
   async untilCaughtUp(options: GroupWaitOptions = {}): Promise<State> {
     return this.#until('untilCaughtUp', 'end', options, Infinity);
   }

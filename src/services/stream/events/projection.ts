@@ -17,7 +17,7 @@ import type { Stream } from '../stream.js';
 import { partsOf } from './checks.js';
 import { currentOf, Versions, type Marks } from './versions.js';
 
-/** Options of {@link Projection.run}: those of `consume`, without the ones that would leave a gap. */
+/** Options of {@link Projection.run}: the options of `consume`, except those that could skip records. */
 export interface ProjectOptions extends Omit<ConsumeOptions, 'from' | 'maxAttempts' | 'whenTrimmed'>, CallOptions {
   /**
    * A new version is ready once it is less than this far behind the stream, in milliseconds; at least 500.
@@ -27,9 +27,9 @@ export interface ProjectOptions extends Omit<ConsumeOptions, 'from' | 'maxAttemp
   readonly maxLagMs?: number;
 }
 
-/** Options of {@link Projection.run} for exactly once. */
+/** Options of {@link Projection.run} for exactly-once handling. */
 export interface ProjectInOptions extends ProjectOptions {
-  /** Where the handler writes. It may be another database than that of the stream. */
+  /** The database to which the handler writes. It may differ from the stream's database. */
   readonly database: Database;
   /** The table of positions, which is created if it is missing. @defaultValue `'quorate_stream_positions'` */
   readonly table?: string;
@@ -39,13 +39,13 @@ export interface ProjectInOptions extends ProjectOptions {
 export interface Projector extends AsyncDisposable {
   /** The underlying consumer, for `status`. Close the projector rather than this consumer. */
   readonly consumer: Consumer;
-  /** As `close` of a consumer. Closing twice is harmless. */
+  /** Stops the projector, as `close` of a consumer does. Closing twice is harmless. */
   close(): Promise<void>;
 }
 
 /** The versions of a projection. */
 export interface ProjectionStatus {
-  /** The version to read; `null` while none is ready. */
+  /** The version to read; `null` while no version is ready. */
   readonly current: number | null;
   /** The versions that have run and were not dropped, the lowest first, each with the lag of its group. */
   readonly versions: readonly (GroupStatus & { readonly version: number; readonly isReady: boolean })[];
@@ -80,15 +80,19 @@ export class Projection<Written = unknown, Event = Written> {
     this.#versions = new Versions(this.#log.link, name);
   }
 
-  /** Works on a version, with each record exactly once: the handler writes with `query`, in the transaction that stores the position. */
+  /**
+   * Builds a version of the projection, handling each record exactly once: the handler writes with `query`, in the
+   * transaction that stores the position.
+   */
   run(
     version: number,
     handler: (record: StreamRecord<Event>, delivery: DeliveryIn) => unknown,
     options: ProjectInOptions,
   ): Promise<Projector>;
   /**
-   * Works on a version, with each record at least once. Processes with the same version share the partitions. A record that fails is
-   * tried again without end, and never skipped. It does not wait until the version is ready.
+   * Builds a version of the projection, handling each record at least once. Processes with the same version share the
+   * partitions. A record that fails is retried forever, and never skipped. The call does not wait until the version is
+   * ready.
    *
    * @param version - from 1 to 999,999
    * @throws InvalidOptionError; QuorateError with code `conflict` if the version was dropped
@@ -132,8 +136,8 @@ export class Projection<Written = unknown, Event = Written> {
   }
 
   /**
-   * Returns the version to read: the highest that has caught up at least once, even if it lags now. `null` if there is
-   * none. Costs one request.
+   * Returns the version to read: the highest that has caught up at least once, even if it lags now. `null` if no
+   * version has caught up. Costs one request.
    */
   async current(options?: CallOptions): Promise<number | null> {
     return currentOf(await this.#marks(signalOf('current', options)));
@@ -184,10 +188,10 @@ export class Projection<Written = unknown, Event = Written> {
   }
 
   /**
-   * Ends a version for good, and deletes its group. Then delete what it wrote. If it is the current one, readers go
-   * back to the one before. Dropping twice is harmless.
+   * Ends a version permanently, and deletes its consumer group. Delete the version's data yourself afterwards. If you
+   * drop the current version, readers go back to the previous version. Dropping twice is harmless.
    *
-   * @throws QuorateError with code `conflict` while it runs in some process
+   * @throws QuorateError with code `conflict` while the version runs in some process
    */
   async drop(version: number, options?: CallOptions): Promise<void> {
     const signal = signalOf('drop', options);

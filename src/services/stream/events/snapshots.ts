@@ -13,19 +13,22 @@ import { toStateText } from './state-text.js';
  * satisfies this interface.
  */
 export interface SnapshotStore {
-  /** The text that was set, or nothing. */
+  /** Returns the snapshot stored under a key, as a string; `null` or `undefined` if the key is missing. */
   get(key: string, options?: CallOptions): string | null | undefined | PromiseLike<string | null | undefined>;
-  /** Replaces a text. */
+  /** Stores a snapshot, given as a string, under a key. Replaces any earlier snapshot under that key. */
   set(key: string, text: string, options?: CallOptions): unknown;
-  /** Removes a text. A missing key is not an error. */
+  /** Removes the snapshot stored under a key. A missing key is not an error. */
   delete(key: string, options?: CallOptions): unknown;
 }
 
 /** The option `snapshots` of an aggregate. */
 export interface SnapshotOptions {
-  /** Two kinds of aggregate on one stream need two stores. */
+  /** The store that keeps the snapshots. Two kinds of aggregate on one stream need separate stores. */
   readonly store: SnapshotStore;
-  /** Raise it whenever `initial`, `evolve`, the schema or an upcaster changes. Snapshots with another one are ignored. */
+  /**
+   * The version of the snapshot format. Raise it whenever `initial`, `evolve`, the schema or an upcaster changes.
+   * Snapshots with a different version are ignored.
+   */
   readonly schemaVersion: number;
   /** After how many events of a key a snapshot is stored. @defaultValue 100 */
   readonly every?: number;
@@ -45,12 +48,12 @@ export function storeSnapshots(store: CoordinationStore, prefix = 'snapshots/'):
   };
 }
 
-/** What is known of a key beside its state. */
+/** The metadata that is kept with the state of a key. */
 export interface History {
   readonly version: number;
-  /** Tells its last record from all others: the id of the stream, and that of the record. */
+  /** Identifies the key's last record, by the id of the stream and the id of the record. */
   readonly last: string;
-  /** The ids of its last commands, the oldest first, each with the version before it. */
+  /** The ids of the key's last commands, oldest first, each with the version before the command. */
   readonly commands: readonly (readonly [string, number])[];
   /** The version of which the store has a snapshot. */
   readonly stored: number;

@@ -5,7 +5,7 @@ import { checkSchema, type SchemaResult, type StandardSchema } from '../../../ba
 /** An event that {@link upcasting} can read. */
 export interface VersionedEvent {
   readonly type: string;
-  /** The version of its shape. @defaultValue 1 */
+  /** The version of the event's shape. @defaultValue 1 */
   readonly schemaVersion?: number;
 }
 

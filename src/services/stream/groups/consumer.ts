@@ -26,7 +26,7 @@ export interface ConsumerStatus {
   /** The number of handlers that are running. */
   readonly running: number;
   readonly handled: number;
-  /** Attempts that failed and are repeated. */
+  /** The number of attempts that failed and led to a retry. */
   readonly retried: number;
   readonly dead: number;
   /** The partitions that this process works on. */
@@ -45,7 +45,7 @@ export interface ConsumerStatus {
 
 /** One process of a consumer group. It goes on after each failure until it is closed, and keeps the process alive. Made by `consume`. */
 export class Consumer implements AsyncDisposable {
-  /** Its group, for the lag, dead letters, `untilCaughtUp`, `pause` and `seek`. */
+  /** The consumer's group, for the lag, dead letters, `untilCaughtUp`, `pause` and `seek`. */
   readonly group: Group;
   readonly #parts: StreamParts;
   readonly #handling: Handling;
@@ -100,7 +100,7 @@ export class Consumer implements AsyncDisposable {
    * Passes the group's dead letters to this handler again, and resolves when all have ended. Records that fail again
    * become dead letters again. Replay is out of order: later records of the same keys were already handled.
    *
-   * @returns how many there were
+   * @returns the number of dead letters that were replayed
    */
   async replayDead(options?: CallOptions): Promise<number> {
     const signals = [signalOf('replayDead', options), this.#closing.signal];

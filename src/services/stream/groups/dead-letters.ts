@@ -10,13 +10,13 @@ export interface DeadLetter<Data = unknown> {
   /** The record's data as it was appended, or the raw text if that is not JSON. */
   readonly data: Data;
   readonly headers: Readonly<Record<string, string>>;
-  /** Where the record was. */
+  /** The partition that the record came from. */
   readonly partition: number;
   readonly offset: number;
   readonly attempts: number;
   /** Why the last attempt failed. */
   readonly error: string;
-  /** When it was given up, in milliseconds since the Unix epoch. */
+  /** When the group gave up on the record, in milliseconds since the Unix epoch. */
   readonly deadAt: number;
 }
 

@@ -15,11 +15,11 @@ export interface GroupStatus {
   readonly stream: string;
   readonly group: string;
   readonly isPaused: boolean;
-  /** The ids of its consumers. */
+  /** The ids of the group's consumers. */
   readonly members: readonly string[];
   /** The total lag of all partitions. */
   readonly lag: number;
-  /** How many dead letters it has. */
+  /** The number of dead letters of the group. */
   readonly dead: number;
   readonly partitions: readonly {
     readonly partition: number;
@@ -36,7 +36,11 @@ export interface GroupStatus {
 
 /** Options of calls that wait for a group. */
 export interface GroupWaitOptions extends CallOptions {
-  /** In milliseconds. @defaultValue `Infinity` for `untilCaughtUp`, and `timeoutMs` of `Streams` for `waitFor` */
+  /**
+   * How long to wait, in milliseconds.
+   *
+   * @defaultValue `Infinity` for `untilCaughtUp`, and `timeoutMs` of `Streams` for `waitFor`
+   */
   readonly timeoutMs?: number;
 }
 
@@ -70,7 +74,7 @@ export class Group<Data = unknown> {
     this.#groups = this.#log.link.engine.groups;
   }
 
-  /** Its members, its lag and its number of dead letters. */
+  /** Returns the group's members, its lag and its number of dead letters. */
   async status(options?: CallOptions): Promise<GroupStatus> {
     const given = signalOf('status', options);
     const [info, stored, bounds] = await this.#log.call(given, async (info, signal) => [
@@ -100,12 +104,15 @@ export class Group<Data = unknown> {
     await this.#call('pause', options, (info, signal) => this.#groups.setPaused(info, this.name, true, { signal }));
   }
 
-  /** Ends a pause. */
+  /** Resumes a paused group, so that its consumers take records again. */
   async resume(options?: CallOptions): Promise<void> {
     await this.#call('resume', options, (info, signal) => this.#groups.setPaused(info, this.name, false, { signal }));
   }
 
-  /** Moves the group back or ahead, also while it runs. A position moves the partitions that it covers. */
+  /**
+   * Moves the group's offsets back or ahead, even while the group runs. If `to` is a position, only the partitions in
+   * that position move.
+   */
   async seek(to: From, options?: CallOptions): Promise<void> {
     checkFrom('to', to);
     const offsets = await this.#call('seek', options, (info, signal) => this.#log.offsetsOf(info, to, signal));

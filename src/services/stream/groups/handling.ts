@@ -29,7 +29,7 @@ interface HandlingParts {
   readonly report: Report<[FailedRecord]>;
 }
 
-/** What comes after a failed attempt. */
+/** What to do after a failed attempt. */
 export type Verdict = { readonly death: Death } | { readonly pauseMs: number };
 
 /** A turn of the event loop in which handlers have begun. */

@@ -10,7 +10,7 @@ import { checkDatabase, checkTable, columnTypes } from '../../../io/sql/table.js
 import { textOrNull } from '../../../io/sql/template.js';
 import type { Assignment } from '../engine.js';
 
-/** Who writes which row. `owner` is new for each claim. */
+/** Identifies a row of positions and its writer. `owner` is new for each claim. */
 export interface Claim {
   readonly name: string;
   readonly owner: string;

@@ -9,7 +9,7 @@ import { checkLabel } from '../../link/texts.js';
 import { checkFrom, type From } from '../log.js';
 import { PositionTable } from './position-table.js';
 
-/** What a handler gets beside its record. */
+/** The context that a handler gets with each record. */
 export interface Delivery {
   /**
    * The number of this attempt, from 1. It is counted per process: the next owner of the partition starts at 1 again.
@@ -24,7 +24,7 @@ export interface Delivery {
   readonly token: bigint;
 }
 
-/** What a handler gets beside its record, with `database`. */
+/** The context that a handler gets with each record when the option `database` is set. */
 export interface DeliveryIn extends Delivery {
   /** Runs statements in the transaction that also stores the position. */
   readonly query: Query;
@@ -38,7 +38,7 @@ export interface FailedRecord {
   readonly partition: number;
   readonly offset: number;
   readonly attempt: number;
-  /** Whether it becomes a dead letter. */
+  /** Whether the record becomes a dead letter. */
   readonly isDead: boolean;
 }
 
@@ -55,9 +55,13 @@ export interface ConsumeOptions extends LogOptions {
    * @defaultValue 10
    */
   readonly maxAttempts?: number;
-  /** The first pause between attempts, in milliseconds. It doubles. @defaultValue 1000 */
+  /**
+   * The first pause between attempts, in milliseconds. The pause doubles with each further attempt.
+   *
+   * @defaultValue 1000
+   */
   readonly backoffMs?: number;
-  /** @defaultValue 60000 */
+  /** The longest pause between attempts, in milliseconds. @defaultValue 60000, or `backoffMs` if that is more */
   readonly maxBackoffMs?: number;
   /** How long an attempt may take, in milliseconds. Then its signal aborts, and it counts as failed. @defaultValue `Infinity` */
   readonly timeoutMs?: number;
@@ -87,7 +91,7 @@ export interface ConsumeOptions extends LogOptions {
  * connection, and defaults to 4.
  */
 export interface ConsumeInOptions extends ConsumeOptions {
-  /** Where the handler writes. It may be another database than that of the stream. */
+  /** The database to which the handler writes. It may differ from the stream's database. */
   readonly database: Database;
   /** The table of positions, which is created if it is missing. @defaultValue `'quorate_stream_positions'` */
   readonly table?: string;

@@ -2,15 +2,15 @@
 
 /** The part of a Kafka client that quorate uses. `new Kafka({ brokers })` of kafkajs 2.2 satisfies it. */
 export interface KafkaClient {
-  /** For offsets and metadata. */
+  /** Creates an admin client, for offsets and metadata. */
   admin(): KafkaAdmin;
-  /** For appends. */
+  /** Creates a producer, for appends. */
   producer(config: {
     idempotent: boolean;
     allowAutoTopicCreation: boolean;
     createPartitioner: () => (args: { message: { partition?: number } }) => number;
   }): KafkaProducer;
-  /** For each member of a group, and for reading. */
+  /** Creates a consumer, for each member of a group and for reading. */
   consumer(config: {
     groupId: string;
     allowAutoTopicCreation: boolean;
@@ -22,54 +22,54 @@ export interface KafkaClient {
   }): KafkaConsumer;
 }
 
-/** What each part of a {@link KafkaClient} has. */
+/** The methods that the admin, producer and consumer of a {@link KafkaClient} have in common. */
 export interface KafkaConnection {
-  /** Called before its first request. */
+  /** Connects to the brokers. Called before the first request. */
   readonly connect: () => Promise<void>;
-  /** Called when the streams close. */
+  /** Disconnects from the brokers. Called when the streams close. */
   readonly disconnect: () => Promise<void>;
 }
 
-/** The admin of a {@link KafkaClient}. */
+/** The admin client of a {@link KafkaClient}. */
 export interface KafkaAdmin extends KafkaConnection {
   /** Finds topics, and counts their partitions. */
   readonly fetchTopicMetadata: (options?: {
     topics: string[];
   }) => Promise<{ topics: { name: string; partitions: unknown[] }[] }>;
-  /** The bounds of each partition. */
+  /** Returns the low and high offsets of each partition of a topic. */
   readonly fetchTopicOffsets: (topic: string) => Promise<{ partition: number; low: string; high: string }[]>;
-  /** For reading from a time. */
+  /** Returns each partition's offset at a time. Used to read from that time. */
   readonly fetchTopicOffsetsByTimestamp: (
     topic: string,
     time: number,
   ) => Promise<{ partition: number; offset: string }[]>;
-  /** What a group has committed. */
+  /** Returns the offsets that a group has committed. */
   readonly fetchOffsets: (options: {
     groupId: string;
     topics: string[];
   }) => Promise<{ partitions: { partition: number; offset: string; metadata: string | null }[] }[]>;
-  /** For a stream that is missing. */
+  /** Creates topics. Used when a stream is missing. */
   readonly createTopics: (options: {
     topics: { topic: string; numPartitions: number; configEntries: { name: string; value: string }[] }[];
   }) => Promise<unknown>;
-  /** For `delete` of a stream. */
+  /** Deletes topics. Used by `delete` of a stream. */
   readonly deleteTopics: (options: { topics: string[] }) => Promise<unknown>;
-  /** For `trim`. */
+  /** Deletes a topic's records before the given offsets. Used by `trim`. */
   readonly deleteTopicRecords: (options: {
     topic: string;
     partitions: { partition: number; offset: string }[];
   }) => Promise<unknown>;
-  /** For the groups of a stream. */
+  /** Lists the consumer groups. Used to find the groups of a stream. */
   readonly listGroups: () => Promise<{ groups: { groupId: string }[] }>;
-  /** For the members of a group. */
+  /** Returns the members of consumer groups. */
   readonly describeGroups: (ids: string[]) => Promise<{ groups: { members: { memberId: string }[] }[] }>;
-  /** For `delete` of a group. */
+  /** Deletes consumer groups. Used by `delete` of a group. */
   readonly deleteGroups: (ids: string[]) => Promise<unknown>;
 }
 
 /** The producer of a {@link KafkaClient}. */
 export interface KafkaProducer extends KafkaConnection {
-  /** One request with the records of several partitions. */
+  /** Sends the records of several partitions in one request. */
   readonly send: (batch: {
     topic: string;
     messages: { partition: number; key: string | null; value: string; headers: Record<string, string> }[];
@@ -89,20 +89,20 @@ export interface KafkaMessage {
 export interface KafkaConsumer extends KafkaConnection {
   /** Listens to joins, rebalances, batches and crashes. */
   readonly on: (event: any, listener: (event: { payload: any }) => void) => unknown;
-  /** Names its one topic. */
+  /** Subscribes the consumer to its topic. */
   readonly subscribe: (options: { topics: string[]; fromBeginning: boolean }) => Promise<void>;
-  /** Joins its group, and fetches. */
+  /** Joins the consumer's group, and starts fetching. */
   readonly run: (options: {
     autoCommit: boolean;
     eachBatch: (payload: { batch: { partition: number; messages: KafkaMessage[] } }) => Promise<void>;
   }) => Promise<void>;
-  /** Says where the next fetch begins. */
+  /** Sets the offset at which the next fetch of a partition begins. */
   readonly seek: (place: { topic: string; partition: number; offset: string }) => void;
   /** Stops fetching some partitions. */
   readonly pause: (topics: { topic: string; partitions: number[] }[]) => void;
-  /** Fetches them again. */
+  /** Resumes fetching paused partitions. */
   readonly resume: (topics: { topic: string; partitions: number[] }[]) => void;
-  /** Stores positions, under its generation. */
+  /** Commits offsets, under the consumer's current group generation. */
   readonly commitOffsets: (
     offsets: { topic: string; partition: number; offset: string; metadata: string }[],
   ) => Promise<void>;

@@ -10,14 +10,14 @@ import { InTurn } from './in-turn.js';
 import type { Mark } from './marks.js';
 import type { Reader } from './reader.js';
 
-/** What a {@link Holding} needs of its member. */
+/** The part of a group member that a {@link Holding} uses. */
 export interface Holder {
-  /** Names group and stream. */
+  /** A name that identifies the group and the stream. */
   readonly name: string;
   readonly member: GroupMember;
   readonly reader: Reader;
   readonly retrying: RetryOptions;
-  /** How often it has joined. */
+  /** How many times the member has joined the group. */
   readonly joins: number;
   readonly isRebalancing: boolean;
   /** Whether partitions may be worked on now. */

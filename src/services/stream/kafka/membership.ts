@@ -28,7 +28,7 @@ export class Membership implements Holder {
   readonly holdings = new Map<number, Holding>();
   joins = 0;
   isRebalancing = true;
-  /** What Kafka calls it. */
+  /** The member's id in Kafka. */
   memberId = '';
   readonly #place: Place;
   readonly #closed = new AbortController();
@@ -58,7 +58,7 @@ export class Membership implements Holder {
     return !this.isRebalancing && !this.#place.isPaused() && this.#closing === undefined;
   }
 
-  /** Whether it holds all that Kafka has given it. */
+  /** Whether the member holds all partitions that Kafka has assigned to it. */
   get isSettled(): boolean {
     return !this.isRebalancing && this.#assigned.every((partition) => this.holdings.get(partition)?.isOver === false);
   }
@@ -72,7 +72,7 @@ export class Membership implements Holder {
     if (this.retrying.clock.now() >= this.#validUntil) this.#keep([], 'Kafka has not confirmed the session in time');
   }
 
-  /** Partitions that begin together share one request. */
+  /** Reads the group's marks. Partitions that begin together share one request. */
   marks(): Promise<readonly Mark[]> {
     const { topics, stream, group } = this.#place;
     return (this.#marks ??= readMarks(topics, stream, group).finally(() => (this.#marks = undefined)));

@@ -52,17 +52,17 @@ export class Session {
     this.on('crash', ({ error }) => this.fail(error));
   }
 
-  /** Aborts with what has ended it. */
+  /** Aborts when the session ends, with the cause as its reason. */
   get signal(): AbortSignal {
     return this.#over.signal;
   }
 
-  /** Listens until the session is over. A listener that throws ends it. */
+  /** Listens to an event until the session is over. A listener that throws ends the session. */
   on<Name extends keyof Events>(name: Name, listener: (payload: Events[Name]) => void): void {
     this.consumer.on(`consumer.${name}`, ({ payload }: { payload: Events[Name] }) => this.do(() => listener(payload)));
   }
 
-  /** Calls the consumer unless the session is over. An error ends it. */
+  /** Calls the consumer unless the session is over. An error ends the session. */
   do(action: (consumer: KafkaConsumer) => void): void {
     try {
       if (!this.signal.aborted) action(this.consumer);

@@ -18,7 +18,7 @@ export interface State extends StreamRetention {
   readonly bytes: number;
 }
 
-/** What came of a message: `null` if what it expected before it was not there. */
+/** The result of publishing a message; `null` if the expected previous message was not there. */
 export type Ack = { readonly sequence: number; readonly isNew: boolean } | null;
 
 /** Up to this many messages are asked for one by one, which costs less than a consumer. */

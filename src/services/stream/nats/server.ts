@@ -11,12 +11,12 @@ import type { Message } from './format.js';
 
 export type Signal = AbortSignal | undefined;
 
-/** Which messages of a JetStream stream are wanted. */
+/** The messages to read from a JetStream stream. */
 export interface Range {
   readonly from: number;
-  /** At most so many. */
+  /** The maximum number of messages to read. */
   readonly count: number;
-  /** Only those of this subject. */
+  /** Reads only messages with this subject. */
   readonly subject?: string | undefined;
 }
 

@@ -20,10 +20,13 @@ import type { ClientStreams, MemberStreams, StreamsLimits } from '../embedded/re
 import type { StreamsOptions } from '../streams.js';
 import { DirectoryFiles } from './files.js';
 
-/** Options of {@link openStreams}: those of `openMember` without a state, and those of `Streams`. `encryption` is refused. */
+/**
+ * Options of {@link openStreams}: the options of `Streams`, and those of `openMember` except `state`. `encryption` is
+ * refused.
+ */
 export type OpenStreamsOptions = WithoutState<MemberOptions> & StreamsOptions & StreamsLimits;
 
-/** Options of {@link connectStreams}: those of `connect` without a state, and those of `Streams`. */
+/** Options of {@link connectStreams}: the options of `Streams`, and those of `connect` except `state`. */
 export interface ConnectStreamsOptions extends Omit<ConnectOptions, 'state'>, StreamsOptions {
   /** Whether SIGINT and SIGTERM drain the consumers before they end the process. @defaultValue `false` */
   readonly stopOnSignals?: boolean;

@@ -45,7 +45,7 @@ export class SqlStreams extends Streams {
     return (this.engine as SqlStreamEngine).access.schema;
   }
 
-  /** Creates the tables unless they are there. The first call that needs them does so too. */
+  /** Creates the tables if they are missing. The first call that needs the tables also creates them. */
   createTables(): Promise<void> {
     return (this.engine as SqlStreamEngine).access.createTables();
   }

@@ -8,7 +8,7 @@ import { recordBytes, type NewRecord, type StoredRecord, type StreamInfo } from 
 
 type Table = 'streams' | 'partitions' | 'versions' | 'pending' | 'records';
 
-/** The tables of the streams by one connection. */
+/** Accesses the stream tables through one connection. */
 export type Session = SqlSession<Table>;
 
 /** No two indexes of a table begin with the same column, so a planner cannot take the wrong one, whatever its statistics say. */

@@ -3,7 +3,10 @@ import { hasCode, isLockTimeout } from '../../../io/sql/errors.js';
 import { sql, textOf } from '../../../io/sql/template.js';
 import type { Session } from './tables.js';
 
-/** Thrown when a key or an id is with a transaction of a user. It has no cause, so that it is not repeated as a conflict. */
+/**
+ * Thrown when a user's transaction holds a key or an id. The error has no cause, so that it is not retried as a
+ * conflict.
+ */
 export class Held extends QuorateError {
   constructor() {
     super('unavailable', 'an open transaction has appended to the key; try again when it has ended', {

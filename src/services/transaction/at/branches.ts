@@ -25,7 +25,7 @@ const dialects: Readonly<Record<SqlDialect, Dialect>> = { postgres, mysql, sqlit
 
 /** Options of {@link AtBranches}. */
 export interface AtOptions extends LogOptions {
-  /** The table of the fence. @defaultValue `'quorate_fence'` */
+  /** The name of the table that the branch fence uses. @defaultValue `'quorate_fence'` */
   readonly table?: string;
   /**
    * Whether to refuse tables that an undo might not restore exactly. If `true`, `install` refuses such a table, and
@@ -77,7 +77,7 @@ export class AtBranches {
     return [...this.#fence.schema, ...this.#tables.flatMap((table) => table.schema)];
   }
 
-  /** Creates these tables unless they are there. `install` does so, too. */
+  /** Creates the tables that all branches share, if they are missing. `install` also creates them. */
   async createTables(): Promise<void> {
     await this.#fence.createTable();
     for (const table of this.#tables) await table.create();

@@ -47,10 +47,10 @@ export abstract class Role<State, Options, Message, Write> {
     this.effects = effects;
   }
 
-  /** Begins again with what the journal holds. */
+  /** Resumes from the state in the journal. */
   start(): void {}
 
-  /** Repeats what was not answered, and gives up those who are silent for too long. */
+  /** Resends unanswered messages, and gives up on nodes that are silent for too long. */
   abstract round(): void;
 }
 

@@ -16,17 +16,20 @@ export interface CommitNodeOptions extends NodeOptions, ReportOptions {
    */
   readonly participant?: Participant;
   /**
-   * How the nodes agree. The same on all nodes of a group.
+   * The commit protocol. Use the same protocol on all nodes of a group.
+   *
    * @defaultValue `twoPhaseCommit()`
    */
   readonly protocol?: AnyCommitProtocol;
   /**
-   * Where the nodes are reached, by id; `null` if the transport already knows the address. This node is one of them.
+   * The address of each node by id, including this node; `null` if the transport already knows the address.
+   *
    * @defaultValue the transport knows them all
    */
   readonly members?: Readonly<Record<NodeId, string | null>>;
   /**
-   * How long a call may take before it is given up with outcome `unknown`. The transaction goes on.
+   * How long a call may take before it is given up with outcome `unknown`, in milliseconds. The transaction goes on.
+   *
    * @defaultValue 10000
    */
   readonly callTimeoutMs?: number;

@@ -38,7 +38,7 @@ export interface CommitNodeEvents {
 export interface CommitNodeStatus extends Omit<NodeStatus, 'admitted'>, CommitStatus {
   /** Transactions that the local participant fails to commit or abort. The node retries until it succeeds. */
   readonly stuck: readonly StuckTransaction[];
-  /** Calls that wait for a decision. */
+  /** The number of calls that wait for a decision. */
   readonly pendingCalls: number;
 }
 
@@ -201,7 +201,7 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
     this.#driver.close();
   }
 
-  /** Closes it: for `await using`. */
+  /** Closes the node, for `await using`. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close();
   }

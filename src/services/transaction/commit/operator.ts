@@ -24,7 +24,7 @@ export interface CommitOperatorOptions {
   readonly group?: string;
   /** How long a node has to connect and to answer, in milliseconds. @defaultValue 5000 */
   readonly timeoutMs?: number;
-  /** @defaultValue `systemClock` */
+  /** The clock for time limits. @defaultValue `systemClock` */
   readonly clock?: Clock;
 }
 
@@ -82,7 +82,7 @@ export class CommitOperator implements AsyncDisposable {
   /**
    * Tells a node to commit or abort its part of a transaction: see {@link CommitNode.settle}.
    *
-   * @throws as that, and as {@link Requests.request}
+   * @throws as that method does, and as {@link Requests.request}
    */
   async settle(node: NodeId, transaction: string, decision: CommitDecision, reason: string): Promise<void> {
     await this.#ask(node, { type: 'settle', transaction, decision, reason });
@@ -100,7 +100,7 @@ export class CommitOperator implements AsyncDisposable {
     return this.#requests.close();
   }
 
-  /** Closes it: for `await using`. */
+  /** Closes the operator, for `await using`. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }

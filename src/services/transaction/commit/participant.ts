@@ -45,5 +45,8 @@ export interface Participant {
   prepared?(): Iterable<string> | Promise<Iterable<string>>;
 }
 
-/** What `commit` and `abort` of a {@link Participant} return: nothing, unless the work had ended by other means. */
+/**
+ * The return value of `commit` and `abort` of a {@link Participant}: nothing, or the actual outcome if the work had
+ * already been ended another way.
+ */
 export type Ending = HeuristicOutcome | void;

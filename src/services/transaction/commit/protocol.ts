@@ -91,11 +91,11 @@ export interface WaitingTransaction {
  * @typeParam State - plain data
  */
 export interface CommitProtocol<Message, Write, State> {
-  /** The channel and the group of the journal, unless the option `group` says otherwise. */
+  /** The protocol's name. It names the transport channel and the journal group, unless the option `group` is set. */
   readonly name: string;
   /** The state of a node that has never run. */
   initialState(id: NodeId): State;
-  /** Folds a record of the journal into a state. */
+  /** Applies a journal record to a state. */
   replay(state: State, record: Write): void;
   /** Creates a machine that resumes from `state` and changes it in place. */
   create(id: NodeId, state: State): Machine<Message, CommitCommand, CommitOutput, Write, State>;

@@ -3,7 +3,7 @@ import { reasonOf } from '../../../base/core/reason.js';
 import { retryForever } from '../../../base/waiting/index.js';
 import type { CommitCommand } from './protocol.js';
 
-/** Tells the machine what came of a call. */
+/** Gives the result of a call to the machine. */
 export type Answer = (command: CommitCommand) => void;
 
 /** Reports that something failed: the message says what, and `cause` is the error. */

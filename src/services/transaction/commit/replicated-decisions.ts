@@ -43,14 +43,14 @@ export class DecisionTable implements StateMachine<DecisionAnswer> {
     });
   }
 
-  /** All decisions that are known. */
+  /** Returns a snapshot of all known decisions. */
   snapshot(): AsyncIterable<Uint8Array> {
     const all = [...this.#older.values(), ...this.#recent.values(), ...this.#unfinished.values()];
     const unfinished = this.#unfinished.size;
     return recordChunks(encoded(all, all.length - unfinished));
   }
 
-  /** Takes the decisions of a snapshot. */
+  /** Replaces all decisions with those of a snapshot. */
   async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
     this.#unfinished.clear();
     this.#recent.clear();

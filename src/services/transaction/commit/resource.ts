@@ -9,9 +9,9 @@ export interface StuckTransaction {
   readonly transaction: string;
   /** What was decided. */
   readonly decision: CommitDecision;
-  /** How often the participant has failed. */
+  /** How many times the participant has failed to commit or abort the transaction. */
   readonly attempts: number;
-  /** Its last error, as text. */
+  /** The participant's last error, as a string. */
   readonly reason: string;
 }
 

@@ -6,11 +6,11 @@ import type { CommitDecision } from './participant.js';
 /** An audit record of a transaction that an operator ended by hand on a node, before that node knew the decision. */
 export interface Settlement {
   readonly transaction: string;
-  /** What the participant was told by hand. */
+  /** The decision that the operator gave to the participant. */
   readonly settled: CommitDecision;
-  /** Who did it and why, as the operator wrote it. */
+  /** Who settled the transaction and why, as the operator wrote it. */
   readonly reason: string;
-  /** When, in milliseconds since 1970, by the clock of the node. */
+  /** When the operator settled the transaction, in milliseconds since 1970, by the clock of the node. */
   readonly at: number;
   /**
    * The real decision; `null` until this node learns it. If it differs from `settled`, an operator must repair the

@@ -19,9 +19,9 @@ import { Waiters } from './waiters.js';
 
 /** The current status of a {@link Coordinator}. */
 export interface CoordinatorStatus {
-  /** Transactions that run here. */
+  /** The number of transactions that this coordinator is running. */
   readonly running: number;
-  /** Calls that wait for the end of a transaction. */
+  /** The number of calls that wait for the end of a transaction. */
   readonly waiting: number;
   /** Names of due transactions that no process is running, and for which this process has no definition. */
   readonly missing: readonly string[];
@@ -236,7 +236,7 @@ export class Coordinator implements AsyncDisposable {
     await this.#work;
   }
 
-  /** Closes it: for `await using`. */
+  /** Closes the coordinator, for `await using`. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }

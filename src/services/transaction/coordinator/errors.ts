@@ -37,8 +37,9 @@ export class TransactionAbortedError extends QuorateError {
 }
 
 /**
- * Whether an error of a step is final, so that the step is not repeated: what the table of errors calls final; what a
- * database would refuse again, such as for a CHECK; and a refusal of a service, such as `sold-out`. Reads `cause`.
+ * Returns whether an error of a step is final, so that the step is not retried. Final errors are: codes that the table
+ * of errors marks as final, statements that a database would refuse again (such as for a CHECK), and refusals by a
+ * service (such as `sold-out`). Also checks the error's `cause`.
  */
 export function isFinal(error: unknown): boolean {
   if (isPermanent(error)) return true;

@@ -20,7 +20,7 @@ export interface Begun extends Trace {
 
 /** How a step ended. Older coordinators store only `value`, or `error` and `hadEffect`. */
 export interface Outcome extends StoredResult, Trace {
-  /** Its place among the outcomes that the function got. */
+  /** The place of this outcome in the order in which the saga function received outcomes. */
   readonly order?: number;
   /** Whether a step that failed may have had an effect. */
   readonly hadEffect?: boolean;
@@ -37,9 +37,9 @@ export interface Pause {
 /** Later claims store no {@link Pause}. Each then counts as one attempt without an answer. */
 export const MAX_PAUSES = 100;
 
-/** What earlier claims have stored of a transaction, and what follows from it. */
+/** The records that earlier claims stored for a transaction, and the facts derived from them. */
 export class History {
-  /** The highest order of an outcome. */
+  /** The highest `order` among the stored outcomes. */
   readonly lastOrder: number = 0;
   /** Whether steps may have begun without a record: a claim left no trace, as those of older coordinators do. */
   readonly hasGaps: boolean;
@@ -87,7 +87,10 @@ export class History {
     return [...new Set([...this.#begun.keys(), ...this.#outcomes.keys()])];
   }
 
-  /** What a step needed when it began or ended, perhaps in two releases. `undefined` if an older coordinator did it, or none. */
+  /**
+   * The duties stored when a step began and when it ended, which two releases may have written. `undefined` if an older
+   * coordinator ran the step, or the step never ran.
+   */
   dutiesOf(label: string): readonly Duty[] | undefined {
     const [first, last] = [this.#begun.get(label)?.duties, this.#outcomes.get(label)?.duties];
     return first && last ? [...first, ...last] : (first ?? last);

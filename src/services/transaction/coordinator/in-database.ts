@@ -17,9 +17,9 @@ import { checkResult } from './results.js';
 export interface DatabaseWork<Result> {
   /** Does the work, or reserves the resources that the work needs. */
   readonly run: (query: Query) => Result | Promise<Result>;
-  /** Makes it final. */
+  /** Makes the work of `run` final. */
   readonly confirm?: (query: Query) => unknown;
-  /** Undoes it. Not called if `run` did nothing. */
+  /** Undoes the work of `run`. Not called if `run` did nothing. */
   readonly cancel?: (query: Query) => unknown;
   /**
    * Calls `cancel` even if the database has no record of `run`. Use it for effects outside the database, which remain

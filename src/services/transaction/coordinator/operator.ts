@@ -24,17 +24,20 @@ export class TransactionOperator {
     this.#store = checkStore(store);
   }
 
-  /** How many transactions have not ended, how many of them are stuck, and the age of the oldest, by name. */
+  /**
+   * Returns, for each transaction name, how many transactions have not ended, how many of them are stuck, and the age
+   * of the oldest.
+   */
   count(): Promise<readonly TransactionCount[]> {
     return this.#store.count();
   }
 
-  /** The transactions that have not ended, the oldest first. `problem` says why one is stuck. */
+  /** Lists the transactions that have not ended, oldest first. `problem` says why a transaction is stuck. */
   list(options?: ListOptions): Promise<readonly TransactionRecord[]> {
     return this.#store.list(options);
   }
 
-  /** A transaction with the results of its steps. */
+  /** Returns a transaction with the results of its steps. */
   async get(id: string): Promise<TransactionHistory | null> {
     const found = await this.#store.get(id);
     return (

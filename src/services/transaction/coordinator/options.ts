@@ -15,7 +15,7 @@ export interface CoordinatorOptions extends ReportOptions {
   readonly transactions: readonly AnySaga[];
   /** How many transactions run at once; the others wait in the store. @defaultValue 1000 */
   readonly maxRunning?: number;
-  /** How many calls wait for the end of transactions at most. @defaultValue 10,000 */
+  /** The most calls that may wait for the end of a transaction at once. @defaultValue 10,000 */
   readonly maxWaiting?: number;
   /**
    * How long until other coordinators take over the transactions of a process that died, in milliseconds.
@@ -30,7 +30,7 @@ export interface CoordinatorOptions extends ReportOptions {
    * @defaultValue 1000
    */
   readonly pollMs?: number;
-  /** How long transactions are kept after their end, and with them their ids and results. @defaultValue 7 days */
+  /** How long ended transactions are kept, with their ids and results, in milliseconds. @defaultValue 7 days */
   readonly keepMs?: number;
   /**
    * Called in place of `onError` when a transaction needs attention, cannot be stored or loses its claim. `id` is
@@ -39,7 +39,7 @@ export interface CoordinatorOptions extends ReportOptions {
    * @defaultValue `onError` or `log` gets the problem
    */
   readonly onProblem?: (problem: { readonly id: string | null; readonly message: string }) => void;
-  /** @defaultValue `systemClock` */
+  /** The clock for pauses and time limits. @defaultValue `systemClock` */
   readonly clock?: Clock;
   /** The source of randomness for retry jitter and for the coordinator's name. @defaultValue the platform's */
   readonly random?: () => number;

@@ -38,8 +38,8 @@ export interface StepOptions {
 /** Options of a step that is a function. */
 export interface FunctionStepOptions<Result> extends StepOptions {
   /**
-   * Undoes the step when the transaction aborts; repeated until it succeeds. Also called when it is unknown whether the step had an effect: then it
-   * must do nothing if there was none.
+   * Undoes the step when the transaction aborts, and is retried until it succeeds. Also called when it is unknown
+   * whether the step had an effect, so it must do nothing if the step had no effect.
    *
    * @param result - what the step returned; `undefined` if that is not known
    */
@@ -61,7 +61,11 @@ export interface Step {
 
 /** Options of {@link saga}. */
 export interface SagaOptions {
-  /** The time limit of the transaction from its start, in milliseconds. It aborts after that. @defaultValue none */
+  /**
+   * The time limit of the transaction from its start, in milliseconds. The transaction aborts after that time.
+   *
+   * @defaultValue none
+   */
   readonly timeoutMs?: number;
   /**
    * The longest pause before the first retry of a step, in milliseconds. It doubles with each retry.
@@ -69,7 +73,7 @@ export interface SagaOptions {
    * @defaultValue 100
    */
   readonly firstPauseMs?: number;
-  /** The longest pause. @defaultValue 60,000 */
+  /** The longest pause between retries of a step, in milliseconds. @defaultValue 60,000 */
   readonly maxPauseMs?: number;
   /**
    * After how many failed attempts in a row the transaction is marked as needing attention. Retries continue.

@@ -14,8 +14,8 @@ export interface HeldOptions extends ReportOptions {
   /** Where the coordinator keeps its decisions. */
   readonly store: DecisionStore;
   /**
-   * How long a branch waits for `confirm` or `cancel` before it asks the store itself. It rolls back if the store does not answer in the same
-   * time.
+   * How long a branch waits for `confirm` or `cancel` before it asks the store for the decision, in milliseconds. The
+   * branch rolls back if the store does not answer within the same time.
    *
    * @defaultValue 8000
    */
@@ -24,9 +24,14 @@ export interface HeldOptions extends ReportOptions {
   readonly maxHoldMs?: number;
   /** How many branches may be open at the same time. Each has a connection, so leave some of the pool to others. @defaultValue 5 */
   readonly maxOpen?: number;
-  /** How long the work waits for rows that other transactions have changed. MariaDB and MySQL count whole seconds. @defaultValue 3000 */
+  /**
+   * How long the work waits for rows that other transactions have changed, in milliseconds. MariaDB and MySQL count
+   * whole seconds.
+   *
+   * @defaultValue 3000
+   */
   readonly lockTimeoutMs?: number;
-  /** The table of the fence. @defaultValue `'quorate_fence'` */
+  /** The name of the table that the branch fence uses. @defaultValue `'quorate_fence'` */
   readonly table?: string;
 }
 
@@ -75,7 +80,7 @@ export class HeldBranches {
     return this.#fence.schema;
   }
 
-  /** Creates the table of the fence unless it is there. */
+  /** Creates the table of the branch fence if it is missing. */
   createTable(): Promise<void> {
     return this.#fence.createTable();
   }

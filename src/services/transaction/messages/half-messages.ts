@@ -78,7 +78,7 @@ export class HalfMessages {
     return this.#table.schema;
   }
 
-  /** Creates the tables unless they are there. */
+  /** Creates the tables if they are missing. */
   createTable(): Promise<void> {
     return this.#table.create();
   }
@@ -142,7 +142,7 @@ export class HalfMessages {
     });
   }
 
-  /** Removes a message by hand: it is not sent. @returns false if it was released or discarded before */
+  /** Removes a message by hand, so that it is never sent. @returns false if it was released or discarded before */
   discard(id: string): Promise<boolean> {
     return this.#outbox.database.transaction(async (query) => (await this.#table.takeOut(query, id)) !== null);
   }

@@ -8,12 +8,12 @@ import { traced } from './message.js';
 
 /** Identifies a message to an {@link Inbox}. Each name has at most 128 characters. */
 export interface ReceivedMessage {
-  /** Who handles the message: each consumer handles it once. */
+  /** The name of the consumer. Each consumer handles the message once. */
   readonly consumer: string;
-  /** The id that the sender gave it, the same each time. */
+  /** The id that the sender gave the message. It is the same in each delivery. */
   readonly id: string;
   /**
-   * The `traceparent` that came with it, for subscribers of the tracing channel `quorate:inbox`.
+   * The `traceparent` that came with the message, for subscribers of the tracing channel `quorate:inbox`.
    *
    * @defaultValue none
    */
@@ -49,7 +49,7 @@ export class Inbox {
     return this.#fence.schema;
   }
 
-  /** Creates the table unless it is there. */
+  /** Creates the inbox's table if it is missing. */
   createTable(): Promise<void> {
     return this.#fence.createTable();
   }
@@ -73,7 +73,7 @@ export class Inbox {
   /**
    * Records, inside your own transaction, that a message is handled. Roll back if the work fails.
    *
-   * @returns whether it is the first time; otherwise do nothing
+   * @returns whether the message is new; if it is not, skip the work
    * @throws as {@link BranchFence.enter}
    */
   async enter(query: DriverQuery, message: ReceivedMessage): Promise<boolean> {
@@ -81,9 +81,10 @@ export class Inbox {
   }
 
   /**
-   * Forgets messages that were handled `olderThanMs` ago or earlier, at most `limit` of them. Keep them longer than senders repeat a message.
+   * Forgets up to `limit` messages that were handled at least `olderThanMs` ago. Keep messages for longer than senders
+   * may repeat them.
    *
-   * @returns how many were deleted: call it again while it is `limit`
+   * @returns the number of deleted messages; call again while that number equals `limit`
    */
   clean(olderThanMs: number, limit?: number): Promise<number> {
     return this.#fence.clean(olderThanMs, limit);

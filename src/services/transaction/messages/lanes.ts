@@ -6,7 +6,7 @@ export interface Group {
   readonly messages: StoredMessage[];
   /** The read that found them: later ones left out what else there is. */
   readonly read: number;
-  /** Whether it is likely to fail: it has before, or its receiver does not answer. */
+  /** Whether the group is likely to fail: it has failed before, or its receiver does not answer. */
   isSuspect: boolean;
 }
 

@@ -53,7 +53,7 @@ export interface MessageCount {
   readonly waiting: number;
   /** The number of messages that failed, and wait for a retry. */
   readonly failing: number;
-  /** For how long the oldest has waited, in milliseconds. */
+  /** How long the oldest message has waited, in milliseconds. */
   readonly oldestMs: number;
 }
 

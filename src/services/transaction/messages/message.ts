@@ -9,31 +9,31 @@ export interface Message<Body = unknown> {
   /** Messages with the same key are sent in order. */
   readonly key: string;
   readonly body: Body;
-  /** 1 when it is sent for the first time. */
+  /** The number of this attempt to send the message, from 1. */
   readonly attempt: number;
   /**
-   * Its place in a trace (W3C Trace Context): pass it on to the receiver.
+   * The message's W3C Trace Context. Pass it on to the receiver.
    *
    * @defaultValue none: the message is not traced
    */
   readonly traceparent?: string;
 }
 
-/** A message that fails. */
+/** A message whose attempts have failed so far. */
 export interface FailingMessage {
   readonly id: string;
   readonly key: string;
-  /** How often it failed. */
+  /** The number of failed attempts. */
   readonly attempts: number;
-  /** Why it failed last. */
+  /** Why the last attempt failed. */
   readonly reason: string;
-  /** When it is sent again, in milliseconds since 1970; `null` for never. */
+  /** When the message is sent again, in milliseconds since 1970; `null` for never. */
   readonly nextAt: number | null;
   /**
    * The whole body. A list includes at most 4 million characters of JSON across all bodies, but always includes the
    * body of its first message.
    *
-   * @defaultValue none: it did not fit into the list
+   * @defaultValue none: the body did not fit into the list
    */
   readonly body?: unknown;
 }

@@ -17,11 +17,11 @@ export interface NotificationsOptions {
 
 /** A notice to add to {@link Notifications}. */
 export interface NewNotice<Body = unknown> {
-  /** Where it goes, such as a URL. */
+  /** The receiver of the notice, such as a URL. */
   readonly to: string;
-  /** What it is about, such as the id of an order. At most 128 characters. */
+  /** The subject of the notice, such as the id of an order. At most 128 characters. */
   readonly about: string;
-  /** Data for JSON. */
+  /** The content of the notice, sent as JSON. */
   readonly body: Body;
   /** Adding a notice again with the same id does nothing. @defaultValue a random id */
   readonly id?: string;
@@ -34,9 +34,9 @@ export interface Notice<Body = unknown> extends Required<NewNotice<Body>> {
    * subject.
    */
   readonly sequence: number;
-  /** 1 when it is sent for the first time. */
+  /** The number of this attempt to send the notice, from 1. */
   readonly attempt: number;
-  /** The body as JSON: what is signed. */
+  /** The body as a JSON string. The signature covers this string. */
   readonly text: string;
   /** HTTP headers: the content type, and the id, timestamp and signature as specified by Standard Webhooks. */
   readonly headers: Readonly<Record<string, string>>;
@@ -50,9 +50,9 @@ export interface NoticeStatus {
   readonly body: unknown;
   readonly sequence: number;
   readonly state: 'waiting' | 'received' | 'failed';
-  /** How often it failed. */
+  /** The number of failed attempts. */
   readonly attempts: number;
-  /** Why it failed last; `null` if it did not, or was received since. */
+  /** Why the last attempt failed; `null` if no attempt failed, or the notice was received since. */
   readonly reason: string | null;
 }
 
@@ -66,7 +66,10 @@ export interface NotificationRelayOptions extends RelayOptions {
   readonly onAlarm?: (notice: FailingMessage) => void;
 }
 
-/** Sends a notice. It was received unless this throws, or resolves with a `Response` that is not `ok`. */
+/**
+ * Sends a notice. The notice counts as received unless the function throws, or resolves with a `Response` that is not
+ * `ok`.
+ */
 export type SendNotice<Body = unknown> = (notice: Notice<Body>, options: { readonly signal: AbortSignal }) => unknown;
 
 const THREE_DAYS: Pauses = [
@@ -92,13 +95,13 @@ export class Notifications {
     return this.#table.schema;
   }
 
-  /** Creates the tables unless they are there. */
+  /** Creates the tables if they are missing. */
   createTable(): Promise<void> {
     return this.#table.create();
   }
 
   /**
-   * Adds a notice in the transaction that changes what it is about.
+   * Adds a notice, inside the transaction that changes the notice's subject.
    *
    * @param query - runs a statement in that transaction
    * @returns the id of the notice
@@ -114,7 +117,7 @@ export class Notifications {
   }
 
   /**
-   * Sends notices from now on, also those of other processes.
+   * Starts a relay that sends notices in the background, including notices that other processes added.
    *
    * @throws InvalidOptionError
    */
@@ -161,15 +164,15 @@ export class Notifications {
     return this.#table.failing(options);
   }
 
-  /** Resends a failed notice now, and restarts its schedule of pauses. @returns whether there is one with this id */
+  /** Resends a failed notice now, and restarts its schedule of pauses. @returns whether a failed notice has this id */
   retry(id: string): Promise<boolean> {
     return this.#table.retry(id);
   }
 
   /**
-   * Deletes notices that were received or have failed, `olderThanMs` after they were added, at most `limit` of them.
+   * Deletes up to `limit` notices that were received or have failed, and were added at least `olderThanMs` ago.
    *
-   * @returns how many were deleted: call it again while it is `limit`
+   * @returns the number of deleted notices; call again while that number equals `limit`
    */
   clean(olderThanMs: number, limit = 1000): Promise<number> {
     return this.#table.clean(olderThanMs, limit);

@@ -34,9 +34,9 @@ export interface OutboxOptions {
 export interface OutboxMessage<Body = unknown> {
   /** What the message is about, such as the id of an order: messages with the same key are sent in order. At most 128 characters. */
   readonly key: string;
-  /** Data for JSON, of at most a million characters. */
+  /** The content of the message, stored as JSON of at most a million characters. */
   readonly body: Body;
-  /** @defaultValue a random id */
+  /** The message's id, by which receivers detect duplicates. @defaultValue a random id */
   readonly id?: string;
 }
 
@@ -63,8 +63,9 @@ export type OutboxRelayOptions = RelayOptions &
 const ADAPTER_CONCURRENCY = 256;
 
 /**
- * Messages that are sent if, and only if, a transaction of a database commits. They are stored in the transaction, and a relay sends them: those of
- * one key in order, each at least once, so receivers should use an `Inbox` or be idempotent.
+ * Messages that are sent if, and only if, a database transaction commits. Messages are stored in the transaction, and a
+ * relay sends them. Messages with the same key are sent in order. Each message is sent at least once, so receivers
+ * should use an `Inbox` or be idempotent.
  */
 export class Outbox {
   readonly database: Database;
@@ -88,7 +89,7 @@ export class Outbox {
     return this.#table.schema;
   }
 
-  /** Creates the tables unless they are there. */
+  /** Creates the tables if they are missing. */
   createTable(): Promise<void> {
     return this.#table.create();
   }
@@ -112,8 +113,8 @@ export class Outbox {
   }
 
   /**
-   * Sends messages from now on, also those of other processes. Each message goes to one relay, so all relays of an outbox must send to
-   * the same place.
+   * Starts a relay that sends messages in the background, including messages that other processes added. Each message
+   * goes to one relay, so all relays of an outbox must send to the same place.
    *
    * @throws InvalidOptionError; QuorateError with code `relay-conflict` if this process has a relay with another function or `target`
    */
@@ -145,7 +146,7 @@ export class Outbox {
     return new Relay(this.#table, work, concurrency === undefined ? options : { ...options, concurrency });
   }
 
-  /** How many messages there are. Counts all rows. */
+  /** Counts the unsent messages. The query counts all rows of the table. */
   status(): Promise<MessageCount> {
     return this.#table.count();
   }
@@ -155,12 +156,16 @@ export class Outbox {
     return this.#table.failing(options);
   }
 
-  /** Resends a failed message now. @returns whether there is one with this id */
+  /** Resends a failed message now. @returns whether a failed message has this id */
   retry(id: string): Promise<boolean> {
     return this.#table.retry(id);
   }
 
-  /** Removes a message that failed: it is never sent, and the later ones of its key go on. @returns whether there was one with this id */
+  /**
+   * Removes a failed message, so that it is never sent and later messages of its key can proceed.
+   *
+   * @returns whether a failed message had this id
+   */
   drop(id: string): Promise<boolean> {
     return this.#table.drop(id);
   }

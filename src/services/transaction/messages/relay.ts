@@ -141,7 +141,7 @@ export class Relay implements AsyncDisposable {
     await this.#end;
   }
 
-  /** Closes it: for `await using`. */
+  /** Closes the relay, for `await using`. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }

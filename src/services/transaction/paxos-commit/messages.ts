@@ -10,8 +10,8 @@ export interface Roles {
 }
 
 /**
- * The votes that an acceptor has accepted, in the order of the participants, all of them in one ballot. `null` is ballot 0, in
- * which each participant proposes its own vote; there, a vote may be missing.
+ * The votes that an acceptor has accepted in one ballot, in the order of the participants. A `ballot` of `null` is
+ * ballot 0, in which each participant proposes its own vote, so a vote may be missing.
  */
 export interface Accepted {
   readonly ballot: Ballot | null;
@@ -30,7 +30,7 @@ interface WithRoles extends OfTransaction {
 /** The leader asks a participant to prepare and vote. */
 export interface Prepare extends WithRoles {
   readonly type: 'prepare';
-  /** Who is to have the vote: a majority, and all acceptors when the leader asks again. */
+  /** The acceptors to send the vote to: a majority at first, and all acceptors when the leader asks again. */
   readonly acceptors: readonly NodeId[];
 }
 
@@ -46,7 +46,7 @@ export interface Begin extends WithRoles {
   readonly ballot: Ballot;
 }
 
-/** Phase 1b: the acceptor takes part in no lower ballot, and this is what it had accepted. */
+/** Phase 1b: the acceptor promises to take part in no lower ballot, and reports the votes that it has accepted. */
 export interface PromiseReply extends OfTransaction {
   readonly type: 'promise';
   readonly ballot: Ballot;
@@ -67,7 +67,7 @@ export interface AcceptedReply extends OfTransaction {
   readonly votes: readonly Vote[];
 }
 
-/** An acceptor takes part in no ballot below the one that it has promised. */
+/** An acceptor's refusal of a ballot that is lower than the ballot that it has promised. */
 export interface Refused extends OfTransaction {
   readonly type: 'refused';
   readonly ballot: Ballot;

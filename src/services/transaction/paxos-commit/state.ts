@@ -6,13 +6,13 @@ import type { WaitingTransaction } from '../commit/protocol.js';
 import { nothingRemembered, recall, recallAll, remember, type Remembered } from '../commit/remembered.js';
 import type { Accepted, PaxosCommitMessage, PaxosCommitRecord, Roles } from './messages.js';
 
-/** An attempt of a leader to learn what is chosen, or to have it chosen: one ballot. */
+/** One ballot of a leader: an attempt to learn the chosen votes, or to have votes chosen. */
 export interface Attempt {
-  /** `null`: ballot 0, in which the participants propose. */
+  /** The ballot; `null` for ballot 0, in which the participants propose. */
   readonly ballot: Ballot | null;
   /** What acceptors had accepted when they promised the ballot. */
   readonly promises: Record<NodeId, Accepted>;
-  /** What is proposed; `null` while that is open. */
+  /** The proposed votes; `null` until they are determined. */
   votes: readonly Vote[] | null;
   /** The acceptors that have accepted. */
   readonly acceptors: NodeId[];
@@ -56,22 +56,22 @@ export interface Transaction {
 
 /** The state of a `PaxosCommitMachine`: plain data. */
 export interface PaxosCommitState {
-  /** By name. */
+  /** The open transactions, by name. */
   readonly transactions: Record<string, Transaction>;
   /** The number of entries in `transactions`, cached because counting is slow. */
   openCount: number;
   /** The most recent transactions that this node was asked to commit, and that were committed and have ended. */
   remembered: Remembered<true>;
-  /** When something is due for a transaction. */
+  /** The time of each transaction's next timer, by transaction name. */
   readonly timers: Record<string, number>;
   /** The earliest time at which a timer can be due. */
   wakeAt: number;
   /** Nodes that are out of reach, as far as the transport knows. */
   away: readonly NodeId[];
-  /** How many writes there were in this run, and how many of them are durable. */
+  /** The number of journal writes since the node started. `storedCount` says how many of them are durable. */
   writeCount: number;
   storedCount: number;
-  /** Messages of this node to itself that wait for the disk. */
+  /** Messages from this node to itself that wait until earlier writes are durable. */
   readonly toSelf: { readonly message: PaxosCommitMessage; readonly after: number }[];
   /** The random state that decides which node takes over first. */
   readonly random: RandomState;
@@ -115,7 +115,7 @@ export function newTransaction(name: string, roles: Roles): Transaction {
   };
 }
 
-/** Folds one record of the journal in, in place. */
+/** Applies one journal record to the state, in place. */
 export function replay(state: PaxosCommitState, record: PaxosCommitRecord): void {
   const { transactions, timers } = state;
   const name = record.transaction;
@@ -151,7 +151,7 @@ export function remembers({ remembered }: PaxosCommitState, name: string): boole
   return recall(remembered, name) === true;
 }
 
-/** Records that lead to what of the state must be durable. */
+/** Returns records that rebuild the durable part of the state. */
 export function* recordsOf({ transactions, remembered }: PaxosCommitState): Generator<PaxosCommitRecord> {
   for (const [transaction] of recallAll(remembered)) {
     yield { type: 'forgotten', transaction, isCommitted: true };

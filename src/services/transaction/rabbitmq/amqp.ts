@@ -7,7 +7,7 @@ export interface AmqpMessage {
   };
 }
 
-/** The part of a confirm channel of `amqplib` that is used. */
+/** The part of an `amqplib` confirm channel that quorate uses. */
 export interface AmqpChannel {
   /** Listens to `error`, `close` and `return`. */
   on(event: string, listener: (value: unknown) => void): unknown;
@@ -21,25 +21,25 @@ export interface AmqpChannel {
   ): unknown;
   /** Limits the messages that are delivered and not yet acknowledged. */
   prefetch(count: number): Promise<unknown>;
-  /** Subscribes to a queue. `null` says that the broker has cancelled that. */
+  /** Subscribes to a queue. The callback gets `null` if the broker cancels the subscription. */
   consume(queue: string, onMessage: (message: AmqpMessage | null) => void): Promise<{ readonly consumerTag: string }>;
   /** Ends a subscription. */
   cancel(consumerTag: string): Promise<unknown>;
-  /** Says that a message is handled. */
+  /** Acknowledges that a message was handled. */
   ack(message: AmqpMessage): void;
   /** Refuses a message. */
   reject(message: AmqpMessage, requeue: boolean): void;
-  /** Closes it, after all that was sent. */
+  /** Closes the channel, after everything that was sent on it. */
   close(): Promise<unknown>;
 }
 
-/** The part of a connection of `amqplib` that is used. */
+/** The part of an `amqplib` connection that quorate uses. */
 export interface AmqpConnection {
   /** Listens to `error`, `close`, `blocked` and `unblocked`. */
   on(event: string, listener: (value: unknown) => void): unknown;
   /** Opens a channel on which the broker confirms each message. */
   createConfirmChannel(): Promise<AmqpChannel>;
-  /** Closes it. */
+  /** Closes the connection. */
   close(): Promise<unknown>;
 }
 

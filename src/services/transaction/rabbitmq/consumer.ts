@@ -26,13 +26,13 @@ import { checkAmqpName, KEY_HEADER, Line, RECONNECTS } from './line.js';
 
 /** A message from RabbitMQ. */
 export interface RabbitMqMessage<Body = unknown> {
-  /** Its `messageId`. */
+  /** The message's `messageId` property. */
   readonly id: string;
-  /** Its key in the outbox, from the header `quorate-key`; `null` without that. */
+  /** The message's key in the outbox, from the header `quorate-key`; `null` if that header is missing. */
   readonly key: string | null;
-  /** Its content, read as JSON. */
+  /** The message's content, parsed as JSON. */
   readonly body: Body;
-  /** From 1. It begins again when the broker delivers the message again. */
+  /** The number of this attempt, from 1. The count restarts when the broker delivers the message again. */
   readonly attempt: number;
 }
 
@@ -44,10 +44,13 @@ export type RabbitMqHandler<Body = unknown> = (
 
 /** The message that a failure belongs to. */
 export interface FailedDelivery {
-  /** `null` if it has none. */
+  /** The message's id; `null` if the message has no id. */
   readonly id: string | null;
   readonly attempt: number;
-  /** Whether it is rejected: the broker passes it to the dead letter exchange of the queue, or drops it if there is none. */
+  /**
+   * Whether the message is rejected. The broker then passes it to the queue's dead letter exchange, or drops it if the
+   * queue has no such exchange.
+   */
   readonly isDead: boolean;
   /** The raw content of the message. It is never logged. */
   readonly content: Uint8Array;
@@ -55,11 +58,11 @@ export interface FailedDelivery {
 
 /** Options of {@link consumeRabbitMq}. */
 export interface RabbitMqConsumerOptions extends LogOptions {
-  /** Declare it yourself, with a dead letter exchange. */
+  /** The name of the queue to consume. Declare the queue yourself, with a dead letter exchange. */
   readonly queue: string;
-  /** Remembers the ids, in the database in which the handler writes. */
+  /** The inbox that remembers the ids of handled messages. It must be in the database to which the handler writes. */
   readonly inbox: Inbox;
-  /** Its name in the inbox. @defaultValue `queue` */
+  /** The consumer's name in the inbox. @defaultValue `queue` */
   readonly consumer?: string;
   /**
    * How many messages this process holds at once, including those that wait for a retry. Up to 65,535.
@@ -74,9 +77,13 @@ export interface RabbitMqConsumerOptions extends LogOptions {
    * @defaultValue 10
    */
   readonly maxAttempts?: number;
-  /** The first pause between attempts, in milliseconds. It doubles. @defaultValue 1000 */
+  /**
+   * The first pause between attempts, in milliseconds. The pause doubles with each further attempt.
+   *
+   * @defaultValue 1000
+   */
   readonly backoffMs?: number;
-  /** @defaultValue 60,000 */
+  /** The longest pause between attempts, in milliseconds. @defaultValue 60,000, or `backoffMs` if that is more */
   readonly maxBackoffMs?: number;
   /** How long `close` waits for handlers, in milliseconds. @defaultValue 8000 */
   readonly drainMs?: number;
@@ -86,11 +93,14 @@ export interface RabbitMqConsumerOptions extends LogOptions {
    * @defaultValue `log` gets them
    */
   readonly onError?: ((error: unknown, failed?: FailedDelivery) => void) | undefined;
-  /** @defaultValue the system's */
+  /** The clock for pauses and time limits. @defaultValue the system's */
   readonly clock?: Clock;
 }
 
-/** Made by {@link consumeRabbitMq}. It goes on after each failure until it is closed, and keeps the process alive. */
+/**
+ * A consumer of a RabbitMQ queue. It continues after each failure until it is closed, and keeps the process alive. Made
+ * by {@link consumeRabbitMq}.
+ */
 export interface RabbitMqConsumer extends AsyncDisposable {
   /**
    * Starts no more messages, waits up to `drainMs` for handlers, and disconnects. Unfinished messages return to the

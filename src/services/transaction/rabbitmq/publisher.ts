@@ -26,11 +26,15 @@ export interface ToRabbitMqOptions<Body = unknown> {
   readonly queue?: string;
   /** The exchange that routes the messages. @defaultValue none: give `queue` */
   readonly exchange?: string;
-  /** For `exchange`. @defaultValue the key of the message */
+  /** The routing key to use with `exchange`. @defaultValue the key of the message */
   readonly routingKey?: string | ((message: Message<Body>) => string);
-  /** How long a message may take until the broker confirms it, in milliseconds. Then it has failed. @defaultValue 10,000 */
+  /**
+   * How long to wait for the broker to confirm a message, in milliseconds. After that the attempt counts as failed.
+   *
+   * @defaultValue 10,000
+   */
   readonly timeoutMs?: number;
-  /** @defaultValue the system's */
+  /** The clock for pauses and time limits. @defaultValue the system's */
   readonly clock?: Clock;
 }
 

@@ -28,7 +28,7 @@ export interface MemoryTransactionStoreOptions {
    * @defaultValue 100,000
    */
   readonly maxTransactions?: number;
-  /** @defaultValue `systemClock` */
+  /** The clock for leases and ages. @defaultValue `systemClock` */
   readonly clock?: Clock;
 }
 
@@ -40,7 +40,7 @@ interface Entry extends Omit<TransactionRecord, 'ageMs' | 'dueInMs'> {
   readonly steps: Map<string, StepRecord>;
 }
 
-/** Keeps transactions in memory: they end with the process. For tests, and for work that may be lost with it. */
+/** Keeps transactions in memory, so they are lost when the process ends. For tests, and for work that may be lost. */
 export class MemoryTransactionStore implements TransactionStore {
   readonly #clock: Clock;
   readonly #maxTransactions: number;
@@ -55,7 +55,7 @@ export class MemoryTransactionStore implements TransactionStore {
     this.#clock = checkClock(clock);
   }
 
-  /** @throws OverloadedError when the store is full: call `clean` */
+  /** Adds a transaction, unless its id already exists. @throws OverloadedError when the store is full: call `clean` */
   async create(transaction: NewTransaction): Promise<TransactionRecord | null> {
     const { id, name, input, state = 'open', owner = null, dueInMs } = transaction;
     const existing = this.#find(checkName('id', id));
@@ -69,7 +69,7 @@ export class MemoryTransactionStore implements TransactionStore {
     return null;
   }
 
-  /** Resolves with `null` if there is none with this id. */
+  /** Returns a transaction with the results of its steps, or `null` if no transaction has this id. */
   async get(id: string): Promise<TransactionHistory | null> {
     const entry = this.#find(idToFind(id) ?? '');
     return entry === undefined ? null : this.#historyOf(entry);

@@ -27,9 +27,9 @@ export interface TransactionRecord {
   readonly output: string | null;
   /** The number of failed attempts in a row. */
   readonly attempts: number;
-  /** Why it needs attention; `null` if it does not. */
+  /** Why the transaction needs attention; `null` if it needs no attention. */
   readonly problem: string | null;
-  /** How long ago it was created, by the clock of the store. */
+  /** How long ago the transaction was created, in milliseconds by the store's clock. */
   readonly ageMs: number;
   /**
    * The time until the transaction can be claimed, in milliseconds by the store's clock; 0 or less means now. `null`
@@ -51,28 +51,28 @@ export interface TransactionHistory extends TransactionRecord {
 
 /** The initial fields of a transaction. */
 export interface NewTransaction {
-  /** At most 128 characters, as `name`, `owner` and the names of steps. */
+  /** The transaction's id. At most 128 characters; the same limit applies to `name`, `owner` and step names. */
   readonly id: string;
   readonly name: string;
   readonly input: string;
-  /** @defaultValue `'open'` */
+  /** The transaction's initial state. @defaultValue `'open'` */
   readonly state?: TransactionState;
-  /** The owner that holds the claim from the start. @defaultValue `null`: it waits to be claimed */
+  /** The owner that holds the claim from the start. @defaultValue `null`: the transaction waits to be claimed */
   readonly owner?: string | null;
   /** How long until other owners may claim the transaction, in milliseconds. */
   readonly dueInMs: number;
 }
 
-/** What changes in a transaction, in one write; what is left out stays as it is. */
+/** The changes to a transaction in one write. Omitted fields keep their values. */
 export interface TransactionChange {
-  /** A decision, or the end. */
+  /** The new state: a decision, or the end of the transaction. */
   readonly state?: TransactionState;
   readonly output?: string;
   readonly attempts?: number;
   readonly problem?: string | null;
   /** Ends the claim. The transaction can be claimed again after this many milliseconds. */
   readonly dueInMs?: number;
-  /** Adds results of steps. Those that are there stay as they are. */
+  /** Results of steps to add. Results that are already stored do not change. */
   readonly steps?: readonly StepRecord[];
 }
 
@@ -81,29 +81,29 @@ export interface ClaimOptions {
   /** The owner of the claim. Must be unique for each start of each process. */
   readonly owner: string;
   readonly names: readonly string[];
-  /** How long the claim holds unless it is renewed. */
+  /** How long the claim holds unless it is renewed, in milliseconds. */
   readonly leaseMs: number;
   /** The most transactions to claim. */
   readonly limit: number;
 }
 
-/** The transactions with one name that have not ended. */
+/** Counts of the unfinished transactions that have the same name. */
 export interface TransactionCount {
   readonly name: string;
   readonly open: number;
-  /** How many of them have a `problem`. */
+  /** The number of unfinished transactions that have a `problem`. */
   readonly stuck: number;
-  /** The age of the oldest. */
+  /** The age of the oldest unfinished transaction, in milliseconds. */
   readonly oldestMs: number;
-  /** How long the most overdue transaction has been claimable, in milliseconds; 0 if none is claimable. */
+  /** How long the most overdue transaction has been claimable, in milliseconds; 0 if no transaction is claimable. */
   readonly overdueMs: number;
 }
 
 /** Which transactions {@link TransactionStore.list} gives. */
 export interface ListOptions {
-  /** Only those that have a `problem`. @defaultValue `false` */
+  /** Whether to list only transactions that have a `problem`. @defaultValue `false` */
   readonly stuck?: boolean;
-  /** @defaultValue 100 */
+  /** The maximum number of transactions to list. @defaultValue 100 */
   readonly limit?: number;
 }
 
@@ -119,7 +119,7 @@ export interface TransactionStore {
    * transaction.
    */
   create(transaction: NewTransaction): Promise<TransactionRecord | null>;
-  /** Resolves with `null` if there is none with this id. */
+  /** Returns a transaction with the results of its steps, or `null` if no transaction has this id. */
   get(id: string): Promise<TransactionHistory | null>;
   /** Claims transactions that are due, the longest due first. */
   claim(options: ClaimOptions): Promise<readonly TransactionHistory[]>;
@@ -130,11 +130,11 @@ export interface TransactionStore {
    * is stored: the first decision wins.
    */
   update(id: string, token: number, change: TransactionChange): Promise<boolean>;
-  /** The transactions that have not ended, by name. */
+  /** Counts the transactions that have not ended, for each name. */
   count(): Promise<readonly TransactionCount[]>;
-  /** The transactions that have not ended, the oldest first. */
+  /** Lists the transactions that have not ended, oldest first. */
   list(options?: ListOptions): Promise<readonly TransactionRecord[]>;
-  /** Deletes transactions that ended `olderThanMs` ago or earlier, at most `limit`. Resolves with how many. */
+  /** Deletes up to `limit` transactions that ended at least `olderThanMs` ago. Resolves with the number deleted. */
   clean(olderThanMs: number, limit?: number): Promise<number>;
 }
 

@@ -104,7 +104,7 @@ export class TransactionTable implements TransactionStore {
     return [...this.#table.schema, ...this.#steps.schema];
   }
 
-  /** Creates the tables unless they are there. */
+  /** Creates the tables if they are missing. */
   async createTables(): Promise<void> {
     await this.#table.create();
     await this.#steps.create();
@@ -143,7 +143,7 @@ export class TransactionTable implements TransactionStore {
     return recordOf(row!);
   }
 
-  /** Resolves with `null` if there is none with this id. */
+  /** Returns a transaction with the results of its steps, or `null` if no transaction has this id. */
   async get(id: string): Promise<TransactionHistory | null> {
     const wanted = idToFind(id);
     if (wanted === null) return null;

@@ -22,7 +22,12 @@ export interface XaOptions {
    * each other's branches.
    */
   readonly coordinator: string;
-  /** How long the work waits for rows that other transactions have changed. MariaDB and MySQL count whole seconds. @defaultValue 3000 */
+  /**
+   * How long the work waits for rows that other transactions have changed, in milliseconds. MariaDB and MySQL count
+   * whole seconds.
+   *
+   * @defaultValue 3000
+   */
   readonly lockTimeoutMs?: number;
   /**
    * For MariaDB and MySQL: how many pool connections may stay with their prepared branches to wait for the decision,
@@ -39,7 +44,7 @@ export interface XaOptions {
    * @defaultValue quorate's own format number
    */
   readonly formatId?: 1;
-  /** The table of the fence. @defaultValue `'quorate_fence'` */
+  /** The name of the table that the branch fence uses. @defaultValue `'quorate_fence'` */
   readonly table?: string;
 }
 
@@ -47,17 +52,23 @@ export interface XaOptions {
 export interface XaRecoveryOptions {
   /** Where the coordinator keeps its decisions. */
   readonly store: DecisionStore;
-  /** Younger branches are left to the coordinator, which may just be slow. @defaultValue 60,000 */
+  /**
+   * The minimum age of the branches to recover, in milliseconds. Younger branches are left to the coordinator, which
+   * may just be slow.
+   *
+   * @defaultValue 60,000
+   */
   readonly olderThanMs?: number;
   /** The age at which branches of other coordinators are reported, in milliseconds. @defaultValue 600,000 */
   readonly orphanAfterMs?: number;
 }
 
-/** What {@link XaBranches.recover} found. */
+/** A prepared branch that {@link XaBranches.recover} found, with what recovery did about it. */
 export interface RecoveredBranch extends PreparedBranch {
   /**
-   * `open`: the coordinator has not decided. `orphan`: it belongs to another coordinator, which should have ended it by now. End it by
-   * `settle` if that coordinator is gone for good. `failed`: see `error`; the next recovery tries again.
+   * The result of recovery. `open`: the coordinator has not decided. `orphan`: the branch belongs to another
+   * coordinator, which should have ended it by now; call `settle` if that coordinator is gone for good. `failed`: see
+   * `error`; the next recovery tries again.
    */
   readonly state: 'committed' | 'rolled-back' | 'open' | 'orphan' | 'failed';
   readonly error?: unknown;
@@ -68,9 +79,9 @@ export interface SettledBranch {
   readonly transaction: string;
   readonly branch: string;
   readonly decision: 'commit' | 'abort';
-  /** Who did it and why, as the operator wrote it. */
+  /** Who ended the branch and why, as the operator wrote it. */
   readonly reason: string;
-  /** When, in milliseconds since 1970. */
+  /** When the operator ended the branch, in milliseconds since 1970. */
   readonly at: number;
 }
 
@@ -119,7 +130,7 @@ export class XaBranches {
     return this.#fence.schema;
   }
 
-  /** Creates the table of the fence unless it is there. */
+  /** Creates the table of the branch fence if it is missing. */
   createTable(): Promise<void> {
     return this.#fence.createTable();
   }

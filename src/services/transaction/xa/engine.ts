@@ -16,9 +16,9 @@ export interface BranchId {
 export interface PreparedBranch extends BranchId {
   /** The database's name for the branch, in the form that SQL statements accept. */
   readonly name: string;
-  /** How long ago it was prepared or began, by the clock of the database. */
+  /** How long ago the branch was prepared or began, in milliseconds by the database's clock. */
   readonly ageMs: number;
-  /** The tables in which it holds locks. MariaDB and MySQL do not tell: `null`. */
+  /** The tables in which the branch holds locks; `null` for MariaDB and MySQL, which do not report them. */
   readonly tables: readonly string[] | null;
 }
 

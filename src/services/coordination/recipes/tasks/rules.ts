@@ -10,7 +10,7 @@ import type { Reminder, StoredTask, TaskTable } from './table.js';
 /** Identifies a failed attempt of a task. */
 export interface TaskFailure {
   readonly id: string;
-  /** From 1. */
+  /** The number of the attempt, from 1. */
   readonly attempt: number;
   /** Whether this was the last attempt. */
   readonly isGivenUp: boolean;

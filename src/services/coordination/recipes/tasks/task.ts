@@ -33,7 +33,8 @@ export interface Task<Input = unknown, Result = unknown> {
    * Saves progress. If this attempt ends early, the next attempt can resume from the saved value.
    *
    * @throws InvalidOptionError for what JSON cannot hold
-   * @throws QuorateError with code `not-held` or `session-lost` when another worker may have it: stop then
+   * @throws QuorateError with code `not-held` or `session-lost` when another worker may have the task; the handler must
+   * stop
    */
   checkpoint(value: unknown): Promise<void>;
   /**

@@ -59,13 +59,13 @@ export interface TasksOptions extends LogOptions {
    * @defaultValue `false`: such an engine is refused
    */
   readonly unsafe?: boolean;
-  /** Uniform in [0, 1). @defaultValue `Math.random` */
+  /** Returns a uniform random number in [0, 1), for the jitter of pauses. @defaultValue `Math.random` */
   readonly random?: () => number;
 }
 
 /** Options of {@link Tasks.add}. */
 export interface AddTaskOptions extends CallOptions {
-  /** When to run it: a `Date`, or milliseconds since 1970. @defaultValue at once */
+  /** When to run the task: a `Date`, or milliseconds since 1970. @defaultValue at once */
   readonly runAt?: Date | number;
 }
 
@@ -82,7 +82,7 @@ export interface WorkOptions extends CallOptions {
   readonly timeoutMs?: number;
 }
 
-/** What is known of a task. */
+/** The status of a task. */
 export interface TaskStatus {
   readonly id: string;
   readonly state: TaskState;
@@ -165,8 +165,9 @@ export class Tasks<Input = unknown, Result = unknown> {
   }
 
   /**
-   * Runs tasks as they come, until the signal aborts: then the signals of running tasks abort, and it resolves once their handlers have ended.
-   * What a handler returns is the result of the task; when it throws, the task is run again later.
+   * Runs tasks as they become due, until the signal aborts. Then the signals of running tasks abort, and the call
+   * resolves once their handlers have ended. A handler's return value is the result of its task. If the handler throws,
+   * the task runs again later.
    *
    * @throws InvalidOptionError; ClosedError when the store is closed
    */
@@ -214,7 +215,10 @@ export class Tasks<Input = unknown, Result = unknown> {
     });
   }
 
-  /** Removes a task and its parts, and says whether there was one. A worker that runs it notices at its next checkpoint. */
+  /**
+   * Removes a task and its parts, and returns whether the task existed. A worker that is running the task notices at
+   * its next checkpoint.
+   */
   async remove(id: string, options?: CallOptions): Promise<boolean> {
     return this.#rules.remove(id, signalOf('remove', options) ?? new AbortController().signal);
   }

@@ -11,7 +11,7 @@ export interface CommitQuorums {
 
 /** Options of three-phase commit. */
 export interface ThreePhaseOptions {
-  /** How long a node may be silent before others act. @defaultValue 5000 */
+  /** How long a node may be silent before the other nodes go on without it, in milliseconds. @defaultValue 5000 */
   readonly prepareTimeoutMs?: number;
   /** How long to wait for an answer before resending, in milliseconds. @defaultValue 500 */
   readonly retryMs?: number;

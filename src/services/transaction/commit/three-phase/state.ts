@@ -9,7 +9,10 @@ import type { Attempt } from '../two-phase/messages.js';
  */
 export type Phase = 'preparing' | 'prepared' | 'pre-committed' | 'pre-aborted' | CommitDecision;
 
-/** What a participant can say of itself; `unknown`: it has forgotten the transaction, or never knew it. */
+/**
+ * The phase that a participant reports for a transaction. `unknown`: the participant has forgotten the transaction, or
+ * never knew it.
+ */
 export type Standing = Exclude<Phase, 'preparing'> | 'unknown';
 
 /** What the nodes of three-phase commit send each other. */
@@ -56,7 +59,7 @@ export interface Joined {
   standings: Record<NodeId, Standing>;
 }
 
-/** All that a `ThreePhaseMachine` knows. Plain data. */
+/** The whole state of a `ThreePhaseMachine`, as plain data. */
 export interface ThreePhaseState {
   readonly id: NodeId;
   readonly coordinated: Record<string, Coordinated>;

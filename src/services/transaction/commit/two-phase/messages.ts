@@ -4,7 +4,7 @@ import type { CommitDecision, HeuristicOutcome, Vote } from '../participant.js';
 /** One attempt to commit a transaction. A coordinator that was restarted may be asked for the same transaction again. */
 export interface Attempt {
   readonly transaction: string;
-  /** Tells this attempt from others for the same transaction. */
+  /** Distinguishes this attempt from other attempts at the same transaction. */
   readonly attempt: number;
 }
 

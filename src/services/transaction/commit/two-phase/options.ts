@@ -7,7 +7,8 @@ import type { DecisionLog } from '../protocol.js';
 /** Options of two-phase commit. */
 export interface TwoPhaseOptions {
   /**
-   * How long a coordinator waits for votes before it aborts.
+   * How long a coordinator waits for votes before it aborts, in milliseconds.
+   *
    * @defaultValue 5000: time for a busy database to prepare
    */
   readonly prepareTimeoutMs?: number;
@@ -26,7 +27,8 @@ export interface TwoPhaseOptions {
   /**
    * Where this node records its decisions, so that another node with the same log can take over. Each decision costs a
    * round trip more.
-   * @defaultValue the journal of the node: participants wait for it while it is down
+   *
+   * @defaultValue the journal of the node: participants wait while that node is down
    */
   readonly decisions?: DecisionLog;
   /**

@@ -33,12 +33,12 @@ export interface Joined {
   rounds: number;
 }
 
-/** All that a `TwoPhaseMachine` knows. Plain data. */
+/** The whole state of a `TwoPhaseMachine`, as plain data. */
 export interface TwoPhaseState {
   readonly id: NodeId;
-  /** By transaction. */
+  /** The transactions that this node coordinates, by name. */
   readonly coordinated: Record<string, Coordinated>;
-  /** By transaction. */
+  /** The transactions in which this node takes part, by name. */
   readonly joined: Record<string, Joined>;
   /** The attempt numbers of the most recent transactions that were committed and have ended. */
   remembered: Remembered<number>;
