@@ -4,10 +4,10 @@ import type { Journal, JournalRecord } from '../../base/core/journal.js';
 const MAX_CALL_BYTES = 1024 * 1024;
 
 /**
- * Appends the records of one turn; resolves when all are durable. Many proposals of one turn may be more than a slow disk
- * writes in an election timeout: they go in pieces, so that it is seen to work meanwhile.
+ * Appends the records of one turn, and resolves when all are durable. Large batches are written in pieces, so that a
+ * slow disk shows progress within an election timeout.
  *
- * @param stored - told how many are durable, while others are not
+ * @param stored - called with the number of durable records while others are still pending
  */
 export function appendRecords(
   journal: Journal,

@@ -22,8 +22,9 @@ export function checkpoint(
 }
 
 /**
- * Resolves when no checkpoint of the group is under way; `undefined` when none is. A journal takes one at a time, and one that
- * was given up takes a moment to end. That of a closed node may yet cut the log, which the next node must not have read by then.
+ * Returns a promise that resolves when the group has no checkpoint in progress; `undefined` if it has none now. A
+ * journal writes one checkpoint at a time, and an abandoned checkpoint takes a moment to end. The checkpoint of a
+ * closed node may still truncate the log, so the next node must wait before it reads the log.
  */
 export function checkpointUnderWay(journal: Journal, group: string): Promise<void> | undefined {
   return underWay.get(journal)?.get(group);
@@ -37,7 +38,7 @@ export function checkpointChunks(journal: Journal, group: string): AsyncGenerato
   return chunksOf((offset) => journal.readCheckpoint(group, offset, READ_BYTES));
 }
 
-/** As {@link checkpointChunks}, of a checkpoint of which `read` gets a piece. */
+/** Like {@link checkpointChunks}, but gets each piece from `read`. */
 export async function* chunksOf(read: (offset: number) => Promise<CheckpointPiece | null>): AsyncGenerator<Uint8Array> {
   let offset = 0;
   let sequence: number | undefined;

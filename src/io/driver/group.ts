@@ -7,7 +7,7 @@ import type { Channel } from '../../base/core/transport.js';
 const GROUP_NAME = /^[\x21-\x7e]{1,64}$/;
 
 /**
- * Checks the name of what nodes have together: of their channel, and of their group in the journal.
+ * Validates a group name, which names both the nodes' channel and their group in the journal.
  *
  * @throws InvalidOptionError
  */
@@ -17,9 +17,9 @@ export function checkGroup(group: unknown): string {
 }
 
 /**
- * Names a journal: 96 random bits, which no other one will have.
+ * Returns a new, unique journal identity: 96 random bits.
  *
- * @param member - whose it is; its checksum is at the end then
+ * @param member - the journal's member; if given, the identity ends with a checksum of this id
  */
 export function newIdentity(member?: NodeId): string {
   const random = Array.from({ length: 3 }, () => hex(systemSeed())).join('');

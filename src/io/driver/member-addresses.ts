@@ -13,7 +13,7 @@ interface Shared {
 
 const transports = new WeakMap<Transport, Shared>();
 
-/** Tells a transport where the members of a group are, as they change. */
+/** Keeps a transport's addresses up to date as the members of a group change. */
 export class MemberAddresses {
   readonly #transport: Transport;
   readonly #shared: Shared;
@@ -27,8 +27,8 @@ export class MemberAddresses {
   }
 
   /**
-   * These are to be reached too, as far as their addresses are known. Members may be written down, for good, with an address that
-   * this transport does not understand: they are not reached, and the node goes on with the others.
+   * Gives the transport the known addresses of these members. An address that the transport cannot use is skipped, so
+   * that the node keeps working with the other members.
    */
   add(members: readonly Member[]): void {
     const before = this.#dialed();
@@ -46,9 +46,8 @@ export class MemberAddresses {
   }
 
   /**
-   * Nobody but these can be a member any more. The others are dialled no longer, unless another group on the transport has
-   * them, or the program gave their address. Connections stay, and they may dial themselves: they may have to hear of it
-   * yet.
+   * Stops dialing all other members, unless another group on the transport has them or the program set their address.
+   * Open connections stay, and removed members may still dial in, to learn of their removal.
    */
   keep(ids: readonly NodeId[]): void {
     const former = this.#members;
@@ -63,7 +62,7 @@ export class MemberAddresses {
     }
   }
 
-  /** The node is over, and needs nobody to be reached. What it told stays until another group loses the member. */
+  /** Call it when the node stops. Its addresses stay set until another group removes the member. */
   close(): void {
     this.#shared.groups.delete(this);
   }
@@ -77,7 +76,7 @@ export class MemberAddresses {
 /** One for all groups of a transport whose members never change, so that nodes that come and go leave nothing behind. */
 const unchanging = new WeakMap<Transport, MemberAddresses>();
 
-/** Tells a transport where members are that never change: see {@link MemberAddresses.add}. */
+/** Gives a transport the addresses of a fixed set of members: see {@link MemberAddresses.add}. */
 export function setAddresses(transport: Transport, members: readonly Member[]): void {
   const addresses = unchanging.get(transport) ?? new MemberAddresses(transport);
   unchanging.set(transport, addresses);

@@ -6,7 +6,7 @@ import type { Transport } from '../../base/core/transport.js';
 /** A member of a cluster and where it is reached. */
 export interface Member {
   readonly id: NodeId;
-  /** In the form the transport uses; `null` when the user sets addresses by other means. */
+  /** The member's address, in the transport's format; `null` if you set addresses by other means. */
   readonly address: string | null;
 }
 
@@ -15,7 +15,7 @@ export const MAX_MEMBERS = 64;
 /** The longest address that a member may have, in characters. */
 export const MAX_ADDRESS_LENGTH = 1024;
 
-/** Members in ascending order of id, and nothing but what a member has. */
+/** Returns the members in ascending order of id, without extra fields. */
 export function inOrder(members: readonly Member[]): Member[] {
   return members.map(({ id, address }) => ({ id, address })).sort((a, b) => (a.id < b.id ? -1 : 1));
 }
@@ -30,7 +30,7 @@ export function sameMembers(a: readonly Member[], b: readonly Member[]): boolean
   return a.length === b.length && a.every(({ id, address }, i) => id === b[i]!.id && address === b[i]!.address);
 }
 
-/** The members that a value from outside names, in ascending order; `undefined` when it is none. */
+/** Parses an untrusted value into members, in ascending order. Returns `undefined` if it is not a valid list. */
 export function parseMembers(value: unknown): Member[] | undefined {
   if (!Array.isArray(value) || value.length > MAX_MEMBERS) return undefined;
   const members: Member[] = [];

@@ -3,8 +3,8 @@ import { isCount } from '../../base/core/parsing.js';
 import { parseWaitMs } from '../../base/core/reason.js';
 
 /**
- * What requests look like on a channel. `run` is drawn at random by each requester when it opens, `id` counts within
- * it: together they keep a requester that was started anew from taking an answer to its former run for its own.
+ * The format of requests on a channel. Each requester picks a random `run` when it opens, and numbers its requests with
+ * `id`. A restarted requester thus ignores answers to its earlier run.
  */
 export type Envelope =
   | RequestEnvelope

@@ -15,7 +15,7 @@ export interface RequestContext {
   readonly from: NodeId;
   /** Identifies the requester's run. It changes each time the requester opens the channel. */
   readonly run: number;
-  /** The number of the request within that run. A duplicate has the same number. */
+  /** The number of the request within the requester's run. A duplicate has the same number. */
   readonly id: number;
   /** Aborts when nobody waits for the answer any more: the requester gave up or is gone, or this side closes. */
   readonly signal: AbortSignal;

@@ -14,12 +14,12 @@ export interface BroadcastValue {
   readonly value: unknown;
 }
 
-/** What a member has seen. @group Machine */
+/** A member reports which values it has seen. @group Machine */
 export interface BroadcastSeen {
   readonly type: 'seen';
   /** For each sender, including this member, the number of the last value. */
   readonly seen: VersionVector;
-  /** Tells the runs of this member apart: later ones have greater numbers. */
+  /** The number of the sender's run. It is higher after each restart. */
   readonly run: number;
   /** The receiver's run, as far as the sender knows; `null` before the first contact. */
   readonly knows: number | null;

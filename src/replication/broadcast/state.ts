@@ -20,7 +20,7 @@ export interface Delivered {
 export interface Lost {
   readonly type: 'lost';
   readonly sender: NodeId;
-  /** How many. */
+  /** How many values are lost. */
   readonly count: number;
 }
 
@@ -39,19 +39,19 @@ export type BroadcastOutput = Delivered | Lost | Resumed;
 
 /** Values that a member waits for. @group Machine */
 export interface Gap {
-  /** The number of the last value before it. */
+  /** The number of the last value before the gap. */
   after: number;
-  /** When it was noticed. */
+  /** When the gap was noticed. */
   since: number;
-  /** Which member is asked next. */
+  /** Which member to ask next for the missing values, as a position in the list of members that can be asked. */
   next: number;
 }
 
-/** What a member knows of another one. @group Machine */
+/** What a member knows about another member. @group Machine */
 export interface BroadcastPeer {
-  /** Its run; `null` before the first contact. */
+  /** The number of the peer's run; `null` before the first contact. */
   run: number | null;
-  /** The values that it has reported as seen. */
+  /** The values that this peer has reported as seen. */
   known: VersionVector;
   /** The number of the first local value that this peer should get. */
   first: number;

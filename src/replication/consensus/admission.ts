@@ -13,7 +13,11 @@ export interface Introduction {
   readonly identity: string;
 }
 
-/** Answers an {@link Introduction}: what the sender has durably noted of that member's journal. @group Machine */
+/**
+ * Answers an {@link Introduction} with the journal identity that the sender has stored for the introduced member.
+ *
+ * @group Machine
+ */
 export interface IntroductionReply {
   readonly type: 'introductionReply';
   /** The identity in the introduction. */
@@ -24,9 +28,11 @@ export interface IntroductionReply {
 
 /** The identities of a member's own journal and of the other members' journals. @group Machine */
 export interface Identities {
-  /** Which journal this member runs on; `null` when it was not made by founding. Persistent. */
+  /**
+   * The identity of this member's journal; `null` unless the journal began as that of a founding member. Persistent.
+   */
   identity: string | null;
-  /** Whether it takes part. Persistent. */
+  /** Whether this member takes part in the protocol. Persistent. */
   admitted: boolean;
   /** For each member that answered the introduction: whether it knew no other journal of this member. */
   introductions: Record<NodeId, boolean>;

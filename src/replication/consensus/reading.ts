@@ -1,27 +1,27 @@
 import type { NodeId } from '../../base/core/node-id.js';
 
 /**
- * What the machine of a replicated log knows of reads, and of the lease by which a leader answers them.
+ * The pending reads of a replicated log's machine, and the leader's read lease.
  *
  * @group Machine
  */
 export interface ReadingState {
   leader: NodeId | null;
-  /** When a leader was last heard from; `-Infinity` for not in this incarnation. */
+  /** When a leader was last heard from; `-Infinity` if none was in this run. */
   leaderContact: number;
   /** On leaders: the last heartbeat round. */
   round: number;
-  /** On leaders: reads that wait for a round. */
+  /** On leaders: the reads that wait for a heartbeat round. */
   reads: PendingRead[];
-  /** On leaders that read by lease: the rounds that no quorum has answered yet, ascending. */
+  /** On leaders that read by lease: the heartbeat rounds that no quorum has answered yet, in ascending order. */
   rounds: SentRound[];
-  /** On leaders that read by lease: until when nobody else can lead. */
+  /** On leaders that read by lease: when the lease ends. No other node can lead before then. */
   leaseUntil: number;
-  /** On others: reads for which the leader is asked. */
+  /** On nodes that do not lead: the reads that wait for the leader's confirmation. */
   asked: AskedRead[];
-  /** How often a leader was asked in this incarnation. */
+  /** How many read requests this node has sent to a leader in this run. */
   askCount: number;
-  /** When it was last asked. */
+  /** When this node last sent a read request to the leader. */
   askedAt: number;
 }
 
@@ -29,13 +29,13 @@ export interface ReadingState {
 export interface PendingRead {
   /** For a local read, its id. For a read of another node, the number of that node's latest request. */
   id: number;
-  /** Who asked; `null` for this node. */
+  /** The node that requested the read; `null` for this node. */
   readonly from: NodeId | null;
   /** The incarnation of the node that asked. */
   readonly incarnation: number;
-  /** What was committed when the read came; 0 until the leader knows. */
+  /** The commit index when the read arrived; 0 until the leader knows that index. */
   index: number;
-  /** The heartbeat round that confirms it; 0 until one was started. */
+  /** The heartbeat round that confirms the read; 0 until that round starts. */
   round: number;
 }
 
@@ -45,12 +45,12 @@ export interface SentRound {
   readonly at: number;
 }
 
-/** A read of a node that does not lead. @group Machine */
+/** A read on a node that is not the leader. @group Machine */
 export interface AskedRead {
   readonly id: number;
-  /** Who led when it came. */
+  /** The leader at the time when the read arrived. */
   readonly leader: NodeId;
-  /** The number of the question that is to confirm it; 0 until one was sent. */
+  /** The number of the request to the leader that will confirm this read; 0 until the request is sent. */
   ask: number;
 }
 

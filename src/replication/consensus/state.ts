@@ -9,25 +9,25 @@ import type { ReadingState } from './reading.js';
  * @group Machine
  */
 export interface LogMachineState extends ReadingState, Identities {
-  /** Whether enough of the others know the identity. Persistent. */
+  /** Whether enough other members know the identity of this member's journal. Persistent. */
   introduced: boolean;
 
   /** The command that this member proposes first if it leads and the log has no command yet; `null` for none. */
   firstCommand?: Uint8Array | null;
   /** Highest index that the host confirmed as applied. */
   lastApplied: number;
-  /** Highest index handed to the host for applying; beyond `lastApplied` while the host is at it. */
+  /** The highest index given to the host to apply. Above `lastApplied` while the host is applying entries. */
   applying: number;
-  /** Whether entries for applying are being read from the journal. */
+  /** Whether entries are being read from the journal in order to apply them. */
   readingForApply: boolean;
-  /** The index of a snapshot that the host took and that waits for the log to be durable so far; else 0. */
+  /** The index of a snapshot that the host took, while it waits for the log to be durable up to that index; else 0. */
   snapshotTaken: number;
-  /** On leaders: whether the host was asked for a snapshot, and none is stored since. */
+  /** On leaders: whether the host was asked for a snapshot and has not stored one yet. */
   snapshotAsked?: boolean;
   /** On leaders: the last entry that is committed, durable here, and applied here. */
   settledIndex: number;
 
   random: RandomState;
-  /** Numbers the writes, from 1 in each incarnation. */
+  /** The number of the last write. Writes are numbered from 1 in each run. */
   writeCount: number;
 }

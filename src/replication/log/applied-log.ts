@@ -39,7 +39,7 @@ export interface AppliedLogOptions<Command, Entry, Result> {
   readonly stateMachine: StateMachine<Result>;
   readonly clock: Clock;
   readonly callTimeoutMs: number;
-  /** What the state machine has applied already. */
+  /** The last index that the state machine has already applied. */
   readonly appliedIndex: number;
   /** @deprecated has no effect */
   readonly committedIndex?: () => number;
@@ -48,7 +48,7 @@ export interface AppliedLogOptions<Command, Entry, Result> {
   readonly maxProposedBytes: number;
   /** The largest command that fits into a message. */
   readonly maxCommandBytes: number;
-  /** The largest command that all members take now. Default: as much as this one. */
+  /** The size of the largest command that all members currently accept. Default: the limit of this member. */
   readonly takenByAll?: () => number;
   /** Names the limiting message in the error for a command that is too large. Default: "a message". */
   readonly smallestMessage?: () => string;
@@ -75,7 +75,7 @@ export interface AppliedLogOptions<Command, Entry, Result> {
 export class AppliedLog<Command, Entry extends AnyEntry, Result> {
   readonly proposals: Proposals<Result>;
   readonly reads: PendingReads;
-  /** Changes of members, and what else the protocol is asked for. */
+  /** The pending changes of members, and other pending requests to the protocol. */
   readonly requests: PendingRequests<Command>;
   readonly #options: AppliedLogOptions<Command, Entry, Result>;
   readonly #stateMachine: Serial;
@@ -148,13 +148,13 @@ export class AppliedLog<Command, Entry extends AnyEntry, Result> {
     this.requests.reject(id, reason);
   }
 
-  /** The machine refused a proposal or a read, since too many wait. */
+  /** Reports that the machine refused a proposal or a read because too many are pending. */
   overloaded(id: number): void {
     this.proposals.refused(id, () => this.proposals.overloaded());
     this.reads.refused(id, () => this.reads.overloaded());
   }
 
-  /** A read is linearizable once the state machine has applied everything up to `index`. */
+  /** Reports that a read is linearizable once the state machine has applied everything up to `index`. */
   readable(id: number, index: number): void {
     this.reads.readable(id, index, this.#index);
   }
@@ -181,7 +181,7 @@ export class AppliedLog<Command, Entry extends AnyEntry, Result> {
     return new Promise((resolve) => soon(this.#options.clock, resolve));
   }
 
-  /** Runs a job after those that the state machine is busy with. */
+  /** Runs a job once the state machine has finished all earlier jobs. */
   run(job: () => void | Promise<void>): void {
     this.#stateMachine.run(job);
   }
@@ -226,7 +226,7 @@ export class AppliedLog<Command, Entry extends AnyEntry, Result> {
     this.#options.applied(entries, bytes);
   }
 
-  /** The state machine was restored from a snapshot as of `index`. */
+  /** Reports that the state machine was restored from a snapshot at `index`. */
   installed(index: number): void {
     this.#index = index;
     this.#hasCommands = true;

@@ -59,7 +59,7 @@ export function lostError(): QuorateError {
   return lost('the proposal', 'read the state machine to find out');
 }
 
-/** The node lost sight of a change of members. Code `proposal-lost`, outcome `unknown`. */
+/** The node can no longer tell whether a change of members succeeded. Code `proposal-lost`, outcome `unknown`. */
 export function lostChangeError(): QuorateError {
   return lost('the change of members', 'look at the members in status()');
 }
@@ -135,7 +135,7 @@ export function applyError(cause: unknown, commands: readonly CommittedCommand[]
   return new QuorateError('state-machine', `${found}; ${remedy}`, { cause });
 }
 
-/** Another member knows this one with another journal. Code `journal-lost`. */
+/** Another member remembers a different journal for this member. Code `journal-lost`. */
 export function journalLostError(id: NodeId, by: NodeId): QuorateError {
   const found = `${id} has a new journal, but ${by} remembers a different journal for it`;
   const why = 'the old journal holds votes and acknowledgements that the member must not forget';

@@ -4,7 +4,7 @@ import { ELECTION_TIMEOUT_MS } from './log-options.js';
 
 /** The options that the machines of all replicated logs share. */
 export interface LogMachineOptions {
-  /** This member. */
+  /** The id of this member. */
   readonly id: NodeId;
   /**
    * How long a member waits without hearing from a leader before it starts an election, in milliseconds. Each wait is
@@ -67,12 +67,12 @@ export interface LogMachineOptions {
   readonly stalledWriteMs?: number;
   /**
    * The seed for the random election timeouts. All members may use the same seed.
-   * @defaultValue 0; a node draws one
+   * @defaultValue 0; a node picks a random seed
    */
   readonly seed?: number;
   /**
    * A number that differs for each run of the member, so that answers to requests of an earlier run are recognized.
-   * @defaultValue 0, which is for tests; a node draws one
+   * @defaultValue 0, which is for tests; a node picks a random number
    */
   readonly incarnation?: number;
 }

@@ -14,8 +14,8 @@ export type LogMachineCommand<Entry> =
   /** Find an index from which a read is linearizable. Answered by `readable` or `refused` with the same id. */
   | { readonly type: 'read'; readonly id: number }
   /**
-   * Change who the members are. Answered by `membersChanged` when the last step of the change is committed, or by `refused` or
-   * `lost`, with the same id.
+   * Change the members. Answered with the same id: by `membersChanged` when the last step of the change is committed,
+   * or by `refused` or `lost`.
    */
   | { readonly type: 'changeMembers'; readonly id: number; readonly change: MembershipChange }
   /** Cancel a waiting change of members; one that has begun may still complete. Answered by `lost`. */
@@ -28,13 +28,13 @@ export type LogMachineCommand<Entry> =
   | { readonly type: 'limit'; readonly peer: NodeId; readonly maxBytes: number }
   /** Answers `apply`: the state machine has applied everything up to `index`. */
   | { readonly type: 'applied'; readonly index: number }
-  /** Answers `readLog`: what the journal has; empty when it has none of it. */
+  /** Answers `readLog` with the requested entries that the journal has; possibly none. */
   | { readonly type: 'logRead'; readonly reader: NodeId; readonly entries: readonly Entry[] }
   /** The host took a snapshot of the state machine at `index` and asks how to store it: answered by `checkpoint`. */
   | { readonly type: 'snapshot'; readonly index: number }
-  /** Answers `snapshotNeeded`: it failed, a heartbeat interval ago. */
+  /** Answers `snapshotNeeded`: the snapshot failed. Given one heartbeat interval after the failure. */
   | { readonly type: 'snapshotNotTaken' }
-  /** Answers `checkpoint`: it is durable. */
+  /** Answers `checkpoint`: the checkpoint is durable. */
   | { readonly type: 'compacted'; readonly index: number; readonly firstIndex: number };
 
 /**
@@ -48,13 +48,13 @@ export type Refusal =
   | 'notLeader'
   /** A limit on what may be pending is reached. */
   | 'overloaded'
-  /** The leader is handing over. */
+  /** A leadership transfer is in progress. */
   | 'transferring'
   /** Another change of members is under way. */
   | 'changing'
   /** The change would leave no voter, too many members, a duplicate member, or quorums that do not intersect. */
   | 'invalidChange'
-  /** There is no such voter to hand over to, or none that answers. */
+  /** The target of the transfer is not a voter, or no voter answers. */
   | 'noSuccessor'
   /** No new leader is known after an election timeout, but the transfer may still succeed. Proposals resume. */
   | 'timeout';
@@ -75,11 +75,11 @@ export type LogMachineOutput<Entry, Reason extends Refusal = Refusal> =
   | { readonly type: 'membersChanged'; readonly id: number; readonly index: number }
   /** A read is linearizable once everything up to `index` is applied. */
   | { readonly type: 'readable'; readonly id: number; readonly index: number }
-  /** Apply these committed entries, in order. Answer `applied`; the next come after that. */
+  /** Apply these committed entries in order, and answer `applied`. Further entries come only after that answer. */
   | { readonly type: 'apply'; readonly entries: readonly Entry[] }
   /** An entry is too large to send to a member. The member gets a snapshot once one covers the entry. */
   | { readonly type: 'tooLarge'; readonly peer: NodeId; readonly index: number }
-  /** Take a snapshot of the state machine as it is: a member needs one. Answer `snapshot` or `snapshotNotTaken`. */
+  /** Take a snapshot now, because a member needs one. Answer `snapshot` or `snapshotNotTaken`. */
   | { readonly type: 'snapshotNeeded' }
   /** Read the records with these indexes from the journal, as many as `maxBytes` allows, at least one. Answer `logRead`. */
   | {
@@ -90,7 +90,7 @@ export type LogMachineOutput<Entry, Reason extends Refusal = Refusal> =
       readonly maxBytes: number;
     }
   /**
-   * Another member has known this one with another journal, so that this one lacks what it promised. It takes part in
-   * nothing from here on.
+   * The member `by` remembers a different journal for this node, so this node has lost its promises. This node stops
+   * taking part.
    */
   | { readonly type: 'denied'; readonly by: NodeId };

@@ -56,12 +56,12 @@ export const LOG_TUNING_KEYS = `members newCluster snapshotEveryEntries snapshot
 /** The other options of the node of any log. */
 export const LOG_NODE_KEYS = 'transport journal stateMachine clock group callTimeoutMs incarnation onError log';
 
-/** {@link LogNodeOptions}, checked and complete. @group Inner */
+/** {@link LogNodeOptions}, validated and with defaults filled in. @group Inner */
 export interface ResolvedLogNodeOptions<Result> extends Required<NodeOptions>, ReportOptions {
   readonly members: readonly Member[];
   readonly stateMachine: StateMachine<Result>;
   readonly newCluster: boolean;
-  /** The identity of the journal, should it have to be founded. */
+  /** The identity to give the journal if the journal is new. */
   readonly identity: string;
   readonly callTimeoutMs: number;
   readonly snapshotEveryEntries: number;
@@ -74,7 +74,7 @@ export type Founding = Pick<ResolvedLogNodeOptions<unknown>, 'members' | 'identi
 /**
  * Checks options and fills in the defaults.
  *
- * @param protocol - the group by default
+ * @param protocol - the default name of the group
  * @throws InvalidOptionError naming the option, the value and what is allowed
  */
 export function resolveLogNodeOptions<Result>(

@@ -19,7 +19,7 @@ export interface Membership {
   readonly learners: readonly Member[];
 }
 
-/** Where a change leads that is made to what is there. */
+/** The members that result from applying a change to the current members. */
 export function targetOf({ voters, learners }: Membership, change: MembershipChange): Membership {
   if (change.type === 'set') {
     const named = idsOf(change.voters);
@@ -36,8 +36,8 @@ export function targetOf({ voters, learners }: Membership, change: MembershipCha
 }
 
 /**
- * Whether a change can lead from the present members to others: somebody votes, nobody votes and learns, and on the way, where
- * there are both, they are not too many for the others to take the step.
+ * Whether the members can be changed to the target: the target has a voter, no member is both voter and learner, and
+ * old and new members together do not exceed `MAX_MEMBERS`.
  */
 export function isReachable(present: readonly NodeId[], { voters, learners }: Membership): boolean {
   const named = idsOf(voters, learners);
@@ -46,8 +46,8 @@ export function isReachable(present: readonly NodeId[], { voters, learners }: Me
 }
 
 /**
- * The first step on the way to other members: the present ones, and as learners those that are new; `null` when none is. A
- * learner at a new address counts as new, or it might never be reached.
+ * The first step of a change: the current members, plus the new members as learners; `null` if there are no new
+ * members. A learner with a new address counts as new, or it might never be reached.
  */
 export function withStrangers(current: Membership, target: Membership): Membership | null {
   const voters = idsOf(current.voters);
@@ -86,7 +86,7 @@ export function parseMembership(value: unknown): Membership | undefined {
 }
 
 /**
- * A change of members, checked before it is written down for good.
+ * Validates a change of members before it is stored permanently.
  *
  * @param transport - what is to reach the members
  * @throws InvalidOptionError

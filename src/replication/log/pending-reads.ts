@@ -9,15 +9,17 @@ export interface PendingReadsOptions {
   readonly clock: Clock;
   readonly timeoutMs: number;
   readonly maxPendingReads: number;
-  /** A read is refused since too many wait. */
+  /** Called when a read is refused because too many are pending. */
   readonly overloaded?: () => void;
   /** Returns the id of the next request to the machine. */
   readonly nextId: () => number;
-  /** Asks the machine; answered by {@link PendingReads.readable} or {@link PendingReads.refused}. */
+  /**
+   * Gives the machine a read. The answer comes through {@link PendingReads.readable} or {@link PendingReads.refused}.
+   */
   readonly submit: (id: number) => void;
 }
 
-/** The reads of a node: first confirmed by the machine, then held until the state machine is far enough. */
+/** The pending reads of a node. The machine confirms each read, which then waits for the state machine to catch up. */
 export class PendingReads {
   readonly #options: PendingReadsOptions;
   readonly #open: OpenCalls<number, OpenCall<void>>;
@@ -29,7 +31,7 @@ export class PendingReads {
     this.#open = new OpenCalls(options.clock, 'the read', options.timeoutMs);
   }
 
-  /** How many wait for an answer. */
+  /** How many reads wait for an answer. */
   get size(): number {
     return this.#open.size;
   }
@@ -56,13 +58,13 @@ export class PendingReads {
     return openCall(this.#open.deadline(), options, begin, this.#options.clock);
   }
 
-  /** The machine confirmed a read at an index, of which `appliedIndex` is applied. */
+  /** Reports that the machine confirmed a read at an index. `appliedIndex` is the last applied index. */
   readable(id: number, index: number, appliedIndex: number): void {
     if (index <= appliedIndex) this.#open.take(id)?.resolve();
     else this.#holdBack(id, index);
   }
 
-  /** The machine cannot confirm a read. Does nothing for what others asked. */
+  /** Reports that the machine cannot confirm a read. Ids of other requests are ignored. */
   refused(id: number, reason: () => QuorateError): void {
     this.#open.take(id)?.reject(reason());
   }
@@ -74,18 +76,18 @@ export class PendingReads {
     this.#unapplied.add(index, id);
   }
 
-  /** Why no more is taken: for a read that is refused now. */
+  /** Returns the error for a read that is refused because too many are pending. */
   overloaded(): OverloadedError {
     this.#options.overloaded?.();
     return new OverloadedError('pending reads', this.#options.maxPendingReads);
   }
 
-  /** The state machine has applied everything up to `appliedIndex`. */
+  /** Reports that the state machine has applied everything up to `appliedIndex`. */
   applied(appliedIndex: number): void {
     while (this.#unapplied.nextAt <= appliedIndex) this.#open.take(this.#unapplied.take()!)?.resolve();
   }
 
-  /** Rejects what is open. */
+  /** Rejects all pending reads. */
   close(reason: unknown): void {
     this.#open.rejectAll(reason);
     this.#open.close();

@@ -5,13 +5,14 @@ import { openCall, type OpenCall } from '../../io/requests/open-calls.js';
 import type { LogMachineCommand } from './log-machine.js';
 import type { MembershipChange } from './replicated-log.js';
 
-/** Changes of members, as every machine of a replicated log takes them. @group Inner */
+/** The commands for changing members, which the machines of all replicated logs accept. @group Inner */
 export type ChangeCommand = Extract<LogMachineCommand<never>, { type: 'changeMembers' | 'cancelChange' }>;
 
 /**
- * The changes of members, and whatever else is asked of a machine, that callers of a node wait for. There is no limit of its
- * own: the machine takes one of each and refuses the others at once. They have no timeout, since catching up takes its time;
- * the caller's signal ends them.
+ * The pending changes of members, and other requests to a machine that callers wait for.
+ *
+ * This class sets no limit: the machine accepts one request of each kind, and refuses further ones at once. Requests
+ * have no timeout, since catching up can take long; the caller's signal ends the wait.
  */
 export class PendingRequests<Command> {
   readonly #submit: (command: Command | ChangeCommand) => void;
@@ -23,7 +24,7 @@ export class PendingRequests<Command> {
     this.#submit = submit;
   }
 
-  /** Changes the members. A signal that aborts gives the change up, if it has not begun. */
+  /** Changes the members. Aborting the signal cancels the change, if the change has not begun. */
   async change(change: MembershipChange, options?: CallOptions): Promise<void> {
     const signal = checkSignal(options?.signal);
     let id = 0;
@@ -35,7 +36,10 @@ export class PendingRequests<Command> {
     }
   }
 
-  /** Asks the machine under an id of its own; answered by {@link PendingRequests.resolve} or {@link PendingRequests.reject}. */
+  /**
+   * Gives the machine a request with a new id. The answer comes through {@link PendingRequests.resolve} or
+   * {@link PendingRequests.reject}.
+   */
   ask<Result>(command: (id: number) => Command | ChangeCommand, options?: CallOptions): Promise<Result> {
     return openCall<Result>(Infinity, options, (call) => {
       const id = this.#nextId();
@@ -44,12 +48,12 @@ export class PendingRequests<Command> {
     });
   }
 
-  /** It is done. */
+  /** Resolves the request with this id. */
   resolve(id: number, result: unknown): void {
     this.#take(id)?.resolve(result as never);
   }
 
-  /** It is not, or nobody can say. Does nothing for what others asked for. */
+  /** Rejects the request with this id. Other ids are ignored. */
   reject(id: number, reason: () => QuorateError): void {
     this.#take(id)?.reject(reason());
   }
@@ -60,7 +64,7 @@ export class PendingRequests<Command> {
     return call;
   }
 
-  /** Rejects what is open. */
+  /** Rejects all pending requests. */
   close(reason: unknown): void {
     for (const call of this.#open.values()) call.reject(reason);
     this.#open.clear();

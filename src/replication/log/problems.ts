@@ -49,7 +49,7 @@ export interface MemberProblem {
   readonly reason: MemberProblemReason;
   /** What is wrong. */
   readonly message: string;
-  /** What to do about it. */
+  /** How to fix the problem. */
   readonly remedy: string;
 }
 
@@ -71,7 +71,7 @@ export interface Standing {
   readonly id: NodeId;
   readonly state: Acquaintance;
   readonly members: readonly Member[];
-  /** Whether this node is one of them, as far as it knows. */
+  /** Whether this node is a member, as far as it knows. */
   readonly isMember: boolean;
   /** How many members must have been up before a new cluster begins. */
   readonly foundersNeeded: number;
@@ -83,7 +83,7 @@ export interface Standing {
   readonly silent: readonly NodeId[];
   /** What is wrong with the whole cluster, where majorities do not decide it. */
   readonly clusterProblems?: readonly MemberProblem[];
-  /** How long the disk has finished nothing, if that is too long; else 0. */
+  /** How long the disk has completed no write, in milliseconds, if it counts as stalled; else 0. */
   readonly diskSilentMs: number;
   readonly transport: TransportStatus;
 }

@@ -27,17 +27,17 @@ export interface ProposalsOptions {
   readonly maxBytes: number;
   /** The size in bytes of the entry for a payload. */
   readonly bytesOf: (payload: Uint8Array) => number;
-  /** A proposal is refused since too much waits. */
+  /** Called when a proposal is refused because the queue is full. */
   readonly overloaded?: () => void;
   /** Returns the id of the next request to the machine. */
   readonly nextId: () => number;
-  /** Asks the machine; answered by {@link Proposals.accepted} or {@link Proposals.refused}. */
+  /** Gives the machine a batch. The answer comes through {@link Proposals.accepted} or {@link Proposals.refused}. */
   readonly submit: (id: number, payloads: readonly Uint8Array[]) => void;
 }
 
 /**
- * The proposals of a node of a replicated log from the call to the answer. Those of one turn of the event loop go to the
- * machine as one command; then each waits, by its log index, for whatever is applied there.
+ * The pending proposals of a replicated log node. All proposals of one event loop turn go to the machine as one
+ * command. Each proposal then waits until an entry is applied at its log index.
  *
  * @group Inner
  */
@@ -55,18 +55,18 @@ export class Proposals<Result> {
     this.#waiting = new OpenCalls(options.clock, 'the proposal', options.timeoutMs);
   }
 
-  /** How many wait for an answer. */
+  /** How many proposals wait for an answer. */
   get size(): number {
     return this.#waiting.size;
   }
 
-  /** How many are not answered, with those that the machine has not accepted yet. */
+  /** How many proposals are unanswered, including those that the machine has not accepted yet. */
   get open(): number {
     const asking = [...this.#batches.values(), this.#gathering?.proposals ?? []];
     return asking.reduce((sum, { length }) => sum + length, this.size);
   }
 
-  /** How many were rejected. */
+  /** How many proposals were rejected. */
   get failed(): number {
     return this.#begun - this.open - this.seconds.status().count;
   }
@@ -101,7 +101,7 @@ export class Proposals<Result> {
     return gathering;
   }
 
-  /** The machine has put a batch into its log. */
+  /** Reports that the machine has appended a batch to its log. */
   accepted(id: number, index: number, term: number): void {
     const batch = this.#batches.get(id);
     this.#batches.delete(id);
@@ -140,12 +140,12 @@ export class Proposals<Result> {
     proposal.resolve(result as Result);
   }
 
-  /** A snapshot replaced the log up to `index`, so the outcome of those proposals is unknown. */
+  /** Reports that a snapshot replaced the log up to `index`. The outcome of proposals up to that index is unknown. */
   overtaken(index: number): void {
     this.#waiting.rejectAll(lostError(), (waiting) => waiting <= index);
   }
 
-  /** Rejects what is open; `reason` must say that the outcome is unknown. */
+  /** Rejects all pending proposals. `reason` must have the outcome `unknown`. */
   close(reason: unknown): void {
     const gathered = this.#gathering?.proposals ?? [];
     this.#gathering = null;

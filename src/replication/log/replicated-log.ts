@@ -100,8 +100,8 @@ export interface ReplicatedLogStatus {
   /** The members that get the log and do not vote. */
   readonly learners: readonly NodeId[];
   /**
-   * Where each member is reached, by id, in the form the transport uses: what a server tells its clients. `null` where addresses
-   * are set by other means. It names all members: learners too, and voters that a change under way is replacing.
+   * The address of each member by id, in the transport's format; `null` if the address is set by other means. Servers
+   * pass these to their clients. Includes learners, and voters that a change in progress is replacing.
    */
   readonly addresses: Readonly<Record<NodeId, string | null>>;
   /** The highest index known to be committed. */
@@ -125,8 +125,8 @@ export interface LogNodeEvents {
   /** A snapshot of this node is durable; the log before it may be gone. */
   snapshot: [index: number];
   /**
-   * A snapshot of this node failed: its state machine threw, or the journal had no room for it. The log before it stays, and the
-   * next one is taken when it would have been due in any case. Without a listener or a caller it is reported.
+   * A snapshot of this node failed: the state machine threw, or the journal had no room. The log is kept, and the next
+   * snapshot is taken at the usual time. The error is reported if there is neither a listener nor a waiting caller.
    */
   snapshotFailed: [error: unknown];
   /** A snapshot of another member replaced the state machine's state. */
@@ -168,7 +168,7 @@ export interface LogNodeMetrics {
 
 /** Limits of the queues of a {@link LogNodeStatus}. */
 export interface LogLimits {
-  /** Reads that are not answered: the option `maxPendingReads`. */
+  /** The maximum number of pending reads: the option `maxPendingReads`. */
   readonly reads: number;
   /** On leaders: bytes of pending proposals. This is the option `maxUncommittedBytes`, or `maxOpenBytes` in Multi-Paxos. */
   readonly proposedBytes: number;

@@ -11,7 +11,7 @@ const MAX_HEADER_BYTES = 1024 * 1024;
 
 const LENGTH_BYTES = 4;
 
-/** What a stored snapshot begins with: the length of the header in four bytes, and the header. */
+/** Encodes the start of a stored snapshot: the length of the header in four bytes, then the header. */
 export function encodeHeader(header: Uint8Array): Uint8Array {
   return encodeBlock(header);
 }
@@ -29,7 +29,7 @@ export function headerOf(bytes: Uint8Array): Uint8Array | undefined {
 }
 
 /**
- * Takes a snapshot apart: its header, and the bytes of the state machine behind it.
+ * Splits a snapshot into its header and the data of the state machine.
  *
  * @throws MalformedError when it does not begin with a header
  */

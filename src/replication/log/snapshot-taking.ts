@@ -10,21 +10,21 @@ export interface SnapshotTakingOptions {
   readonly journal: Journal;
   readonly group: string;
   readonly clock: Clock;
-  /** After how many applied entries one is due; 0 for never. */
+  /** After how many applied entries a snapshot is due; 0 for never. */
   readonly snapshotEveryEntries: number;
-  /** After how many bytes of applied commands one is due; 0 for never. */
+  /** After how many bytes of applied commands a snapshot is due; 0 for never. */
   readonly snapshotEveryBytes: number;
-  /** The index up to which the state machine has applied. */
+  /** The last index that the state machine has applied. */
   appliedIndex(): number;
-  /** The index of the snapshot that the log begins with, as far as the machine has heard of it. */
+  /** The index of the last snapshot that the machine knows of. */
   snapshotIndex(): number;
-  /** Whether another member is getting the one that is stored. */
+  /** Whether the stored snapshot is being sent to another member. */
   isSending(): boolean;
-  /** By how many entries a due snapshot may be delayed while the stored one is being sent. */
+  /** By how many entries a new snapshot may be delayed while the stored snapshot is being sent. */
   readonly maxTrailingEntries: number;
   /** Whether the node is closed or has failed. Nothing is reported then. */
   isOver(): boolean;
-  /** Runs a job after those that the state machine is busy with. */
+  /** Runs a job once the state machine has finished all earlier jobs. */
   run(job: () => void): void;
   /** Asks the machine how to store a snapshot at an index; answered by {@link SnapshotTaking.store}. */
   submit(index: number): void;
@@ -37,11 +37,11 @@ export interface SnapshotTakingOptions {
 /** How a snapshot is stored. @group Inner */
 export interface StoredSnapshot {
   readonly index: number;
-  /** What stands before the bytes of the state machine. */
+  /** The bytes that are stored before the data of the state machine. */
   readonly header: Uint8Array;
-  /** As of `Journal.checkpoint`. */
+  /** The journal index of the first entry to keep; see `Journal.checkpoint`. */
   readonly keepFrom: number;
-  /** As of `Journal.checkpoint`. */
+  /** The records with index 0 to keep with the checkpoint; see `Journal.checkpoint`. */
   readonly carry: readonly JournalRecord[];
 }
 
@@ -51,7 +51,7 @@ export interface LastSnapshot {
   readonly index: number;
   /** The size of the state machine's data, in bytes; `null` for a snapshot from another node or an earlier run. */
   readonly bytes: number | null;
-  /** When it was durable, on the node's clock. */
+  /** When the snapshot became durable, on the node's clock. */
   readonly at: number;
 }
 
@@ -59,15 +59,15 @@ export interface LastSnapshot {
 export interface SnapshotFailure {
   /** The error of the state machine or the journal. */
   readonly error: unknown;
-  /** When it failed, on the node's clock. */
+  /** When the attempt failed, on the node's clock. */
   readonly at: number;
 }
 
 /** The snapshots that a node of a replicated log takes of its own state machine, one at a time. */
 export class SnapshotTaking {
-  /** The last one of this run, or from another node; `null` before there was one. */
+  /** The last snapshot that this node took or received in this run; `null` for none. */
   last: LastSnapshot | null = null;
-  /** Of the last attempt; `null` when it succeeded, or another node's snapshot came since. */
+  /** Why the last attempt failed; `null` if it succeeded, or if another node's snapshot was installed since. */
   failure: SnapshotFailure | null = null;
   readonly #options: SnapshotTakingOptions;
   #taking: OwnSnapshot | null = null;
@@ -89,7 +89,7 @@ export class SnapshotTaking {
     return (this.#taking ?? this.#take()).done;
   }
 
-  /** Commands of so many bytes were applied: takes a snapshot when it is time for one. */
+  /** Reports the size of newly applied commands, in bytes, and takes a snapshot if one is due. */
   applied(bytes: number): void {
     this.#bytesSince += bytes;
     if (this.#taking === null && this.#isDue()) this.#take();
@@ -138,8 +138,8 @@ export class SnapshotTaking {
   }
 
   /**
-   * From where on the log stays behind the snapshot at `index`, if it may from `firstIndex` on: no more of it than is
-   * applied between two snapshots by `snapshotEveryBytes`, lest few large entries take more of the disk than that bounds.
+   * The first log index to keep with the snapshot at `index`; at least `firstIndex`. Keeps about `snapshotEveryBytes`
+   * of entries at most, so that large entries do not fill the disk.
    */
   firstToKeep(index: number, firstIndex: number): number {
     const { snapshotEveryBytes } = this.#options;
@@ -147,7 +147,7 @@ export class SnapshotTaking {
     return Math.max(firstIndex, index + 1 - Math.ceil(snapshotEveryBytes / this.#bytesEach));
   }
 
-  /** Stores the snapshot that was taken, unless another one came first; `stored` is called when it is durable. */
+  /** Stores the snapshot that was taken, unless another was installed first. Calls `stored` once it is durable. */
   store({ index, header, keepFrom, carry }: StoredSnapshot, stored: (snapshot: LastSnapshot) => void): void {
     const snapshot = this.#taking;
     if (snapshot === null) return;
@@ -178,13 +178,13 @@ export class SnapshotTaking {
     this.#options.failed?.(error);
   }
 
-  /** After a failed checkpoint: a journal that is over refuses even an empty append, and then so is the node. */
+  /** Tests the journal with an empty append after a failed checkpoint, and stops the node if the append fails. */
   checkJournal(): void {
     if (this.#options.isOver()) return;
     this.#options.journal.append([]).catch((error: unknown) => this.#options.fail(error));
   }
 
-  /** The state machine was restored from another node's snapshot: one of an older state has become pointless. */
+  /** Reports that another node's snapshot was installed. A snapshot in progress is abandoned, since it is older. */
   installed(index: number): void {
     this.last = { index, bytes: null, at: this.#options.clock.now() };
     this.#bytesSince = 0;
@@ -198,7 +198,7 @@ export class SnapshotTaking {
     this.#taking = null;
   }
 
-  /** The node is over: a snapshot that is being stored is given up, also while the state machine lets it wait. */
+  /** Abandons the snapshot in progress when the node stops, even while waiting for data from the state machine. */
   close(reason: unknown): void {
     this.#taking?.reject(reason);
   }

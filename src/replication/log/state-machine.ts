@@ -6,7 +6,7 @@ import { isPromise } from '../../io/driver/check-methods.js';
 export interface CommittedCommand {
   /** The log index. It increases, with gaps, since the log also holds other entries. */
   readonly index: number;
-  /** The bytes that were proposed. Not to be changed. */
+  /** The bytes that were proposed. Do not change them. */
   readonly data: Uint8Array;
 }
 

@@ -13,7 +13,7 @@ import { MAX_EVENT_BYTES, MAX_RELAYS, type GroupEvent } from './messages.js';
 /** A message that a member sent to the whole group. */
 export interface Broadcast {
   readonly name: string;
-  /** Untrusted: validate it before use. */
+  /** The value that was sent. It is untrusted: validate it before use. */
   readonly value: unknown;
   readonly from: NodeId;
 }

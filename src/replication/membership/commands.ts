@@ -8,41 +8,41 @@ export type MembershipCommand =
   | { readonly type: 'join'; readonly seeds: readonly NodeId[] }
   /** Replace this member's metadata. */
   | { readonly type: 'describe'; readonly metadata: MemberMetadata }
-  /** Tell all members something. Answered by an `event` here, too. */
+  /** Send a broadcast or a query to all members. This member also gets it as an `event`. */
   | ({ readonly type: 'tell' } & Pick<GroupEvent, 'name' | 'body' | 'relays'>)
   /** Answer a query. */
   | { readonly type: 'answer'; readonly event: GroupEvent; readonly body: Uint8Array }
   /** Set the network coordinates that this member sends in answers to pings. */
   | { readonly type: 'locate'; readonly coordinate: readonly number[] | null }
-  /** Say to all that this member leaves. Answered by `departed`, once enough were told. */
+  /** Announce that this member is leaving. Answered by `departed` once enough members were notified. */
   | { readonly type: 'leave' };
 
 /** What a `MembershipMachine` tells its host. @group Machine */
 export type MembershipOutput =
   | MemberChange
-  /** Another living process has the name of this member. This one takes part no more until that one is gone. */
+  /** Another live process has this member's name. This member stops taking part until that process is gone. */
   | { readonly type: 'conflict'; readonly member: Member }
   /**
-   * A process at `address` speaks under a name that a later run has elsewhere, so messages to that name miss it. A host that can
-   * send to an address sends `message` there.
+   * The process at `address` uses a name that a later run at another address has taken, so messages sent by name do not
+   * reach it. The host should send `message` to `address` if it can.
    */
   | { readonly type: 'namesake'; readonly name: NodeId; readonly address: string; readonly message: MembershipMessage }
-  /** This member answered with what it knows. */
+  /** The member `peer` answered with its list of members. */
   | { readonly type: 'synced'; readonly peer: NodeId }
-  /** Those that failed or left long ago are not remembered any longer. */
+  /** A member that failed or left long ago was forgotten. */
   | { readonly type: 'forgotten'; readonly member: Member }
   /** A broadcast or query from a member, possibly this one. Each event is delivered once. */
   | { readonly type: 'event'; readonly event: GroupEvent; readonly isOwn: boolean }
-  /** An answer to the event of this member with that time. It may come more than once. */
+  /** An answer to this member's query with the logical time `time`. It may arrive more than once. */
   | { readonly type: 'answer'; readonly time: number; readonly by: NodeId; readonly body: Uint8Array }
   /** A member answered a ping. */
   | ({ readonly type: 'answered' } & PingAnswered)
-  /** The command `leave` is carried out. */
+  /** The command `leave` has completed. */
   | { readonly type: 'departed' }
   /** A member was not added because `maxMembers` is reached. */
   | { readonly type: 'refused'; readonly name: NodeId; readonly limit: number };
 
-/** A member answered a ping of this one. */
+/** A member answered a ping from this member. */
 export interface PingAnswered {
   readonly peer: NodeId;
   readonly roundTripMs: number;

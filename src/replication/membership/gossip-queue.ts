@@ -3,9 +3,9 @@ export interface GossipItem<Value> {
   /** Of several items with the same key, only the last is gossiped. */
   readonly key: string;
   readonly value: Value;
-  /** Its size in a message. */
+  /** The size of the item in a message, in bytes. */
   readonly bytes: number;
-  /** How often it was sent. */
+  /** How many times the item was sent. */
   readonly sent: number;
 }
 

@@ -8,7 +8,10 @@ import type { MembershipMessage } from './messages.js';
 import type { ResolvedOptions } from './options.js';
 import type { MembershipCounters, MembershipState, Standing } from './state.js';
 
-/** What the parts of a `MembershipMachine` share: who is there, this member among them, and what is to be sent and told. */
+/**
+ * The state that the parts of a `MembershipMachine` share: the members, including this one, and the pending messages
+ * and outputs.
+ */
 export class Group {
   readonly options: ResolvedOptions;
   readonly members: MemberTable;
@@ -31,12 +34,12 @@ export class Group {
     this.time = state.time;
   }
 
-  /** How many members are alive or suspected, with this one. */
+  /** How many members are alive or suspected, including this one. */
   get size(): number {
     return this.members.living + 1;
   }
 
-  /** This member, with something new. Others take it, since its incarnation is higher. */
+  /** Updates this member's own record. The higher incarnation makes other members accept the update. */
   renew(news: Partial<Member>): Member {
     this.self = Object.freeze({ ...this.self, ...news, incarnation: this.self.incarnation + 1 });
     return this.self;
@@ -50,7 +53,7 @@ export class Group {
     this.#outputs = addEffect(this.#outputs, { output, after: 0 });
   }
 
-  /** What is to be sent and told since the last time. */
+  /** Returns the messages and outputs produced since the last call. */
   take(): {
     readonly messages: readonly Outgoing<MembershipMessage>[];
     readonly outputs: readonly Decision<MembershipOutput>[];

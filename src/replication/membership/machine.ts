@@ -100,7 +100,7 @@ export class MembershipMachine implements Machine<
     return this.#group.self;
   }
 
-  /** Whether this member takes part. */
+  /** Whether this member is in the group, is leaving, has left, or was displaced by another process with its name. */
   get standing(): Standing {
     return this.#group.standing;
   }
@@ -132,7 +132,7 @@ export class MembershipMachine implements Machine<
     return this.#news.waiting;
   }
 
-  /** What was counted so far. */
+  /** The current counters. */
   counters(): MembershipCounters {
     return { ...this.#group.counters };
   }

@@ -7,12 +7,12 @@ import { isLiving, type Member } from './member.js';
 import type { MemberUpdate } from './messages.js';
 import { deadlineOf, type Suspicion } from './suspicion.js';
 
-/** What is known of another member. @group Machine */
+/** What this member knows about another member. @group Machine */
 export interface KnownMember {
   readonly update: MemberUpdate;
-  /** While it is suspected. */
+  /** The active suspicion, while the member is suspected. */
   readonly suspicion: Suspicion | null;
-  /** Since when it has failed or left, by the clock of this member; `Infinity` while it lives. */
+  /** When the member failed or left, on the local clock; `Infinity` while it is alive or suspected. */
   readonly goneAt: number;
 }
 

@@ -15,11 +15,11 @@ export type MemberMetadata = Readonly<Record<string, string>>;
 
 /** One member of a group, as one process knows it. Immutable. */
 export interface Member {
-  /** The id of its transport. It stays the same across restarts. */
+  /** The id of the member's transport. It stays the same across restarts. */
   readonly name: NodeId;
   /** The member's gpid as a string. It distinguishes this run from earlier runs with the same name. */
   readonly run: string;
-  /** The address of its transport; `null` if others must not connect to it. */
+  /** The address of the member's transport; `null` if others must not connect to the member. */
   readonly address: string | null;
   readonly state: MemberState;
   /** The version of the member's record in this run: higher is newer. Only the member itself raises it. */

@@ -4,10 +4,13 @@ import { isCount } from '../../base/core/parsing.js';
 import { isDigest } from './digest.js';
 import { isMetadata, MAX_INCARNATION, utf8Length, type Member, type MemberState } from './member.js';
 
-/** News of one member. @group Machine */
+/** An update about one member, spread by gossip. @group Machine */
 export interface MemberUpdate {
   readonly member: Member;
-  /** The member that suspects it, or `null`. The more members suspect it, the less time it has to answer. */
+  /**
+   * The member that raised the suspicion, or `null`. The more accusers there are, the less time the suspect has to
+   * answer.
+   */
   readonly accuser: NodeId | null;
 }
 
@@ -21,13 +24,13 @@ export interface GroupEvent {
   /** The member that sent the event; `run` names its run. */
   readonly origin: NodeId;
   readonly run: string;
-  /** By the logical clock of the group (Lamport 1978): later than all that its origin had heard. */
+  /** The Lamport time of the event (Lamport 1978): later than that of all events that its origin had received. */
   readonly time: number;
   /** For a query: through how many other members each answer is also relayed. `null` for a broadcast. */
   readonly relays: number | null;
 }
 
-/** What every message may carry along. @group Machine */
+/** The gossip that a message may carry besides its own content. @group Machine */
 export interface Piggyback {
   readonly updates: readonly MemberUpdate[];
   readonly events: readonly GroupEvent[];
@@ -37,11 +40,11 @@ export interface Piggyback {
 export interface Ping extends Piggyback {
   readonly type: 'ping';
   readonly sequence: number;
-  /** The run that is asked for. */
+  /** The run of the receiver that should answer. */
   readonly run: string;
 }
 
-/** The answer to a ping: the run is alive. @group Machine */
+/** The answer to a ping: the pinged run of the member is alive. @group Machine */
 export interface Ack extends Piggyback {
   readonly type: 'ack';
   readonly sequence: number;
@@ -68,15 +71,18 @@ export interface Gossip extends Piggyback {
   readonly type: 'gossip';
 }
 
-/** What the sender knows, or a part of it that fits into a message. @group Machine */
+/** The sender's list of members, or as much of the list as fits into a message. @group Machine */
 export interface Sync {
   readonly type: 'sync';
-  /** Whether the receiver is to answer with what it knows. */
+  /** Whether the receiver should answer with its own list of members. */
   readonly ask: boolean;
-  /** The logical clock of events. */
+  /** The sender's logical clock for broadcasts and queries. */
   readonly time: number;
   readonly members: readonly Member[];
-  /** Hashes of all that the sender knows: the receiver sends what differs. Without it, it sends all. */
+  /**
+   * Hashes of the sender's list of members. The receiver sends only what differs; without a digest, it sends its whole
+   * list.
+   */
   readonly digest?: Uint8Array;
 }
 
@@ -84,7 +90,7 @@ export interface Sync {
 export interface Answer {
   readonly type: 'answer';
   readonly to: NodeId;
-  /** Who answers. */
+  /** The member that answers. */
   readonly by: NodeId;
   /** The logical time of the query. */
   readonly time: number;

@@ -5,33 +5,35 @@ import type { Group } from './group.js';
 import type { Ack, PingRequest } from './messages.js';
 import type { MembershipState } from './state.js';
 
-/** The probe that runs. @group Machine */
+/** The probe in progress: a ping that waits for its answer. @group Machine */
 export interface Probe {
   readonly sequence: number;
   readonly target: NodeId;
   readonly run: string;
   readonly sentAt: number;
-  /** Who were asked to ping it, too. */
+  /** The other members that were asked to ping the target. */
   readonly helpers: readonly NodeId[];
-  /** How many of them said that it did not answer them either. */
+  /** How many helpers reported that the target did not answer their ping. */
   readonly nacks: number;
 }
 
-/** A ping for another member. @group Machine */
+/** A ping that this member sent on behalf of another member. @group Machine */
 export interface RelayedPing {
   readonly sequence: number;
   readonly target: NodeId;
   readonly from: NodeId;
   /** The ping's number at the member that requested it. */
   readonly theirs: number;
-  /** When to tell that member that the target did not answer. */
+  /** When to tell the requesting member that the target did not answer. */
   readonly nackAt: number;
 }
 
-/** What a machine keeps of its probes. @group Machine */
+/** The state of a machine's probes. @group Machine */
 export interface ProbingState {
   readonly sequence: number;
-  /** By how many intervals this one is stretched, because this member is slow itself. */
+  /**
+   * By how many intervals this member lengthens its probe interval because it seems to be slow itself; 0 when healthy.
+   */
   readonly slowness: number;
   readonly probe: Probe | null;
   readonly relayed: readonly RelayedPing[];

@@ -14,10 +14,10 @@ import type { ProbingState } from './probing.js';
  */
 export type Standing = 'member' | 'leaving' | 'left' | 'displaced';
 
-/** All that changes in a `MembershipMachine`, as plain data. @group Machine */
+/** The state of a `MembershipMachine`, as plain data. @group Machine */
 export interface MembershipState {
   readonly random: RandomState;
-  /** This member. */
+  /** This member's own record. */
   readonly self: Member;
   readonly standing: Standing;
   /** The members to contact whenever they are not in the group. */
@@ -25,28 +25,32 @@ export interface MembershipState {
   /** Whether no seed has answered yet. */
   readonly joining: boolean;
   readonly members: readonly KnownMember[];
-  /** How many of the living were probed in this round: the first ones of `members` that live. */
+  /** How many live members were probed in this round. These are the first live entries of `members`. */
   readonly cursor: number;
   readonly probing: ProbingState;
-  /** News of members that is to be passed on. */
+  /** The updates about members that wait to be gossiped. */
   readonly updates: readonly GossipItem<MemberUpdate>[];
-  /** Events that are to be passed on. */
+  /** The broadcasts and queries that wait to be gossiped. */
   readonly events: readonly GossipItem<GroupEvent>[];
-  /** Whether the last message with both had events first. */
+  /** Whether events had priority over updates in the last message. The two take turns. */
   readonly eventsFirst: boolean;
-  /** The logical clock of events. */
+  /** The logical clock for broadcasts and queries. */
   readonly time: number;
   /** The most recently delivered events. */
   readonly seen: readonly SeenEvent[];
   /** The events that were delivered and forgotten, by run. */
   readonly forgottenRuns: readonly ForgottenEvents[];
-  /** For all other runs, events up to this time may have been delivered already, and are not accepted. */
+  /**
+   * For runs that are not in `forgottenRuns`: events up to this time may have been delivered already, and are not
+   * accepted.
+   */
   readonly forgottenTime: number;
   /** This member's network coordinates, if the host has set them. */
   readonly coordinate: readonly number[] | null;
   /**
-   * What is due when; `Infinity` for never. `probe`: the next member is probed; `help`: others are asked to ping it, too; `gossip`: news is
-   * sent; `sync`: all is compared with another member; `heal`: one that is gone is tried; `suspect NAME`: that one has failed.
+   * Deadlines by name; `Infinity` for never. `probe`: ping the next member; `help`: ask other members to ping the
+   * target; `gossip`: send updates; `sync`: compare member lists with another member; `heal`: contact a seed or a
+   * failed member; `suspect NAME`: declare that member failed.
    */
   readonly timers: Readonly<Record<string, number>>;
   readonly counters: MembershipCounters;
@@ -56,7 +60,7 @@ export interface MembershipState {
 export interface MembershipCounters {
   /** How often this member refuted a suspicion. */
   refuted: number;
-  /** How often it suspected a member that did not answer. */
+  /** How often this member suspected another member that did not answer. */
   accused: number;
   /** How often this process was paused for longer than an interval. */
   pauses: number;

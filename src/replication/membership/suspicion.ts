@@ -12,9 +12,9 @@ export interface SuspicionTimes {
 
 /** An active suspicion. @group Machine */
 export interface Suspicion extends SuspicionTimes {
-  /** Since when, by the clock of this member. */
+  /** When the suspicion began, on the local clock. */
   readonly since: number;
-  /** The members that suspect it independently. */
+  /** The members that independently raised this suspicion. */
   readonly accusers: readonly NodeId[];
 }
 

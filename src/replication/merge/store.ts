@@ -15,7 +15,7 @@ import { retiredRuns, RETIREMENTS } from './retired.js';
 /** Names a value: the keys that lead to it, from the outermost one. */
 export type Path = readonly Key[];
 
-/** A value that is there, as one replica wrote it, and the dot of that write: its actor, and its number among the writes of that. */
+/** A stored value as one replica wrote it, with the dot of that write: the actor and its sequence number. */
 export interface Entry {
   readonly actor: NodeId;
   readonly count: number;

@@ -5,7 +5,7 @@ import { isNodeId, type NodeId } from '../../base/core/node-id.js';
  * by round, then by proposer: two proposers therefore never use the same ballot.
  */
 export interface Ballot {
-  /** From 1. */
+  /** The round number, starting at 1. */
   readonly round: number;
   readonly proposer: NodeId;
 }

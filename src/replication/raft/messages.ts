@@ -11,7 +11,11 @@ export type RaftMessage = PreVote | PreVoteReply | RequestVote | RequestVoteRepl
 /** The messages of elections. */
 export type VoteMessage = PreVote | PreVoteReply | RequestVote | RequestVoteReply;
 
-/** Would you vote for me? Changes nothing at the receiver (thesis, section 9.6). @group Machine */
+/**
+ * Asks whether the receiver would vote for the sender. Changes nothing at the receiver (thesis, section 9.6).
+ *
+ * @group Machine
+ */
 export interface PreVote {
   readonly type: 'preVote';
   /** The term that the sender would campaign in; its current term is one less. */
@@ -24,7 +28,7 @@ export interface PreVote {
 export interface PreVoteReply {
   readonly type: 'preVoteReply';
   readonly term: number;
-  /** The term that was asked about. */
+  /** The `term` of the pre-vote request that this answers. */
   readonly campaignTerm: number;
   readonly granted: boolean;
 }

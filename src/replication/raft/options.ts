@@ -3,8 +3,9 @@ import { resolveLeaderLogOptions, type LeaderLogOptions } from '../consensus/lea
 /** Options of a {@link RaftMachine}. */
 export interface RaftOptions extends LeaderLogOptions {
   /**
-   * Whether a server asks whether it could win before it raises its term, so that one that was cut off does not depose
-   * a working leader when it comes back (thesis, section 9.6).
+   * Whether a server checks that it could win an election before it raises its term. A server that was cut off then
+   * does not depose a working leader when it returns (thesis, section 9.6).
+   *
    * @defaultValue `true`
    */
   readonly preVote?: boolean;

@@ -10,7 +10,7 @@ export interface RaftState extends LeaderLogState {
 }
 
 /**
- * The state of a server that has never run. It knows no members and waits for a leader to tell it.
+ * The state of a server that has never run. It knows no members until a leader sends the configuration.
  *
  * @throws InvalidOptionError naming the option, the value and what is allowed
  * @group Machine

@@ -59,7 +59,11 @@ export function joinTokens(a: SessionToken | string, b: SessionToken | string): 
  * @param parts - the names of the parts; the old name may be one of them
  */
 export function splitToken(token: SessionToken, shard: string, parts: readonly string[]): SessionToken;
-/** The same for the string that a client sent, or for `undefined` if it sent none. @throws MalformedError */
+/**
+ * Updates a token after a shard was split. Takes the string that a client sent, or `undefined` if it sent none.
+ *
+ * @throws MalformedError
+ */
 export function splitToken(token: string | undefined, shard: string, parts: readonly string[]): string;
 export function splitToken(
   token: SessionToken | string = '',

@@ -55,7 +55,7 @@ export interface RepeatOptions {
   readonly repeat?: (error: unknown) => boolean;
 }
 
-/** {@link RepeatOptions} with all that is needed. */
+/** {@link RepeatOptions} with the defaults filled in. */
 export type RepeatRules = Required<RepeatOptions>;
 
 /** How much earlier than asked for the timers of platforms may fire. */

@@ -44,7 +44,7 @@ export interface AskOptions extends RequestOptions {
 export interface LeaderRouteOptions {
   /** The transport that connects to the members. */
   readonly transport: Transport;
-  /** Requests on the channel of that transport where the members serve clients: see {@link serveClients}. */
+  /** The `Requests` of the channel on which the members serve clients: see {@link serveClients}. */
   readonly requests: Requests;
   /** At least one member that the transport has the address of. */
   readonly members: Iterable<NodeId>;
@@ -103,13 +103,13 @@ export function noBatches(): QuorateError {
   return new QuorateError('no-batches', 'this member takes one command in each request');
 }
 
-/** Options of {@link inBatches}. @deprecated they have no effect */
+/** Options of {@link inBatches}. @deprecated these options have no effect */
 export interface InBatchesOptions {
   /** Has no effect. */
   readonly clock?: Clock;
 }
 
-/** Returns the route. @deprecated open the session on the route itself */
+/** Returns the given route unchanged. @deprecated open the session on the route itself */
 export function inBatches<Result>(route: LeaderRoute<Result>, _options: InBatchesOptions = {}): Proposer<Result> {
   return route;
 }
@@ -207,7 +207,7 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
     return this.#sentToOthers;
   }
 
-  /** All members that are known, former ones too. */
+  /** All known members, including former members. */
   get members(): NodeId[] {
     return [...this.#members];
   }
@@ -227,7 +227,7 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
   }
 
   /**
-   * Sends a request to the leader. After an error the next one goes to another member, or to the one that leads by then.
+   * Sends a request to the leader. After an error, the next request goes to another member or to the new leader.
    *
    * @param timeoutMs - how long to wait for the answer, in milliseconds; default that of the requests
    * @param idempotent - as in {@link AskOptions}

@@ -28,7 +28,7 @@ export interface SessionStatus {
 export interface Session<Result = unknown> extends AsyncDisposable {
   /** The id of the session. */
   readonly id: string;
-  /** The log index at which it was last opened: its number in the log. */
+  /** The session's number in the log: the index at which the session was last opened. */
   readonly number: number;
   /**
    * Applies a command exactly once, and resolves with its result. Retries until there is an answer. Commands beyond

@@ -52,7 +52,7 @@ export class SessionTable {
     return [...this.sessions()];
   }
 
-  /** A table that is the same now, and goes its own way. O(sessions and their results). */
+  /** Returns an independent copy of the table. O(sessions and their results). */
   fork(): SessionTable {
     const fork = new SessionTable();
     fork.rules = this.rules;
@@ -62,7 +62,7 @@ export class SessionTable {
     return fork;
   }
 
-  /** The session with a number, which does not count as used by that. */
+  /** Returns the session with this number, without marking it as used. */
   find(number: number): SessionState | undefined {
     return this.#byNumber.get(number);
   }
@@ -81,12 +81,12 @@ export class SessionTable {
     return opened;
   }
 
-  /** From here on newer rules hold; older ones never come back. */
+  /** Switches to a newer version of the rules. The table never returns to an older version. */
   follow(rules: number): void {
     this.rules = Math.max(this.rules, rules);
   }
 
-  /** Adds a session as the one that was used last. */
+  /** Adds a session as the most recently used one. */
   add(session: SessionState): void {
     session.epoch = this.#epoch;
     this.#byNumber.set(session.number, session);
@@ -94,8 +94,8 @@ export class SessionTable {
   }
 
   /**
-   * Moves the log time on by a stamp, forgets the sessions that are idle for too long by then, and returns a session that is
-   * in use. That one is not forgotten: whoever comes late but finds its session goes on.
+   * Advances the log time by a command's timestamp, forgets expired sessions, and returns the command's session. That
+   * session is kept even if it was idle for too long.
    */
   touch(stampMs: number, number: number): SessionState | undefined {
     const { time, limits } = this;

@@ -14,7 +14,7 @@ export interface Refusal {
 /** The result of a command, as members send it and sessions store it. `undefined` if the function returned nothing. */
 export type CallResult = undefined | { readonly value: unknown } | { readonly error: Refusal };
 
-/** What came of a command of a session. */
+/** The outcome of a session's command. */
 export type Answer = SessionAnswer<CallResult>;
 
 /** What a caller is told of an error that a function threw. */

@@ -62,7 +62,9 @@ export interface ClientOptions<State extends AnyState = AnyState> extends Client
 export interface StateClient<State extends AnyState = AnyState> extends ClusterCalls, AsyncDisposable {
   /** A call for each function of the state: `await client.state.put('a', 1)`. */
   readonly state: Calls<State>;
-  /** The same calls with a signal, or with local reads: `await client.with({ reads: 'local' }).get('a')`. */
+  /**
+   * Returns the calls of `state` with a signal, or with local reads: `await client.with({ reads: 'local' }).get('a')`.
+   */
   with(settings: CallSettings): Calls<State>;
   /** Follows a query: `for await (const seats of client.watch('seatsOf', ['ann']))`. */
   readonly watch: WatchQuery<State>;

@@ -93,7 +93,7 @@ type LocalCall<Function> = Function extends (state: never, ...args: infer Args) 
   ? (...args: Given<Args>) => Result
   : never;
 
-/** The queries of a state on a member, which answers at once. */
+/** The queries of a state as synchronous functions, which read a member's own data. */
 export type LocalQueries<State extends AnyState> = {
   readonly [Name in keyof State['queries']]: LocalCall<State['queries'][Name]>;
 };

@@ -108,7 +108,9 @@ export interface Replica<
   readonly transport: Transport;
   /** The journal that the replica was opened with. */
   readonly journal: Journal;
-  /** The same calls with a signal, or with local reads: `await replica.with({ reads: 'local' }).get('a')`. */
+  /**
+   * Returns the calls of `state` with a signal, or with local reads: `await replica.with({ reads: 'local' }).get('a')`.
+   */
   with(settings: CallSettings): Calls<State>;
   /**
    * Synchronous queries on this member's own data, which may be stale: `replica.local.get('a')`. They throw
@@ -158,7 +160,7 @@ export interface Replica<
    * if it leads.
    */
   stop(): Promise<void>;
-  /** Closes it at once. Closing twice is harmless. */
+  /** Closes the replica at once. Closing twice is harmless. */
   close(): Promise<void>;
 }
 
@@ -189,7 +191,7 @@ export type LogReplicaOptions<State extends AnyState = AnyState> = ClientSetting
     'transport' | 'journal' | 'onWarning' | 'onRequest' | 'replicate' | 'revertTo' | 'maxApplyDelayMs'
   >;
 
-/** What the node of a replica is opened with, besides options of its own. */
+/** The options that a replica passes to the function that opens its node. */
 export interface NodeParts extends Pick<ReplicaOptions, 'transport' | 'journal'>, ReportOptions {
   readonly clock: Clock;
   readonly group: string;

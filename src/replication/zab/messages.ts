@@ -14,13 +14,17 @@ export type ZabMessage = ElectionMessage | LeaderLogMessage;
 /** The messages of election and discovery. @group Machine */
 export type ElectionMessage = Notification | FollowerInfo | LeaderInfo | AckEpoch | ObserverInfo;
 
-/** Where a history ends: its last zxid. The epoch of that entry is the server's `currentEpoch`. @group Machine */
+/**
+ * The position of the last entry in a server's history. The epoch of that entry is the server's `currentEpoch`.
+ *
+ * @group Machine
+ */
 export interface Zxid {
   readonly epoch: number;
   readonly index: number;
 }
 
-/** Who should lead, and where its history ends. @group Machine */
+/** A vote for a leader: the id of the candidate, and the last zxid of its history. @group Machine */
 export interface Vote extends Zxid {
   readonly leader: NodeId;
 }
@@ -29,7 +33,7 @@ export interface Vote extends Zxid {
 export interface Notification extends Vote {
   readonly type: 'notification';
   readonly round: number;
-  /** Whether the sender still looks for a leader, has settled on this one, or is the one that was elected. */
+  /** Whether the sender is still looking for a leader, follows `leader`, or was elected itself. */
   readonly state: 'looking' | 'following' | 'leading';
 }
 

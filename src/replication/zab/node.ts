@@ -21,7 +21,7 @@ export interface ZabNodeOptions<Result = unknown>
 /** The events of a {@link ZabNode}, with the arguments of their listeners. */
 export type ZabNodeEvents = LeaderLogEvents<ZabRole>;
 
-/** The status of a {@link ZabNode}. `term` is the last epoch that it has promised. */
+/** The status of a {@link ZabNode}. `term` is the last epoch that the node has promised. */
 export type ZabNodeStatus = LeaderLogStatus<ZabRole>;
 
 const KEYS = `${LOG_TUNING_KEYS} ${LOG_NODE_KEYS} ${FLOW_KEYS} checkQuorum finalizeWaitMs forwardProposals` as const;

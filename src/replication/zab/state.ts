@@ -17,8 +17,8 @@ import { resolveOptions, type ResolvedZabOptions, type ZabOptions } from './opti
 export type ZabRole = 'looking' | 'joining' | 'elected' | 'prospective' | 'leader' | 'follower';
 
 /**
- * Everything that a Zab server knows: plain data. The paper's `acceptedEpoch` is `currentTerm`, and `votedFor` is to whom it was promised.
- * Its `currentEpoch` is the term of the last entry.
+ * The state of a Zab server. Plain data. `currentTerm` is the paper's `acceptedEpoch`, and `votedFor` is the server to
+ * which that epoch was promised. The paper's `currentEpoch` is the term of the last entry.
  *
  * @group Machine
  */
@@ -33,9 +33,9 @@ export interface ZabState extends LeaderLogState {
  * @group Machine
  */
 export interface Election {
-  /** Votes of other rounds do not count. */
+  /** The number of the current election round. Votes of other rounds do not count. */
   round: number;
-  /** The best vote of this round; later, whom this server has settled on. */
+  /** The best vote seen in this round. Once the election is decided, the vote for the winner. */
   vote: Vote | null;
   /** The server that won the previous round but failed to lead. It gets no vote in this round. */
   passedOver: NodeId | null;
@@ -43,7 +43,7 @@ export interface Election {
   greatestEpoch: number;
   /** Whether the leader asked this server to take over. */
   isHandover: boolean;
-  /** When to repeat what has no answer. */
+  /** When to resend unanswered messages. */
   resendAt: number;
   /** When the wait for a better vote ends. */
   decideAt: number;
@@ -66,7 +66,7 @@ export function newElection(round: number): Election {
 }
 
 /**
- * The state of a server that has never run. It knows no members and waits for a leader to tell it.
+ * The state of a server that has never run. It knows no members until a leader sends the configuration.
  *
  * @throws InvalidOptionError naming the option, the value and what is allowed
  * @group Machine

@@ -42,7 +42,7 @@ export interface EncryptionOptions {
   readonly acceptPlain?: boolean;
 }
 
-/** The keys of a user. */
+/** The encryption keys that the user supplied. */
 export class Keyring {
   readonly acceptPlain: boolean;
   readonly #keys: ReadonlyMap<string, Uint8Array>;
@@ -60,7 +60,7 @@ export class Keyring {
     this.#newest = idOf(newest);
   }
 
-  /** A key for something new. */
+  /** Derives a key for encrypting new data. */
   derive(purpose: string): DerivedKey {
     const head = Buffer.concat([this.#newest, randomBytes(SALT_BYTES)]);
     return { head, key: this.find(purpose, head) };

@@ -115,7 +115,7 @@ export interface JournalBackup extends AsyncDisposable {
   readonly cluster: string;
   /** The node that the journal belonged to. */
   readonly node: NodeId;
-  /** When it was taken, as an ISO date, by the clock of that machine. */
+  /** When the backup was taken, as an ISO date, by the clock of the machine that took it. */
   readonly takenAt: string;
   /** Streams the whole backup, as the journal's `replay` would. May be called again. */
   replay(): AsyncIterable<ReplayItem>;

@@ -35,10 +35,10 @@ export type JournalErrorCode =
 export interface JournalErrorOptions {
   /** The file or directory concerned. */
   readonly path: string;
-  /** The byte in that file where the damage begins. */
+  /** The byte offset in the file at which the damage begins. */
   readonly offset?: number;
   readonly cause?: unknown;
-  /** `unknown` when appends were under way. @defaultValue `'failed'` */
+  /** The outcome of the error: `unknown` if appends were in progress. @defaultValue `'failed'` */
   readonly outcome?: 'failed' | 'unknown';
 }
 
@@ -51,7 +51,7 @@ export class JournalError extends QuorateError {
   declare readonly code: JournalErrorCode;
   /** The file or directory concerned. */
   readonly path: string;
-  /** The byte in that file where the damage begins; `undefined` if the error has no single position. */
+  /** The byte offset in the file at which the damage begins; `undefined` if the error has no single position. */
   readonly offset: number | undefined;
 
   constructor(code: JournalErrorCode, message: string, options: JournalErrorOptions) {

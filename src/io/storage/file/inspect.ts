@@ -9,7 +9,7 @@ import { openFailure } from './system-failure.js';
 
 /** A summary of the contents of a journal or a backup. */
 export interface JournalReport {
-  /** As an absolute path. */
+  /** The directory of the journal or backup, as an absolute path. */
   readonly directory: string;
   readonly cluster: string;
   readonly node: string;
@@ -32,7 +32,7 @@ export interface JournalGroupReport {
   readonly firstIndex: number;
   /** The index of the last entry; 0 when there is none. */
   readonly lastIndex: number;
-  /** Records with index 0, votes for instance. */
+  /** The number of records with index 0, such as votes. */
   readonly otherRecords: number;
   readonly checkpoint: { readonly sequence: number; readonly bytes: number } | null;
 }

@@ -24,11 +24,11 @@ export interface JournalIdentity {
 /** What the metadata file of a journal says. */
 export interface Metadata extends JournalIdentity {
   readonly format: number;
-  /** Begins every checksum, so that data cannot be taken for frames. */
+  /** The seed of every checksum, so that record data cannot be mistaken for frames. */
   readonly salt: number;
   /**
-   * The checkpoint that each group has at least, by its sequence. What a checkpoint stands for is gone, so one that was
-   * removed by hand must be missed.
+   * For each group, the lowest sequence number that its checkpoint may have. Used to detect a checkpoint that was
+   * removed by hand, since the records that it replaced are gone.
    */
   readonly checkpoints: Readonly<Record<string, number>>;
   /** In a backup: when it was taken, by the clock of that machine. */

@@ -10,7 +10,7 @@ const PREFIX_BYTES = 2;
 const PLAIN = Uint8Array.of(VERSION, 0);
 const SEALED = Uint8Array.of(VERSION, 1);
 
-/** Puts packets into what travels: sealed where there are keys. */
+/** Wraps packets for sending, and encrypts them if there are keys. */
 export class Envelope {
   readonly #sealer: Sealer | null;
 
@@ -22,7 +22,7 @@ export class Envelope {
     return this.#sealer === null ? Buffer.concat([PLAIN, packet]) : this.#sealer.seal(SEALED, packet);
   }
 
-  /** The packet; or why there is none that this node may believe. */
+  /** Returns the packet, or the reason for refusing it. */
   unwrap(bytes: Buffer): Buffer | 'version' | 'malformed' | 'unauthenticated' {
     if (bytes.length < PREFIX_BYTES) return 'malformed';
     if (bytes[0] !== VERSION) return 'version';

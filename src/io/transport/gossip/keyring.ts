@@ -16,7 +16,7 @@ const PURPOSE = 'quorate/transport/gossip 1';
 export interface KeyStatus {
   /** Eight hexadecimal digits derived from the secret, without revealing it. The same on all members. */
   readonly id: string;
-  /** Whether this node encrypts with it; it accepts all others as well. */
+  /** Whether this node encrypts with this key. The node accepts all its other keys as well. */
   readonly isPrimary: boolean;
 }
 

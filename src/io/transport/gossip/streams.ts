@@ -34,8 +34,8 @@ interface Dialed {
 }
 
 /**
- * Connections that are made when something is to be sent, and closed when nothing was said for a while. Each side dials its own when
- * it knows where the other one is, so nobody who claims to be a peer receives what is meant for that.
+ * Connections that open on demand and close when idle. Each side dials its own connection if it knows the peer's
+ * address, so a caller that only claims to be the peer does not get the peer's messages.
  */
 export class Streams {
   readonly #server: Server;
@@ -60,7 +60,7 @@ export class Streams {
     server.on('error', () => refused.add('accept-failed')); // too many open files, say; it goes on
   }
 
-  /** Sends bytes to a peer, over a connection that is there or a new one, and counts that at the peer. */
+  /** Sends bytes to a peer over an existing or a new connection, and updates the peer's counters. */
   send(peer: UdpPeer, bytes: Buffer): DropReason | null {
     const socket = this.#find(peer);
     if (typeof socket === 'string') return socket;
@@ -78,7 +78,7 @@ export class Streams {
     return null;
   }
 
-  /** Ends all after trying to send what is queued. Resolves when the port is free. */
+  /** Closes all connections after trying to send what is queued. Resolves when the port is free. */
   async close(): Promise<void> {
     const unbound = new Promise((resolve) => this.#server.close(resolve));
     await Promise.all(Array.from(this.#all, (socket) => socket.close(CLOSE_GRACE_MS)));

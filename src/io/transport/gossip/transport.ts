@@ -22,7 +22,7 @@ import { Streams, type StreamsUser } from './streams.js';
 export interface GossipTransport extends Transport {
   /** The `host:port` that this transport listens on, with the actual port. Datagrams and connections share it. */
   readonly address: string;
-  /** The keys that it encrypts with and accepts; `null` when it was opened without `secret`. */
+  /** The keys that this transport encrypts with and accepts; `null` if it was opened without `secret`. */
   readonly keyring: Keyring | null;
   /**
    * Resolves to the id of the node at an address, which may be this node. It retries until that node answers, so pass a

@@ -25,7 +25,7 @@ export interface HandshakeSelf {
   readonly prover: Prover | null;
 }
 
-/** What a frame of the other side leads to. */
+/** The result of handling a frame from the other side. */
 export type Verdict =
   /** Send these bodies and wait for the next frame. */
   | { readonly type: 'continue'; readonly send: readonly Uint8Array[] }
@@ -39,7 +39,7 @@ export interface Refusal {
   readonly reason: RefusalReason;
   readonly detail: string;
   readonly cause?: unknown;
-  /** Whether the other side waits for an answer that can tell it. */
+  /** Whether the other side waits for an answer, which can then carry the reason. */
   readonly aloud: boolean;
 }
 

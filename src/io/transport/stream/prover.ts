@@ -1,7 +1,7 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkSecrets, otherForms } from '../secrets.js';
 
-/** The side of a connection that a proof speaks for: a proof of one side is none of the other. */
+/** The side of a connection that a proof is for. A proof for one side is not valid for the other. */
 export type Role = 'dialer' | 'acceptor';
 
 /** Proves that this side holds the secret, and checks the proofs of others. */

@@ -24,7 +24,7 @@ export type Pem = string | Uint8Array;
 export interface TlsOptions {
   /** This node's certificate, followed by any intermediate certificates. */
   readonly cert?: Pem;
-  /** The private key of that certificate, not encrypted. */
+  /** The private key for `cert`, not encrypted. */
   readonly key?: Pem;
   /** The certificate authorities to trust. The system's authorities are not trusted. */
   readonly ca: Pem | readonly Pem[];

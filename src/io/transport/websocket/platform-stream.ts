@@ -5,13 +5,13 @@ import { inMessages, MAX_MESSAGE_BYTES } from './message.js';
 
 /** The part of `WebSocket` that the transport uses. Browsers, Node.js 22 and the package `ws` all provide it. */
 export interface PlatformWebSocket {
-  /** Is set to `arraybuffer`. */
+  /** The transport sets this to `arraybuffer`. */
   binaryType: string;
   /** Bytes passed to `send` that are not yet sent. */
   readonly bufferedAmount: number;
-  /** Sends a binary message, of which it takes a copy. */
+  /** Sends a copy of the bytes as a binary message. */
   send(data: Uint8Array<ArrayBuffer>): void;
-  /** Begins to close. */
+  /** Starts closing the connection. */
   close(code?: number): void;
   /** `message` events have the message in `data`: an `ArrayBuffer` when it is binary. */
   addEventListener(

@@ -5,13 +5,13 @@ export type { Refusal } from '../../log/log-machine.js';
 import type { Configuration, Entry, LeaderLogRecord, Member } from './entry.js';
 
 /**
- * Binds a proposal to those before it: it is refused unless it follows them directly, in the same term.
+ * Orders a proposal: the machine refuses the proposal unless it directly follows the previous one, in the same term.
  *
  * @group Machine
  */
 export interface ProposalOrder {
   readonly term: number;
-  /** The id of the proposal before it; 0 for the first one. */
+  /** The id of the previous proposal; 0 for the first proposal. */
   readonly after: number;
 }
 
@@ -23,7 +23,7 @@ export interface ProposalOrder {
  */
 export type LeaderLogCommand =
   | LogMachineCommand<Entry>
-  /** As `propose`, in primary order. */
+  /** Like `propose`, but refused unless the proposal directly follows the one that `order` names. */
   | {
       readonly type: 'proposeInOrder';
       readonly id: number;
@@ -31,17 +31,20 @@ export type LeaderLogCommand =
       readonly order: ProposalOrder;
     }
   /**
-   * Hand leadership over to a voter, `null` for the one that is best prepared. Answered by `transferred` or `refused`
-   * with the same id.
+   * Transfer leadership to a voter; `null` picks the best prepared voter. Answered by `transferred` or `refused` with
+   * the same id.
    */
   | { readonly type: 'transfer'; readonly id: number; readonly to: NodeId | null }
-  /** Begin an empty log with these voters, as each of them does. The host guarantees that this server never lost a journal. */
+  /**
+   * Start an empty log with these voters; each voter does the same. The host guarantees that this server never lost a
+   * journal.
+   */
   | { readonly type: 'found'; readonly voters: readonly Member[] }
   /** Forget the leader, so that this server gives its vote before an election timeout has passed. */
   | { readonly type: 'forgetLeader' }
   /** The host could not reach a peer: what was on the way to it may be lost. */
   | { readonly type: 'unreachable'; readonly peer: NodeId }
-  /** The host could not bring a piece of a snapshot to a peer: it is sent again after a heartbeat. */
+  /** The host could not deliver a piece of a snapshot to a peer. The piece is resent after a heartbeat. */
   | { readonly type: 'snapshotFailed'; readonly peer: NodeId }
   /** Answers `readSnapshot`; `data` is null when the journal has no checkpoint at `index` any more. */
   | {
@@ -52,11 +55,11 @@ export type LeaderLogCommand =
       readonly data: Uint8Array | null;
       readonly done: boolean;
     }
-  /** Answers `receiveSnapshot`: the piece was taken in; the next one begins at `offset`. */
+  /** Answers `receiveSnapshot`: the piece was received, and the next piece begins at `offset`. */
   | { readonly type: 'snapshotReceived'; readonly index: number; readonly offset: number }
   /** The received snapshot is durable and the state machine restored from it. */
   | { readonly type: 'installed'; readonly index: number }
-  /** Taking the snapshot in failed; it begins again when the leader next sends it. */
+  /** Receiving the snapshot failed. The transfer starts again when the leader next sends the snapshot. */
   | { readonly type: 'installFailed'; readonly index: number };
 
 /** The outputs of the machine of a replicated log: its decisions, and its requests to the host. @group Machine */
@@ -68,7 +71,7 @@ export type LeaderLogOutput<Role extends string = string> =
   | { readonly type: 'drained' }
   /** Leadership was transferred to the intended server. */
   | { readonly type: 'transferred'; readonly id: number; readonly leader: NodeId }
-  /** A configuration has come into force, or is in force again: its members may have to be reached from here on. */
+  /** A configuration is now in force, possibly an earlier one again. The host may have to connect to its members. */
   | { readonly type: 'configuration'; readonly configuration: Configuration }
   /** The role, the term or the leader changed. */
   | { readonly type: 'role'; readonly role: Role; readonly term: number; readonly leader: NodeId | null }
@@ -91,8 +94,8 @@ export type LeaderLogOutput<Role extends string = string> =
       readonly maxBytes: number;
     }
   /**
-   * Take in a piece of a snapshot from the leader; offset 0 begins anew. Answer `snapshotReceived`; after the last
-   * piece, once it is durable with `carry` and restored, `installed`.
+   * Receive a piece of the leader's snapshot; offset 0 starts over. Answer `snapshotReceived`. After the last piece,
+   * answer `installed` once the snapshot is durable with `carry` and restored.
    */
   | {
       readonly type: 'receiveSnapshot';
@@ -104,7 +107,7 @@ export type LeaderLogOutput<Role extends string = string> =
       readonly done: boolean;
       readonly carry: readonly LeaderLogRecord[];
     }
-  /** Another member says that this server was removed. It takes part again if a leader turns to it after all. */
+  /** Another member says that this server was removed. The server takes part again if a leader contacts it. */
   | { readonly type: 'removed' }
-  /** Stop taking in the snapshot at `index`: the log overtook it. */
+  /** Stop receiving the snapshot at `index`: the log has already passed that index. */
   | { readonly type: 'abandonSnapshot'; readonly index: number };

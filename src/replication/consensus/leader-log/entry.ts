@@ -73,11 +73,11 @@ export interface HardState {
  */
 export interface Identity {
   readonly type: 'identity';
-  /** Drawn at random when the journal was founded. */
+  /** A random id, chosen when the journal was created. */
   readonly identity: string;
-  /** Whether the server takes part. */
+  /** Whether the server takes part in the protocol. */
   readonly admitted: boolean;
-  /** Whether enough of the others know the identity. */
+  /** Whether enough other members know the identity. */
   readonly introduced: boolean;
   /** Set for the first member of a cluster that was founded on a backup, until it has started. */
   readonly restored?: true;

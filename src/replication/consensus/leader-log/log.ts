@@ -1,9 +1,10 @@
 import { entryBytes, type Entry } from './entry.js';
 
 /**
- * The log as a machine sees it: plain data. Entries behind a snapshot are gone; older entries that are applied and
- * durable may be in the journal only; the term of every entry is always known, since terms change rarely and only the
- * places where they do are kept.
+ * The log as a machine sees it. Plain data.
+ *
+ * Entries that a snapshot covers are dropped. Older entries that are applied and durable may be in the journal only.
+ * The term of every entry is always known: the state keeps the index at which each term begins.
  *
  * @group Machine
  */
@@ -11,18 +12,18 @@ export interface LogState {
   /** The last index that the snapshot covers; 0 without a snapshot. */
   snapshotIndex: number;
   snapshotTerm: number;
-  /** The first entry that the journal has; at most `snapshotIndex + 1`. */
+  /** The index of the first entry in the journal; at most `snapshotIndex + 1`. */
   firstIndex: number;
   lastIndex: number;
-  /** The first entry that is a command, without a snapshot; 0 for none. */
+  /** The index of the first command in the log; 0 for none. Only meaningful while there is no snapshot. */
   commandsFrom?: number;
-  /** Where terms begin, ascending: entries from `index` on have `term`, until the next begins. */
+  /** Where each term begins, in ascending order: entries from `index` on have `term`, until the next term begins. */
   terms: TermStart[];
   /** The tail of the log, in memory; its last element has index `lastIndex`. */
   entries: Entry[];
   /** The size of `entries`, as measured by `entryBytes`. */
   bytes: number;
-  /** How many of those bytes stay in memory once the journal has them too. */
+  /** How many bytes of entries may stay in memory once they are also in the journal. */
   memoryBytes: number;
 }
 

@@ -21,7 +21,7 @@ export type LeaderLogMessage =
   | IntroductionReply
   | Removed;
 
-/** Replicates entries, tells the commit index, and serves as heartbeat (figure 2, AppendEntries). @group Machine */
+/** Replicates entries, carries the commit index, and serves as a heartbeat (figure 2, AppendEntries). @group Machine */
 export interface AppendEntries {
   readonly type: 'appendEntries';
   readonly term: number;
@@ -30,8 +30,8 @@ export interface AppendEntries {
   readonly entries: readonly Entry[];
   readonly leaderCommit: number;
   /**
-   * The number of the heartbeat round that this belongs to, 0 for none. A heartbeat is answered at once and confirms
-   * that the sender still leads; without a round and without entries, success needs no answer.
+   * The number of the heartbeat round; 0 if this is not a heartbeat. A heartbeat is answered at once, which confirms
+   * that the sender still leads. A message with neither a round nor entries needs no answer if it is accepted.
    */
   readonly round: number;
 }
@@ -39,7 +39,7 @@ export interface AppendEntries {
 /** Answers {@link AppendEntries}. @group Machine */
 export type AppendEntriesReply = AppendAccepted | AppendRejected;
 
-/** The receiver's log equals the leader's up to `matchIndex`, and is durable that far. @group Machine */
+/** The follower's log equals the leader's up to `matchIndex`, and is durable up to that index. @group Machine */
 export interface AppendAccepted {
   readonly type: 'appendEntriesReply';
   readonly success: true;
@@ -49,7 +49,8 @@ export interface AppendAccepted {
 }
 
 /**
- * The receiver's log does not contain the previous entry; the hint lets the leader skip a whole term at a time.
+ * The follower's log does not contain the previous entry. The conflict fields let the leader skip a whole term at a
+ * time.
  *
  * @group Machine
  */
@@ -57,11 +58,11 @@ export interface AppendRejected {
   readonly type: 'appendEntriesReply';
   readonly success: false;
   readonly term: number;
-  /** The previous index that was refused. */
+  /** The `prevLogIndex` of the rejected append. */
   readonly prevLogIndex: number;
-  /** The term of the receiver's entry there; 0 when its log is shorter. */
+  /** The term of the follower's entry at `prevLogIndex`; 0 if its log is too short. */
   readonly conflictTerm: number;
-  /** The first index that the receiver has of that term; behind its last entry when its log is shorter. */
+  /** The follower's first index in `conflictTerm`; one past its last entry if its log is too short. */
   readonly conflictIndex: number;
   readonly round: number;
 }
@@ -83,14 +84,14 @@ export interface InstallSnapshotReply {
   readonly type: 'installSnapshotReply';
   readonly term: number;
   readonly lastIncludedIndex: number;
-  /** How many bytes of it the receiver has. */
+  /** How many bytes of the snapshot the follower has. */
   readonly offset: number;
-  /** Whether the receiver's state covers `lastIncludedIndex` durably. */
+  /** Whether the follower has durably stored its state up to `lastIncludedIndex`. */
   readonly installed: boolean;
 }
 
 /**
- * The leader hands over: the receiver, whose log is complete, campaigns at once (thesis, section 3.10).
+ * Transfers leadership: the receiver, whose log is complete, starts an election at once (thesis, section 3.10).
  *
  * @group Machine
  */
@@ -109,11 +110,11 @@ export interface ReadIndex {
   readonly term: number;
   /** Distinguishes this run of the sender from earlier runs, whose answers must not confirm this run's reads. */
   readonly incarnation: number;
-  /** Numbers the questions of the run. */
+  /** The sequence number of this request within the sender's run. */
   readonly ask: number;
 }
 
-/** Answers a {@link ReadIndex}, and so all questions of that run with smaller numbers. @group Machine */
+/** Answers a {@link ReadIndex}, and also all earlier requests of the same run. @group Machine */
 export interface ReadIndexReply {
   readonly type: 'readIndexReply';
   readonly term: number;
@@ -131,6 +132,6 @@ export interface Removed {
   readonly type: 'removed';
   /** The last entry that the sender knows to be committed. As of this entry, the receiver is not a member. */
   readonly index: number;
-  /** The term of that entry. */
+  /** The term of the entry at `index`. */
   readonly term: number;
 }

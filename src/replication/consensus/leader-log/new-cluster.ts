@@ -33,7 +33,7 @@ export interface SeededGroup {
   readonly lastIndex: number;
   /** The term with which the new cluster begins. */
   readonly term: number;
-  /** The protocol that wrote it, and that must open it. Left out for Raft. */
+  /** The protocol that wrote the log, and that must open it. Left out for Raft. */
   readonly protocol?: 'Zab' | 'primary-backup';
 }
 

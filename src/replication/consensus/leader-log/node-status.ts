@@ -48,15 +48,17 @@ export interface LeaderLogQueues {
 /** What a leader knows of another member. */
 export interface FollowerStatus {
   readonly id: NodeId;
-  /** Whether it votes. */
+  /** Whether the follower is a voter. */
   readonly voter: boolean;
   /** The highest index that the follower has stored durably. */
   readonly matchIndex: number;
-  /** How many entries of the leader's log it lacks, as far as is known. */
+  /** How many entries the follower lacks, as far as the leader knows. */
   readonly lag: number;
-  /** How entries flow to it: one append at a time, freely, or as a snapshot. */
+  /**
+   * How the leader sends entries to the follower: one append at a time, without waiting for answers, or as a snapshot.
+   */
   readonly flow: 'probe' | 'replicate' | 'snapshot';
-  /** Appends on the way to it; see `maxInflightAppends`. */
+  /** The number of appends on the way to the follower; see `maxInflightAppends`. */
   readonly inflightAppends: number;
   /** The bytes of entries in the appends on the way to the follower; see `maxInflightBytes`. */
   readonly inflightBytes: number;

@@ -40,11 +40,11 @@ import { configurationAt, currentConfiguration, type ConfigurationAt, type Leade
 export interface LeaderLogEvents<Role extends string = string> extends LogNodeEvents {
   /** The role or the term of this server changed. */
   role: [change: { readonly role: Role; readonly term: number; readonly leader: NodeId | null }];
-  /** Another server leads now, or none does. */
+  /** The leader changed, or no leader is known any more. */
   leader: [leader: NodeId | null, term: number];
   /** A change of the members, or a step of one, was committed and applied here. */
   members: [members: Configuration];
-  /** This server was removed, and can be closed. One that was down at its removal gets the event when it returns. */
+  /** This server was removed, and can be closed. A server that was down at the time gets the event when it returns. */
   removed: [];
   /** The node has room again, after it refused a proposal or a read as `overloaded`. */
   drained: [];

@@ -21,7 +21,8 @@ export interface LeaderLogOptions extends LogMachineOptions {
    */
   readonly electionPriority?: number;
   /**
-   * The most bytes of entries in one append, a single larger entry excepted.
+   * The maximum bytes of entries in one append. A single entry may be larger.
+   *
    * @defaultValue 256 KiB: large enough to fill a network, small enough not to delay a heartbeat behind it
    */
   readonly maxAppendBytes?: number;
@@ -31,7 +32,8 @@ export interface LeaderLogOptions extends LogMachineOptions {
    */
   readonly maxInflightAppends?: number;
   /**
-   * How many bytes of entries may be on the way to one follower unanswered, a single append excepted.
+   * The maximum bytes of unacknowledged entries on the way to one follower. A single append may be larger.
+   *
    * @defaultValue 8 MiB: what 32 full appends have; fewer where followers or links are slow
    */
   readonly maxInflightBytes?: number;

@@ -17,30 +17,30 @@ export const PROTOCOLS = ['Raft', 'Zab', 'primary-backup'] as const;
 /** One of {@link PROTOCOLS}. */
 export type ProtocolName = (typeof PROTOCOLS)[number];
 
-/** What a protocol does in its own way. */
+/** The rules in which the protocols with a leader's log differ. */
 export interface Protocol<Own extends Server = Server, Message = unknown, Command = unknown> {
-  /** Takes in a message that is not about the log. */
+  /** Handles a message that is not about the log. */
   receive(server: Own, from: NodeId, message: Message): void;
-  /** No leader was heard for an election timeout. Must set the election timer again. */
+  /** Called when no leader was heard from for an election timeout. Must set the election timer again. */
   electionTimeout(server: Own): void;
-  /** Tries to lead now: as the only voter, or because the leader hands over. Ends with `becomeLeader`, if all goes well. */
+  /** Tries to become leader now: as the only voter, or in a leadership transfer. Calls `becomeLeader` on success. */
   campaign(server: Own, isHandover: boolean): void;
-  /** Leaders: who must have an entry before it is committed, and must answer before a read is. */
+  /** On leaders: the members that must have an entry before it is committed, and must confirm a read. */
   quorum(server: Own): QuorumSystem;
-  /** Leaders: how long that quorum may be silent. Default: an election timeout. */
+  /** On leaders: how long the quorum may be silent. Default: an election timeout. */
   maxSilenceMs?(server: Own): number;
-  /** Leaders: whether a change of members may go on to this configuration now. Default: it may. */
+  /** On leaders: whether a change of members may proceed to this configuration now. Default: yes. */
   mayChangeTo?(server: Own, next: Configuration): boolean;
-  /** Up to where the state machine may apply the log. Default: what is committed. */
+  /** The highest index that the state machine may apply. Default: the commit index. */
   appliableIndex?(server: Own): number;
   /** Whether a snapshot whose last entry has this term may be stored now. Default: it may. */
   mayCompact?(server: Own, term: number): boolean;
-  /** Takes in a command that is not about the log. */
+  /** Handles a command that is not about the log. */
   runCommand?(server: Own, command: Command): void;
-  /** The next deadline of its own. */
+  /** The protocol's own next deadline. */
   wakeAt?(server: Own): number;
-  /** A deadline may be reached. */
+  /** Called when a deadline may have been reached. */
   wake?(server: Own): void;
-  /** All inputs of a turn are in, and what they commit is not applied yet. */
+  /** Called after all inputs of a turn, before the entries that they committed are applied. */
   finishTurn?(server: Own): void;
 }

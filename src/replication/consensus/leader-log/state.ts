@@ -8,75 +8,78 @@ import { appendEntry, emptyLog, logAfterSnapshot, releaseMemory, termAt, truncat
 import type { ResolvedLeaderLogOptions } from './options.js';
 
 /**
- * What a server knows of its log: plain data. The first block is figure 2 of the Raft paper, under its names.
+ * A server's state of the replicated log. Plain data. The first fields are those of figure 2 of the Raft paper, with
+ * the same names.
  *
  * @group Machine
  */
 export interface LeaderLogState extends LogMachineState {
   /** Latest term the server has seen. Persistent. */
   currentTerm: number;
-  /** Candidate that received its vote in the current term. Persistent. */
+  /** The candidate that this server voted for in the current term. Persistent. */
   votedFor: NodeId | null;
   /** The log entries. Persistent. */
   log: LogState;
   /** Highest index known to be committed. */
   commitIndex: number;
-  /** On leaders, for each other member by id: `nextIndex[]` and `matchIndex[]`, and what goes with them. */
+  /** On leaders: the replication progress of each other member, including `nextIndex[]` and `matchIndex[]`. */
   peers: PeerState[];
 
-  /** `leader`, `follower`, or one of the roles that the protocol has on the way from one to the other. */
+  /** `leader`, `follower`, or a role that the protocol uses during an election. */
   role: string;
   /** The configurations in the log, ascending; the last one is in force as soon as it is appended. */
   configurations: ConfigurationAt[];
-  /** The servers that answered this step of the campaign, and whether they said yes. */
+  /** The servers that answered in the current phase of the election, and whether each granted its vote. */
   votes: Record<NodeId, boolean>;
 
-  /** The election timeout of this campaign. */
+  /** The current randomized election timeout, in milliseconds. */
   electionTimeout: number;
   timers: Timers;
 
-  /** The number of the write of the term and vote, while it is outstanding; else 0. */
+  /** The number of the pending write that stores the term and vote; 0 for none. */
   hardStateWrite: number;
   /** Highest index up to which the log is durable here. */
   storedIndex: number;
-  /** Writes of entries that are outstanding, by the last index of each batch; both ascend. */
+  /** The pending writes of entries, each with the last index of its batch, in ascending order. */
   unstored: UnstoredEntries[];
 
   /** On leaders: the index of the entry that began the term. */
   termStartIndex: number;
-  /** On leaders: whether a successor was told to campaign, so that no lease holds any more in this term. */
+  /**
+   * On leaders: whether a successor was told to start an election. If so, no lease is valid for the rest of this term.
+   */
   leaseRevoked: boolean;
-  /** On leaders: the change of members that was asked for. */
+  /** On leaders: the requested change of members. */
   change: PendingChange | null;
-  /** The handing over of leadership that was asked for. */
+  /** The requested leadership transfer. */
   transfer: PendingTransfer | null;
-  /** On leaders: bytes of this term's entries that are not committed, durable here, and applied here. */
+  /** On leaders: bytes of this term's entries that still wait to be committed, stored or applied here. */
   backlogBytes: number;
-  /** On leaders: the size of the largest proposal refused since there was last room; 0 for none. */
+  /** On leaders: the size of the largest proposal refused since the backlog became full; 0 for none. */
   refusedBytes: number;
-  /** On leaders: the id of the last `proposeInOrder` that was taken. */
+  /** On leaders: the id of the last accepted `proposeInOrder`. */
   lastInOrder?: number;
   /** A snapshot that is being received. */
   install: InstallState | null;
 }
 
-/** A configuration and the index from which it holds. @group Machine */
+/** A configuration and the log index from which it applies. @group Machine */
 export interface ConfigurationAt {
   readonly index: number;
   readonly configuration: Configuration;
 }
 
-/** Deadlines by name; `Infinity` while not armed. @group Machine */
+/** Deadlines by name; `Infinity` for a timer that is not set. @group Machine */
 export interface Timers {
-  /** When to campaign. */
+  /** When to start an election. */
   election: number;
-  /** When the leader shows that it is alive. */
+  /** When the leader sends its next heartbeat. */
   heartbeat: number;
   /** When the leader checks that it still has a majority. */
   quorum: number;
   /** When a founding member introduces itself again. */
   introduction: number;
-  /** When a successor should have taken over. */
+  /** The deadline for the successor to take over in a leadership transfer. */
   transfer: number;
 }
 
@@ -85,12 +88,11 @@ export interface PeerState {
   readonly id: NodeId;
   /** The next entry to send (figure 2, `nextIndex[]`). */
   nextIndex: number;
-  /** Highest entry known to be replicated there (figure 2, `matchIndex[]`). */
+  /** The highest index known to be replicated on the follower (figure 2, `matchIndex[]`). */
   matchIndex: number;
   /**
-   * - `probe`: where the logs meet is unknown; one append at a time;
-   * - `replicate`: known; appends follow each other without waiting;
-   * - `snapshot`: it needs entries that are gone; a snapshot is on its way.
+   * How the leader sends entries. `probe`: one append at a time, until it finds where the logs match. `replicate`:
+   * without waiting for answers. `snapshot`: as a snapshot, because the follower needs entries that are gone.
    */
   flow: 'probe' | 'replicate' | 'snapshot';
   /** The last index of each append that is unanswered, ascending. */
@@ -108,13 +110,13 @@ export interface PeerState {
    * its request.
    */
   returning?: { readonly identity: string; readonly round: number };
-  /** The commit index that it was last told. */
+  /** The last commit index that was sent to the follower. */
   toldCommit: number;
-  /** Whether entries for it are being read from the journal. */
+  /** Whether entries for the follower are being read from the journal. */
   readingLog: boolean;
-  /** The latest heartbeat round that it answered. */
+  /** The latest heartbeat round that the follower answered. */
   round: number;
-  /** When it was last heard from in this term. */
+  /** When the follower was last heard from in this term. */
   heardAt: number;
   /** The snapshot that is being sent. */
   snapshot: SendingSnapshot | null;
@@ -125,9 +127,9 @@ export interface SendingSnapshot {
   readonly index: number;
   readonly term: number;
   readonly configuration: Configuration;
-  /** Bytes that the follower has. */
+  /** How many bytes of the snapshot the follower has. */
   offset: number;
-  /** `reading` from the journal, `sent` and unanswered, or neither. */
+  /** The state of the current piece: `reading` from the journal, `sent` and unanswered, or neither. */
   step: 'idle' | 'reading' | 'sent';
   /** When the last piece was sent. */
   sentAt: number;
@@ -141,19 +143,21 @@ export interface InstallState {
   readonly index: number;
   readonly term: number;
   readonly configuration: Configuration;
-  /** Bytes taken in. */
+  /** How many bytes of the snapshot were received. */
   offset: number;
-  /** Whether the host is busy with a piece. */
+  /** Whether the host is still processing a piece of the snapshot. */
   busy: boolean;
-  /** Whether the last piece is in, so that the log must not change until the snapshot is installed. */
+  /** Whether the last piece has arrived. The log must then not change until the snapshot is installed. */
   finishing: boolean;
 }
 
-/** Entries up to `index` that are durable once the write with that number is. @group Machine */
+/** A pending write. When it completes, the entries up to `index` are durable. @group Machine */
 export interface UnstoredEntries {
   write: number;
   index: number;
-  /** When the write was issued; for the oldest one, when the disk last completed a write, if that is later. */
+  /**
+   * When the write was issued. For the oldest pending write: when the disk last completed a write, if that is later.
+   */
   at: number;
 }
 
@@ -163,14 +167,15 @@ export interface PendingChange {
   /** The target set of voters. */
   readonly voters: readonly Member[];
   readonly learners: readonly Member[];
-  /** Whether a configuration was appended for it. */
+  /** Whether a configuration was appended for this change. */
   begun: boolean;
   /** The catch-up progress of the future voters. */
   catchUp: CatchUp[];
 }
 
 /**
- * The rounds in which a new server catches up: each brings it what the log had when the round began (thesis, 4.2.1).
+ * The progress of a new server that catches up in rounds. Each round sends the entries that the log had when the round
+ * began (thesis, section 4.2.1).
  *
  * @group Machine
  */
@@ -180,7 +185,7 @@ export interface CatchUp {
   end: number;
   /** When the round began. */
   startedAt: number;
-  /** Whether a round took less than an election timeout, so that it will not hold the others up as a voter. */
+  /** Whether the server has caught up: a round took no longer than an election timeout. */
   done: boolean;
 }
 

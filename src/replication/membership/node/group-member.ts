@@ -18,7 +18,7 @@ export interface ReadyOptions {
 
 /** A {@link Membership} with a transport of its own. Made by `openMembership`. */
 export class GroupMember extends Membership {
-  /** Open until this member closes. Other protocols may use it, too. */
+  /** The member's transport, open until the member closes. Other protocols may use it too. */
   readonly transport: GossipTransport;
   readonly #seeds: Seeds;
   readonly #addresses: readonly string[];

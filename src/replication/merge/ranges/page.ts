@@ -1,4 +1,4 @@
-/** Two 32-bit hashes, or sums of them modulo 2^32. */
+/** Two 32-bit hashes, or two sums of such hashes modulo 2^32. */
 export interface RangeHash {
   readonly high: number;
   readonly low: number;

@@ -17,7 +17,7 @@ export class MergedRegister<Value> {
     return newest(this.#site.entries)?.value as Value | undefined;
   }
 
-  /** Sets it to plain data. @throws NotEncodableError */
+  /** Sets the value, which must be plain data. @throws NotEncodableError */
   set(value: Value): void {
     const { ms, counter } = this.#stamp();
     this.#site.write([ms, counter, value]);

@@ -33,7 +33,7 @@ export class MergedSet<Element extends Key> implements Iterable<Element> {
     return isThere;
   }
 
-  /** Whether an element is there. */
+  /** Whether the set contains the element. */
   has(element: Element): boolean {
     return hasEntries(this.#site.at(checkKey(element)));
   }

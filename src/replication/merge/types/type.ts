@@ -14,9 +14,9 @@ export interface Replica {
   readonly clock: HybridClock;
   /** How large a value may be, encoded, in bytes. */
   readonly maxValueBytes: number;
-  /** What it knows of earlier runs of programs. */
+  /** What this replica knows about the runs of replicas that have ended. */
   past: Past;
-  /** Told when the wall clock is found to be far behind the last write to a register, by how many milliseconds. */
+  /** Called when the wall clock is far behind the last write to a register, with the difference in milliseconds. */
   clockWentBack?: (ms: number) => void;
   /** Compares the wall clock with the last write to a register. */
   readonly checkClock?: () => unknown;
@@ -39,11 +39,11 @@ export interface Past {
  * @typeParam View - the object through which programs read and change the value
  */
 export interface MergeType<View> {
-  /** The value at a place. */
+  /** Returns the object for reading and changing the value at a path. */
   readonly view: (site: Site) => View;
-  /** Removes what this replica sees of it. */
+  /** Removes the value at a path, as far as this replica has seen it. */
   readonly clear: (site: Site) => void;
-  /** Whether there is anything to see at a place that has entries. */
+  /** Whether a path that has entries holds a visible value. */
   readonly isThere: (site: Site) => boolean;
 }
 

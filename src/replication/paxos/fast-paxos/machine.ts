@@ -10,22 +10,23 @@ import { acceptFast, fastValueToKeep } from './rules.js';
 /** Options of {@link createFastPaxos}. **Experimental.** @group Machine */
 export interface FastPaxosOptions extends Omit<PaxosOptions, 'quorums'> {
   /**
-   * How many members a classic quorum has; the larger it is, the smaller a fast one may be. The same on each node.
-   * @defaultValue a majority: of five members three, and then four for a fast quorum
+   * The size of a classic quorum. A larger classic quorum allows a smaller fast quorum. Must be the same on all nodes.
+   *
+   * @defaultValue a majority: three of five members, which makes a fast quorum four
    */
   readonly classicQuorum?: number;
 }
 
 /**
- * **Experimental**: no node runs it, and it may change in any version.
+ * **Experimental**: no node runs this machine, and it may change in any version.
  *
- * A machine of Fast Paxos for one value (Lamport 2006). Proposers send their values to the acceptors at once, as if a
- * coordinator had allowed any value in a round 0; a value that a fast quorum accepts there is chosen after two message
- * delays and not four. When proposers collide, or a fast quorum does not answer, they go on as coordinators of ballots of
- * plain Paxos, which keep what may have been chosen in round 0.
+ * Creates a Fast Paxos machine for one value (Lamport 2006). Proposers send their values directly to the acceptors in
+ * round 0. A value that a fast quorum accepts in that round is chosen after two message delays instead of four. If
+ * proposers collide, or no fast quorum answers, they fall back to plain Paxos, which keeps any value that may have been
+ * chosen in round 0.
  *
- * Worth it only where proposers seldom meet and a fast quorum (four of five) answers about as quickly as a majority. All
- * members must run it: it does not mix with {@link createPaxos}.
+ * Use it only if proposers seldom collide and a fast quorum (four of five) answers about as quickly as a majority. All
+ * members must run it: it cannot be mixed with {@link createPaxos}.
  *
  * @param state - from {@link initialPaxosState}, brought up to date by {@link replayPaxos}
  * @throws InvalidOptionError naming the option, the value and what is allowed

@@ -11,12 +11,12 @@ import type { LogEntry, MultiPaxosRecord } from './entry.js';
  */
 export type MultiPaxosCommand =
   | LogMachineCommand<LogEntry>
-  /** Answers `fetchCheckpoint`: it is durable here, and the state machine restored from it. */
+  /** Answers `fetchCheckpoint`: the checkpoint is durable here, and the state machine was restored from it. */
   | { readonly type: 'installed'; readonly index: number; readonly membership: Membership }
-  /** Answers `fetchCheckpoint`: it could not be had. The leader will say again what it lacks. */
+  /** Answers `fetchCheckpoint`: the fetch failed. The leader will again tell this node what it lacks. */
   | { readonly type: 'installFailed' };
 
-/** Why a request was refused. It had no effect and will have none. @group Machine */
+/** Why a request was refused. The request had no effect and will have none. @group Machine */
 export type MultiPaxosRefusal = Exclude<Refusal, 'transferring' | 'noSuccessor' | 'timeout'>;
 
 /** The current role of a node. Every node is also an acceptor and a learner. */
@@ -25,15 +25,15 @@ export type MultiPaxosRole = 'follower' | 'candidate' | 'leader';
 /** The outputs of a Multi-Paxos machine: its decisions, and its requests to the host. @group Machine */
 export type MultiPaxosOutput =
   | LogMachineOutput<LogEntry, MultiPaxosRefusal>
-  /** A proposal has its places: `index` and those that follow, proposed in `ballot`. Not yet chosen. */
+  /** A proposal got `index` and the following log indexes, in `ballot`. It is not chosen yet. */
   | { readonly type: 'accepted'; readonly id: number; readonly index: number; readonly ballot: Ballot }
-  /** These are the members from here on: they have to be reached. */
+  /** The members from now on. The host must be able to reach them. */
   | { readonly type: 'membership'; readonly membership: Membership }
   /** Store the snapshot that the host took as a checkpoint. Answered by `compacted`, or by nothing if it failed. */
   | ({ readonly type: 'checkpoint' } & Checkpoint)
   /**
-   * Get the checkpoint of another member, which covers `index` at least, make it the own one, and restore the state machine
-   * from it. Answered by `installed` or `installFailed`; nothing is to be applied until then.
+   * Fetch another member's checkpoint that covers at least `index`, store it, and restore the state machine from it.
+   * Answer `installed` or `installFailed`, and apply nothing until then.
    */
   | ({ readonly type: 'fetchCheckpoint'; readonly from: NodeId; readonly index: number } & Kept)
   /** The role or the leader changed. */
@@ -44,9 +44,9 @@ export type MultiPaxosOutput =
       readonly leader: NodeId | null;
     };
 
-/** What the journal is to keep besides a checkpoint. @group Machine */
+/** The records that the journal must keep along with a checkpoint. @group Machine */
 export interface Kept {
-  /** The number of the first vote that stays. */
+  /** The number of the first vote to keep. */
   readonly keepFrom: number;
   readonly carry: readonly MultiPaxosRecord[];
 }
@@ -56,13 +56,13 @@ export interface Checkpoint extends Kept {
   readonly header: SnapshotHeader;
 }
 
-/** What a checkpoint begins with. @group Machine */
+/** The metadata at the start of a checkpoint. @group Machine */
 export interface SnapshotHeader {
-  /** The last place that it covers. */
+  /** The last log index that the checkpoint covers. */
   readonly index: number;
-  /** The first place of which the journal keeps a vote; at most `index + 1`. */
+  /** The first log index for which the journal keeps a vote; at most `index + 1`. */
   readonly firstIndex: number;
-  /** How many votes were cast before the first that is kept. */
+  /** How many votes were cast before the first vote that is kept. */
   readonly voteCount: number;
   /** The members, as of `index`. */
   readonly membership: Membership;

@@ -46,7 +46,7 @@ export interface Turn extends EffectsInTheMaking<MultiPaxosMessage, MultiPaxosOu
   fetch: Fetch | null;
 }
 
-/** Who has a checkpoint that covers `index`. */
+/** A member that has a checkpoint that covers `index`. */
 export interface Fetch {
   readonly from: NodeId;
   readonly index: number;

@@ -23,16 +23,16 @@ export interface NoopEntry extends EntryBase {
   readonly data: null;
 }
 
-/** Sets the members for all later places in the log. @group Machine */
+/** Sets the members for all later indexes of the log. @group Machine */
 export interface MembershipEntry extends EntryBase {
   readonly type: 'membership';
   readonly data: Membership;
 }
 
-/** A value of the log. @group Machine */
+/** An entry of the log. @group Machine */
 export type LogEntry = CommandEntry | NoopEntry | MembershipEntry;
 
-/** An acceptor's vote. The value that it accepted, and the ballot in which it did. @group Machine */
+/** An acceptor's vote: the entry that it accepted, and the ballot in which it accepted that entry. @group Machine */
 export interface Vote {
   readonly ballot: Ballot;
   readonly entry: LogEntry;
@@ -41,34 +41,37 @@ export interface Vote {
 /** A {@link Vote} in the journal. @group Machine */
 export interface VoteRecord extends Vote {
   readonly type: 'vote';
-  /** Counts the votes of an acceptor: the index in the journal, since a later vote does not undo those for other places. */
+  /**
+   * The sequence number of the vote at this acceptor. The journal uses it instead of the log index, because a new vote
+   * must not replace the votes for other log indexes.
+   */
   readonly number: number;
-  /** Everything up to here was known to be chosen. */
+  /** All entries up to this index were known to be chosen when the vote was cast. */
   readonly chosenIndex: number;
 }
 
-/** What a node must not forget besides its votes. @group Machine */
+/** The ballots that a node stores durably, besides its votes. @group Machine */
 export interface BallotsRecord {
   readonly type: 'ballots';
-  /** The highest one that it promised. */
+  /** The highest ballot that this node promised. */
   readonly promised: Ballot | null;
-  /** The highest one that it began itself: never to be used again. */
+  /** The highest ballot that this node started. It must never be used again. */
   readonly begun: Ballot | null;
-  /** Everything up to here was known to be chosen: with it, who the members are. */
+  /** All entries up to this index were known to be chosen. These entries determine the members. */
   readonly chosenIndex: number;
 }
 
 /**
- * A founding member's journal begins: who the members are before the log says otherwise, and the name of the journal.
+ * The first record of a founding member's journal: the initial members and the identity of the journal.
  *
  * @group Machine
  */
 export interface FoundingRecord {
   readonly type: 'founding';
   readonly membership: Membership;
-  /** Names the journal, so that a member that lost its own is found out. */
+  /** The identity of the journal, by which the others detect a member that lost its journal. */
   readonly identity: string;
-  /** Whether it takes part without asking the others first. */
+  /** Whether the member takes part without first checking with the other members. */
   readonly admitted: boolean;
 }
 

@@ -18,11 +18,11 @@ const RULES: TurnRules<Node, MultiPaxosMessage, MultiPaxosCommand> = {
 };
 
 /**
- * One node of Multi-Paxos as a {@link Machine}: a replicated log in which each place is an instance of Paxos ("Paxos Made
- * Simple", section 3). A leader does phase 1 once for all places that are open, and then phase 2 only. Every node is
- * proposer, acceptor and learner; a file for each role has its rules.
+ * One node of Multi-Paxos as a {@link Machine}: a replicated log in which each index is an instance of Paxos ("Paxos
+ * Made Simple", section 3). A leader runs phase 1 once for all undecided indexes, and after that only phase 2. Every
+ * node is proposer, acceptor and learner.
  *
- * It does no I/O: use it to simulate, check or embed one.
+ * It does no I/O: use it to simulate, check or embed the protocol.
  *
  * @group Machine
  */

@@ -5,7 +5,7 @@ import type { LogEntry, Vote } from './entry.js';
 export type { Introduction, IntroductionReply };
 
 /**
- * Phase 1a, for all places from `from` on at once: promise this ballot, and say what you accepted there.
+ * Phase 1a, for all log indexes from `from` on: asks an acceptor to promise this ballot and to report its votes.
  *
  * @group Machine
  */
@@ -15,48 +15,52 @@ export interface Prepare {
   readonly from: number;
 }
 
-/** Phase 1b: nothing below the ballot will be accepted here any more. @group Machine */
+/** Phase 1b: the sender promises to accept nothing below this ballot, and reports its votes. @group Machine */
 export interface Promised {
   readonly type: 'promised';
   readonly ballot: Ballot;
-  /** Where the votes begin. */
+  /** The log index at which `votes` begins. */
   readonly from: number;
   /**
-   * The votes from there on, ascending by place; empty places have none. What is known to be chosen has the ballot that is
-   * promised, since no vote can count for more.
+   * The votes from the index `from` on, in ascending order; indexes without a vote are left out. An entry known to be
+   * chosen is reported with the promised ballot, so that no other vote outranks it.
    */
   readonly votes: readonly Vote[];
-  /** Where the next question is to begin; `null` when these were all. */
+  /** The log index from which to request the remaining votes; `null` if there are no more. */
   readonly next: number | null;
 }
 
-/** Phase 2a, for several places; without entries a heartbeat, or the news of what is chosen. @group Machine */
+/**
+ * Phase 2a, for several log indexes. Without entries, it is a heartbeat or announces the chosen index.
+ *
+ * @group Machine
+ */
 export interface Accept {
   readonly type: 'accept';
   readonly ballot: Ballot;
-  /** Ascending by place, without gaps. */
+  /** The entries to accept, in ascending order of index, without gaps. */
   readonly entries: readonly LogEntry[];
-  /** Everything up to here is chosen. */
+  /** All entries up to this index are chosen. */
   readonly chosenIndex: number;
   /** The number of the heartbeat round; 0 if this is not a heartbeat. Heartbeats are answered at once. */
   readonly round: number;
 }
 
-/** Phase 2b. @group Machine */
+/** Phase 2b: an acceptor reports how far it has accepted entries. @group Machine */
 export interface Accepted {
   readonly type: 'accepted';
   readonly ballot: Ballot;
-  /** For each place up to here: accepted in this ballot, or known to be chosen. Durable. */
+  /** Each entry up to this index is durable, and either accepted in this ballot or known to be chosen. */
   readonly acceptedIndex: number;
   readonly round: number;
 }
 
-/** The answer to a ballot that is too low, so that its proposer need not wait to find out. @group Machine */
+/** Rejects a ballot that is too low, so that its proposer need not wait for a timeout. @group Machine */
 export interface Refused {
   readonly type: 'refused';
-  /** The one that was refused. */
+  /** The ballot that was refused. */
   readonly ballot: Ballot;
-  /** The one that was promised. */
+  /** The ballot that the sender has promised. */
   readonly promised: Ballot;
 }
 
@@ -68,20 +72,20 @@ export interface Refused {
 export interface Truncated {
   readonly type: 'truncated';
   readonly ballot: Ballot;
-  /** What the checkpoint covers at least. */
+  /** The checkpoint covers the log at least up to this index. */
   readonly snapshotIndex: number;
 }
 
 /** Another member asks the leader for an index from which its own reads are linearizable. @group Machine */
 export interface ReadIndex {
   readonly type: 'readIndex';
-  /** Numbers the questions of a run. */
+  /** The sequence number of this request within the sender's run. */
   readonly ask: number;
   /** Distinguishes the runs of the member that asks. */
   readonly incarnation: number;
 }
 
-/** The leader's answer: good for all reads that began before the question. @group Machine */
+/** The leader's answer to a read request. It is valid for all reads that began before the request. @group Machine */
 export interface ReadIndexReply {
   readonly type: 'readIndexReply';
   readonly ask: number;

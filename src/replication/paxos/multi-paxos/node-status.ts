@@ -46,7 +46,7 @@ export interface MultiPaxosPeerStatus {
   readonly id: NodeId;
   /** The index up to which the member has durably accepted entries, or knows them to be chosen. */
   readonly acceptedIndex: number;
-  /** How many entries it lacks, as far as is known. */
+  /** How many entries the member lacks, as far as the leader knows. */
   readonly lag: number;
   /**
    * The index of an entry that is too large to send to this member, which therefore waits for a snapshot; `null` for

@@ -38,7 +38,7 @@ import { firstNumberFrom } from './vote-log.js';
 export interface MultiPaxosNodeEvents extends LogNodeEvents {
   /** The role of this node changed. */
   role: [change: { readonly role: MultiPaxosRole; readonly ballot: Ballot | null; readonly leader: NodeId | null }];
-  /** Another node leads now, or none does. */
+  /** The leader changed, or no leader is known any more. */
   leader: [leader: NodeId | null];
   /** The members have changed. */
   members: [members: Membership];

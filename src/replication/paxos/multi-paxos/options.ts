@@ -13,7 +13,8 @@ export interface MultiPaxosOptions extends LogMachineOptions {
    */
   readonly quorums?: (voters: readonly NodeId[]) => FlexibleSystem;
   /**
-   * The most bytes of entries in one message, a single larger entry excepted.
+   * The maximum bytes of entries in one message. A single entry may be larger.
+   *
    * @defaultValue 256 KiB: large enough to fill a network, small enough not to delay a heartbeat behind it
    */
   readonly maxAcceptBytes?: number;

@@ -21,94 +21,97 @@ import {
 
 /** Everything that a node of Multi-Paxos knows: plain data. @group Machine */
 export interface MultiPaxosState extends LogMachineState {
-  /** The acceptor: the highest ballot that it promised. Persistent. */
+  /** The highest ballot that this node promised as an acceptor. Persistent. */
   promised: Ballot | null;
-  /** The acceptor: its votes. Persistent. */
+  /** The votes of this node as an acceptor. Persistent. */
   log: VoteLog;
-  /** The proposer: the highest ballot that it began. Persistent, so that none is ever begun twice. */
+  /** The highest ballot that this node started as a proposer. Persistent, so that no ballot is used twice. */
   begun: Ballot | null;
-  /** The learner: everything up to here is chosen, and the votes here are for what was chosen. */
+  /** All entries up to this index are chosen, and this node's votes hold the chosen values. */
   chosenIndex: number;
-  /** What was recorded to be chosen, apart from votes: counts once all votes are replayed. */
+  /** The chosen index from the last replayed ballots record. It takes effect once all votes are replayed. */
   recordedIndex: number;
   /** Whether a command is known to be chosen, or a snapshot covers some. */
   hasCommands?: boolean;
-  /** Who the members are, as far as is known to be chosen: as of the snapshot, and each change behind it. Never empty. */
+  /** The memberships known to be chosen: that of the snapshot, and each later change. Never empty. */
   memberships: KnownMembership[];
 
   role: MultiPaxosRole;
-  /** The ballot of the leader, or the one that this node wants to lead in; `null` while there is neither. */
+  /** The ballot of the leader, or this node's own ballot while it is a candidate; otherwise `null`. */
   ballot: Ballot | null;
-  /** For each place up to here: accepted in `ballot`, or known to be chosen. */
+  /** Each entry up to this index is accepted in `ballot`, or known to be chosen. */
   acceptedIndex: number;
-  /** The highest ballot that was heard of: the next one to begin is above it. */
+  /** The highest ballot that this node has seen. Its next ballot will be higher. */
   heardOf: Ballot | null;
 
   /** The pending answer to a phase 1 request, while its votes are read from the journal. */
   telling: { readonly to: NodeId; readonly ballot: Ballot; readonly from: number } | null;
-  /** On candidates: what was promised to it so far. */
+  /** On candidates: the promises received so far. */
   promises: PromiseState[];
-  /** On candidates: for each place from `chosenIndex + 1` on the vote of the highest ballot that was reported. */
+  /** On candidates: the reported vote with the highest ballot, for each index from `chosenIndex + 1` on. */
   reported: (Vote | null)[];
-  /** On leaders: the last place that it found when it began. What was chosen before is chosen again up to there. */
+  /**
+   * On leaders: the last index of the log when this node became leader. Entries up to this index that are not known to
+   * be chosen are proposed again.
+   */
   startIndex: number;
   /** On leaders: the other members, by id. */
   peers: PeerState[];
-  /** On leaders: proposals that wait until a change of members is chosen, and those members have promised. */
+  /** On leaders: proposals that wait until a change of members is chosen and the new members have promised. */
   waiting: { readonly id: number; readonly payloads: readonly Uint8Array[] }[];
   /** On leaders: the change of members that is under way. */
   change: PendingChange | null;
-  /** On leaders: the place of the membership in which it was elected. */
+  /** On leaders: the log index of the membership that elected this leader. */
   electedIn: number;
-  /** On leaders: what was chosen at the heartbeat before. */
+  /** On leaders: `chosenIndex` at the last heartbeat. */
   chosenBefore: number;
-  /** On leaders: bytes of entries that are not chosen, durable here, and applied here. */
+  /** On leaders: bytes of entries that still wait to be chosen, stored or applied here. */
   openBytes: number;
 
-  /** How large the entries of a message may be, by the member that it is for, where the host has said so. */
+  /** The maximum bytes of entries in one message, by receiving member, where the host has set a limit. */
   limits?: Record<NodeId, number>;
-  /** Up to where the journal says what is chosen. */
+  /** The last chosen index that was written to the journal. */
   savedIndex?: number;
-  /** Whether a checkpoint of another member is on its way here: nothing is applied meanwhile. */
+  /** Whether this node is receiving another member's checkpoint. Nothing is applied meanwhile. */
   installing: boolean;
 
   timers: Timers;
-  /** The number of the write of the ballots, while it is outstanding; else 0. */
+  /** The number of the pending write that stores the ballots; 0 for none. */
   ballotsWrite: number;
-  /** Writes of votes that are outstanding, in their order. */
+  /** The pending writes of votes, oldest first. */
   unstored: UnstoredVotes[];
 }
 
-/** Deadlines by name; `Infinity` while not armed. @group Machine */
+/** Deadlines by name; `Infinity` for a timer that is not set. @group Machine */
 export interface Timers {
-  /** When to want to lead. */
+  /** When to start an election. */
   election: number;
-  /** When the leader shows that it is alive, or a candidate asks again. */
+  /** When the leader sends its next heartbeat, or a candidate repeats its request. */
   heartbeat: number;
   /** When the leader checks that a quorum still answers. */
   quorum: number;
-  /** When a founding member tells the others again by which journal they should know it. */
+  /** When a founding member announces the identity of its journal again. */
   introduction: number;
 }
 
-/** The members chosen at a place in the log. They apply to the places after it. @group Machine */
+/** The members that were chosen at a log index. They apply to all later indexes. @group Machine */
 export interface KnownMembership {
-  /** 0 for the founding members. */
+  /** The log index at which these members were chosen; 0 for the founding members. */
   readonly index: number;
   readonly data: Membership;
 }
 
-/** A change of members that was asked for. @group Machine */
+/** A requested change of members. @group Machine */
 export interface PendingChange extends Membership {
   readonly id: number;
-  /** Whether a step of it was proposed. */
+  /** Whether a step of the change was proposed. */
   begun: boolean;
 }
 
 /** What an acceptor promised to a candidate. @group Machine */
 export interface PromiseState {
   readonly id: NodeId;
-  /** Where its next votes begin; `null` when all have come. */
+  /** The log index at which the acceptor's remaining votes begin; `null` once all have arrived. */
   next: number | null;
 }
 
@@ -117,34 +120,36 @@ export interface PeerState {
   readonly id: NodeId;
   /** The next entry to send. */
   nextIndex: number;
-  /** What it said last: accepted in this ballot, or known there to be chosen, up to here. */
+  /** The index up to which the member last reported its entries as accepted in this ballot, or chosen. */
   acceptedIndex: number;
-  /** Whether it has said where it stands. Until then one message at a time. */
+  /** Whether the member has reported its position in the log. Until then it gets one message at a time. */
   known: boolean;
-  /** The chosen index that it was last told. */
+  /** The last chosen index that was sent to the member. */
   toldChosen: number;
-  /** The last entry of each message on the way that has what is chosen already, ascending. */
+  /** The last index of each unanswered message that carries entries that are already chosen, in ascending order. */
   catchingUp?: number[];
-  /** An entry that it lacks and that fits into no message to it; 0 for none. */
+  /** The index of an entry that the member lacks and that is too large to send; 0 for none. */
   tooLarge?: number;
-  /** Whether entries for it are being read from the journal. */
+  /** Whether entries for the member are being read from the journal. */
   readingLog: boolean;
-  /** The latest heartbeat round that it answered. */
+  /** The latest heartbeat round that the member answered. */
   round: number;
   /** `acceptedIndex` at the last heartbeat. If it has not advanced since, the entries on the way are taken as lost. */
   acceptedBefore: number;
-  /** When it was last heard from in this ballot. */
+  /** When the member was last heard from in this ballot. */
   heardAt: number;
 }
 
-/** Votes that are durable once the write with that number is. @group Machine */
+/** A pending write of votes. When it completes, the votes are durable. @group Machine */
 export interface UnstoredVotes {
   write: number;
-  /** The first place that they are for. */
+  /** The first log index of these votes. */
   index: number;
-  /** What their entries count for. */
+  /** The size of the entries in these votes, in bytes. */
   bytes: number;
-  /** When the write was issued; for the oldest one, when the disk last completed a write, if that is later. */
+  /**
+   * When the write was issued. For the oldest pending write: when the disk last completed a write, if that is later.
+   */
   at: number;
 }
 

@@ -2,32 +2,35 @@ import { compareBallots, type Ballot } from '../ballot.js';
 import { entryBytes, type LogEntry } from './entry.js';
 
 /**
- * The votes of an acceptor, one for each place in the log: the last one that it cast there. Places may be empty, since
- * entries arrive in any order. Plain data. Older ones that are chosen and durable may be in the journal only.
+ * An acceptor's latest vote for each log index. Plain data. An index may have no vote, since entries arrive in any
+ * order. Older votes that are chosen and durable may be in the journal only.
  *
  * @group Machine
  */
 export interface VoteLog {
   /** The last index that the snapshot covers; 0 without one. */
   snapshotIndex: number;
-  /** The first place of which the journal has a vote; at most `snapshotIndex + 1`. */
+  /** The first log index for which the journal has a vote; at most `snapshotIndex + 1`. */
   firstIndex: number;
   /** The index of `entries[0]`. */
   memoryFrom: number;
   entries: (LogEntry | null)[];
   /** The size of `entries`, as measured by `entryBytes`. */
   bytes: number;
-  /** How many of those bytes stay in memory once the journal has them too. */
+  /** How many bytes of entries may stay in memory once they are also in the journal. */
   readonly memoryBytes: number;
-  /** How many votes the journal has been given, which numbers them. */
+  /** How many votes were written to the journal. Votes are numbered by this count. */
   voteCount: number;
-  /** In which ballots the votes are, and where in the journal: ascending, each until the next one begins. */
+  /**
+   * The ballots of the votes and their positions in the journal, as ascending runs. Each run ends where the next
+   * begins.
+   */
   runs: VoteRun[];
 }
 
 /**
- * A run of votes in one ballot. The vote for place `index` has this `number`, and the following places have consecutive
- * numbers.
+ * A run of votes in one ballot. The vote for log index `index` has this `number`, and the following indexes have
+ * consecutive numbers.
  *
  * @group Machine
  */

@@ -34,9 +34,9 @@ export interface Changed extends Omit<Accepted, 'accepted'> {
   readonly results: readonly Result[];
 }
 
-/** Changes as they were proposed under a ballot. @group Machine */
+/** A batch of changes as it was proposed in one ballot. @group Machine */
 export interface Attempt extends Changed {
-  /** Of the ballot. */
+  /** The round of the ballot in which the changes were proposed. */
   readonly round: number;
 }
 

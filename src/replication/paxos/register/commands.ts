@@ -14,7 +14,8 @@ export interface Once {
 }
 
 /**
- * What the host of a {@link RegisterMachine} asks for: each is answered once by an output with its `id`, if it has one.
+ * The commands that the host gives a {@link RegisterMachine}. A command with an `id` is answered once, by an output
+ * with the same `id`.
  *
  * @group Machine
  */
@@ -31,7 +32,7 @@ export type RegisterCommand =
       /** `null` for a change that will not be retried. */
       readonly once: Once | null;
     }
-  /** The value of a register. */
+  /** Read the value of a register. */
   | { readonly type: 'read'; readonly id: number; readonly key: string }
   /** Delete a register: its value is `null` then, and it is forgotten once all nodes know. */
   | { readonly type: 'delete'; readonly id: number; readonly key: string };
@@ -51,14 +52,18 @@ export type RegisterFailure = 'rejected' | 'too-large' | 'overloaded' | 'full' |
 
 /** What a {@link RegisterMachine} tells its host. @group Machine */
 export type RegisterOutput =
-  /** It is done. `value` is what the register holds after this change; `null` when it is not there. */
+  /** The command succeeded. `value` is the register's value afterwards; `null` if the register does not exist. */
   | { readonly type: 'done'; readonly id: number; readonly value: unknown }
-  /** It had no effect. `cause` is what a change function threw, or the limit of a member that the value does not fit. */
+  /**
+   * The command had no effect. `cause` is what the change function threw, or the member's size limit that the value
+   * exceeds.
+   */
   | { readonly type: 'failed'; readonly id: number; readonly reason: RegisterFailure; readonly cause: string | null }
   /**
-   * It may have taken effect, or may yet: it was proposed and not confirmed in time (`timeout`), or it was asked for again
-   * after its client had made a later change (`superseded`). The others are rare: see {@link RegisterFailure}.
+   * The command may have taken effect, or may still do so. `timeout`: it was proposed and not confirmed in time.
+   * `superseded`: it was retried after its client had made a later change. The other reasons are rare: see
+   * {@link RegisterFailure}.
    */
   | { readonly type: 'unknown'; readonly id: number; readonly reason: 'timeout' | 'exhausted' | 'full' | 'superseded' }
-  /** This node takes part from now on: the others have told it all that it may have forgotten. */
+  /** This node takes part from now on: it has recovered the data of the other nodes. */
   | { readonly type: 'admitted' };

@@ -1,14 +1,14 @@
 import type { Ballot } from '../ballot.js';
 
 /**
- * What an acceptor has accepted of a register; `accepted` is null, and so is the value, where it has nothing.
+ * What an acceptor has accepted for a register. `accepted` and `value` are `null` if it has accepted nothing.
  *
  * @group Machine
  */
 export interface Accepted {
-  /** The ballot under which it accepted the value. */
+  /** The ballot in which the acceptor accepted the value. */
   readonly accepted: Ballot | null;
-  /** Plain data; `null` stands for a register that is not there. */
+  /** The register's value, as plain data; `null` if the register does not exist. */
   readonly value: unknown;
   /**
    * For each proposer, the round of its last changes that are included in the value. A proposer whose request was lost
@@ -21,15 +21,17 @@ export interface Accepted {
 /** What an acceptor says that has accepted nothing. */
 export const NOTHING_ACCEPTED: Accepted = { accepted: null, value: null, applied: {} };
 
-/** A question or an answer about a register; the ballot is that of the question. @group Machine */
+/** A request or an answer about one register. An answer carries the ballot of its request. @group Machine */
 export interface OfRegister {
   readonly key: string;
   readonly ballot: Ballot;
 }
 
-/** Accept this value. @group Machine */
+/** Phase 2: asks an acceptor to accept this value. @group Machine */
 export interface Proposal extends OfRegister, Omit<Accepted, 'accepted'> {
-  /** Promise this ballot at once, so that the same proposer can go on without asking (section 2.2.1). */
+  /**
+   * A ballot to promise at the same time, so that the proposer can skip phase 1 for its next change (section 2.2.1).
+   */
   readonly next: Ballot | null;
 }
 
@@ -45,24 +47,24 @@ export interface Acceptance extends OfRegister {
 /** What an acceptor has accepted; after `prepare` also its promise. @group Machine */
 export interface Report extends OfRegister, Accepted {}
 
-/** No: a higher ballot was promised. @group Machine */
+/** An acceptor refuses a request, because it has promised a higher ballot. @group Machine */
 export interface Refusal extends OfRegister {
   readonly promised: Ballot;
 }
 
 /**
- * What nodes ask each other about registers, and what they answer. Many of one kind travel in one message.
+ * The requests and answers about registers, by type. One message carries many items of the same type.
  *
  * @group Machine
  */
 export interface RegisterItems {
-  /** What have you accepted? Without a promise. Answered by `report`. */
+  /** Asks what an acceptor has accepted, without asking for a promise. Answered by `report`. */
   read: OfRegister;
   /** Phase 1. Answered by `report` or `refused`. */
   prepare: OfRegister;
   /** Phase 2. Answered by `accepted` or `refused`. */
   accept: Proposal;
-  /** Forget a register that was deleted, if that is still the last you know of it. Not answered. */
+  /** Asks a node to forget a deleted register, if the deletion is the last change that it knows. Not answered. */
   collect: OfRegister;
   report: Report;
   accepted: Acceptance;
@@ -90,15 +92,15 @@ export interface Recover {
   readonly after: string;
 }
 
-/** A part of what a node has, in the order of the keys. @group Machine */
+/** One part of a node's registers, in key order. Sent to a node that starts with an empty journal. @group Machine */
 export interface Registers {
   readonly type: 'registers';
-  /** That of the question. */
+  /** The ballot of the request. */
   readonly ballot: Ballot;
   readonly after: string;
-  /** Not null when the ballot was too low: this one was seen. */
+  /** If the request's ballot was too low: the higher ballot that the sender has seen. Otherwise `null`. */
   readonly refusedBy: Ballot | null;
-  /** Whether the sender takes part; one that does not has lost its journal too, or never had one. */
+  /** Whether the sender takes part in the protocol. If not, it has lost its journal too, or never had one. */
   readonly admitted: boolean;
   readonly registers: readonly (Accepted & { readonly key: string })[];
   /** The key after which to continue; `null` after the last part. */

@@ -132,7 +132,7 @@ export type ChangeArguments<Change extends (...parameters: never) => unknown> =
     ? [argument: Parameters<Change>[1], options?: ChangeOptions]
     : [argument?: Parameters<Change>[1], options?: ChangeOptions];
 
-/** The type of value in registers that these functions change. */
+/** The type of the register values that the given change functions work on. */
 export type RegisterValue<Changes extends ChangeFunctions> = ReturnType<Changes[keyof Changes]> | null;
 
 /** The status of a {@link RegisterNode}. */
@@ -295,7 +295,10 @@ export class RegisterNode<Changes extends ChangeFunctions = ChangeFunctions>
     await this.close();
   }
 
-  /** Closes it at once; open calls reject with outcome `unknown`. Transport and journal stay open. Closing twice is harmless. */
+  /**
+   * Closes the node at once; pending calls reject with outcome `unknown`. The transport and the journal stay open.
+   * Closing twice is harmless.
+   */
   async close(): Promise<void> {
     this.#driver.close();
   }

@@ -18,9 +18,9 @@ export type ChangeFunctions = Readonly<Record<string, ChangeFunction>>;
 
 /** Options of a {@link RegisterMachine}. */
 export interface RegisterOptions {
-  /** This node. */
+  /** The id of this node. */
   readonly id: NodeId;
-  /** All nodes that hold the registers, this one among them. The same on each. */
+  /** All nodes that hold the registers, including this one. Must be the same on all nodes. */
   readonly members: readonly NodeId[];
   /** The functions by which registers are changed, by name. */
   readonly changes: ChangeFunctions;
@@ -52,7 +52,7 @@ export interface RegisterOptions {
    * @defaultValue 10000
    */
   readonly collectEveryMs?: number;
-  /** How many registers there may be, deleted ones that are not forgotten yet included. @defaultValue 100000 */
+  /** The maximum number of registers, including deleted ones that are not yet forgotten. @defaultValue 100000 */
   readonly maxRegisters?: number;
   /**
    * The maximum size of a value, roughly as MessagePack encodes it.
@@ -75,7 +75,7 @@ export interface RegisterOptions {
    * @defaultValue 16 MiB: half of what a file journal lets wait
    */
   readonly maxUnstoredBytes?: number;
-  /** The seed for the random back-off. All nodes may use the same seed. @defaultValue 0; a node draws one */
+  /** The seed for the random back-off. All nodes may use the same seed. @defaultValue 0; a node picks a random seed */
   readonly seed?: number;
 }
 

@@ -9,24 +9,24 @@ import { getOwn } from './value.js';
 
 /** What an acceptor knows of one register. @group Machine */
 export interface Register extends Accepted {
-  /** The highest ballot that it promised: it accepts nothing below. */
+  /** The highest ballot that the acceptor promised. It accepts no lower ballot. */
   readonly promised: Ballot;
 }
 
-/** What must be durable before anything that follows from it leaves the node. @group Machine */
+/** A journal record. It must be durable before the node sends any message that depends on it. @group Machine */
 export type RegisterRecord =
   /** Phase 1: this ballot was promised. */
   | { readonly type: 'promised'; readonly key: string; readonly ballot: Ballot }
   /** Phase 2: a value was accepted, and the ballot `next` promised. */
   | ({ readonly type: 'accepted'; readonly key: string; readonly next: Ballot | null } & Accepted)
-  /** A register of which this was the last was forgotten; `floor` is what it had promised. */
+  /** A register was forgotten. `accepted` is its last accepted ballot, and `floor` its promised ballot. */
   | {
       readonly type: 'collected';
       readonly key: string;
       readonly accepted: Ballot | null;
       readonly floor: Ballot;
     }
-  /** For each register, those included that are not there yet, this ballot was promised. */
+  /** This ballot was promised for all registers, including those that do not exist yet. */
   | { readonly type: 'fence'; readonly ballot: Ballot }
   /** This proposer may have used ballots up to this one. */
   | { readonly type: 'reserved'; readonly ballot: Ballot }
@@ -55,44 +55,44 @@ export interface RegisterState {
    * The registers by key. Look keys up as own properties: a key may have the name of a property of `Object.prototype`.
    */
   registers: Record<string, Register>;
-  /** How many registers there are: counting them takes time. */
+  /** The number of registers, stored because counting them is slow. */
   registerCount: number;
   /** The promise for registers that do not exist. It covers the promises of all forgotten registers. */
   floor: Ballot | null;
-  /** The highest ballot that was used or seen here, for whatever register. */
+  /** The highest ballot that this node has used or seen, for any register. */
   highest: Ballot | null;
-  /** Ballots up to this one may be used: a restart begins above it. */
+  /** The highest ballot that this node has reserved for its own use. After a restart it uses only higher ballots. */
   reserved: Ballot | null;
-  /** The write of the last reservation. */
+  /** The number of the write that stores `reserved`. */
   reservedWrite: number;
-  /** Whether this node takes part: one without its journal has forgotten what it promised. */
+  /** Whether this node takes part in the protocol. A node with an empty journal must first recover from the others. */
   admitted: boolean;
-  /** What is asked of the others before this node takes part. */
+  /** The progress of fetching registers from the other nodes, before this node takes part. */
   recovery: Recovery | null;
-  /** The registers that this node has in hand, by key. */
+  /** The rounds that this node is running as a proposer, by the key of the register. */
   rounds: Record<string, Round>;
-  /** Where phase 1 was done together with the last phase 2, by key. */
+  /** The registers whose next phase 1 was done together with the last phase 2, by key. */
   fastPaths: Record<string, FastPath>;
   /** How many changes and reads are under way. */
   pending: number;
-  /** What a message may carry, in bytes, by the member that it is for, where the host has said so. */
+  /** The maximum bytes in one message, by receiving member, where the host has set a limit. */
   limits?: Record<NodeId, number>;
-  /** In the order of their writes. */
+  /** This node's answers to its own requests. Each waits for a write; they are in the order of those writes. */
   ownAnswers: OwnAnswer[];
   writeCount: number;
-  /** Writes up to this one are durable. */
+  /** The number of the last durable write. */
   stored: number;
-  /** About how many bytes those are. */
+  /** The approximate size of all durable writes of this run, in bytes. */
   storedBytes: number;
-  /** The other writes, by turn. */
+  /** The writes that are not durable yet, grouped by the turn that issued them. */
   unstored: UnstoredTurn[];
   random: RandomState;
-  /** All deadlines by name, `Infinity` for one that is not armed; besides those named here, `retry KEY` for refused rounds. */
+  /** Deadlines by name; `Infinity` for a timer that is not set. Each refused round adds a timer `retry KEY`. */
   timers: Record<string, number> & { start: number; repeat: number; recover: number; collect: number };
 }
 
 /**
- * The state of a node whose journal is blank. Replay what the journal has, with {@link replayRegister}.
+ * The state of a node with an empty journal. Replay the journal's records into it with {@link replayRegister}.
  *
  * @group Machine
  */
@@ -183,7 +183,7 @@ function collect(state: RegisterState, { key, accepted, floor }: RegisterRecord 
 }
 
 /**
- * The records that lead to the present state: what a checkpoint holds, and each of them small enough for a message.
+ * Yields the records that rebuild the current state, for a checkpoint. Each record fits into a message.
  *
  * @group Machine
  */

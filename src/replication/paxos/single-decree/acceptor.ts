@@ -1,21 +1,21 @@
 import { compareBallots, type Ballot } from '../ballot.js';
 
-/** A value that was proposed, with the ballot in which it was. @group Machine */
+/** A proposed value and its ballot. @group Machine */
 export interface Proposal {
-  /** `null` is the fast round of Fast Paxos, which is below all ballots. Plain Paxos has none. */
+  /** The ballot; `null` only for the fast round of Fast Paxos, which is below all ballots. */
   readonly ballot: Ballot | null;
   readonly value: Uint8Array;
 }
 
 /**
- * What an acceptor must never forget ("Paxos Made Simple", section 2.5): it answers when this is durable.
+ * The state that an acceptor must store durably before it answers ("Paxos Made Simple", section 2.5).
  *
  * @group Machine
  */
 export interface Acceptor {
-  /** The highest ballot that it takes part in: it answers none below. */
+  /** The highest ballot that the acceptor promised. It accepts no lower ballot. */
   readonly promised: Ballot | null;
-  /** The proposal of the highest ballot that it has accepted; its ballot is often below `promised`. */
+  /** The accepted proposal with the highest ballot. That ballot is often below `promised`. */
   readonly accepted: Proposal | null;
 }
 

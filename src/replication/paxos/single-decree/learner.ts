@@ -3,7 +3,7 @@ import { isQuorum } from '../../../base/quorum/decide.js';
 import type { QuorumSystem } from '../../../base/quorum/system.js';
 import { compareBallots, type Ballot } from '../ballot.js';
 
-/** The highest ballot in which each acceptor is known to have accepted. @group Machine */
+/** For each acceptor, the highest ballot in which it is known to have accepted a value. @group Machine */
 export type Acceptances = Record<NodeId, Ballot | null>;
 
 /** An acceptor says that it has accepted in a ballot. Late word of a lower one changes nothing. */

@@ -20,13 +20,13 @@ export interface Accept extends Proposal {
   readonly type: 'accept';
 }
 
-/** Phase 2 (b): the acceptor has accepted. @group Machine */
+/** Phase 2 (b): the acceptor has accepted the proposal. @group Machine */
 export interface Accepted {
   readonly type: 'accepted';
   readonly ballot: Ballot | null;
 }
 
-/** An acceptor takes part in no ballot below the one that it has promised. @group Machine */
+/** An acceptor refuses a ballot that is lower than the ballot it has promised. @group Machine */
 export interface Refused {
   readonly type: 'refused';
   /** The ballot that is refused. */
@@ -35,7 +35,7 @@ export interface Refused {
 }
 
 /**
- * A value is chosen: what the distinguished learner tells the others (section 2.3), and all that is left to say.
+ * Announces the chosen value. The distinguished learner sends it to the other nodes (section 2.3).
  *
  * @group Machine
  */
@@ -44,7 +44,7 @@ export interface Chosen {
   readonly value: Uint8Array;
 }
 
-/** A node that does not know what is chosen asks, and says which journal it has. @group Machine */
+/** Asks which value is chosen, and announces the identity of the sender's journal. @group Machine */
 export interface Inquiry {
   readonly type: 'inquiry';
   readonly identity: string;
@@ -57,13 +57,13 @@ export interface Inquiry {
  */
 export interface InquiryReply {
   readonly type: 'inquiryReply';
-  /** The identity that was told. */
+  /** The journal identity in the inquiry. */
   readonly identity: string;
-  /** The one that was told first. */
+  /** The first journal identity that the sender ever received from the inquiring node. */
   readonly known: string;
 }
 
-/** What nodes of one decree send each other. @group Machine */
+/** The messages that the nodes of single-decree Paxos send each other. @group Machine */
 export type PaxosMessage = Prepare | PromiseReply | Accept | Accepted | Refused | Chosen | Inquiry | InquiryReply;
 
 /**
@@ -80,15 +80,18 @@ export interface PaxosCommand {
 export type PaxosOutput =
   /** The value that is chosen, once and for all. */
   | { readonly type: 'chosen'; readonly value: Uint8Array }
-  /** `by` knows this node with another journal: it neither votes nor proposes, but still learns what is chosen. */
+  /**
+   * The member `by` remembers a different journal for this node. This node neither votes nor proposes, but still learns
+   * the chosen value.
+   */
   | { readonly type: 'denied'; readonly by: NodeId };
 
-/** What must be durable. @group Machine */
+/** What a node of single-decree Paxos stores in its journal. @group Machine */
 export type PaxosRecord =
   | { readonly type: 'promised'; readonly ballot: Ballot }
   | { readonly type: 'accepted'; readonly ballot: Ballot | null; readonly value: Uint8Array }
   | { readonly type: 'chosen'; readonly value: Uint8Array }
-  /** Whose journal this is: the first record of each, and again when the node is admitted or denied. */
+  /** The identity of this journal. The first record; written again when the node is admitted or denied. */
   | { readonly type: 'identity'; readonly identity: string; readonly admitted: boolean }
-  /** The identity with which another node introduced itself first. */
+  /** The first journal identity that another node announced. */
   | { readonly type: 'introduced'; readonly member: NodeId; readonly identity: string };

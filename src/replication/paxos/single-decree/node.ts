@@ -31,8 +31,8 @@ import { initialPaxosState, replayPaxos, type PaxosState } from './state.js';
 /** Options of a {@link PaxosNode}. */
 export interface PaxosNodeOptions extends NodeOptions, ReportOptions, Omit<PaxosOptions, 'id' | 'members'> {
   /**
-   * All nodes of the decree, by id, with the addresses at which the others reach them (`null` when the transport knows them
-   * already). The same on each, at every start: who the members are does not change, or two values could be chosen.
+   * All nodes by id, with the addresses at which the others reach them (`null` when the transport knows them already).
+   * Must be the same on every node and at every start: if the members changed, two values could be chosen.
    */
   readonly members: Readonly<Record<NodeId, string | null>>;
   /**
@@ -105,7 +105,7 @@ export interface PaxosNodeStatus extends NodeStatus {
   readonly chosen: Uint8Array | null;
   /** The highest ballot that this node has promised. */
   readonly promised: Ballot | null;
-  /** The ballot in which it has last accepted a value. */
+  /** The ballot in which this node last accepted a value. */
   readonly accepted: Ballot | null;
   /** Calls that wait for the value. */
   readonly pendingCalls: number;

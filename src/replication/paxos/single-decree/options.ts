@@ -6,9 +6,9 @@ import { flexible, type FlexibleSystem } from '../../../base/quorum/pairs.js';
 
 /** Options of a {@link PaxosMachine}. */
 export interface PaxosOptions {
-  /** This node. */
+  /** The id of this node. */
   readonly id: NodeId;
-  /** All nodes of the decree, this one among them. The same on each. */
+  /** All nodes that agree on the value, including this one. Must be the same on all nodes. */
   readonly members: readonly NodeId[];
   /**
    * The quorums of phase 1 and phase 2 (Howard, Malkhi and Spiegelman 2016). The same on each node.
@@ -16,18 +16,20 @@ export interface PaxosOptions {
    */
   readonly quorums?: FlexibleSystem;
   /**
-   * How long the first attempt of a proposer lasts before it tries a higher ballot; each attempt may take twice as long as
-   * the one before, up to 64 times this. After a refusal it waits for a random part of that, so that of two proposers that
-   * outbid each other one gets through.
-   * @defaultValue 100: two round trips and two writes take less in one place, and the next attempts are longer
+   * How long a proposer's first attempt lasts before it tries a higher ballot, in milliseconds. The time doubles with
+   * each attempt, up to 64 times this value. After a refusal the proposer waits for a random part of that time, so that
+   * one of two competing proposers succeeds.
+   *
+   * @defaultValue 100: more than two round trips and two writes take within one site
    */
   readonly attemptMs?: number;
   /**
-   * How often a node that does not know what is chosen asks the others.
+   * How often a node asks the others for the chosen value until it knows that value, in milliseconds.
+   *
    * @defaultValue 1000: nodes rarely miss the decision, and idle traffic stays low
    */
   readonly inquiryMs?: number;
-  /** The seed for the random back-off. All nodes may use the same seed. @defaultValue 0; a node draws one */
+  /** The seed for the random back-off. All nodes may use the same seed. @defaultValue 0; a node picks a random seed */
   readonly seed?: number;
 }
 

@@ -4,13 +4,13 @@ import type { Proposal } from './acceptor.js';
 
 /** An attempt of a proposer to have a value chosen: one ballot. @group Machine */
 export interface Attempt {
-  /** `null` in the fast round of Fast Paxos. */
+  /** The ballot of the attempt; `null` in the fast round of Fast Paxos. */
   readonly ballot: Ballot | null;
   /** What each acceptor that promised the ballot had accepted until then. */
   readonly promises: Promises;
-  /** What it proposes; `null` in phase 1, while that is open. */
+  /** The proposed value; `null` during phase 1. */
   value: Uint8Array | null;
-  /** The highest ballot to which an acceptor has promised itself instead: the next attempt must be above. */
+  /** The highest competing ballot that an acceptor has promised. The next attempt must use a higher ballot. */
   outbid: Ballot | null;
 }
 

@@ -11,27 +11,27 @@ export interface PaxosState extends Identities {
   acceptor: Acceptor;
   /** The proposer's last attempt. */
   attempt: Attempt | null;
-  /** How many attempts there were in this run: the more, the longer the next one waits. */
+  /** The number of attempts in this run. The back-off grows with this number. */
   attempts: number;
-  /** The value that this node was asked to have chosen; `null` when it was not asked. */
+  /** The value that the host asked this node to propose; `null` for none. */
   wanted: Uint8Array | null;
-  /** What the learner knows of the proposals of this node. */
+  /** Which acceptors are known to have accepted this node's proposals, and in which ballots. */
   acceptances: Acceptances;
-  /** What is chosen, as far as this node knows. */
+  /** The chosen value; `null` until this node has learned it. */
   chosen: Uint8Array | null;
-  /** How many writes there were in this run, and how many of them are durable. */
+  /** The number of writes in this run. `storedCount` of these writes are durable. */
   writeCount: number;
   storedCount: number;
   /** Messages of this node to itself, each with the write that it waits for. */
   toSelf: { readonly message: PaxosMessage; readonly after: number }[];
-  /** All deadlines by name; `Infinity` for one that is not armed. */
+  /** Deadlines by name; `Infinity` for a timer that is not set. */
   timers: { attempt: number; inquiry: number };
-  /** Draws the back-off. */
+  /** The state of the random number generator for the back-off. */
   random: RandomState;
 }
 
 /**
- * The state of a node whose journal is blank. It takes part once its journal has an identity: replay that record.
+ * The state of a node with an empty journal. The node takes part only after an `identity` record is replayed.
  *
  * @group Machine
  */

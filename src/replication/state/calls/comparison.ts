@@ -11,11 +11,11 @@ export type Effect = readonly [index: number, name: string, checksum: number];
 /** How many effects are kept: others are asked for them within seconds. */
 const MOST_EFFECTS = 1000;
 
-/** What commands did here lately, to be compared with what they did on other members. */
+/** The effects of recent commands on this member, for comparison with other members. */
 export class Effects {
   readonly #effects = new Map<number, Effect>();
 
-  /** The place of the last one; 0 for none. */
+  /** The index of the last recorded command; 0 for none. */
   lastIndex = 0;
 
   note(index: number, name: string, effect: Uint8Array): void {
@@ -24,7 +24,7 @@ export class Effects {
     if (this.#effects.size > MOST_EFFECTS) this.#effects.delete(this.#effects.keys().next().value!);
   }
 
-  /** Plain data, for other members. */
+  /** All recorded effects as plain data, to send to other members. */
   get all(): Effect[] {
     return [...this.#effects.values()];
   }
@@ -52,7 +52,7 @@ export interface ComparisonOptions {
   readonly warn: (warning: QuorateError) => void;
   /** The other members. */
   readonly others: () => readonly NodeId[];
-  /** Asks one of them for its effects. */
+  /** Asks another member for its effects. */
   readonly effectsOf: (member: NodeId) => Promise<unknown>;
 }
 

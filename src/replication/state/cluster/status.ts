@@ -15,7 +15,7 @@ export interface MemberStatus {
   readonly id: NodeId;
   readonly address: string | null;
   readonly voter: boolean;
-  /** How many entries of the log it lacks. */
+  /** How many entries of the log the member lacks. */
   readonly lag: number;
   /** Milliseconds since the leader last heard from this member. */
   readonly silentMs: number;

@@ -4,7 +4,7 @@ import type { Collection, CollectionKind } from './collection.js';
 
 /** What queries see of a {@link ReplicatedCounter}. */
 export interface CounterReader {
-  /** A whole number, 0 at first. */
+  /** The counter's value: an integer that starts at 0. */
   readonly value: number;
 }
 

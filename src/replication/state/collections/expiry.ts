@@ -3,7 +3,7 @@ import { isPlain } from '../../../base/core/is-plain.js';
 import { checkNumber, checkOptions } from '../../../base/core/options.js';
 import type { StateKey } from './keys.js';
 
-/** When an entry is deleted. Give one of the two. */
+/** When an entry is deleted. Give either `expiresAt` or `ttlMs`. */
 export interface Expiry {
   /** Deletes the entry after this many milliseconds, at least 1. `Infinity` means never. */
   readonly ttlMs?: number | undefined;

@@ -106,9 +106,9 @@ export interface MemberOptions<State extends AnyState = AnyState>
 
 /** A member of a cluster that replicates a state. Made by {@link openMember}. */
 export interface Member<State extends AnyState = AnyState> extends Replica<State> {
-  /** Open until the member closes. */
+  /** The member's transport, open until the member closes. */
   readonly transport: TcpTransport;
-  /** Open until the member closes. */
+  /** The member's journal, open until the member closes. */
   readonly journal: FileJournal;
 }
 

@@ -25,7 +25,7 @@ export class Gate implements Transport {
     this.#transport = transport;
   }
 
-  /** Call it once. */
+  /** Lets the messages of this cluster pass. Call it only once. */
   open(cluster: string): void {
     this.#cluster = cluster;
     for (const channel of this.#channels.values()) channel.open(cluster);

@@ -21,9 +21,9 @@ export interface OutboxOptions {
   readonly epoch: number;
   readonly sizes: Sizes;
   readonly propose: (entry: Uint8Array) => Promise<Answer>;
-  /** A part is committed, so there may be room. */
+  /** Called when a part is committed, so there may be room for more. */
   readonly drained: () => void;
-  /** The part with this sequence number may not count, and then no later one does. */
+  /** Called when the part with this sequence number may not have taken effect. If it did not, no later part does. */
   readonly failed: (reason: unknown, sequence: number) => void;
 }
 

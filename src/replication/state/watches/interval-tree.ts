@@ -1,13 +1,13 @@
 import { isBefore, type StateKey } from '../collections/keys.js';
 
-/** The keys from one on, and before another one, with what belongs to them. */
+/** A range of keys, with an inclusive start and an exclusive end, and its value. */
 export interface Span<Item> {
   readonly from: StateKey;
   readonly to: StateKey;
   readonly item: Item;
-  /** Orders those that begin alike. */
+  /** Orders spans that have the same start. */
   readonly number: number;
-  /** The highest `to` from here down. */
+  /** The highest `to` in this subtree. */
   reach: StateKey;
   left: Span<Item> | null;
   right: Span<Item> | null;

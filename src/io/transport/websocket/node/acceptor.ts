@@ -22,7 +22,7 @@ const NOT_FOUND = 'HTTP/1.1 404 Not Found\r\nConnection: close\r\n\r\n';
 const FORBIDDEN = 'HTTP/1.1 403 Forbidden\r\nConnection: close\r\n\r\n';
 const BAD_REQUEST = 'HTTP/1.1 400 Bad Request\r\nConnection: close\r\n\r\n';
 
-/** Makes streams of what a server of HTTP upgrades to WebSocket: one of its own, or one that was given. */
+/** Turns the WebSocket upgrades of an HTTP server into streams. The server is the acceptor's own, or the user's. */
 export class Acceptor {
   readonly #options: CheckedWebSocketOptions;
   readonly #server: Server | SecureServer;
@@ -42,7 +42,7 @@ export class Acceptor {
   }
 
   /**
-   * Listens, on a port of its own or not.
+   * Listens on its own port, or on the user's server.
    *
    * @throws QuorateError when the port cannot be had
    */
@@ -68,7 +68,7 @@ export class Acceptor {
     else this.#listenBesides(accept);
   }
 
-  /** New certificates, for a server of its own that has some. */
+  /** Replaces the certificates of the acceptor's own TLS server. */
   renew(tls: CheckedTls): void {
     if (this.#owned) (this.#server as SecureServer).setSecureContext(tls.context);
   }
