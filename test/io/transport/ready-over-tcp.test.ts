@@ -148,7 +148,9 @@ describe('why a member cannot be reached over TCP:', () => {
     const hello = helloFrame({ version: 2, id: 'b' });
     const address = await program((socket) => socket.once('data', () => socket.write(hello)));
     const node = await member(await bench.node('a'), address);
-    expect(await complaint(node, 'other-version')).toContain('it speaks version 2, this node 1; run compatible versions');
+    expect(await complaint(node, 'other-version')).toContain(
+      'it speaks version 2, this node 1; run compatible versions',
+    );
   });
 
   it.each<[string, PeerProblemReason, Options, Options, RegExp]>([
