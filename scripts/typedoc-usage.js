@@ -11,7 +11,7 @@ import { entries } from './entries.js';
 /** @typedef {import('typedoc').CommentDisplayPart} Part */
 
 /** @type {Part} */
-const INTERNAL = { kind: 'text', text: 'This is internal. It is exported only because a release exported it.' };
+const INTERNAL = { kind: 'text', text: 'This import path has the name only because an earlier release had it.' };
 const TYPES = ReflectionKind.Interface | ReflectionKind.TypeAlias;
 
 /** @param {import('typedoc').Application} app */

@@ -1,6 +1,8 @@
 /**
  * A priority queue of events by time; events of equal time come out in the order in which they were added, so that a
  * simulation is reproducible. A binary heap: O(log n) to add and to take, O(1) to add what comes after all others.
+ *
+ * @group Inner
  */
 export class EventQueue<T> {
   // One heap in three arrays, so that an event costs no object of its own here.

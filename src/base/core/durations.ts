@@ -1,5 +1,7 @@
 /**
  * The upper limits of the duration buckets in `MethodMetrics.within`, in milliseconds: those that Prometheus proposes,
  * and some shorter ones.
+ *
+ * @group Inner
  */
 export const DURATIONS_MS: readonly number[] = [0.5, 1, 2.5, 5, 10, 25, 50, 100, 250, 500, 1000, 2500, 5000, 10_000];

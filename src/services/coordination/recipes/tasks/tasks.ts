@@ -59,7 +59,7 @@ export interface TasksOptions extends LogOptions {
    * @defaultValue `false`: such an engine is refused
    */
   readonly unsafe?: boolean;
-  /** Returns a uniform random number in [0, 1), for the jitter of pauses. @defaultValue `Math.random` */
+  /** Returns a uniform random number in [0, 1), for the jitter of pauses. @defaultValue that of the store */
   readonly random?: () => number;
 }
 
