@@ -542,12 +542,14 @@ export class LogCluster implements SimulatedProtocol<
    * an entry a message and a message at a time, a long log takes its time.
    */
   #waitWhileGettingOn(index: number): void {
+    // A new leader commits nothing until followers have its whole log.
+    const goal = Math.max(index, ...this.members().map((host) => host.state().storedIndex));
     let slowest = -1;
     for (let waited = 0; waited < 20_000 && this.missing(index) !== null; waited += 1000) {
       this.simulation.run(1000);
       this.#raiseLimit();
       const logs = this.members().map((host) => host.state().storedIndex);
-      const least = Math.min(index, ...logs);
+      const least = Math.min(goal, ...logs);
       if (least > slowest) waited = 0;
       slowest = Math.max(slowest, least);
     }
