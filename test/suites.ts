@@ -1,8 +1,9 @@
 import { readdirSync, readFileSync } from 'node:fs';
+import { SLOW_FILES } from './slow-files.js';
 
 /**
  * Which tests run. `quick` is `npm test`: it sees no server, so it does the same on every machine. `system` is the rest: real
- * servers, examples, guides and packaging. `all` is both, each file once.
+ * servers, examples, guides, packaging and slow files. `all` is both, each file once.
  */
 export type Suite = 'quick' | 'system' | 'all';
 
@@ -35,7 +36,7 @@ function filesIn(path: string): string[] {
 
 function isIn(suite: Suite, file: string): boolean {
   if (suite === 'all') return true;
-  const isQuick = !SYSTEM_FILE.test(file) || QUICK_TOOLING.test(file);
+  const isQuick = (!SYSTEM_FILE.test(file) && !SLOW_FILES.includes(file)) || QUICK_TOOLING.test(file);
   if (suite === 'quick') return isQuick;
   return !isQuick || ASKS_FOR_SERVERS.test(readFileSync(new URL(file, folder), 'utf8'));
 }

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { findProgram, isInstalled } from '../engines/installed.js';
+import { SLOW_FILES } from '../slow-files.js';
 import { filesOf, suiteOf } from '../suites.js';
 
 const [quick, system, all] = [filesOf('quick'), filesOf('system'), filesOf('all')];
@@ -12,6 +13,10 @@ describe('the suites', () => {
 
   it('keep servers, examples and packaging out of npm test', () => {
     expect(quick.filter((file) => /\.system\.test\.ts$|\/examples\/|\/tooling\/package\./.test(file))).toEqual([]);
+  });
+
+  it('run each slow file with the system tests', () => {
+    expect(system).toEqual(expect.arrayContaining(SLOW_FILES.map((file) => `test/${file}`)));
   });
 
   it('refuse a misspelt name, which would run other tests than were asked for', () => {
