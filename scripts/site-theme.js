@@ -5,9 +5,10 @@ export class ShortTheme extends MarkdownTheme {
   /** @override @type {MarkdownTheme['getRenderContext']} */
   getRenderContext(page) {
     const context = new MarkdownThemeContext(this, page, this.application.options);
-    const { accessor, signatureReturns } = context.partials;
+    const { accessor, signatureReturns, unionType } = context.partials;
     context.partials.inheritance = () => '';
     context.partials.accessor = (model, options) => accessor(model, options).replace(/^#+ [GS]et Signature$/gm, '');
+    context.partials.unionType = (model) => unionType(model).replace(/^\s*\\\| /, '');
     context.partials.signatureReturns = (model, options) => {
       const text = signatureReturns(model, options);
       return model.comment?.getTag('@returns') !== undefined || /\]\(|\n\|/.test(text) ? text : '';

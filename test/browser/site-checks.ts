@@ -52,6 +52,16 @@ export const siteChecks: Readonly<Record<string, Check>> = {
     }
   },
 
+  async 'shows the whole sidebar and the switch of themes on wide screens'(page, { origin }) {
+    await page.goto(`${origin}/guide/raft.html`);
+    for (const width of [1280, 1440, 1920]) {
+      await page.setViewportSize({ width, height: 800 });
+      const rightOf = (selector: string) => page.$eval(selector, (one) => one.getBoundingClientRect().right);
+      const isCut = (await rightOf('.VPSidebarItem')) > (await rightOf('.VPSidebar'));
+      if (isCut || (await rightOf('.VPNavBarAppearance')) > width) throw new Error(`at ${width} px`);
+    }
+  },
+
   async 'stays dark in the playground after the reader chose dark pages'(page) {
     await page.getByRole('switch').click();
     await page.locator('.actions').getByRole('link', { name: 'Playground' }).click();
