@@ -121,7 +121,7 @@ describe('the packed tarball', () => {
   it.runIf(isThorough).each([
     ['NodeNext', 'typescript'],
     ['Bundler', 'typescript'],
-    ['NodeNext', 'typescript-least'], // the oldest version that README names
+    ['NodeNext', 'typescript-least'], // the oldest version that requirements.md names
     ['Bundler', 'typescript-least'],
   ])(
     'has types that hold without those of Node where it runs anywhere, resolved as by %s of %s',
