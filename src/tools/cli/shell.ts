@@ -6,9 +6,13 @@ import { asText } from './terminal.js';
 export interface Streams {
   readonly out: (text: string) => void;
   readonly error: (text: string) => void;
-  /** Whether `out` is a terminal, which gets values as text. @defaultValue false: values stay exact */
+  /**
+   * Whether `out` is a terminal. If so, control characters in values are escaped.
+   *
+   * @defaultValue `false`: values are printed unchanged
+   */
   readonly isTerminal?: boolean;
-  /** Aborts when `out` is closed. Only commands that do nothing but print stop then. */
+  /** A signal that aborts when `out` is closed. It stops only those commands that do nothing but print. */
   readonly closed?: AbortSignal | undefined;
 }
 

@@ -9,29 +9,33 @@ export interface MemberView {
   readonly id: NodeId;
   readonly address: string | null;
   readonly role: 'leader' | 'follower' | 'learner';
-  /** `well`: it takes part. `behind`: it is being sent a snapshot, or is a backup that is not in sync. `away`: it does not answer, or cannot work. */
+  /**
+   * The member's health. `well`: the member works normally. `behind`: it is being sent a snapshot, or is a backup that
+   * is not in sync. `away`: it does not answer, or cannot work.
+   */
   readonly state: 'well' | 'behind' | 'away';
   /**
    * When the member became `away`, in ISO 8601: the earliest time that another member recorded.
    *
-   * @defaultValue not known, or it is not away
+   * @defaultValue missing if the time is unknown or the member is not away
    */
   readonly awaySince?: string;
   /**
-   * Set if the member is shown as `away` only because no member that could know has answered. It may be healthy.
+   * `true` if the member's real state is unknown, because no member that could report it has answered. The member is
+   * then shown as `away`, but may be healthy.
    *
    * @defaultValue `false`
    */
   readonly isUnknown?: boolean;
-  /** The member's version of this library. @defaultValue none, if the member did not answer or runs version 0.1 */
+  /** The member's version of this library. @defaultValue missing if the member did not answer or runs version 0.1 */
   readonly version?: string;
   /** How many log entries the member lacks; `null` if unknown. */
   readonly lag: number | null;
   /** What is wrong with the member, and how to fix it; `null` if the member is healthy. */
   readonly problem: Pick<MemberProblem, 'message' | 'remedy'> | null;
   /**
-   * The status of each of the member's parts, by name, as at `/status`. The cluster's part has the member's own view of
-   * itself. `null` if the member did not answer or has no inspection.
+   * The status of each of the member's parts, by name, as its `/status` returns them. The part for this cluster shows
+   * how the member sees itself. `null` if the member did not answer or has no inspection.
    */
   readonly parts: Json;
 }
@@ -39,7 +43,7 @@ export interface MemberView {
 /** How much a store holds. */
 export interface StoreView {
   readonly keys: number;
-  /** Bytes of keys and values. */
+  /** The total size of all keys and values, in bytes. */
   readonly bytes: number;
   /** The size in bytes above which the store refuses writes; `null` if unknown. */
   readonly maxBytes: number | null;
@@ -47,20 +51,22 @@ export interface StoreView {
 
 /** The health of a cluster, as seen by one of its members. */
 export interface ClusterView extends Verdict {
-  /** The name of the part that belongs to this cluster. */
+  /** The name under which the local member of this cluster was passed to `inspect`. */
   readonly part: string;
   /** How many more voters can fail while the cluster still makes progress. */
   readonly mayFail: number;
   readonly leader: NodeId | null;
   readonly members: readonly MemberView[];
   /**
-   * The size of the store, as reported by the leader if it answers. @defaultValue none, if the cluster is not a store
+   * The size of the store, as reported by the leader if it answers.
+   *
+   * @defaultValue missing if the cluster is not a store
    */
   readonly store?: StoreView;
   /**
    * The last 20 events of each other member that answered.
    *
-   * @defaultValue none, from older versions
+   * @defaultValue missing if the view comes from an older version of this library
    */
   readonly events?: readonly MemberEvent[];
 }

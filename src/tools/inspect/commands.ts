@@ -22,7 +22,10 @@ export interface CommandRecord {
   /** When the command began, in ISO 8601. */
   readonly at: string;
   readonly tookMs: number;
-  /** `failed`: nothing was changed. `unknown`: the command may have taken effect, so check before you repeat it. */
+  /**
+   * How the command ended. `done`: it succeeded. `failed`: nothing was changed. `unknown`: the command may have taken
+   * effect, so check before you repeat it.
+   */
   readonly outcome: 'done' | 'failed' | 'unknown';
   /** The error that ended the command. */
   readonly error?: { readonly code: string; readonly message: string };

@@ -53,7 +53,7 @@ export class EventLog {
   }
 }
 
-/** An event of another member, timed by that member's clock. */
+/** An event that happened on another member. Its time comes from that member's clock. */
 export interface MemberEvent extends InspectedEvent {
   readonly member: NodeId;
 }

@@ -16,7 +16,10 @@ import { Probes } from './probes.js';
 export interface Inspection extends AsyncDisposable {
   /** Handles a request, in any server that uses the `Request` and `Response` of `fetch`. */
   (request: Request): Promise<Response>;
-  /** Ends event streams at once, and releases the transport. Close it before the parts. Closing twice is harmless. */
+  /**
+   * Ends event streams at once, and releases the transport. Close the inspection before you close the parts that it
+   * shows. Closing twice is harmless.
+   */
   close(): Promise<void>;
 }
 
@@ -27,7 +30,7 @@ export interface Inspection extends AsyncDisposable {
  *
  * In the background it keeps the last 200 events, and asks each cluster member once a second which members are away.
  *
- * @param parts - what is shown, by name
+ * @param parts - the objects to show, such as cluster members, by name
  * @throws InvalidOptionError
  * @throws QuorateError with code `channel-in-use` when there is another inspection on the transport
  */

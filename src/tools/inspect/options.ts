@@ -11,7 +11,7 @@ import { hasMethods } from './kinds/kind.js';
 
 /** An object that renders metrics as text, such as `Metrics` of `quorate/metrics`. */
 export interface MetricsSource {
-  /** Writes all metrics, in the form that the header `Accept` of the request prefers. */
+  /** Returns all metrics as text, in the format that the request's `Accept` header prefers. */
   render(accept: string | null): { readonly contentType: string; readonly body: string };
 }
 
@@ -22,7 +22,7 @@ export interface InspectOptions extends ReportOptions {
    * one token per person or program, `{ ann: '...', ci: '...' }`, command records show who ran each command. Probes and
    * metrics need no token.
    *
-   * @defaultValue none: all who can connect may read, and there are no commands
+   * @defaultValue none: anyone who can connect may read, and nobody can run commands
    */
   readonly token?: Token;
   /**
@@ -39,18 +39,18 @@ export interface InspectOptions extends ReportOptions {
    * @defaultValue `''`
    */
   readonly path?: string;
-  /** Answers `/metrics`. @defaultValue none */
+  /** The metrics to serve at `/metrics`. @defaultValue none */
   readonly metrics?: MetricsSource;
   /**
    * Called with a record of each command, whatever its outcome. Write it to a durable log.
    *
-   * @defaultValue commands appear only among the events
+   * @defaultValue none: commands are recorded only as events of the inspection
    */
   readonly onCommand?: (record: CommandRecord) => void;
   /**
    * The transport over which members ask each other for their status.
    *
-   * @defaultValue that of the first part that has one, as members of `openMember` and `openStore` do
+   * @defaultValue the transport of the first part that has one, such as a member from `openMember` or `openStore`
    */
   readonly transport?: Transport;
   /** @defaultValue `systemClock` */

@@ -11,13 +11,17 @@ export interface Part {
   readonly kind?: string;
   /** Returns the current status as plain data. Called for each view of the page, so keep it cheap. */
   status(): unknown;
-  /** Returns the part's health, which is shown at the top of the page. @defaultValue nothing is shown there */
+  /**
+   * Returns the part's health, which is shown at the top of the page.
+   *
+   * @defaultValue none: the top of the page shows nothing for this part
+   */
   readonly verdict?: () => Verdict | null;
-  /** The commands that operators can run, by name. @defaultValue those that the library has for a part of this kind */
+  /** The commands that operators can run, by name. @defaultValue the built-in commands for this kind of part */
   readonly commands?: Readonly<Record<string, PartCommand>>;
   /** Calls the listener for each event from now on. Returns a function that removes the listener. @defaultValue none */
   readonly events?: (listener: (event: PartEvent) => void) => () => void;
-  /** Extra checks for the probes. @defaultValue those that the library has for a part of this kind */
+  /** Extra checks for the health probes. @defaultValue the built-in checks for this kind of part */
   readonly checks?: PartChecks;
 }
 
@@ -39,11 +43,11 @@ export interface PartEvent {
 /** The checks that probes run on a {@link Part}. A check fails by throwing, and the error's message is the reason. */
 export interface PartChecks {
   /**
-   * Throws if only a restart of this process can help. It must not depend on other members, or all would restart at
-   * once.
+   * Throws if only a restart of this process can help. The check must not depend on other members, or one failure would
+   * restart all members at once.
    */
   live?(): void;
-  /** Throws when this process should get no traffic now. The signal aborts when the time for an answer is up. */
+  /** Throws when this process should get no traffic now. `signal` aborts when the probe times out. */
   ready?(signal: AbortSignal): void | Promise<void>;
 }
 
@@ -54,15 +58,19 @@ export interface PartCommand {
    * `Hands leadership to another member.`
    */
   readonly description: string;
-  /** The arguments, by name. They are validated before `run`, and unknown ones are rejected. @defaultValue nothing */
+  /**
+   * The arguments, by name. They are validated before `run`, and unknown ones are rejected.
+   *
+   * @defaultValue no arguments
+   */
   readonly args?: Readonly<Record<string, PartArgument>>;
-  /** Whether the command can run now. Unavailable commands are hidden. @defaultValue always */
+  /** Whether the command can run now. Unavailable commands are hidden. @defaultValue always available */
   readonly isAvailable?: () => boolean;
   /**
    * Runs the command and returns a result for the operator. If it throws a `QuorateError` with outcome `unknown`, the
    * record says that the command may have taken effect.
    *
-   * @param args - already validated; optional ones may be missing
+   * @param args - the validated arguments; optional ones may be missing
    */
   run(args: CommandArguments, signal: AbortSignal): unknown;
 }
@@ -77,17 +85,17 @@ export interface PartArgument {
   readonly description: string;
   /** Whether the argument may be omitted. @defaultValue `false` */
   readonly optional?: boolean;
-  /** The values that are allowed, as of now. @defaultValue any value of the type */
+  /** Returns the values that are currently allowed. @defaultValue any value of the type */
   readonly choices?: () => readonly string[];
   /**
    * For a `boolean` that skips a safety check: the error code of that check. The page offers the argument only after
    * the command has failed with this code.
    *
-   * @defaultValue it is always offered
+   * @defaultValue none: the page always offers the argument
    */
   readonly overrides?: string;
-  /** The smallest number. @defaultValue any */
+  /** The smallest allowed value of a `number` argument. @defaultValue no limit */
   readonly min?: number;
-  /** The largest number. @defaultValue any */
+  /** The largest allowed value of a `number` argument. @defaultValue no limit */
   readonly max?: number;
 }

@@ -4,7 +4,7 @@ import { limitText } from './format.js';
 import type { Metric } from './metric.js';
 import { checkedValue, checkNotPromised } from './values.js';
 
-/** Labels by name. */
+/** The labels of a metric: an object that maps each label's name to its value. */
 export type Labels = Readonly<Record<string, string>>;
 
 /** A value with its labels. */

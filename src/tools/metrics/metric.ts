@@ -7,14 +7,14 @@ import type { HistogramStatus } from '../../base/core/histogram.js';
  */
 export type MetricValue = number | boolean | HistogramStatus | null | undefined;
 
-/** A value and its labels, in the order in which the metric names them. */
+/** One sample of a metric: the label values, in the order of the metric's label names, followed by the value. */
 export type MetricRow = readonly [...labels: string[], value: MetricValue];
 
 /**
  * The definition of a metric, and how to read it from a source. Made by {@link gauge}, {@link counter} and
  * {@link histogram}.
  *
- * @typeParam Source - what a {@link Collector} reads, most often a `status()`
+ * @typeParam Source - the data that a {@link Collector} reads, usually the result of a `status()` call
  */
 export interface Metric<Source = unknown> {
   readonly type: 'gauge' | 'counter' | 'histogram';

@@ -7,7 +7,10 @@ import { counter, gauge, type Metric } from './metric.js';
 import { renderMetrics, type RenderedMetrics } from './render.js';
 import { checkNotPromised } from './values.js';
 
-/** Where metrics come from. The library has one for each of its parts, such as `raftMetrics`; {@link collector} makes others. */
+/**
+ * A source of metrics. The library has a collector for each of its parts, such as `raftMetrics`. Create your own with
+ * {@link collector}.
+ */
 export interface Collector<Source = unknown> {
   /** Reads all numbers at once, so that they are consistent. Called at each scrape; must be synchronous. */
   readonly read: () => Source;
@@ -28,16 +31,16 @@ export function collector<Source>(read: () => Source, metrics: readonly Metric<S
 /** Options of {@link Metrics}. */
 export interface MetricsOptions extends ReportOptions {
   /**
-   * Labels of all metrics, such as the number of a worker.
+   * Labels that are added to every metric, such as the number of a worker.
    *
-   * @defaultValue none: Prometheus adds the address that it scraped
+   * @defaultValue none. Prometheus itself adds the scraped address as a label
    */
   readonly labels?: Labels;
   /**
-   * How many series to show. Beyond it the largest collectors and metrics are cut.
-   * `quorate_metrics_missing_series` says how many were left out.
+   * The maximum number of series in a scrape. Above this limit, series are dropped from the largest collectors and
+   * metrics. `quorate_metrics_missing_series` says how many were dropped.
    *
-   * @defaultValue 10000: far more than all parts of this library have, and little for Prometheus
+   * @defaultValue 10,000, which is far more than this library's collectors produce, and a small load for Prometheus
    */
   readonly maxSeries?: number;
 }
@@ -88,11 +91,11 @@ export class Metrics {
   }
 
   /**
-   * Shows the metrics of a collector from now on.
+   * Adds a collector, whose metrics are then part of every scrape.
    *
-   * @param labels - distinguish it from other collectors with the same metrics:
+   * @param labels - labels that distinguish this collector from others with the same metrics:
    * `metrics.add(cacheMetrics(users), { cache: 'users' })`
-   * @returns a function that removes it
+   * @returns a function that removes the collector
    * @throws InvalidOptionError for a name that Prometheus does not allow, and when two collectors would give the same
    * series
    */

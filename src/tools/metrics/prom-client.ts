@@ -19,8 +19,9 @@ export interface PromClientRegistry {
  * Adds all metrics to a `prom-client` registry: `registerMetrics(metrics, register)`. The registry stays up to date as
  * collectors are added or removed. Collectors are read once per scrape.
  *
- * @returns a function that takes them out of the registry
- * @throws InvalidOptionError if the registry has one of the names; `metrics.add` then throws likewise
+ * @returns a function that removes the metrics from the registry
+ * @throws InvalidOptionError if the registry already has a metric with one of the names. A later `metrics.add` throws
+ * the same error for such a name
  */
 export function registerMetrics(metrics: Metrics, registry: PromClientRegistry): () => void {
   if (typeof (registry as Partial<PromClientRegistry> | undefined)?.registerMetric !== 'function')

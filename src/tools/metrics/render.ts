@@ -1,9 +1,9 @@
 import type { MetricFamily, MetricSample } from './family.js';
 import { chooseFormat, histogramText, labelText, numberText } from './format.js';
 
-/** Metrics as the answer to a scrape. */
+/** The body and content type of the response to a scrape. */
 export interface RenderedMetrics {
-  /** Send it as `Content-Type`: without it Prometheus 3 refuses the answer. */
+  /** The value for the `Content-Type` header. Prometheus 3 refuses a response without this header. */
   readonly contentType: string;
   readonly body: string;
 }

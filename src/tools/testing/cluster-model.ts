@@ -5,10 +5,10 @@ import type { NodeId } from '../../base/core/node-id.js';
  * Defines how the nodes of a protocol start and restart.
  *
  * @typeParam Message - what nodes send each other
- * @typeParam Command - what the local host asks for
- * @typeParam Output - decisions for the host
+ * @typeParam Command - the requests that the host gives to its machine
+ * @typeParam Output - the results that the machine gives to its host
  * @typeParam Write - records to make durable
- * @typeParam State - of a machine; plain data
+ * @typeParam State - the state of a machine, as plain data
  */
 export interface Protocol<Message, Command, Output, Write, State> {
   /** Returns the state of a node that starts for the first time. Must return a new object at each call. */
@@ -17,12 +17,12 @@ export interface Protocol<Message, Command, Output, Write, State> {
   create(id: NodeId, state: State): Machine<Message, Command, Output, Write, State>;
   /**
    * Applies a durable record, in place, to the state that the node restarts with.
-   * @defaultValue writes are ignored: a crash resets a node to its initial state
+   * @defaultValue none: writes are ignored, so a crash resets a node to its initial state
    */
   replay?(state: State, write: Write): void;
 }
 
-/** What a property sees of a cluster, simulated or explored. */
+/** The state of a simulated or explored cluster, as passed to the predicates that check it. */
 export interface ClusterState<State> {
   /** The nodes, by id. A node that is down is missing. */
   readonly nodes: Readonly<Record<NodeId, { readonly state: State }>>;
@@ -49,12 +49,12 @@ export interface ClusterModel<Message, Command, Output, Write, State> extends Pr
    * @defaultValue none
    */
   commands?(id: NodeId, state: State, given: number): readonly Command[];
-  /** Named predicates that must hold in every state. @defaultValue nothing */
+  /** Named predicates that must hold in every state. @defaultValue none */
   readonly always?: Predicates<ClusterState<State>>;
   /**
    * Named predicates that must hold in at least one state. Only `exploreMachines` checks them: random runs may miss a
    * state that can be reached.
-   * @defaultValue nothing
+   * @defaultValue none
    */
   readonly sometimes?: Predicates<ClusterState<State>>;
 }

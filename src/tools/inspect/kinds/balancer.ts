@@ -11,8 +11,8 @@ interface ServerWeight {
 }
 
 /**
- * Shows the servers of a balancer with their weights, and lets operators change them. For `balancedFetch` and `reverseProxy` it is not needed:
- * they are parts themselves.
+ * Shows the servers of a balancer with their weights, and lets operators change the weights. You do not need it for
+ * `balancedFetch` or `reverseProxy`: pass those to `inspect` directly.
  */
 export function balancerPart(balancer: Pick<Balancer, 'nodes' | 'add' | 'remove' | 'stateOf'>): Part {
   const server: PartArgument = { type: 'text', description: 'the server', choices: () => balancer.nodes };

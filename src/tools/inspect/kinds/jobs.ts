@@ -23,9 +23,9 @@ const MAX_OF_QUEUE = 10;
 
 /** The status of a `Jobs`. */
 export interface JobsView extends EngineView {
-  /** The queues, those with dead letters first. */
+  /** The queues. Those with dead letters come first. */
   readonly queues: readonly QueueView[];
-  /** How many queues are left out. */
+  /** How many more queues exist than `queues` lists. */
   readonly moreQueues: number;
 }
 
@@ -33,11 +33,11 @@ export interface JobsView extends EngineView {
 export interface QueueView extends QueueCounts {
   readonly deadLetters: readonly DeadLetter[];
   readonly schedules: readonly (Omit<ScheduleInfo, 'definition' | 'problem'> & { readonly when: string })[];
-  /** How many schedules are left out. */
+  /** How many more schedules the queue has than this view lists. */
   readonly moreSchedules: number;
 }
 
-/** A job that has failed for good. Long strings are truncated. */
+/** A job that has failed permanently. Long strings are truncated. */
 export interface DeadLetter extends Pick<JobInfo, 'id' | 'key' | 'attempts' | 'finishedAt'> {
   /** The job's input, as JSON. */
   readonly input: string;

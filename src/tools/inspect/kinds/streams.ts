@@ -29,15 +29,21 @@ const STALLED_MS = 60_000;
 /** The status of a `Streams`. */
 export interface StreamsView extends EngineView {
   readonly streams: readonly Omit<StreamCounts, 'groups'>[];
-  /** The groups: trimmed ones first, then those with dead letters, then paused ones, then by lag. */
+  /**
+   * The consumer groups. Those with `isTrimmed` come first, then those with dead letters, then paused ones. The rest
+   * are sorted by lag.
+   */
   readonly groups: readonly GroupView[];
-  /** How many streams are left out. */
+  /** How many more streams exist than this view lists. */
   readonly moreStreams: number;
-  /** How many groups are left out. */
+  /** How many more groups exist than `groups` lists. */
   readonly moreGroups: number;
 }
 
-/** A group, with its oldest dead letters. Only trimmed partitions and those that lag most are listed. */
+/**
+ * The status of a consumer group, with its oldest dead letters. It lists only the partitions that lag most, and those
+ * in which retention removed records that the group had not handled.
+ */
 export interface GroupView extends GroupStatus {
   /** Whether retention has removed records that the group has not handled. */
   readonly isTrimmed: boolean;

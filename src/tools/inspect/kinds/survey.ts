@@ -21,7 +21,7 @@ const MAX_TEXT = 2000;
 /** The state of the engine, in the status of jobs and of streams. */
 export interface EngineView {
   readonly engine: string;
-  /** Why there are no counts. */
+  /** Why there are no counts: reading them failed or has not finished yet. `null` if there are counts. */
   readonly problem: string | null;
   /** How long ago these counts were requested from the engine, in milliseconds. */
   readonly ageMs: number;

@@ -13,12 +13,12 @@ import { disksPart, processPart } from './parts.js';
 
 /** Options of {@link openInspection}. */
 export interface OpenInspectionOptions extends Omit<InspectOptions, 'path'> {
-  /** @defaultValue 0: any free port; `url` shows which */
+  /** The port to listen on. @defaultValue 0: any free port, which you can read from `url` */
   readonly port?: number;
   /**
    * The address to listen on. To let other machines connect, use `0.0.0.0`, which requires a `token`.
    *
-   * @defaultValue `'127.0.0.1'`: programs on this machine only
+   * @defaultValue `'127.0.0.1'`: only programs on this machine can connect
    */
   readonly host?: string;
 }
@@ -27,7 +27,10 @@ export interface OpenInspectionOptions extends Omit<InspectOptions, 'path'> {
 export interface OpenInspection extends AsyncDisposable {
   /** The URL of the page. */
   readonly url: string;
-  /** Stops the server and ends all open responses at once. Close it before the parts. Closing twice is harmless. */
+  /**
+   * Stops the server and ends all open responses at once. Close the inspection before you close the parts that it
+   * shows. Closing twice is harmless.
+   */
   close(): Promise<void>;
 }
 
@@ -45,7 +48,8 @@ const MAX_CONNECTIONS = 128;
  * process and the disks that hold the members' journals. To use your own server, see `inspectionListener`.
  *
  * @throws InvalidOptionError
- * @throws QuorateError with code `unknown-option` for a misspelt `token`, `address-in-use` or `address-unavailable`
+ * @throws QuorateError with code `unknown-option` if the name of the option `token` is misspelt, `address-in-use` if
+ * the port is taken, or `address-unavailable` if the server cannot listen for another reason
  */
 export async function openInspection(
   parts: Parts | PartsOrEngines,

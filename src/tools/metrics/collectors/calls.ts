@@ -8,8 +8,8 @@ import { counter, gauge, histogram, type MetricRow } from '../metric.js';
 const LIMITS_SECONDS = DURATIONS_MS.map((ms) => ms / 1000);
 
 /**
- * Collects calls of `quorate/rpc` by method, as counted by the `callMetrics` middleware. Add it with
- * `{ side: 'server' }` or `'client'`.
+ * Collects calls of `quorate/rpc` by method, as counted by the `callMetrics` middleware. Pass the label
+ * `{ side: 'server' }` or `{ side: 'client' }` to `metrics.add`.
  */
 export function rpcMetrics(calls: {
   status(): Readonly<Record<string, MethodMetrics>>;

@@ -10,7 +10,7 @@ import { gauge, type Metric } from '../metric.js';
 export interface CountingOptions extends ReportOptions {
   /** The pause between two counts, in milliseconds. @defaultValue 10000 */
   readonly everyMs?: number;
-  /** Ends the counting. @defaultValue it ends when the engine is closed */
+  /** A signal that stops the background counting. @defaultValue none: counting stops when the engine is closed */
   readonly signal?: AbortSignal;
   /** @defaultValue `systemClock` */
   readonly clock?: Clock;

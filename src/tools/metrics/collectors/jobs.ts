@@ -14,7 +14,7 @@ const STATES = ['waiting', 'running', 'done', 'dead'] as const;
 /**
  * Collects metrics of the queues of a `Jobs`. A scrape cannot wait for the engine, so this counts in the background: at
  * once, and then every `everyMs`. While counting fails, the counts are omitted and `quorate_jobs_up` is 0. All
- * processes see the same queues, so add it in only one or two.
+ * processes see the same queues, so add this collector in only one or two processes.
  *
  * @throws InvalidOptionError
  */
@@ -61,7 +61,7 @@ function queueMetrics(): Metric<JobsReading>[] {
 const OUTCOMES = ['done', 'retried', 'dead', 'lost'] as const;
 
 /**
- * Collects metrics of a worker of `quorate/jobs`. Add it with its queue:
+ * Collects metrics of a worker of `quorate/jobs`. Add the queue's name as a label:
  * `metrics.add(workerMetrics(worker), { queue: 'mail' })`.
  */
 export function workerMetrics(worker: Pick<Worker, 'status' | 'durations'>): Collector<WorkerStatus & WorkerDurations> {

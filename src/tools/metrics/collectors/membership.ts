@@ -3,7 +3,7 @@ import type { Member } from '../../../replication/membership/member.js';
 import { collector, type Collector } from '../metrics.js';
 import { counter, gauge } from '../metric.js';
 
-/** What is read of a `Membership` at each scrape. */
+/** The data that the collector reads from a `Membership` at each scrape. */
 export interface GroupReading {
   readonly status: MembershipStatus;
   readonly members: readonly Member[];
@@ -15,7 +15,10 @@ type Count = 'slowness' | 'queuedNews' | 'accused' | 'refuted' | 'pauses' | 'ref
 
 const of = (field: Count) => (reading: GroupReading) => reading.status[field];
 
-/** Collects metrics of a group's members as this member sees them, under the metric names of memberlist. */
+/**
+ * Collects metrics of a group's members as this member sees them, under the metric names that HashiCorp's memberlist
+ * uses.
+ */
 export function membershipMetrics(membership: {
   status(): MembershipStatus;
   members(): readonly Member[];

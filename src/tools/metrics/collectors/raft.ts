@@ -18,13 +18,13 @@ export interface ObservedNode {
 /** The result of `openMember`, `openReplica` or `openStore`, or your own object with these fields. */
 export interface ObservedMember {
   readonly node: ObservedNode;
-  /** Adds messages and bytes by peer. */
+  /** The member's transport. If given, the metrics include messages and bytes by peer. */
   readonly transport?: Pick<Transport, 'status'>;
-  /** Adds disk latency, if the journal comes from `openFileJournal`. */
+  /** The member's journal. If it comes from `openFileJournal`, the metrics include disk latency. */
   readonly journal?: object;
 }
 
-/** What is read of a member at each scrape. */
+/** The data that the collector reads from a member at each scrape. */
 export interface MemberReading {
   readonly node: RaftNodeStatus | MultiPaxosNodeStatus;
   readonly measured: RaftNodeStatus['metrics'];
@@ -38,11 +38,11 @@ export interface ObservedLogNode<Status> {
   status(): Status;
 }
 
-/** A log node, or a member that has one. */
+/** A node of a replicated log, or a member that has such a node in its field `node`. */
 export type ObservedLog<Status> =
   ObservedLogNode<Status> | (Omit<ObservedMember, 'node'> & { readonly node: ObservedLogNode<Status> });
 
-/** What is read of an {@link ObservedLog} at each scrape. */
+/** The data that the collector reads from an {@link ObservedLog} at each scrape. */
 export type LogReading<Status> = Omit<MemberReading, 'node'> & { readonly node: Status };
 
 type AnyStatus = LeaderLogStatus | MultiPaxosNodeStatus;
@@ -175,8 +175,8 @@ export function sessionMetrics(member: {
 }
 
 /**
- * Collects metrics of the keys, leases, locks and watches of the embedded store of `quorate/coordination`, as this
- * member has them.
+ * Collects metrics of the keys, leases, locks and watches of the embedded store of `quorate/coordination`, from this
+ * member's copy of the store.
  */
 export function storeMetrics(store: { contents(): StoreContents }): Collector<StoreContents> {
   return collector(

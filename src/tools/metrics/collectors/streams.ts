@@ -16,7 +16,7 @@ const sum = (numbers: readonly number[]): number => numbers.reduce((all, one) =>
 /**
  * Collects metrics of the streams and groups of a `Streams`. It counts in the background: at once, and then every
  * `everyMs`. While counting fails, the counts are omitted and `quorate_streams_up` is 0. All processes see the same
- * streams, so add it in only one or two.
+ * streams, so add this collector in only one or two processes.
  *
  * @throws InvalidOptionError
  */
@@ -66,7 +66,7 @@ function ofGroups(name: string, help: string, read: (group: GroupStatus) => numb
 const OUTCOMES = ['handled', 'retried', 'dead'] as const;
 
 /**
- * Collects metrics of a consumer of `quorate/stream`. Add it with its names:
+ * Collects metrics of a consumer of `quorate/stream`. Add the names of its stream and group as labels:
  * `metrics.add(consumerMetrics(consumer), { stream: 'orders', group: 'mail' })`.
  */
 export function consumerMetrics(consumer: Pick<Consumer, 'status'>): Collector<ConsumerStatus> {
@@ -97,7 +97,7 @@ export function consumerMetrics(consumer: Pick<Consumer, 'status'>): Collector<C
 }
 
 /**
- * Collects metrics of the shards from `openShards`. Add it with its name:
+ * Collects metrics of the shards from `openShards`. Add their name as a label:
  * `metrics.add(shardMetrics(rooms), { shards: 'rooms' })`.
  */
 export function shardMetrics(shards: Pick<Shards, 'status'>): Collector<ShardsStatus> {

@@ -4,7 +4,7 @@ import { warn, type LogOptions } from '../../../base/core/report.js';
 /** Attributes of OpenTelemetry. */
 export type Attributes = Readonly<Record<string, string | number>>;
 
-/** The package `@opentelemetry/api` 1: `import * as api from '@opentelemetry/api'`. */
+/** The package `@opentelemetry/api`, version 1: `import * as api from '@opentelemetry/api'`. */
 export interface OpenTelemetryApi {
   readonly metrics: object;
   readonly trace: object;
@@ -35,10 +35,13 @@ export interface UsedSpan {
   end(): void;
 }
 
-/** Options of the OpenTelemetry functions. `log` gets the reason if nothing will be recorded. */
+/**
+ * Options of the OpenTelemetry functions. If OpenTelemetry will record nothing, `log` gets a warning with the reason.
+ */
 export interface OpenTelemetryOptions extends LogOptions {
   /**
-   * Gets the reason if nothing will be recorded: no SDK is registered, or another copy of `@opentelemetry/api` has it.
+   * Called with the reason if OpenTelemetry will record nothing: no SDK is registered, or the SDK uses another copy of
+   * `@opentelemetry/api`.
    *
    * @deprecated use `log`
    */

@@ -53,7 +53,7 @@ const RPC = 'rpc';
  *
  * Traces continue from client to leader, from `add` to each attempt of a job, from `append` to each attempt at a
  * record, and from an outbox with `traces` to the inbox. Requests and proposals get a span only inside a trace, so
- * keep-alives and the like get none.
+ * background traffic such as keep-alives creates no spans.
  *
  * @returns a function that stops the tracing
  * @throws InvalidOptionError

@@ -17,9 +17,9 @@ interface Meter {
 }
 
 /**
- * Also exports all metrics to OpenTelemetry, under the same names. Its API does not accept aggregated histograms, so
- * each histogram becomes counters that end in `_bucket`, `_sum` and `_count`. Call it once, after you have added all
- * collectors and the SDK has started.
+ * Exports all metrics to OpenTelemetry, under their Prometheus names. The OpenTelemetry API does not accept aggregated
+ * histograms, so each histogram becomes counters that end in `_bucket`, `_sum` and `_count`. Call it once, after you
+ * have added all collectors and the SDK has started.
  *
  * @throws InvalidOptionError
  */

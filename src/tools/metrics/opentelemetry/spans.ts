@@ -30,8 +30,8 @@ interface Meter {
 
 /**
  * Middleware for `quorate/rpc` that creates a span for each call, following the OpenTelemetry conventions, and records
- * `rpc.client.call.duration` or `rpc.server.call.duration`. Traces continue from client to server. Use it instead of
- * the `tracing` middleware, which needs no package.
+ * `rpc.client.call.duration` or `rpc.server.call.duration`. Traces continue from client to server. It replaces the
+ * `tracing` middleware, which works without the OpenTelemetry package.
  *
  * @throws InvalidOptionError
  */

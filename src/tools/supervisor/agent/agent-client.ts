@@ -15,7 +15,7 @@ import { STATUS_FILE, type AgentStatus, type PublishedStatus } from './status.js
 const DEADLINE_MS = 10_000;
 const LOOK_MS = 20;
 
-/** What {@link AgentClient.status} finds. */
+/** The result of {@link AgentClient.status}: the agent's status, and whether the agent is running. */
 export interface FoundStatus extends AgentStatus {
   /**
    * Whether the agent is running. If not, the other fields are its last known status, and any upgrade pauses until an
@@ -42,18 +42,32 @@ export class AgentClient {
       );
   }
 
-  /** Returns the status of the agent and its programs. @throws QuorateError with code `state-damaged` */
+  /**
+   * Returns the status of the agent and its programs.
+   *
+   * @throws QuorateError with code `state-damaged` if the agent's status file is not valid JSON
+   */
   status(): FoundStatus {
     const { agent, status } = readJson(join(this.#directory, STATUS_FILE)) as PublishedStatus;
     return { running: isAlive(agent), ...status };
   }
 
-  /** As {@link Agent.deploy}. @throws QuorateError with code `no-agent`, too, and TimeoutError */
+  /**
+   * Asks the agent to upgrade all programs to a version: see {@link Agent.deploy}.
+   *
+   * @throws QuorateError with a code of `Agent.deploy`, or `no-agent` if no agent is running; TimeoutError if the agent
+   * does not answer within 10 seconds
+   */
   deploy(version: string, options?: CallOptions): Promise<void> {
     return this.#ask({ type: 'deploy', version }, options);
   }
 
-  /** As {@link Agent.abort}. @throws QuorateError with code `no-agent`, too, and TimeoutError */
+  /**
+   * Asks the agent to roll back the upgrade or change in progress: see {@link Agent.abort}.
+   *
+   * @throws QuorateError with a code of `Agent.abort`, or `no-agent` if no agent is running; TimeoutError if the agent
+   * does not answer within 10 seconds
+   */
   abort(options?: CallOptions): Promise<void> {
     return this.#ask({ type: 'abort' }, options);
   }

@@ -47,7 +47,8 @@ const GIVEN_FILE = 'programs.json';
  * Starts, watches, restarts and upgrades programs on this machine. Needs Linux. The agent keeps its state in a folder.
  * If it is killed, start another agent on the same folder, which takes over the running programs.
  *
- * @throws QuorateError `agent-running` when another agent uses the folder, `unsupported-platform`, `state-damaged`
+ * @throws QuorateError with code `agent-running` if another agent uses the folder, `unsupported-platform` if the system
+ * is not Linux, or `state-damaged` if a state file in the folder is damaged
  * @throws InvalidOptionError
  */
 export async function openAgent(options: AgentOptions): Promise<Agent> {
@@ -363,10 +364,10 @@ export class Agent implements AsyncDisposable {
   }
 
   /**
-   * Resolves when all programs are ready, or have exited and are not to start again.
+   * Resolves when all programs are ready, or have exited and will not restart.
    *
-   * @throws QuorateError with code `program-failed` when the agent gives up on a program; ClosedError; the reason of
-   * the signal
+   * @throws QuorateError with code `program-failed` when the agent gives up on a program; ClosedError if the agent is
+   * closed; the signal's reason if the signal aborts
    */
   async ready(options?: CallOptions): Promise<void> {
     const signal = checkSignal(checkOptionKeys('ready', options, 'signal')?.signal);
@@ -385,22 +386,23 @@ export class Agent implements AsyncDisposable {
    * Starts upgrading all programs to a version, one after the other. The upgrade runs in the background, and rolls back
    * if the version is bad: see `rollout` in {@link Agent.status}.
    *
-   * @throws QuorateError with code `no-versions`, `no-such-version` or `rollout-running`
+   * @throws QuorateError with code `no-versions` if the option `versions` is not set, `no-such-version` if the version
+   * has no folder, or `rollout-running` if another upgrade is in progress
    */
   deploy(version: string): void {
     this.#assignments.deploy(version, this.#members());
   }
 
   /**
-   * Rolls back the upgrade in progress or, if there is none, the change of options.
+   * Rolls back the upgrade in progress. If there is none, rolls back the change of program options in progress.
    *
-   * @throws QuorateError with code `no-rollout`
+   * @throws QuorateError with code `no-rollout` if neither is in progress
    */
   abort(): void {
     this.#assignments.abort();
   }
 
-  /** Restarts a program now. @throws InvalidOptionError for an unknown one */
+  /** Restarts a program now. @throws InvalidOptionError if no program has this name */
   restart(program: string): void {
     const names = this.#assignments.wanted.map(({ name }) => name);
     if (!names.includes(program)) throw new InvalidOptionError('program', program, `one of ${names.join(', ')}`);

@@ -3,7 +3,10 @@ import type { RolloutRecord } from '../rollout/rollout.js';
 
 /** Something that happened to the programs of an {@link Agent}. */
 export interface AgentEvent {
-  /** `program-started`, `program-ready`, `program-exited`, `program-failed`, `rollout-changed`, `options-changed`, `problem`. */
+  /**
+   * The kind of event: `program-started`, `program-ready`, `program-exited`, `program-failed`, `rollout-changed`,
+   * `options-changed` or `problem`.
+   */
   readonly name: string;
   /** What happened, in a few words for people. */
   readonly message: string;

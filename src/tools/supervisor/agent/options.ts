@@ -15,15 +15,19 @@ import type { RestartKind, RestartStrategy, SupervisionRules } from '../restarts
 import { checkRollout, type RolloutOptions } from '../rollout/rollout.js';
 import type { Gate, UpgradeRules } from '../rollout/upgrades.js';
 
-/** A program that an {@link Agent} runs. */
+/** The definition of a program that an {@link Agent} runs: its command, and how to restart and stop it. */
 export interface ProgramOptions {
   /** The program and its arguments. A name without `/` is looked for on the PATH. */
   readonly command: readonly string[];
-  /** The working directory. @defaultValue the folder of its version; without versions, the same as for the agent */
+  /**
+   * The working directory.
+   *
+   * @defaultValue the folder of the program's version, or the agent's working directory if there are no versions
+   */
   readonly cwd?: string;
   /** Environment variables, in addition to the agent's. @defaultValue none */
   readonly env?: Readonly<Record<string, string>>;
-  /** @defaultValue `'permanent'`: servers should always run */
+  /** When the program is restarted after it exits by itself. @defaultValue `'permanent'`: always */
   readonly restart?: RestartKind;
   /**
    * When the program counts as ready. `'started'`: as soon as it has started. `'message'`: when it says so (see
@@ -40,9 +44,9 @@ export interface ProgramOptions {
 export interface AgentOptions extends ReportOptions {
   /** Where the agent keeps its state and the output of programs. One agent at a time can use it. */
   readonly directory: string;
-  /** The programs, by name. @defaultValue those that a fleet gave the agent last */
+  /** The programs, by name. @defaultValue the programs that a fleet last assigned to this agent */
   readonly programs?: Readonly<Record<string, ProgramOptions>>;
-  /** Which other programs restart when a program exits. @defaultValue `'one'`: nothing */
+  /** Which other programs restart when a program exits. @defaultValue `'one'`: no other program restarts */
   readonly strategy?: RestartStrategy;
   /** How long to wait before restarts. */
   readonly waits?: GrowingWaitsOptions;
@@ -52,18 +56,22 @@ export interface AgentOptions extends ReportOptions {
    * @defaultValue 600,000, as in Kubernetes
    */
   readonly resetMs?: number;
-  /** When to stop restarting a program that keeps exiting. @defaultValue never: the waits grow */
+  /**
+   * When to stop restarting a program that keeps exiting.
+   *
+   * @defaultValue never: the agent keeps restarting the program, with growing delays
+   */
   readonly giveUp?: IntensityOptions;
   /** The folder that contains one subfolder per version. @defaultValue none: programs have no versions */
   readonly versions?: string;
-  /** The version that runs until the first `deploy`. Needed with `versions`. */
+  /** The version that runs until the first `deploy`. Required if `versions` is set. */
   readonly version?: string;
   /** The pace of upgrades, and of changes to the options of programs. */
   readonly rollout?: RolloutOptions;
   /**
    * Decides whether a new version, or new options of programs, are good.
    *
-   * @defaultValue none: it is good when its programs are ready
+   * @defaultValue none: a version or a change counts as good when its programs are ready
    */
   readonly gate?: Gate;
   /** How often to call `gate`, in milliseconds. @defaultValue 5000 */
@@ -74,7 +82,7 @@ export interface AgentOptions extends ReportOptions {
    * @defaultValue 10,000,000
    */
   readonly outputBytes?: number;
-  /** How many runs of each program keep their output. @defaultValue 10 */
+  /** For how many runs of each program the agent keeps the output. @defaultValue 10 */
   readonly keepRuns?: number;
 }
 

@@ -37,8 +37,8 @@ export interface AgentStatus {
   /** The last upgrade; `null` when there was none. */
   readonly rollout: RolloutStatus | null;
   /**
-   * The last change of options that restarts programs. Its `to` and `from` are sequence numbers of such changes. `null`
-   * or missing when there was none.
+   * The status of the last change of options that required restarts. Such changes are numbered, and `to` and `from`
+   * hold these numbers instead of versions. `null` or missing when there was none.
    */
   readonly change?: RolloutStatus | null;
   /** What prevents the agent from working, such as a full disk; `null` if nothing does. */

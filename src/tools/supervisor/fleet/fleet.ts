@@ -25,11 +25,19 @@ import {
 export interface FleetOptions extends ReportOptions {
   /** The pace of upgrades. */
   readonly rollout?: RolloutOptions;
-  /** Asked during upgrades whether the new version is good. @defaultValue none: it is good when its programs are ready */
+  /**
+   * Called during an upgrade to decide whether the new version is good.
+   *
+   * @defaultValue none: a version counts as good when its programs are ready
+   */
   readonly gate?: Gate;
   /** How often to call `gate`, in milliseconds. @defaultValue 5000 */
   readonly gateMs?: number;
-  /** How long a silent agent still counts as alive, in milliseconds. @defaultValue 15,000, as for locks */
+  /**
+   * How long a silent agent still counts as alive, in milliseconds.
+   *
+   * @defaultValue 15,000, the same as the default TTL of locks
+   */
   readonly ttlMs?: number;
 }
 
@@ -97,9 +105,11 @@ export class Fleet {
   }
 
   /**
-   * Upgrades all programs to a version, one after the other, on all hosts. Resolves once that is stored; the controller carries it out.
+   * Upgrades all programs to a version, one after the other, on all hosts. Resolves once the request is stored. The
+   * controller then performs the upgrade.
    *
-   * @throws QuorateError with code `rollout-running` or `no-versions`, and those of the store
+   * @throws QuorateError with code `rollout-running` if another upgrade is in progress, or `no-versions` if there is no
+   * version to roll back to; also any error of the store
    */
   async deploy(version: string, options?: CallOptions): Promise<void> {
     checkVersion(version);
@@ -124,9 +134,9 @@ export class Fleet {
   }
 
   /**
-   * Rolls back the upgrade in progress or, if there is none, the change of the plan.
+   * Rolls back the upgrade in progress. If there is none, rolls back the change of the plan in progress.
    *
-   * @throws QuorateError with code `no-rollout`, and those of the store
+   * @throws QuorateError with code `no-rollout` if neither is in progress, and any error of the store
    */
   async abort(options?: CallOptions): Promise<void> {
     await this.#change((view) => {
@@ -159,10 +169,10 @@ export class Fleet {
   }
 
   /**
-   * Adds an agent to the fleet. From now on it runs the programs of the plan. While the store is unreachable, they stay
-   * as they are.
+   * Adds an agent to the fleet. The agent then runs the programs that the plan assigns to its host. While the store is
+   * unreachable, the agent keeps its current programs.
    *
-   * @param host - what the plan calls this machine; each agent has its own name
+   * @param host - the name of this machine in the plan; it must be different for each agent
    */
   join(agent: Agent, host: string): FleetMember {
     return new FleetMember(this, {

@@ -16,16 +16,16 @@ import {
 import type { RolloutRecord } from '../rollout/rollout.js';
 import { isUnderWay, type RolloutStatus, type VersionRecord } from '../rollout/upgrades.js';
 
-/** A program of a fleet. */
+/** The definition of a program in a fleet's plan: its options, and the hosts that should run it. */
 export interface FleetProgram extends ProgramOptions {
   /** The hosts that run the program, by the names under which their agents joined. */
   readonly hosts: readonly string[];
 }
 
-/** What should run where. */
+/** The plan of a fleet: which programs should run on which hosts. */
 export interface FleetPlan {
   readonly programs: Readonly<Record<string, FleetProgram>>;
-  /** The version that runs until the first `deploy`. @defaultValue that of each agent */
+  /** The version that runs until the first `deploy`. @defaultValue the `version` option of each agent */
   readonly version?: string;
 }
 
@@ -36,7 +36,7 @@ export interface HostProgram {
   readonly version: string | null;
   readonly leader: boolean;
   readonly ends: number;
-  /** Set for a job that has exited with code 0. */
+  /** `true` if the program has exited with code 0 and will not restart. */
   readonly finished?: true;
   /** The sequence number of the plan change that the program's options come from. */
   readonly change?: string;
@@ -157,15 +157,15 @@ export function standInOf(view: FleetView): string | undefined {
 /** The status of a fleet. */
 export interface FleetStatus {
   readonly hosts: readonly ({ readonly host: string } & HostRecord)[];
-  /** The members that should run and are not ready, as `host/program`. */
+  /** The programs that should run but are not ready, each as `host/program`. */
   readonly missing: readonly string[];
   /** The host whose agent carries out upgrades; `null` while the agents choose one. */
   readonly controller: string | null;
   /** The last upgrade; `null` when there was none. */
   readonly rollout: RolloutStatus | null;
   /**
-   * The last change of the plan that restarts programs. Its `to` and `from` are sequence numbers of such changes.
-   * `null` or missing when there was none.
+   * The status of the last change of the plan that required restarts. Such changes are numbered, and `to` and `from`
+   * hold these numbers instead of versions. `null` or missing when there was none.
    */
   readonly change?: RolloutStatus | null;
 }

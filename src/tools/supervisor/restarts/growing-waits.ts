@@ -1,17 +1,22 @@
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 
 /**
- * How long to wait before a program is started again. `{ firstMs: 10_000, maxMs: 300_000 }` is what Kubernetes does, and
- * `{ atOnce: 0, firstMs: 100, factor: 1.5, maxMs: 15_000 }` what pm2 does.
+ * How long to wait before a program is started again. For the delays of Kubernetes, use
+ * `{ firstMs: 10_000, maxMs: 300_000 }`. For those of pm2, use
+ * `{ atOnce: 0, firstMs: 100, factor: 1.5, maxMs: 15_000 }`.
  */
 export interface GrowingWaitsOptions {
-  /** How many restarts come at once, before the first wait. @defaultValue 1: most crashes are not repeated */
+  /**
+   * How many restarts in a row happen without a delay, before the first wait.
+   *
+   * @defaultValue 1, because most crashes do not repeat
+   */
   readonly atOnce?: number;
   /** The first wait, in milliseconds. @defaultValue 1000 */
   readonly firstMs?: number;
   /** How many times longer each wait is than the one before. @defaultValue 2 */
   readonly factor?: number;
-  /** The longest wait, in milliseconds. @defaultValue 60,000: people who repair a program see within a minute that it works */
+  /** The longest wait, in milliseconds. @defaultValue 60,000, so that a repaired program restarts within a minute */
   readonly maxMs?: number;
 }
 

@@ -10,7 +10,10 @@ export type RestartKind = 'permanent' | 'transient' | 'temporary';
  */
 export type RestartStrategy = 'one' | 'all' | 'rest';
 
-/** How a run ended. Code and signal are both `null` when that is unknown, because another process started it. */
+/**
+ * How a run of a program ended. `code` and `signal` are both `null` if the program could not be started, or if its exit
+ * status is unknown because another process started it.
+ */
 export interface Exit {
   readonly code: number | null;
   readonly signal: string | null;

@@ -4,26 +4,35 @@ import { majoritySize } from '../../../base/quorum/majority.js';
 
 /** The pace and safety limits of an upgrade. */
 export interface RolloutOptions {
-  /** How long the first member must run well before the next one is upgraded, in milliseconds. @defaultValue 60,000 */
+  /**
+   * How long the first upgraded program (the canary) must run well before the next one is upgraded, in milliseconds.
+   *
+   * @defaultValue 60,000
+   */
   readonly canaryMs?: number;
   /**
-   * How long each later member must run well before the next one is upgraded, in milliseconds.
+   * How long each program after the canary must run well before the next one is upgraded, in milliseconds.
    *
    * @defaultValue 10,000, as in Nomad
    */
   readonly settleMs?: number;
   /**
-   * How long all members must run well before the upgrade is complete, in milliseconds. Until then it can roll back
-   * automatically.
+   * How long all programs must run well before the upgrade is complete, in milliseconds. Until then the upgrade can
+   * roll back automatically.
    *
    * @defaultValue 600,000
    */
   readonly watchMs?: number;
-  /** How long a member may take to become ready, in milliseconds. @defaultValue 60,000 */
+  /**
+   * How long an upgraded program may take to become ready, in milliseconds. If it takes longer, the upgrade rolls back.
+   *
+   * @defaultValue 60,000
+   */
   readonly readyMs?: number;
   /**
-   * How many members are upgraded at a time after the canary: a number, or a share of all such as `'25%'`, rounded down
-   * and at least 1. Members that are not ready count towards it, and a majority stays ready whatever the value.
+   * How many programs are upgraded at a time after the canary: a number, or a percentage of all programs such as
+   * `'25%'` (rounded down, at least 1). Programs that are not ready count towards this limit, and a majority stays
+   * ready whatever the value.
    *
    * @defaultValue 1
    */
@@ -37,10 +46,10 @@ export const ROLLOUT_KEYS = 'canaryMs settleMs watchMs readyMs maxUnavailable';
 export interface RolloutRecord {
   /** The new version. */
   readonly to: string;
-  /** The version that each member had before. */
+  /** The version that each program had before the upgrade. */
   readonly from: Readonly<Record<string, string>>;
   /**
-   * `forward`: upgrading, or watching the upgraded members. `back`: rolling back. `done` and `reverted` are the final
+   * `forward`: upgrading, or watching the upgraded programs. `back`: rolling back. `done` and `reverted` are the final
    * phases.
    */
   readonly phase: 'forward' | 'back' | 'done' | 'reverted';

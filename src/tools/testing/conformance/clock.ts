@@ -8,10 +8,14 @@ export interface ClockSetup {
   clock(): Clock;
   /**
    * Lets `ms` milliseconds pass on the clock, then resolves.
-   * @defaultValue waits on the clock; for a manual clock, give a function that advances it
+   * @defaultValue a function that waits on the clock. For a manual clock, pass a function that advances it
    */
   pass?(clock: Clock, ms: number): Promise<unknown>;
-  /** The time limit of a case, in milliseconds of real time. @defaultValue 10000: the longest case waits for 60 ms */
+  /**
+   * The time limit of a case, in milliseconds of real time.
+   *
+   * @defaultValue 10,000, far more than the 60 ms that the longest case waits
+   */
   readonly timeoutMs?: number;
 }
 

@@ -10,8 +10,8 @@ import { readCases } from './journal-read.js';
  * Returns the conformance cases that every `Journal` must pass, for any test runner. They use no platform APIs and wait
  * only for the journal.
  *
- * They do not prove that the journal syncs all that it reports as durable. For that, write a test that cuts the power
- * at every operation; these cases do so only at a few (see `crashes` of {@link JournalSupports}).
+ * They do not prove that the journal has synced every write that it reports as durable. For that, write a test that
+ * cuts the power at every operation; these cases do so only at a few (see `crashes` of {@link JournalSupports}).
  *
  * @throws InvalidOptionError
  */

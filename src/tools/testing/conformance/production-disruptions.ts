@@ -10,9 +10,12 @@ import { holds } from './case.js';
 import { mutexOf, QUIET } from './production-recipes.js';
 import { texts, type Follower, type StoreBench, type StorePlace } from './store-bench.js';
 
-/** Servers that a case can make fail. Clients from `open` connect to a part that keeps working, if there is one. */
+/**
+ * The servers of a case that injects a failure. Clients from `open` connect to a server that keeps working, if there is
+ * one.
+ */
 export interface DisruptedPlace extends StorePlace {
-  /** Connects a client through the part that is going to fail. @defaultValue `open` */
+  /** Connects a client through the server or agent that `disrupt` will make fail. @defaultValue the same as `open` */
   openExposed?(): CoordinationStore | Promise<CoordinationStore>;
   /** Causes the failure. */
   disrupt(): void | Promise<void>;

@@ -29,11 +29,15 @@ export interface ProductionSetup {
   readonly leastRights?: () => StorePlace | Promise<StorePlace>;
   /** A server on which an operator has prepared the storage and changed the settings. */
   readonly operatorSettings?: () => StorePlace | Promise<StorePlace>;
-  /** A healthy server, for many waiters and many tasks. */
+  /** A healthy server for the load cases, in which many calls wait for locks and many tasks are queued. */
   readonly load?: () => CountedPlace | Promise<CountedPlace>;
-  /** How many calls wait for locks under `load`. @defaultValue 1000 */
+  /** How many calls wait for locks in the `load` cases. @defaultValue 1000 */
   readonly waiters?: number;
-  /** How many tasks wait in the queue under `load`. @defaultValue 100,000: adding them takes minutes */
+  /**
+   * How many tasks wait in the queue in the `load` cases.
+   *
+   * @defaultValue 100,000. Adding that many tasks takes minutes
+   */
   readonly tasks?: number;
   /** The TTL of the locks of the cases, in milliseconds. @defaultValue 4000 */
   readonly ttlMs?: number;

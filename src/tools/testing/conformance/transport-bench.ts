@@ -13,7 +13,7 @@ export interface TransportSetup {
   readonly clock?: Clock;
   /**
    * How long a case waits for an expected event, in milliseconds.
-   * @defaultValue 5000: only failing cases wait so long
+   * @defaultValue 5000. Only a failing case waits that long
    */
   readonly timeoutMs?: number;
 }
@@ -54,8 +54,8 @@ export interface TransportSupports {
   /** `send` throws `not-encodable` for a value that is not allowed in messages. */
   readonly checksValues: boolean;
   /**
-   * A number of 64 KiB messages that is sure to fill the queue for one peer if sent at once, so that `send` returns
-   * false. Choose small limits in the setup. `null` skips this case, since an unbounded queue could use all memory.
+   * How many messages of 64 KiB, sent at once, are sure to fill the queue for one peer, so that `send` returns false.
+   * Choose small limits in the setup. `null` skips this case, since an unbounded queue could use all memory.
    */
   readonly queuedMessages: number | null;
   /** A node that was closed can be opened again under its id. */

@@ -10,11 +10,15 @@ export interface ExponentialTraceOptions {
   readonly heartbeats: number;
   /** The time between two heartbeats, in milliseconds. @defaultValue 1000 */
   readonly intervalMs?: number;
-  /** The fraction of heartbeats that are lost. @defaultValue 0.01, as in the paper's simulations */
+  /**
+   * The fraction of heartbeats that are lost.
+   *
+   * @defaultValue 0.01, as in the simulations of Chen, Toueg & Aguilera (2002)
+   */
   readonly loss?: number;
   /**
    * The mean delay of the heartbeats that arrive, in milliseconds.
-   * @defaultValue 20, as in the paper's simulations for intervals of 1000
+   * @defaultValue 20, as in the simulations of Chen, Toueg & Aguilera (2002) for an interval of 1000 ms
    */
   readonly meanDelayMs?: number;
 }
@@ -25,7 +29,7 @@ export interface ExponentialTraceOptions {
  * Detectors", section 7). Use it to compare what `qualityOfNfdS` predicts with what {@link measureDetector} measures.
  *
  * Delays are drawn by von Neumann's method, which only compares random integers, because `Math.log` may differ between
- * platforms in the last bit. O(heartbeats), about 50 ns each.
+ * platforms in the last bit. Takes O(heartbeats), about 50 ns per heartbeat.
  *
  * @throws InvalidOptionError
  */

@@ -32,7 +32,7 @@ export interface MeasuredDetector {
   readonly mistakeDurationMs: Estimate;
   /** lambda_M, the mistake rate: how many mistakes begin per second. */
   readonly mistakesPerSecond: Estimate;
-  /** P_A: the probability that the answer is right at a random time. */
+  /** P_A: the probability that the detector is right about the process at a random time. */
   readonly queryAccuracy: Estimate;
   /**
    * E(T_D), the mean detection time in milliseconds: from a crash until the process is suspected permanently. The crash
@@ -41,7 +41,7 @@ export interface MeasuredDetector {
    * is already suspected and stays so. `Infinity` if some crash would never be detected.
    */
   readonly detectionTimeMs: Estimate;
-  /** The longest of these detection times. */
+  /** The longest detection time of any crash, in milliseconds. */
   readonly maxDetectionTimeMs: number;
 }
 
@@ -55,7 +55,7 @@ export interface MeasuredDetector {
  * sent; a mistake still open then ends there. Standard errors come from the means of 100 batches, which allows for
  * correlated mistakes. They are unreliable if there were few mistakes.
  *
- * Takes O(heartbeats), about 100 ns each. Where heartbeats arrive out of order, it also calls `state()` and
+ * Takes O(heartbeats), about 100 ns per heartbeat. Where heartbeats arrive out of order, it also calls `state()` and
  * `restore()`, since only the heartbeats sent before a crash arrive.
  *
  * @param detector - a new detector; do not reuse it afterwards

@@ -5,9 +5,14 @@
 export interface HeartbeatTrace {
   /** The time between two heartbeats, in milliseconds. */
   readonly intervalMs: number;
-  /** When each was sent, in milliseconds, ascending. The index is its sequence number. */
+  /**
+   * When each heartbeat was sent, in milliseconds, in ascending order. The index is the heartbeat's sequence number.
+   */
   readonly sentAt: Float64Array;
-  /** When each arrived, by the same clock; `Infinity` for one that was lost. Heartbeats may arrive out of order. */
+  /**
+   * When each heartbeat arrived, by the same clock as `sentAt`; `Infinity` for one that was lost. Heartbeats may arrive
+   * out of order.
+   */
   readonly arrivedAt: Float64Array;
 }
 

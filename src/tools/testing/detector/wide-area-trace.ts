@@ -6,7 +6,7 @@ import { regularTrace, type HeartbeatTrace } from './trace.js';
 export interface WideAreaTraceOptions {
   /** Equal seeds give equal traces, to the last bit, on every platform. */
   readonly seed: number;
-  /** How many heartbeats are sent. A week has 5.84 million. */
+  /** How many heartbeats are sent. A trace of one week has 5.84 million heartbeats. */
   readonly heartbeats: number;
   /** Whether losses and slow messages come in bursts, rather than independently: see {@link wideAreaTrace}. */
   readonly bursts: boolean;
@@ -31,8 +31,9 @@ const SPELL = 40;
  * to 718). A delay is half a round trip.
  *
  * - Without `bursts`, each message is lost, slow or normal independently of the others.
- * - With `bursts`, the totals and the delays are the same, but losses and slow messages come in runs. One in n runs of
- *   losses has n messages or more, up to 1093 as in that week. Runs of slow messages have 40 on average.
+ * - With `bursts`, the totals and the delays are the same, but losses and slow messages come in runs. A run of losses
+ *   has n or more messages with probability 1/n, and at most 1093, as in the measured week. A run of slow messages has
+ *   40 messages on average.
  *
  * 6.4 % of messages are slow (by 48 ms on average) and 0.4 % very slow (by 112 ms); later messages may overtake them.
  * Delays are sums of uniform numbers (Irwin-Hall), because logarithms may differ between platforms. O(heartbeats).

@@ -18,9 +18,9 @@ import type { ExploreOptions, ExploreResult } from './result.js';
  * It can handle a few nodes, a few messages in flight and one or two faults, which is enough to show most protocol
  * bugs. For long runs, real clocks and larger clusters use a {@link Simulation}.
  *
- * @throws InvalidOptionError naming the option, the value and what is allowed; QuorateError with code `not-plain-data` when
- * a state or message is not plain data, `does-not-rest` when a machine goes on having effects, `not-symmetric` when nodes
- * that `symmetry` names are not treated alike; and whatever a machine throws
+ * @throws InvalidOptionError naming the option, the value and what is allowed; QuorateError with code `not-plain-data`
+ * when a state or message is not plain data, `does-not-rest` when a machine never stops producing effects,
+ * `not-symmetric` when nodes that `symmetry` names are not treated alike; and whatever a machine throws
  */
 export function exploreMachines<Message, Command, Output, Write, State, History = null>(
   model: MachineModel<Message, Command, Output, Write, State, History>,

@@ -19,23 +19,23 @@ import type { Properties } from './model.js';
  * stores.
  *
  * @typeParam Message - what nodes send each other
- * @typeParam Command - what the local host asks for
- * @typeParam Output - decisions for the host
+ * @typeParam Command - the requests that the host gives to its machine
+ * @typeParam Output - the results that the machine gives to its host
  * @typeParam Write - records to make durable
- * @typeParam State - of a machine; plain data
- * @typeParam History - what the model remembers of the run besides; plain data
+ * @typeParam State - the state of a machine, as plain data
+ * @typeParam History - extra data that the model keeps about the run, as plain data
  */
 export interface MachineModel<Message, Command, Output, Write, State, History = null>
   extends Protocol<Message, Command, Output, Write, State>, Properties<MachinesState<Message, State, History>> {
   readonly nodes: readonly NodeId[];
-  /** How messages travel. @defaultValue unordered; nothing is lost or repeated */
+  /** How messages travel. @defaultValue an unordered network that neither loses nor duplicates messages */
   readonly network?: NetworkModel;
   /**
    * When writes become durable.
    * - `atOnce`: within the step that issued them;
    * - `later`: in order, each in a separate step, so other events can come first. A crash loses all pending writes, or
    *   all but the first few.
-   * @defaultValue `'atOnce'`: far fewer states
+   * @defaultValue `'atOnce'`, which gives far fewer states
    */
   readonly storage?: 'atOnce' | 'later';
   /**
@@ -83,7 +83,8 @@ export interface MachineModel<Message, Command, Output, Write, State, History = 
   /**
    * Subtracts `by` from the write numbers in a state, in place. All writes up to `by` are durable and acknowledged.
    * Without this function, states that differ only in their total number of writes count as different.
-   * @defaultValue for a `BaseMachine` its `writeCount`, else nothing
+   * @defaultValue a function that subtracts `by` from the `writeCount` of a `BaseMachine`. Other machines are not
+   * renumbered
    */
   renumber?(state: State, by: number): void;
   /**
@@ -95,11 +96,11 @@ export interface MachineModel<Message, Command, Output, Write, State, History = 
    * @defaultValue `false`
    */
   readonly monotonic?: boolean;
-  /** What the model remembers of a run, for properties that one state does not show. */
+  /** Keeps data about the run so far, for properties that cannot be checked on the current state alone. */
   readonly history?: HistoryModel<Message, Output, History>;
   /**
    * Bounds the search: states for which this returns false are neither counted nor explored.
-   * @defaultValue all are inside
+   * @defaultValue no bound
    */
   within?(state: MachinesState<Message, State, History>): boolean;
   /** Declares nodes interchangeable, so that states that differ only in node ids are explored once. */
@@ -176,7 +177,7 @@ export interface ExploredNode<State> {
 /** The state of all nodes and of the network, as passed to properties. */
 export interface MachinesState<Message, State, History> {
   readonly nodes: Readonly<Record<NodeId, ExploredNode<State>>>;
-  /** Messages under way. */
+  /** The messages in flight. */
   readonly messages: readonly Envelope<Message>[];
   readonly history: History;
   /** The number of crashes so far in the run. */

@@ -12,7 +12,7 @@ import type { Symmetry } from './symmetry.js';
  * spread, and reuse the unchanged parts, which costs nothing.
  *
  * @typeParam State - plain data
- * @typeParam Action - what a step is called: a string, or plain data that {@link Model.describe} puts into words
+ * @typeParam Action - the label of a step: a string, or plain data that {@link Model.describe} formats as text
  */
 export interface Model<State, Action = string> extends Properties<State> {
   /** The initial states. */
@@ -25,31 +25,36 @@ export interface Model<State, Action = string> extends Properties<State> {
   /**
    * Bounds the search, to make an infinite model finite. States for which this returns false are not counted, checked
    * or explored further.
-   * @defaultValue all states are inside
+   * @defaultValue no bound
    */
   within?(state: State): boolean;
   /**
    * Declares parts interchangeable, so that states that differ only in the numbering of these parts are explored once.
    */
   readonly symmetry?: Symmetry<State>;
-  /** Puts an action into words for a counterexample. @defaultValue strings as they are, anything else as JSON */
+  /** Formats an action as text for a counterexample. @defaultValue strings as they are, anything else as JSON */
   describe?(action: Action): string;
 }
 
 /**
- * The properties to check. Without any, the explorer only counts states. `always`, `sometimes` and `eventually` map
- * names to predicates, whose types are inferred if the model is written inline. `properties` takes properties made with
- * {@link always} and the related functions.
+ * The properties to check. If there are none, the explorer only counts states. `always`, `sometimes` and `eventually`
+ * map names to predicates, whose types are inferred if the model is written inline. You can also build checks with the
+ * functions {@link always}, `sometimes` and `eventually`, and list them in the field `properties`.
  */
 export interface Properties<State> {
-  /** Safety, see {@link always}. @defaultValue none */
+  /** Safety: named predicates that must hold in every reachable state. See {@link always}. @defaultValue none */
   readonly always?: Predicates<State>;
-  /** Reachability, see {@link sometimes}. @defaultValue none */
+  /**
+   * Reachability: named predicates that must hold in at least one reachable state. See {@link sometimes}.
+   *
+   * @defaultValue none
+   */
   readonly sometimes?: Predicates<State>;
-  /** Liveness, see {@link eventually}. @defaultValue none */
+  /** Liveness: named predicates that must become true in every run. See {@link eventually}. @defaultValue none */
   readonly eventually?: Predicates<State>;
   /**
-   * More properties. In the results they come before those of `always`, `sometimes` and `eventually`.
+   * A list of checks made with the functions `always`, `sometimes` and `eventually`. Their results come before the
+   * results of the named predicates.
    * @defaultValue none
    */
   readonly properties?: readonly Property<State>[];
@@ -58,7 +63,10 @@ export interface Properties<State> {
 /** The kind of a {@link Property}: safety, reachability or liveness. */
 export type PropertyKind = 'always' | 'sometimes' | 'eventually';
 
-/** Something that is checked of a model or of machines. Make one with {@link always}, {@link sometimes} or {@link eventually}. */
+/**
+ * A named condition that the explorer checks on a model or on machines. Make one with {@link always}, {@link sometimes}
+ * or {@link eventually}.
+ */
 export interface Property<State> {
   readonly kind: PropertyKind;
   readonly name: string;

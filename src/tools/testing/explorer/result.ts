@@ -15,7 +15,7 @@ export interface ExploreOptions {
   readonly order?: 'breadth-first' | 'depth-first';
   /**
    * The maximum number of distinct states. The search stops there.
-   * @defaultValue 10,000,000: below a gigabyte for states of a few dozen bytes
+   * @defaultValue 10,000,000, which needs less than a gigabyte of memory if each state has a few dozen bytes
    */
   readonly maxStates?: number;
   /**
@@ -25,7 +25,8 @@ export interface ExploreOptions {
    */
   readonly maxDepth?: number;
   /**
-   * Stop after about this many milliseconds, also in the middle of a state and while `eventually` is checked. Needs `now`.
+   * The approximate time limit of the search, in milliseconds. It also applies while the steps of one state are
+   * computed, and while `eventually` is checked. Requires the option `now`.
    * @defaultValue `Infinity`
    */
   readonly maxMs?: number;
@@ -37,16 +38,18 @@ export interface ExploreOptions {
   /**
    * Freezes states and their parts, so that a model that mutates a state throws instead of giving wrong results. Sets,
    * Maps and bytes cannot be frozen.
-   * @defaultValue `false`: frozen arrays double the run time; turn it on in a test with a small model
+   * @defaultValue `false`, because frozen arrays double the run time. Turn it on in a test with a small model
    */
   readonly freeze?: boolean;
   /**
-   * The memory in use, in bytes, preferably after a collection; read at the start and at the end, for
-   * {@link ExploreResult.memoryBytes}.
-   * @defaultValue none: it is not measured
+   * Returns the memory in use, in bytes, preferably after a garbage collection. Called at the start and at the end of
+   * the search, to compute {@link ExploreResult.memoryBytes}.
+   * @defaultValue none: memory is not measured
    */
   readonly memory?: () => number;
-  /** Called every few thousand states, or after a millisecond when they take longer. */
+  /**
+   * Called with the progress of the search every few thousand states, or about once a millisecond if that is sooner.
+   */
   readonly onProgress?: (progress: ExploreProgress) => void;
 }
 
@@ -54,7 +57,7 @@ export interface ExploreOptions {
 export interface ExploreProgress {
   /** The number of distinct states found so far. */
   readonly distinct: number;
-  /** Initial states and transitions so far. */
+  /** The number of initial states plus the number of transitions so far. */
   readonly generated: number;
   /** The depth that was reached. */
   readonly depth: number;
@@ -64,7 +67,7 @@ export interface ExploreProgress {
   readonly elapsedMs: number;
 }
 
-/** Why a search ended before it had seen everything. */
+/** Why a search ended before it had visited all states. */
 export type StopReason = 'violation' | 'maxStates' | 'maxDepth' | 'maxMs';
 
 /** What a search found out about one property. */
@@ -93,11 +96,17 @@ export interface PropertyResult<State> {
 export interface ExploreResult<State> {
   /** The number of distinct states within the bounds of the model. */
   readonly distinct: number;
-  /** The initial states and every transition, whether it led to a new state or not, as TLC counts. */
+  /**
+   * The number of initial states plus the number of transitions, including those that led to a known state. The TLC
+   * model checker counts in the same way.
+   */
   readonly generated: number;
-  /** The number of states on the longest of the shortest paths; depth-first: on the longest path taken. */
+  /**
+   * The depth of the search, counted in states. Breadth-first: the length of the shortest path to the most distant
+   * state. Depth-first: the length of the longest path taken.
+   */
   readonly depth: number;
-  /** Whether every state within the boundary was seen. */
+  /** Whether the search visited every state within the bounds of the model. */
   readonly complete: boolean;
   /** What ended an incomplete search; `null` for a complete one. */
   readonly stopped: StopReason | null;

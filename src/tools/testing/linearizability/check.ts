@@ -11,14 +11,14 @@ export interface LinearizabilityOptions {
    * How many steps to take before the answer is `unknown`. A step is an attempt to place one operation in the order. An
    * attempt counts as several steps if hundreds of operations are open at once.
    *
-   * @defaultValue 500,000 plus ten per operation: about a second. A typical correct history needs a few steps per
-   * operation
+   * @defaultValue 500,000 plus ten per operation, which takes about a second. A typical correct history needs a few
+   * steps per operation
    */
   readonly maxSteps?: number;
   /**
    * The approximate memory limit, in bytes. A partition that runs out of memory is left undecided.
    *
-   * @defaultValue 256 MiB, which the default number of steps reaches only where very many operations are open at a time
+   * @defaultValue 256 MiB. With the default `maxSteps`, a check needs that much only if very many operations overlap
    */
   readonly maxMemoryBytes?: number;
 }

@@ -1,6 +1,6 @@
 /** Describes why an operation does not have the form that a model expects. */
 export interface Mistake {
-  /** Which part of the operation, such as `output` or `input.key`. */
+  /** The part of the operation that is malformed, such as `output` or `input.key`. */
   readonly part: string;
   readonly value: unknown;
   /** The form that the model expects, for the error message. */

@@ -25,13 +25,13 @@ export interface Hindsight<State, Input, Output> {
    * For each operation, the interval within its call and return in which it takes effect in every complete order. An
    * operation with an unknown outcome gets a finite end if other operations show that it happened.
    *
-   * @defaultValue call and return, which is always right
+   * @defaultValue the whole interval from call to return, which is always correct
    */
   readonly windows?: readonly { readonly calledAt: number; readonly returnedAt: number }[];
   /**
-   * Pairs of operations that must both be placed, of which the first comes before the second in every complete order.
+   * Pairs of operations with a known order: every complete order contains both, the first before the second.
    *
-   * @defaultValue none: calls and returns say enough
+   * @defaultValue none: only the times of calls and returns limit the order
    */
   readonly pairs?: readonly (readonly [before: number, after: number])[];
   /**

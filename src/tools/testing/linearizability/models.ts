@@ -18,7 +18,7 @@ export type KeyValueInput =
   | { readonly op: 'append'; readonly key: string; readonly value: string }
   | { readonly op: 'delete'; readonly key: string };
 
-/** What a `get` has found; `value` counts only when `found`. Other operations return nothing. */
+/** The result of a `get`. `value` is ignored unless `found` is true. Other operations return nothing. */
 export type KeyValueOutput = { readonly found: boolean; readonly value?: unknown } | undefined;
 
 /** An operation on a lock. `owner` is the caller; only the owner that acquired the lock can release it. */
@@ -75,7 +75,7 @@ const isRead = ({ op }: { readonly op: string }): boolean => op === 'read' || op
  * write before it. Values are plain data and are compared by content. For many registers, use {@link keyValueModel},
  * which checks each key separately.
  *
- * @param initial - what a read finds before the first write
+ * @param initial - the value that a read returns before the first write
  */
 export function registerModel(initial: unknown = null): SequentialModel<Held, RegisterInput, unknown> {
   return {
@@ -96,7 +96,7 @@ function stepRegister(state: Held, input: RegisterInput, output: unknown): Held 
  * The model of a register with compare-and-set. Record a `cas` that returned `false` as `ok`: the check then verifies
  * that the value differed from `from`.
  *
- * @param initial - what a read finds before the first write
+ * @param initial - the value that a read returns before the first write
  */
 export function casRegisterModel(initial: unknown = null): SequentialModel<Held, CasRegisterInput, unknown> {
   const step = (state: Held, input: CasRegisterInput, output: unknown): Held | null => {
@@ -110,7 +110,7 @@ export function casRegisterModel(initial: unknown = null): SequentialModel<Held,
   return { ...registerModel(initial), step, isRead: isReading, mistake: casRegisterMistake };
 }
 
-/** What a key of a map holds. */
+/** The state of one key in the model of a key-value store. */
 export interface KeyValueState {
   readonly found: boolean;
   readonly value: unknown;
@@ -151,7 +151,7 @@ function stepKeyValue(state: KeyValueState, input: KeyValueInput, output: KeyVal
   }
 }
 
-/** Who holds a lock, and the highest token that was given out, as far as is known. */
+/** The state of a lock in the model: its holder, and the highest fencing token known to have been issued. */
 export interface LockState {
   readonly holder: string | null;
   readonly token: number;

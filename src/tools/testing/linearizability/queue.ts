@@ -4,7 +4,7 @@ import type { SequentialModel } from './model.js';
 import type { QueueInput, QueueOutput } from './queue-fates.js';
 import { queueHindsight } from './queue-hindsight.js';
 
-/** What a queue holds, the oldest first. */
+/** The values in a queue, oldest first. */
 export type QueueState = readonly unknown[];
 
 /**

@@ -15,7 +15,8 @@ export interface HistoryRecorderOptions {
   /**
    * How many operations may be recorded.
    *
-   * @defaultValue 1,000,000, some hundred megabytes: a test that forgets to stop must not take all memory
+   * @defaultValue 1,000,000, which takes a few hundred megabytes. The limit keeps a test that never stops from using
+   * all memory
    */
   readonly maxOperations?: number;
 }
@@ -65,13 +66,13 @@ export class HistoryRecorder<Input, Output> {
     );
   }
 
-  /** Notes that a call returned. */
+  /** Records that a call returned, with its output. */
   ok(id: number, output: Output): void {
     this.#operations[id]!.output = output;
     this.#end(id, 'ok');
   }
 
-  /** Notes that a call certainly had no effect and will have none. */
+  /** Records that a call certainly had no effect and will have none. */
   failed(id: number): void {
     this.#end(id, 'failed');
   }

@@ -15,7 +15,8 @@ import type { ReplayRules } from './rules.js';
  * Not for a leader: its messages depend on its clock and on proposals, which are not recorded. Such a replay reports
  * that the expected appends are missing.
  *
- * @param group - the group of the server, which is the name of its channel; other channels are compared as they are
+ * @param group - the group of the server, which is the name of its channel; messages on other channels are compared
+ * unchanged
  */
 export function raftReplayRules(group = 'raft'): ReplayRules {
   return followerRules(group, ['preVote', 'requestVote'], []);

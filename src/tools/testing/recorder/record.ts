@@ -25,7 +25,7 @@ export interface RecordingOptions {
   readonly maxEvents?: number;
   /**
    * The maximum total length of the recorded lines, in characters.
-   * @defaultValue 64 Mi, which a test can safely hold in memory
+   * @defaultValue 64 × 2^20 characters, which a test can safely hold in memory
    */
   readonly maxCharacters?: number;
 }

@@ -8,7 +8,7 @@ export interface Recording {
   /** The node that was recorded. */
   readonly node: NodeId;
   readonly events: readonly RecordedEvent[];
-  /** Whether the recorder reached a limit, so that the rest is missing. */
+  /** Whether the recorder reached a limit, so that later events are missing. */
   readonly cut: boolean;
 }
 

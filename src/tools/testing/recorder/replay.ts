@@ -44,7 +44,7 @@ export interface ReplayOptions extends ReplayRules {
    * @defaultValue 5000
    */
   readonly timeoutMs?: number;
-  /** Aborts the replay, and closes the transports that it opened. */
+  /** A signal that aborts the replay. The transports that the replay opened are then closed. */
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -52,7 +52,7 @@ export interface ReplayOptions extends ReplayRules {
 export interface ReplayResult {
   /** The first difference between the node and the recording, as a sentence; `null` if there is none. */
   readonly mismatch: string | null;
-  /** How many messages of the node were as expected. */
+  /** How many messages from the node matched the recording. */
   readonly compared: number;
   /** How many messages were sent to the node. */
   readonly played: number;
@@ -67,7 +67,7 @@ export interface ReplayResult {
  * that depends on real time may differ and still be correct: use {@link ReplayRules} to say which differences are
  * allowed.
  *
- * @throws InvalidOptionError, the reason of the signal, and whatever `open` throws
+ * @throws InvalidOptionError; the signal's reason if `signal` aborts; any error that `open` throws
  */
 export async function replayRecording(recording: Recording, options: ReplayOptions): Promise<ReplayResult> {
   checkOptionKeys('replayRecording', options, 'open clock pace timeoutMs signal normalise stream covers plays codec');

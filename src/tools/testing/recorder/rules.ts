@@ -26,15 +26,15 @@ export interface ReplayRules {
    * Whether `later` makes `earlier`, a message of the same stream, redundant, so that `earlier` is optional. Use it for
    * batched answers, such as cumulative acknowledgements. The arguments are what `normalise` returned for two different
    * messages.
-   * @defaultValue never
+   * @defaultValue no message makes another redundant
    */
   readonly covers?: (later: unknown, earlier: unknown) => boolean;
   /**
    * Whether to replay this message to the node. Return false for answers to messages that the node sends on its own
    * timers, since it may not have sent them.
-   * @defaultValue all
+   * @defaultValue all messages are replayed
    */
   readonly plays?: (message: unknown, channel: string, peer: NodeId) => boolean;
-  /** Returns the codec of a channel, if its protocol has its own. @defaultValue that of the transport */
+  /** Returns the codec of a channel, if its protocol has its own. @defaultValue the transport's codec */
   readonly codec?: (channel: string) => Codec | undefined;
 }

@@ -8,9 +8,9 @@ interface Operation<Write, Checkpoint> {
 /** A checkpoint on a {@link SimulatedDisk}, and which older records it leaves in place. */
 export interface SimulatedCheckpoint<Write, Checkpoint> {
   readonly checkpoint: Checkpoint;
-  /** Which of the older records stay. */
+  /** Returns whether an older record stays on the disk. */
   readonly keep: (record: Write) => boolean;
-  /** Records that replace the dropped ones. */
+  /** The records to write in place of those that `keep` drops. */
   readonly carry: readonly Write[];
 }
 
@@ -60,7 +60,7 @@ export class SimulatedDisk<Write, Checkpoint> {
     return this.#damage === null || this.#damage.place >= 0;
   }
 
-  /** Appends records; `done` is called when they are durable, and never when the node crashes before. */
+  /** Appends records; `done` is called when they are durable, or never if the node crashes first. */
   append(writes: readonly Write[], done: () => void): void {
     this.#queue.push({ writes, replacement: null, done });
     this.#changed();
@@ -103,8 +103,8 @@ export class SimulatedDisk<Write, Checkpoint> {
   }
 
   /**
-   * Corrupts a record or the checkpoint. `where` goes from 0 (the oldest) to 1 (the last). Only exactly 1 can hit the
-   * last one.
+   * Corrupts a record or the checkpoint. `where` is the position on the disk, from 0 (the oldest data) to 1 (the last
+   * record). The last record is corrupted only if `where` is exactly 1.
    */
   flipBits(where: number): void {
     const first = this.checkpoint === null ? 0 : -1;

@@ -47,8 +47,8 @@ export type TimedFault =
  */
 export interface NemesisWeights {
   /**
-   * Network partitions: an isolated node, a split of any size, a one-way cut, or a bridge (two sides that share one
-   * node).
+   * The mean time between two network partitions, in milliseconds. A partition is an isolated node, a split of any
+   * size, a one-way cut, or a bridge (two sides that share one node).
    */
   readonly cutEveryMs: number;
   readonly cutMs: Range;
@@ -66,11 +66,15 @@ export interface NemesisWeights {
   readonly stallEveryMs: number;
   readonly stallMs: Range;
   readonly diskFailureEveryMs: number;
-  /** Disks that fail permanently, or whose bits flip. A majority of the nodes always keeps its disks. */
+  /**
+   * The mean time between two lost disks, in milliseconds. A lost disk fails permanently or has flipped bits. A
+   * majority of the nodes always keeps its disks.
+   */
   readonly lostDiskEveryMs: number;
   /**
-   * Disks that are erased, after which the node restarts as if it were new. They count toward the limit on lost disks.
-   * Use it only for protocols that detect an erased disk; in others the node forgets its promises.
+   * The mean time between two erased disks, in milliseconds. The node then restarts as if it were new. Erased disks
+   * count toward the limit on lost disks. Use it only for protocols that detect an erased disk; in others the node
+   * forgets its promises.
    */
   readonly wipeEveryMs: number;
   readonly clockJumpEveryMs: number;

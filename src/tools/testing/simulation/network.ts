@@ -3,9 +3,9 @@ import type { NumberRange } from '../../../base/core/options.js';
 import type { Link } from './faults.js';
 import { settingsOver, type Range } from './settings.js';
 
-/** The normal behaviour of the network, disks and clocks in a simulation. Faults come on top of it. */
+/** The normal behaviour of the network, disks and clocks in a simulation. Faults are injected in addition. */
 export interface Conditions {
-  /** How long a message travels. */
+  /** The range of message latencies, in milliseconds. */
   readonly latencyMs: Range;
   /** The share of messages that take `delayMs` longer, so that others overtake them. */
   readonly delayed: number;
@@ -14,7 +14,7 @@ export interface Conditions {
   readonly loss: number;
   /** The share of messages that arrive twice. */
   readonly duplication: number;
-  /** How long a disk operation takes. */
+  /** The range of times that a disk operation takes, in milliseconds. */
   readonly diskMs: Range;
   /** How much faster or slower clocks may run, as a fraction: 0.01 is 1 %. */
   readonly clockDrift: number;

@@ -5,8 +5,8 @@ import type { SimulatedDisk } from './disk.js';
 /**
  * A protocol as a `Simulation` runs it.
  *
- * @typeParam Application - what a node has besides its machine: its state machine, its clients
- * @typeParam Checkpoint - what stands for older records on its disk
+ * @typeParam Application - the rest of a node besides the protocol's machine, such as its state machine and its clients
+ * @typeParam Checkpoint - the data that replaces older records on a node's disk
  */
 export interface SimulatedProtocol<Message, Command, Output, Write, State, Application, Checkpoint> {
   /** Creates the machine and the application of a node from the contents of its disk. Called at each start. */
@@ -14,7 +14,7 @@ export interface SimulatedProtocol<Message, Command, Output, Write, State, Appli
     id: NodeId,
     disk: SimulatedDisk<Write, Checkpoint>,
   ): { machine: Machine<Message, Command, Output, Write, State>; application: Application };
-  /** Handles an output of the machine, or starts to. Send answers back with `host.command`. */
+  /** Handles an output of the machine. The work may finish later. Send answers back with `host.command`. */
   deliver(host: SimulatedHost<Command, Write, State, Application, Checkpoint>, output: Output): void;
   /** Called with a node's writes before they reach the disk. */
   written?(host: SimulatedHost<Command, Write, State, Application, Checkpoint>, writes: readonly Write[]): void;
@@ -33,7 +33,7 @@ export interface SimulatedHost<Command, Write, State, Application, Checkpoint> {
   readonly disk: SimulatedDisk<Write, Checkpoint>;
   /** The machine's live state. */
   state(): State;
-  /** Gives the machine a command, `delayMs` from now; lost if the node crashes before. */
+  /** Gives the machine a command after `delayMs`. The command is lost if the node crashes first. */
   command(command: Command, delayMs?: number): void;
 }
 

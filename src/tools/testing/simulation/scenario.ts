@@ -10,17 +10,21 @@ import { checkSynchronous } from './settings.js';
 /**
  * The client commands and the checks of a simulation. All are optional.
  *
- * @typeParam Checkpoint - what stands for older records on a disk; `null` for machines without checkpoints
+ * @typeParam Checkpoint - the data that replaces older records on a disk; `null` for machines without checkpoints
  */
 export interface ScenarioChecks<Command, Output, Write, State, Checkpoint> {
-  /** Returns the next client command for a running node, or null for none. @param random - seeded; in [0, 1) */
+  /**
+   * Returns the next client command for a running node, or null for none.
+   *
+   * @param random - returns seeded random numbers in [0, 1)
+   */
   command?(host: SimulatedHost<Command, Write, State, null, Checkpoint>, random: () => number): Command | null;
   /** Handles or records an output of the machine. Send answers back with `host.command`. */
   deliver?(host: SimulatedHost<Command, Write, State, null, Checkpoint>, output: Output): void;
   /**
    * Safety: runs after each step of a node; throws an `InvariantViolation` when something is wrong.
    *
-   * @param hosts - all nodes, for what must hold between them; one that is down shows the state in which it crashed
+   * @param hosts - all nodes, for invariants that span nodes. A node that is down shows the state in which it crashed
    */
   check?(
     host: SimulatedHost<Command, Write, State, null, Checkpoint>,
@@ -57,13 +61,17 @@ export interface InferredScenario<Message, Command, Output, Write, State> extend
   any // eslint-disable-line @typescript-eslint/no-explicit-any -- as in start
 > {
   /* eslint-disable @typescript-eslint/no-explicit-any -- as in start */
-  /** As in {@link ScenarioChecks}. */
+  /** The safety check that runs after each step of a node: see {@link ScenarioChecks}. */
   check?(
     host: SimulatedHost<Command, Write, State, null, any>,
     hosts: readonly SimulatedHost<Command, Write, State, null, any>[],
   ): void;
   /* eslint-enable */
-  /** A machine for a node that starts, as in {@link Scenario}. @defaultValue what the model creates */
+  /**
+   * Creates the machine of a node at each start, as in {@link Scenario}.
+   *
+   * @defaultValue the machine that the model creates
+   */
   // eslint-disable-next-line @typescript-eslint/no-explicit-any -- a type that followed from the result could not be used for it
   start?(id: NodeId, disk: SimulatedDisk<any, any>): Machine<Message, Command, Output, Write, State>;
 }

@@ -33,7 +33,7 @@ export interface SimulateOptions {
   readonly weights?: Partial<NemesisWeights>;
   /**
    * A fixed list of faults for every run, such as the `faults` of a {@link SimulationError}.
-   * @defaultValue drawn by `nemesis`
+   * @defaultValue random faults from `nemesis`
    */
   readonly faults?: readonly TimedFault[];
 }
@@ -43,9 +43,9 @@ export interface SimulateOptions {
  */
 export interface SimulateResult {
   readonly runs: number;
-  /** Inputs that machines took, in all runs. */
+  /** The number of inputs that machines processed, summed over all runs. */
   readonly steps: number;
-  /** Commands that nodes were given, in all runs. */
+  /** The number of commands given to nodes, summed over all runs. */
   readonly commands: number;
   /** A hash of everything that happened: equal runs have equal hashes. */
   readonly trace: number;
@@ -64,7 +64,7 @@ export class SimulationError extends QuorateError {
   readonly seed: number;
   /** The step at which the run fails when it is given only {@link SimulationError.faults}. */
   readonly step: number;
-  /** The time of that step, in virtual milliseconds. */
+  /** The time of the failing step, in virtual milliseconds. */
   readonly at: number;
   // Not plain fields: programs that die of an error print those, beside the message that says the same.
   readonly #faults: readonly TimedFault[];

@@ -11,7 +11,7 @@ import { formatEvent, Trace, type TraceEvent } from './trace.js';
 
 /** Options of a {@link Simulation}. */
 export interface SimulationOptions {
-  /** Determines everything that happens, together with `faults`. */
+  /** The seed of all randomness. The same seed and `faults` give the same run. */
   readonly seed: number;
   readonly nodes: readonly NodeId[];
   /** The normal behaviour of the network, disks and clocks. @defaultValue `defaultConditions`: slightly unreliable */
@@ -22,7 +22,7 @@ export interface SimulationOptions {
    * Whether machines get `peer` inputs when a node starts or stops. Turn it off for thousands of nodes that ignore them: the start of
    * n nodes queues n²/4 of these inputs.
    *
-   * @defaultValue `true`: about half of the other nodes get one
+   * @defaultValue `true`: about half of the other nodes are notified of each start or stop
    */
   readonly peerNotices?: boolean;
   /** Called for each event as it happens, for example to print a trace. @defaultValue none */
@@ -140,7 +140,7 @@ export class Simulation<Message, Command, Output, Write, State, Application, Che
     return this.#trace.hash;
   }
 
-  /** A random number of this simulation, in [0, 1). */
+  /** Returns the next number from the simulation's seeded generator, in [0, 1). */
   random(): number {
     return nextRandom(this.#random);
   }

@@ -6,7 +6,7 @@ export interface TraceEvent {
   /** When the event happened, in virtual milliseconds. */
   readonly at: number;
   readonly node: NodeId;
-  /** The input, or a fault or start. */
+  /** What happened: an input to the node, a fault, or the start of the node. */
   readonly what: { readonly type: string };
 }
 

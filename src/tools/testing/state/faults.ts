@@ -8,12 +8,13 @@ import type { Members } from './members.js';
 import { checkDisturbances, type Disturbances } from './network.js';
 import type { World } from './world.js';
 
-/** What `withFaults` did to a cluster. */
+/** One fault that `withFaults` injected into a cluster, or the end of such a fault. */
 export interface Fault {
   /** When the fault happened, by `clock.now()`. */
   readonly atMs: number;
   /**
-   * The method of {@link TestCluster} that has the same effect, except that this `heal` does not end the disturbances.
+   * The kind of fault, named after the method of {@link TestCluster} with the same effect. Unlike the method, a `heal`
+   * here does not end the disturbances.
    */
   readonly type: 'crash' | 'stop' | 'restart' | 'partition' | 'isolate' | 'heal';
   /** The affected members. For `partition`, one of the two sides. */
@@ -23,13 +24,13 @@ export interface Fault {
 /** Options of `withFaults` of a {@link TestCluster}. */
 export interface FaultOptions {
   /**
-   * Picks the program with which a member restarts, for tests of upgrades.
+   * Picks the state definition with which a member restarts, for tests of upgrades.
    *
-   * @param random - seeded, uniform in [0, 1)
-   * @defaultValue the program that it ran before, also if this returns `undefined`
+   * @param random - returns seeded random numbers, uniform in [0, 1)
+   * @defaultValue the member's previous definition, which is also used if the function returns `undefined`
    */
   readonly definitionFor?: (id: NodeId, random: () => number) => AnyState | undefined;
-  /** Gets each fault as it happens. */
+  /** Called for each fault as it happens. */
   readonly onFault?: (fault: Fault) => void;
   /**
    * How unreliable the network and the disks are during the workload. Without delays, calls take no time, so no fault

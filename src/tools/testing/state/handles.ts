@@ -15,7 +15,10 @@ export interface TestCaller<State extends AnyState = AnyState> {
   readonly state: Calls<State>;
   /** Returns the calls of `state` with options: a signal, or local reads. */
   with(settings: CallSettings): Calls<State>;
-  /** Follows a query. Waiting for an answer moves the clock just far enough to deliver it: for an expiry, call `advance`. */
+  /**
+   * Watches the result of a query. Waiting for a result moves the clock only far enough to deliver it. To see something
+   * expire, call `advance`.
+   */
   readonly watch: WatchQuery<State>;
 }
 
@@ -27,7 +30,10 @@ export interface TestClient<State extends AnyState = AnyState> extends TestCalle
   close(): Promise<void>;
 }
 
-/** A member in a test. The handle outlives restarts. While the member is down, its calls fail with code `closed`. */
+/**
+ * A member in a test. The handle stays valid after a restart. While the member is down, its calls fail with code
+ * `closed`.
+ */
 export interface TestMember<State extends AnyState = AnyState> extends TestCaller<State> {
   readonly id: NodeId;
   /** Whether the member is running. */

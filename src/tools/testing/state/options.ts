@@ -7,7 +7,10 @@ import { RaftNode } from '../../../replication/raft/node.js';
 import type { AnyState } from '../../../replication/state/define.js';
 import type { NodeParts, ReplicaNode, ReplicaOptions } from '../../../replication/state/replica.js';
 
-/** Options of {@link openTestState}. Those of `openReplica`, such as `snapshotEveryEntries` and `onError`, go to the members. */
+/**
+ * Options of {@link openTestState}. Options of `openReplica`, such as `snapshotEveryEntries` and `onError`, are passed
+ * to the members.
+ */
 export interface TestStateOptions extends Omit<
   ReplicaOptions,
   | 'state'
@@ -26,7 +29,11 @@ export interface TestStateOptions extends Omit<
   readonly seed?: number;
   /** The wall time before the members start, in milliseconds since the Unix epoch. @defaultValue 2025-01-01T00:00:00Z */
   readonly wallMs?: number;
-  /** Gets warnings about mistakes in functions. @defaultValue a warning by `log`, or of the process */
+  /**
+   * Called with warnings about mistakes in the state's commands and queries.
+   *
+   * @defaultValue a function that writes the warning to `log`, or emits a process warning if `log` is not set
+   */
   readonly onWarning?: NonNullable<ReplicaOptions['onWarning']>;
   /** Opens the node of a member, as for `openReplicaOn`: `(parts) => MultiPaxosNode.open(parts)`. @defaultValue Raft */
   readonly openNode?: (parts: NodeParts & Pick<ReplicaOptions, 'members'>) => Promise<ReplicaNode>;

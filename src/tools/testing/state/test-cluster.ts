@@ -12,9 +12,13 @@ import type { TestTime } from './test-time.js';
 export interface TestCluster<State extends AnyState = AnyState> extends TestCaller<State>, TestTime, AsyncDisposable {
   /** The ids of the members. */
   readonly ids: readonly NodeId[];
-  /** Opens another client. @param definition - its program. Default: the one that the cluster was opened with */
+  /**
+   * Opens another client.
+   *
+   * @param definition - the client's state definition. Default: the one that the cluster was opened with
+   */
   client<Own extends AnyState = State>(definition?: Own): TestClient<Own>;
-  /** A member, with the functions of the program that it runs now. */
+  /** Returns the handle of a member, with the functions of the state definition that the member runs now. */
   member<Own extends AnyState = State>(id: NodeId): TestMember<Own>;
   /**
    * Waits until a majority follows one member, and returns its id.
@@ -27,19 +31,20 @@ export interface TestCluster<State extends AnyState = AnyState> extends TestCall
   /**
    * Ends a member as `kill -9` and a power cut would. Writes that are not durable yet are lost: see `maxWriteMs` of `disturb`.
    *
-   * @throws QuorateError with code `closed` if it is not running
+   * @throws QuorateError with code `closed` if the member is not running
    */
   crash(id: NodeId): Promise<void>;
   /**
    * Stops a member gracefully: a leader hands over first.
-   * @throws QuorateError with code `closed` if it is not running
+   * @throws QuorateError with code `closed` if the member is not running
    */
   stop(id: NodeId): Promise<void>;
   /**
-   * Starts a member on its journal. If it reaches a majority, this waits until it has caught up and announced its program.
+   * Restarts a member that is down, from its journal. If the member can reach a majority, waits until the member has
+   * caught up and announced its state definition.
    *
-   * @param definition - its program. Default: the one that it ran last
-   * @throws InvalidOptionError if it is running; what opening a member throws
+   * @param definition - the state definition to run. Default: the one that the member ran last
+   * @throws InvalidOptionError if the member is running; also any error from opening the member
    */
   restart<Next extends AnyState = State>(id: NodeId, definition?: Next): Promise<TestMember<Next>>;
   /**
@@ -49,11 +54,14 @@ export interface TestCluster<State extends AnyState = AnyState> extends TestCall
   partition(...groups: readonly (readonly NodeId[])[]): void;
   /** Cuts a member or a client off from all members and clients. */
   isolate(id: NodeId): void;
-  /** Makes the network and the disks unreliable, in place of earlier disturbances. */
+  /** Makes the network and the disks unreliable. Replaces the settings of any earlier call. */
   disturb(disturbances: Disturbances): void;
   /** Undoes `partition`, `isolate` and `disturb`. Members that are down stay down. */
   heal(): void;
-  /** Sets the wall clock of a member `ms` milliseconds ahead, or behind if negative; 0 makes it right. Survives restarts. */
+  /**
+   * Sets the wall clock of a member `ms` milliseconds ahead, or behind if negative; 0 removes the offset. The offset
+   * survives restarts.
+   */
   setClockOffset(id: NodeId, ms: number): void;
   /**
    * Runs a workload while seeded random faults crash, stop, restart and cut off members. Then removes all cuts, restarts the members

@@ -13,9 +13,10 @@ export interface TestState<State extends AnyState = AnyState> extends TestMember
    * Crashes the member, and starts it on the same journal. This takes up to a few seconds of virtual time. Earlier handles stay valid,
    * and closing any of them closes the member.
    *
-   * @param definition - the next release of the program. Default: the one that it ran last
-   * @returns a handle with the functions of that program
-   * @throws what opening a member throws; you can then restart it with another program
+   * @param definition - the state definition to run, such as that of your next release. Default: the one that the
+   * member ran last
+   * @returns a handle with the functions of that definition
+   * @throws any error from opening the member. You can then restart the member with another definition
    */
   restart<Next extends AnyState = State>(definition?: Next): Promise<TestState<Next>>;
   /** Closes the member; open calls reject. Closing twice is harmless. */

@@ -10,11 +10,11 @@ export interface TestTime {
   /** The virtual clock. Give it to code under test that takes a `Clock`. `clock.wall()` is what `context.time` follows. */
   readonly clock: Clock;
   /**
-   * Moves the clock by `ms` milliseconds, and runs the timers on the way. Idle time is skipped, so a month is quick. Calls that
-   * run at the same time overlap, as sleeps do.
+   * Moves the clock by `ms` milliseconds, and runs the timers on the way. Idle time is skipped, so a month is quick.
+   * Concurrent calls of `advance` overlap like concurrent sleeps: their times do not add up.
    *
    * @throws InvalidOptionError
-   * @throws what a timer on `clock` throws
+   * @throws any error that a timer on `clock` throws
    */
   advance(ms: number): Promise<void>;
   /**
