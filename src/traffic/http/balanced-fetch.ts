@@ -33,12 +33,17 @@ export type StickyBy =
 
 /** Options of {@link balancedFetch}. */
 export interface BalancedFetchOptions extends ServersOptions {
-  /** Sends requests with the same header or cookie to the same server while it is up. @defaultValue none */
+  /**
+   * Sends requests with the same value of a header or cookie to the same server, as long as that server is up.
+   *
+   * @defaultValue none
+   */
   readonly sticky?: StickyBy;
   /**
-   * A placeholder origin for all servers, such as `http://api`. Set it if your client passes full URLs, not paths.
+   * A placeholder origin for all servers, such as `http://api`. Set it if your code calls `fetch` with full URLs
+   * instead of paths.
    *
-   * @defaultValue none: requests have paths
+   * @defaultValue none: you pass paths to `fetch`
    */
   readonly origin?: string;
   /** The function that sends each attempt. @defaultValue the global `fetch` */
@@ -167,7 +172,7 @@ export class BalancedFetch implements AsyncDisposable {
 
   /**
    * Replaces the list of servers. Servers in both lists keep their state, and open requests to removed servers finish.
-   * If the option `servers` is a source, its next list replaces this one.
+   * If the option `servers` is an async iterable, the next list that it yields replaces this list.
    *
    * @throws InvalidOptionError if an entry is invalid; the list then stays unchanged
    */
@@ -177,7 +182,7 @@ export class BalancedFetch implements AsyncDisposable {
 
   /**
    * Stops sending requests to a server, including those of sticky sessions. Resolves when the server has no requests in
-   * flight and can be stopped. To keep its sessions, give it weight 0 instead.
+   * flight and can be stopped. To let the server keep its sticky sessions, give it weight 0 instead.
    *
    * @throws InvalidOptionError when there is no such server
    */
@@ -191,8 +196,8 @@ export class BalancedFetch implements AsyncDisposable {
   }
 
   /**
-   * Rejects new requests with the code `closed`, and stops the health checks and the source of servers. Resolves when
-   * all open responses have ended, or after `timeoutMs`. Safe to call twice.
+   * Rejects new requests with the code `closed`, stops the health checks, and stops following changes to the list of
+   * servers. Resolves when all open responses have ended, or after `timeoutMs`. Safe to call twice.
    */
   async close(): Promise<void> {
     const closed = this.#pool.close();

@@ -82,9 +82,9 @@ export interface HttpChecks extends Partial<HealthChecksOptions> {
 /** The options that `balancedFetch` and `reverseProxy` share: the servers, and how to choose among them. */
 export interface ServersOptions extends LogOptions {
   /**
-   * The servers: a list, or an async iterable that yields the whole list on each change, such as `dnsEndpoints`.
-   * Requests wait for the first list. An invalid or empty list is ignored. If the list comes from a registry, only its
-   * invalid entries are skipped.
+   * The servers: a list, or an async iterable that yields the whole list on each change, such as `dnsEndpoints`. With
+   * an async iterable, requests wait for the first list, and an invalid or empty list is ignored. If the list comes
+   * from a registry, only its invalid entries are skipped.
    */
   readonly servers: Iterable<HttpServer> | AsyncIterable<Iterable<HttpServer>>;
   /**
@@ -97,23 +97,28 @@ export interface ServersOptions extends LogOptions {
   /**
    * When to take a server out for a while because it fails more than the others; `false` disables this.
    *
-   * @defaultValue `{ maxEjected: 0.5 }`: after 5 failures in a row, for 30 s at first. At most half of the servers are
-   * ejected, since a wider failure usually has another cause
+   * @defaultValue `{ maxEjected: 0.5 }`: a server is ejected after 5 failures in a row, for 30 s the first time. At
+   * most half of the servers are ejected, since a wider failure usually has another cause
    */
   readonly ejection?: OutlierDetectorOptions | false;
   /**
-   * The balancer that picks a server for each request. Pass an empty one.
+   * The balancer that picks a server for each request. Pass a balancer that has no servers yet.
    *
-   * @defaultValue the fewest requests in flight relative to weight; servers that tie take turns by weight
+   * @defaultValue `NginxLeastConnections`, which picks the server with the fewest requests in flight relative to its
+   * weight. Servers that tie take turns by weight
    */
   readonly balancer?: Balancer<HttpRequest> | Balancer;
   /**
    * The maximum number of attempts per request, including the first.
    *
-   * @defaultValue 3: two servers may be down at the same time
+   * @defaultValue 3, so that a request can succeed while two servers are down
    */
   readonly maxAttempts?: number;
-  /** How many retries all requests together may make. @defaultValue a fifth of the requests, and ten a second */
+  /**
+   * How many retries all requests together may make.
+   *
+   * @defaultValue `new RetryBudget()`, which allows 1 retry for every 5 requests, plus 10 retries per second
+   */
   readonly budget?: RetryBudget;
   /** @deprecated use `budget` */
   readonly retryBudget?: RetryBudget;
@@ -127,10 +132,10 @@ export interface ServersOptions extends LogOptions {
    */
   readonly attemptTimeoutMs?: number;
   /**
-   * Called when a list of servers is refused, for each entry that is left out, when a source fails, and when
-   * health checks mark a server down.
+   * Called when health checks mark a server down. If `servers` is an async iterable, it is also called when that
+   * iterable fails or yields an unusable list, and for each invalid entry that is skipped.
    *
-   * @defaultValue `log` gets it
+   * @defaultValue none: the errors go to `log`
    */
   readonly onError?: (error: unknown) => void;
   /** Aborting this signal has the same effect as `close()`. @defaultValue none */

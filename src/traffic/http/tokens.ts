@@ -1,6 +1,9 @@
 import { InvalidOptionError } from '../../base/core/errors.js';
 
-/** One shared token, or named tokens for people and programs. With names, the record of a command shows who sent it. */
+/**
+ * The bearer tokens that grant access: one token that everyone shares, or an object that maps the names of people and
+ * programs to their tokens. With names, the record of a command shows who sent the command.
+ */
 export type Token = string | Readonly<Record<string, string>>;
 
 /** Who gave a command, where there is one token for all. */

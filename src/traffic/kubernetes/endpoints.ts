@@ -13,13 +13,27 @@ import { Slices, type Joined, type Wanted } from './slices.js';
 export interface KubernetesEndpointsOptions extends ReportOptions {
   /** The name of the Service. */
   readonly service: string;
-  /** The name of a port of the Service. The list has the pods' own port numbers. @defaultValue its only port */
+  /**
+   * The name of a port of the Service. The listed addresses have the matching port number of each pod, not the port
+   * number of the Service.
+   *
+   * @defaultValue the Service's port, if it has only one
+   */
   readonly port?: string | undefined;
-  /** The namespace of the Service. @defaultValue that of the client */
+  /** The namespace of the Service. @defaultValue the client's namespace */
   readonly namespace?: string | undefined;
-  /** The address family to use, so that a dual-stack pod counts once. @defaultValue `IPv4` if there are any, else `IPv6` */
+  /**
+   * The address family to use, so that a dual-stack pod counts once.
+   *
+   * @defaultValue `IPv4` if the Service has IPv4 endpoints, otherwise `IPv6`
+   */
   readonly family?: 'IPv4' | 'IPv6' | undefined;
-  /** The maximum number of endpoints in all slices together. Beyond it, the last list is kept. @defaultValue 16384 */
+  /**
+   * The maximum number of endpoints in all EndpointSlices of the Service together. If there are more, an error is
+   * reported and the previous list stays in use.
+   *
+   * @defaultValue 16384
+   */
   readonly maxNodes?: number | undefined;
   /**
    * Each watch is restarted after one to two times this interval, in milliseconds. A stalled watch can go unnoticed for
@@ -28,11 +42,25 @@ export interface KubernetesEndpointsOptions extends ReportOptions {
    * @defaultValue 300000, as in client-go
    */
   readonly watchMs?: number | undefined;
-  /** The longest first pause after a failure, in milliseconds. It doubles each time. @defaultValue 800, as in client-go */
+  /**
+   * The first retry after a failure waits between half and all of this time, in milliseconds. The time doubles with
+   * each further failure, up to `maxBackoffMs`.
+   *
+   * @defaultValue 800, as in client-go
+   */
   readonly backoffMs?: number | undefined;
-  /** The longest pause between attempts, in milliseconds. `Retry-After` adds to it. @defaultValue 30000 */
+  /**
+   * The longest pause between attempts, in milliseconds. If the API server sends `Retry-After`, that time is added to
+   * the pause.
+   *
+   * @defaultValue 30000, or `backoffMs` if that is more
+   */
   readonly maxBackoffMs?: number | undefined;
-  /** Stops the watch; a pending `next` rejects with the reason. @defaultValue none */
+  /**
+   * A signal that stops the watch when it aborts. A pending `next` then rejects with the signal's reason.
+   *
+   * @defaultValue none
+   */
   readonly signal?: AbortSignal | undefined;
   /** Returns a uniform random number in [0, 1), for jitter. @defaultValue `Math.random` */
   readonly random?: (() => number) | undefined;
@@ -88,9 +116,10 @@ export class KubernetesEndpoints implements AsyncIterable<readonly Endpoint[]>, 
   }
 
   /**
-   * Waits until the list changes, and returns the newest list. The first call sends the first request.
+   * Waits until the list changes, and returns the newest list. No request is sent to the API server before the first
+   * call.
    *
-   * @throws the reason of the signal
+   * @throws the signal's reason if the option `signal` aborts
    */
   next(): Promise<IteratorResult<readonly Endpoint[], undefined>> {
     void this.#idle?.run();
@@ -134,13 +163,14 @@ export class KubernetesEndpoints implements AsyncIterable<readonly Endpoint[]>, 
 
 /**
  * Watches the pods of a Service through its EndpointSlices. The result is a source of servers for `followEndpoints`,
- * `balancedFetch`, `reverseProxy` and `rpcClient`. Needs the verbs `list` and `watch` on `endpointslices`.
+ * `balancedFetch`, `reverseProxy` and `rpcClient`. The client needs RBAC permission for the verbs `list` and `watch` on
+ * `endpointslices`.
  *
  * It yields the whole list after each change. Servers are named `address:port`, and have the zone of their pod. Pods
  * that are not ready are left out. A terminating pod that still serves has weight 0, or 1 if no pod is ready.
  *
- * When the API server fails, the source keeps the last list, reports to `onError`, and retries. It ends when you close
- * it or its client. Only its first request keeps the process alive. Each change costs O(n log n) for n pods.
+ * When the API server fails, the source keeps the last list, reports to `onError`, and retries. The source ends when
+ * you close it or its client. Only its first request keeps the process alive. Each change costs O(n log n) for n pods.
  *
  * @throws InvalidOptionError
  */

@@ -2,14 +2,17 @@ import { QuorateError } from '../../base/core/errors.js';
 import { checkOptionKeys } from '../../base/core/options.js';
 import { checkSignal } from '../../base/waiting/index.js';
 
-/** The work that a policy guards. Pass its signal on, for instance to `fetch`: it aborts when the caller gives up or the time is up. */
+/**
+ * The function that a policy runs. Pass its `signal` argument on, for instance to `fetch`. The signal aborts when the
+ * caller cancels the call or a time limit expires.
+ */
 export type Task<T> = (signal: AbortSignal | undefined) => T | Promise<T>;
 
 /** Options of one call. Each policy uses those that it needs and passes on the rest. */
 export interface CallOptions {
-  /** Cancels the call when it aborts. */
+  /** A signal that cancels the call when it aborts. */
   readonly signal?: AbortSignal | undefined;
-  /** From 0, the most important, to 7. @defaultValue 0 */
+  /** The priority of the call, from 0 (the most important) to 7. @defaultValue 0 */
   readonly priority?: number | undefined;
   /** Identifies the caller, for limits per user, address or tenant. @defaultValue `''`: all calls share one limit */
   readonly key?: string | undefined;
@@ -20,16 +23,18 @@ export interface Policy {
   /** The kind of policy, which `wrap` uses to check the order. Omit it in your own policies; they may go anywhere. */
   readonly kind?: PolicyKind;
   /**
-   * Runs a task.
+   * Runs a task under this policy.
    *
-   * @throws what the task throws; a `QuorateError` with outcome `failed` when the policy refuses the call; the reason of the signal
+   * @throws a `QuorateError` with outcome `failed` if the policy refuses the call
+   * @throws the signal's reason if the signal aborts
+   * @throws any error that the task throws
    */
   run<T>(task: Task<T>, options?: CallOptions): Promise<T>;
   /** Returns the policy's counters and current state. */
   status?(): object;
 }
 
-/** What a policy does. */
+/** The kind of a policy, such as `retry` or `breaker`. `wrap` uses it to check the order of policies. */
 export type PolicyKind =
   | 'fallback'
   | 'total-time-limit'
@@ -42,11 +47,11 @@ export type PolicyKind =
 
 /** Options of calls that wait for their turn. */
 export interface WaitOptions {
-  /** From 0, which is served first, to 7. @defaultValue 0 */
+  /** The priority in the queue, from 0 (served first) to 7. @defaultValue 0 */
   readonly priority?: number | undefined;
   /** How long to wait, in milliseconds. @defaultValue the queue's timeout */
   readonly timeoutMs?: number | undefined;
-  /** Stops waiting when it aborts. */
+  /** A signal that ends the wait when it aborts. */
   readonly signal?: AbortSignal | undefined;
 }
 

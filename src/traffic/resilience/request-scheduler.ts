@@ -11,12 +11,24 @@ export interface RequestSchedulerOptions {
   readonly maxConcurrent: number;
   /** How many requests may wait. @defaultValue 1000 */
   readonly maxQueued?: number;
-  /** How long a request waits at most. @defaultValue 5000: users seldom wait longer */
+  /**
+   * The longest time that a request waits in the queue, in milliseconds.
+   *
+   * @defaultValue 5000, because users seldom wait longer
+   */
   readonly queueTimeoutMs?: number;
-  /** When requests wait longer than this, the queue is too long. @defaultValue 100 */
+  /**
+   * The acceptable waiting time in the queue, in milliseconds. If waiting times stay above it for `intervalMs`, the
+   * scheduler starts to drop requests.
+   *
+   * @defaultValue 100
+   */
   readonly targetDelayMs?: number;
   /**
-   * How long the queue may be too long before requests are refused. @defaultValue 1000: a short burst is not an overload
+   * How long waiting times may stay above `targetDelayMs` before the scheduler starts to drop requests, in
+   * milliseconds.
+   *
+   * @defaultValue 1000, so that a short burst does not count as overload
    */
   readonly intervalMs?: number;
   /** @defaultValue `systemClock` */
@@ -36,9 +48,9 @@ export interface RequestSchedulerStatus {
  * priority.
  *
  * Requests are refused when the queue is full, or when waiting times stay above `targetDelayMs` for a whole
- * `intervalMs`. The scheduler then drops the newest request of the lowest priority, and does so more and more often
- * until the queue is short (like CoDel; Nichols & Jacobson 2012, "Controlling Queue Delay"). Under steady load,
- * low-priority requests may wait until they time out.
+ * `intervalMs`. In the second case the scheduler drops the newest request of the lowest priority, and does so more and
+ * more often until the queue is short (like CoDel; Nichols & Jacobson 2012, "Controlling Queue Delay"). Under steady
+ * load, low-priority requests may wait until they time out.
  */
 export class RequestScheduler implements Policy, AsyncDisposable {
   readonly kind = 'concurrency-limit';
@@ -80,8 +92,11 @@ export class RequestScheduler implements Policy, AsyncDisposable {
   /**
    * Waits for a free slot. Resolves with a function that you must call when the request is over.
    *
-   * @throws OverloadedError, TimeoutError with outcome `failed`, ClosedError, the reason of the signal,
-   * InvalidOptionError
+   * @throws OverloadedError if the queue is full, or the request is dropped to shorten the queue
+   * @throws TimeoutError with outcome `failed` if the request waits longer than its timeout
+   * @throws ClosedError if the scheduler is closed
+   * @throws the signal's reason if the signal aborts
+   * @throws InvalidOptionError if an option is invalid
    */
   async acquire(options: WaitOptions = {}): Promise<() => void> {
     queuedSignalOf(options);

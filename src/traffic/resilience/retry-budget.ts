@@ -5,7 +5,7 @@ import { TimeWindow } from './breaker/outcome-window.js';
 /** Options of {@link RetryBudget}. */
 export interface RetryBudgetOptions {
   /**
-   * How many retries each request earns.
+   * How many retries each new request adds to the budget.
    *
    * @defaultValue 0.2, as in Finagle: if every request fails, load grows by a fifth
    */
@@ -51,12 +51,12 @@ export class RetryBudget {
     return Math.floor(this.#reserve + this.#ratio * (calls - retries) - retries + 1e-9);
   }
 
-  /** Counts a request, which earns retries. Do not call it for retries. */
+  /** Counts a new request, which adds `ratio` retries to the budget. Do not call this method for a retry. */
   deposit(): void {
     this.#window.add(false, this.#now());
   }
 
-  /** Whether a retry may be made; if so it is counted. */
+  /** Returns whether the budget allows a retry. If it does, the retry is subtracted from the budget. */
   withdraw(): boolean {
     if (this.balance < 1) return false;
     this.#window.add(true, this.#now());

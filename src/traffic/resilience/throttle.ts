@@ -9,9 +9,9 @@ import { verdictOf, type Verdict } from './verdict.js';
 /** Options of {@link AdaptiveThrottle}. */
 export interface AdaptiveThrottleOptions {
   /**
-   * Sends up to this multiple of the calls that the server accepts.
+   * How many calls the client may send for each call that the server accepts. Beyond that, calls are refused locally.
    *
-   * @defaultValue 2, as at Google: recovery is noticed quickly
+   * @defaultValue 2, as at Google, so that the client quickly notices when the server recovers
    */
   readonly multiplier?: number;
   /** The length of the window in which calls are counted, in milliseconds. @defaultValue 120000 */
@@ -19,7 +19,8 @@ export interface AdaptiveThrottleOptions {
   /**
    * Classifies an error: `failed` means that the server did not accept the call.
    *
-   * @defaultValue as in `CircuitBreaker`, except that the server's rate limit counts as `failed`
+   * @defaultValue the default `judge` of `CircuitBreaker`, except that a refusal by the server's rate limit counts as
+   * `failed`
    */
   readonly judge?: (error: unknown, signal: AbortSignal | undefined) => Verdict;
   /** Returns a random number in [0, 1). @defaultValue `Math.random` */
@@ -30,7 +31,7 @@ export interface AdaptiveThrottleOptions {
 
 /** What {@link AdaptiveThrottle.status} returns. */
 export interface AdaptiveThrottleStatus {
-  /** Calls in the window, also those that were refused here. */
+  /** The number of calls in the window, including those that the throttle refused. */
   readonly calls: number;
   readonly accepted: number;
   /** The fraction of calls being refused, from 0 to below 1. */
@@ -39,8 +40,8 @@ export interface AdaptiveThrottleStatus {
 
 /**
  * Client-side throttling: the fewer calls the server accepts, the more are refused locally ("Site Reliability
- * Engineering", chapter "Handling Overload"). It is gentler than a breaker, since some calls always pass. It needs many
- * calls a minute; with few, use `CircuitBreaker`.
+ * Engineering", chapter "Handling Overload"). It is gentler than a breaker, since some calls always pass. It works only
+ * with many calls per minute. If calls are rare, use `CircuitBreaker`.
  *
  * O(1), without timers.
  */
@@ -84,7 +85,8 @@ export class AdaptiveThrottle implements Policy {
   /**
    * Runs a task unless the server would probably refuse it.
    *
-   * @throws RefusedError with code `throttled`; what the task throws
+   * @throws RefusedError with code `throttled` if the call is refused locally
+   * @throws any error that the task throws
    */
   async run<T>(task: Task<T>, options?: CallOptions): Promise<T> {
     const signal = signalOf(options);

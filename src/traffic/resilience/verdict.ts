@@ -7,7 +7,10 @@ import { isFinalStatus, statusOf } from './http-answers.js';
 /** Whether an error counts as a failure of the service or is ignored. */
 export type Verdict = 'failed' | 'ignored';
 
-/** Whether the call is invalid, so that every server would reject it: the kind `wrong-call` of `meaningOf`. */
+/**
+ * Whether the call is invalid, so that every server would reject it. This is the case if `meaningOf` classifies the
+ * error as `wrong-call`.
+ */
 export function isSameEverywhere(error: unknown): boolean {
   return meaningOf(error).kind === 'wrong-call';
 }

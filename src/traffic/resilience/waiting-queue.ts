@@ -66,8 +66,11 @@ export class WaitingQueue<Request, T> {
   /**
    * Queues a request, and resolves when it is served. Keeps the process alive meanwhile.
    *
-   * @throws OverloadedError, TimeoutError with outcome `failed`, ClosedError, the reason of the signal,
-   * InvalidOptionError
+   * @throws OverloadedError if the queue is full, or the request is dropped from the queue
+   * @throws TimeoutError with outcome `failed` if the request waits longer than its timeout
+   * @throws ClosedError if the queue is closed
+   * @throws the signal's reason if the signal aborts
+   * @throws InvalidOptionError if an option is invalid
    */
   wait(request: Request, options: WaitOptions = {}): Promise<T> {
     const { priority = 0, timeoutMs = this.#timeoutMs, signal } = options;
@@ -115,7 +118,7 @@ export class WaitingQueue<Request, T> {
    * Rejects the newest request of the lowest priority, if it is less important than `priority`. Returns whether a
    * request was rejected.
    *
-   * @param error - the reason for the rejection; by default, that the queue is full
+   * @param error - the reason for the rejection; by default, an `OverloadedError` for a full queue
    */
   shed(priority: number, error = new OverloadedError(this.#what, this.#limit)): boolean {
     for (let least = PRIORITIES - 1; least > priority; least--) {

@@ -10,7 +10,8 @@ import {
 } from './policy.js';
 
 /**
- * The policies are in an order in which one defeats another. Code `policy-order`. The message gives the right order.
+ * The policies are in an order in which one policy keeps another from working. Code `policy-order`. The message gives
+ * the right order.
  */
 export class PolicyOrderError extends QuorateError {
   static override get name(): string {
@@ -46,12 +47,15 @@ const TOO_FAR_IN: Readonly<Partial<Record<PolicyKind, string>>> = {
 };
 const SHARED_TIME = "all attempts would share one time limit (if you want that, use scope: 'total')";
 
-/** Several policies around each call, made by {@link wrap}. */
+/** A policy that runs each call through several nested policies. Made by {@link wrap}. */
 export class WrappedPolicy implements Policy {
   /** The wrapped policies, the outermost first. */
   readonly parts: readonly Policy[];
 
-  /** @throws InvalidOptionError, PolicyOrderError */
+  /**
+   * @throws PolicyOrderError if the policies are in a wrong order
+   * @throws InvalidOptionError if an entry is not a policy
+   */
   constructor(policies: readonly Policy[]) {
     for (const [i, policy] of policies.entries())
       if (typeof (policy as Partial<Policy> | undefined)?.run !== 'function')
@@ -83,7 +87,8 @@ export class WrappedPolicy implements Policy {
  * Combines policies, the outermost first: `wrap(retry, breaker, timeLimit).run(task)`. The result can be passed to
  * `wrap` again.
  *
- * @throws PolicyOrderError when one would defeat another; InvalidOptionError
+ * @throws PolicyOrderError if the order would keep a policy from working, such as a retry inside a circuit breaker
+ * @throws InvalidOptionError if an argument is not a policy
  */
 export function wrap(...policies: readonly Policy[]): WrappedPolicy {
   return new WrappedPolicy(policies);

@@ -12,7 +12,10 @@ import type { RetryBudget } from '../resilience/retry-budget.js';
 import { afterEffect, noteCallError } from './errors.js';
 import type { OutgoingCall } from './outgoing-call.js';
 
-/** Any balancer. It gets the call's `key` as its context. */
+/**
+ * A balancer of any kind for an RPC client. The client passes the call's `key` option to the balancer as the context of
+ * each pick.
+ */
 // eslint-disable-next-line @typescript-eslint/no-explicit-any -- most take no context, others a text
 export type AnyBalancer = Balancer<any>;
 

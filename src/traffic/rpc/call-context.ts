@@ -14,7 +14,10 @@ export interface CallContext extends Call {
    * The id of the calling node. Over HTTP it is `'http'`; over gRPC, the name in the client's certificate or `'grpc'`.
    */
   readonly from: string;
-  /** Aborts when the caller gives up or disconnects, when the time is up, and when the server stops. */
+  /**
+   * A signal that aborts when the caller cancels the call or disconnects, when the call times out, or when the server
+   * stops.
+   */
   readonly signal: AbortSignal;
   /** How much time the caller still has, in milliseconds; `Infinity` when it set no limit. */
   readonly timeLeftMs: number;
@@ -26,7 +29,10 @@ export interface ServedStreams extends AsyncIterable<unknown> {
   readonly sent: number;
   /** Allows the caller to start sending items. */
   accept(): void;
-  /** Sends all items of a source. `report` gets what the source throws when it is ended early. */
+  /**
+   * Sends all items of an iterable. If sending stops early and the iterator throws while it is being closed, `report`
+   * is called with that error.
+   */
   sendAll(items: AsyncIterable<unknown> | Iterable<unknown>, report?: (error: unknown) => void): Promise<void>;
   /** Ends the streams in both directions with an error. */
   fail(reason: unknown): void;

@@ -17,7 +17,7 @@ import { TransportAddresses, TransportSender } from './transport-sender.js';
 
 /** What {@link rpcClient} takes. */
 export interface RpcClientOptions extends LogOptions {
-  /** Reaches the servers; stays open when the client closes. */
+  /** The transport that connects the client to the servers. It stays open when the client closes. */
   readonly transport: Transport;
   /** The servers to call: see {@link RpcServers}. */
   readonly servers: RpcServers;
@@ -35,13 +35,17 @@ export interface RpcClientOptions extends LogOptions {
    * How long to wait for an answer before an idempotent call is also sent to a second server, in milliseconds. Use the
    * 95th percentile of your latency.
    *
-   * @defaultValue never
+   * @defaultValue none: calls are not hedged
    */
   readonly hedgeMs?: number;
-  /** Limits retries to a fraction of all calls. @defaultValue `new RetryBudget()`: a fifth, and 10 a second */
+  /**
+   * Limits retries to a fraction of all calls.
+   *
+   * @defaultValue `new RetryBudget()`, which allows 1 retry for every 5 calls, plus 10 retries per second
+   */
   readonly budget?: RetryBudget;
   /**
-   * Picks the server for each call. Pass an empty balancer, with or without layers.
+   * Picks the server for each call. Pass a balancer that has no servers yet. It may be wrapped in layers.
    *
    * @defaultValue `PowerOfTwoChoices`, with `drawByWeight` while the weights of the servers differ
    */
@@ -53,7 +57,11 @@ export interface RpcClientOptions extends LogOptions {
    * @defaultValue none
    */
   readonly codecs?: Iterable<CallCodec>;
-  /** Called when a source of `servers` fails, or gives a list that is refused. @defaultValue `log` gets it */
+  /**
+   * Called if `servers` is an async iterable, and that iterable fails or yields an unusable list.
+   *
+   * @defaultValue none: the errors go to `log`
+   */
   readonly onError?: ((error: unknown) => void) | undefined;
   /** @defaultValue `systemClock` */
   readonly clock?: Clock;
@@ -64,7 +72,7 @@ export interface RpcClientOptions extends LogOptions {
 const KEYS =
   'transport servers middleware timeoutMs maxAttempts hedgeMs budget balancer codecs onError log clock random';
 
-/** Calls services: see {@link rpcClient}. */
+/** A client that calls RPC services over a transport. Create one with {@link rpcClient}. */
 export class RpcClient implements AsyncDisposable {
   readonly #endpoint: Endpoint;
   readonly #addresses: TransportAddresses;

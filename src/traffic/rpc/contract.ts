@@ -13,7 +13,7 @@ import { isPromise } from '../../io/driver/check-methods.js';
 import { RequestError } from '../../io/requests/request.js';
 import type { CallCodec } from './codecs.js';
 
-/** Any schema. */
+/** A schema of any input and output type, such as one from zod or from `type`. */
 // eslint-disable-next-line @typescript-eslint/no-explicit-any -- the type of each schema is inferred, and nothing narrower takes them all
 export type AnySchema = StandardSchema<any, any>;
 

@@ -51,7 +51,11 @@ export class Endpoint {
     return endpoint;
   }
 
-  /** Makes `server` answer the calls that arrive on this transport. @throws QuorateError with code `already-served` */
+  /**
+   * Makes `server` answer the calls that arrive on this transport.
+   *
+   * @throws QuorateError with code `already-served` if another open server listens on the transport
+   */
   serve(server: RpcServer): void {
     if (this.#server !== null && !this.#server.isClosed) {
       const remedy = 'give all services to one server, or close the first one';
@@ -60,7 +64,7 @@ export class Endpoint {
     this.#server = server;
   }
 
-  /** The server that listens on this transport. @throws RequestError with code `not-served` */
+  /** The server that listens on this transport. @throws RequestError with code `not-served` if there is no server */
   get server(): RpcServer {
     if (this.#server !== null) return this.#server;
     throw new RequestError('not-served', 'this node has no RPC server; call server.listen(transport) on it');
@@ -87,7 +91,11 @@ export class Endpoint {
     await this.requests.close();
   }
 
-  /** The streams of the transport. @throws QuorateError with code `not-supported` when it has none */
+  /**
+   * The streams of the transport.
+   *
+   * @throws QuorateError with code `not-supported` if the transport does not keep messages in order
+   */
   get streams(): Streams {
     return (this.#streams ??= new Streams(this.#transport, this.#clock));
   }

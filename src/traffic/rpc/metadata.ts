@@ -11,11 +11,11 @@ export type Metadata = Record<string, string>;
 /** The metadata of an answer over gRPC or Connect. */
 export interface AnswerMetadata {
   /**
-   * Sent before the output or the first item. In a bidirectional gRPC stream, any headers already set are sent when the
-   * handler starts to read. Later changes are not sent.
+   * The metadata that is sent before the output, or before the first item of a stream. In a bidirectional gRPC stream,
+   * any headers already set are sent when the handler starts to read. Later changes are not sent.
    */
   readonly headers: Metadata;
-  /** Sent at the end, also after an error. */
+  /** The metadata that is sent at the end of the call, even after an error. */
   readonly trailers: Metadata;
 }
 

@@ -7,7 +7,7 @@ import type { Head } from './wire.js';
 
 /** Options of one call. */
 export interface CallOptions {
-  /** Cancels the call, on the server too. The call may still have had an effect. */
+  /** A signal that cancels the call when it aborts, on the server too. The call may still have had an effect. */
   readonly signal?: AbortSignal | undefined;
   /**
    * How long the call may take with all its attempts, in milliseconds. The server learns how much is left.
@@ -29,7 +29,8 @@ export interface CallOptions {
   readonly key?: string | undefined;
   /**
    * Called with the response metadata: first the headers, if there are any, then the trailers, even after an error. If
-   * the call is retried, the last ones belong to its result. Only `grpcClient` calls it.
+   * the call is retried, the headers and trailers reported last belong to its result. Only `grpcClient` supports this
+   * option.
    *
    * @defaultValue none
    */
@@ -82,9 +83,11 @@ export class OutgoingCall implements Call {
   isTaken = false;
 
   /**
-   * Prefers `options.signal` to the signal of `within`.
+   * Creates a call. Its signal is `options.signal` if that is set, and otherwise `options.within.signal`.
    *
-   * @throws TimeoutError with outcome `failed` if no time is left; the reason of the signal; InvalidOptionError
+   * @throws TimeoutError with outcome `failed` if no time is left
+   * @throws the signal's reason if the signal has already aborted
+   * @throws InvalidOptionError if an option is invalid
    */
   constructor({ service, name, head, method }: CalledMethod, defaultMs: number, options: CallOptions = NO_OPTIONS) {
     const { within, metadata, key } = options;

@@ -29,7 +29,8 @@ export interface RpcServerOptions extends LogOptions {
   /**
    * Called with each error that is hidden from callers behind the code `internal`.
    *
-   * @defaultValue `log` gets it; without `log` and without the middleware `logging`, it is a warning of the process
+   * @defaultValue none: the errors go to `log`. If neither `log` nor the `logging` middleware is used, they are emitted
+   * as process warnings
    */
   readonly onError?: (error: unknown, context: CallContext) => void;
   /** @defaultValue `systemClock` */
@@ -38,7 +39,11 @@ export interface RpcServerOptions extends LogOptions {
 
 /** Options of `close` of {@link RpcServer}. */
 export interface CloseOptions {
-  /** How long open calls get to finish, in milliseconds. @defaultValue 10000: orchestrators often kill after 30 s */
+  /**
+   * How long open calls get to finish, in milliseconds.
+   *
+   * @defaultValue 10000, which is less than the 30 s after which orchestrators often kill a stopping process
+   */
   readonly timeoutMs?: number;
 }
 
@@ -46,7 +51,7 @@ export interface CloseOptions {
 export interface RpcServerStatus {
   /** Calls that have begun and not ended. */
   readonly running: number;
-  /** `closing` once `close` was called. */
+  /** The state of the server: `open`, then `closing` once `close` is called, and finally `closed`. */
   readonly state: 'open' | 'closing' | 'closed';
 }
 
@@ -71,7 +76,7 @@ const MANY_CALLERS = 256;
 
 const asItIs: Deliver = (output) => output;
 
-/** Answers the calls of services: see {@link rpcServer}. */
+/** A server that answers RPC calls to its services. Create one with {@link rpcServer}. */
 export class RpcServer implements AsyncDisposable {
   /** @internal */
   readonly routes: ReadonlyMap<string, Route>;

@@ -33,7 +33,7 @@ export type StreamCall<M extends Method> = (
   options?: CallOptions,
 ) => M['stream'] extends 'client' ? Promise<CheckedOutputOf<M>> : AsyncGenerator<CheckedOutputOf<M>, void, undefined>;
 
-/** What the calls of a client have in common. */
+/** The settings that all calls of a client share. */
 export interface ClientSettings {
   readonly middleware: readonly Middleware<OutgoingCall>[];
   /** The default timeout of a call, in milliseconds, used if neither the call nor its method sets one. */

@@ -30,12 +30,12 @@ export interface CallListener {
 /** Writing it sends a head that waits for its body. `flushHeaders` would change bytes beyond ASCII. */
 export const NO_BYTES = Buffer.alloc(0);
 
-/** One request to one server, by the client of `node:http`. */
+/** One request from the proxy to one server, sent with the `node:http` client. */
 export class Call {
   readonly outgoing: ClientRequest;
   /** Whether the server may have seen any of the request. Nothing is written until the connection is open. */
   isSent = false;
-  /** Whether the response headers exceed the size limit, as they would from any other server. */
+  /** Whether the response headers exceed `maxHeaderBytes`. The same error is then expected from any other server. */
   isTooLarge = false;
   readonly #agent: ServerAgent;
   readonly #own: Fields;
@@ -98,7 +98,10 @@ export class Call {
     return this.#answer?.isPaused() === true;
   }
 
-  /** Whether the request body is incomplete, and all of it that has arrived was sent to the server. */
+  /**
+   * Whether the call is waiting for more of the request body: the client has not sent all of it, and the part received
+   * so far was forwarded to the server.
+   */
   get lacksBody(): boolean {
     return this.isSent && !this.outgoing.writableEnded && this.outgoing.writableLength === 0;
   }

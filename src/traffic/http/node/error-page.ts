@@ -4,9 +4,15 @@ import { NoAnswerError } from '../errors.js';
 
 /** Why the proxy has no response from a server. */
 export interface ProxyFailure {
-  /** 400: the request cannot be forwarded; 502: no server answered; 503: no server is available; 504: timeout. */
+  /**
+   * The HTTP status that the client gets: 400 if the request cannot be forwarded, 502 if no server answered, 503 if no
+   * server is available, or 504 after a timeout.
+   */
   readonly status: 400 | 502 | 503 | 504;
-  /** The cause. It may name your servers, so log it and keep it off the page. */
+  /**
+   * The error that caused the failure. It may contain the addresses of your servers, so log it, but do not show it on
+   * the error page.
+   */
   readonly error: unknown;
 }
 

@@ -5,9 +5,9 @@ import { checkToken } from '../../balancer/keys/http-request.js';
 export type Fields = readonly string[];
 
 /**
- * Headers to change, by name in any case. A value replaces what the message has, a list gives one line for each item,
- * and `null` removes the header. Each character of a value is sent as one byte: encode other text, for instance with
- * `encodeURIComponent`.
+ * The headers to change in a request or response, by case-insensitive name. A single value replaces the header, a list
+ * sends one header line per item, and `null` removes the header. Each character of a value is sent as one byte, so
+ * encode text outside Latin-1, for instance with `encodeURIComponent`.
  */
 export type HeaderChanges = Readonly<Record<string, string | number | readonly string[] | null>>;
 

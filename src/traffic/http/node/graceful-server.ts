@@ -18,13 +18,15 @@ export interface GracefulServerOptions extends ReportOptions {
    */
   readonly delayMs?: number;
   /**
-   * How long open requests, streams and WebSockets get to finish after `delayMs`, in milliseconds. Then they are cut.
+   * How long open requests, streams and WebSockets get to finish after `delayMs`, in milliseconds. After that their
+   * connections are closed by force.
    *
    * @defaultValue 10000
    */
   readonly timeoutMs?: number;
   /**
-   * Whether SIGINT and SIGTERM close the server. Parts passed to `stopOnSignals` earlier wait until it has closed.
+   * Whether SIGINT and SIGTERM close the server. Stop functions that you registered earlier with the function
+   * `stopOnSignals` run after the server has closed.
    *
    * @defaultValue false
    */
@@ -35,11 +37,13 @@ export interface GracefulServerOptions extends ReportOptions {
 
 /** The state and counts of a {@link GracefulServer}. */
 export interface GracefulServerStatus {
-  /** `closing` once `close` was called. */
+  /**
+   * The state of the server: `open`, then `closing` once `close` is called, and `closed` when the shutdown is complete.
+   */
   readonly state: 'open' | 'closing' | 'closed';
-  /** The open connections, also idle ones. */
+  /** The number of open connections, including idle ones. */
   readonly connections: number;
-  /** The requests that are being answered. */
+  /** The number of requests that are being answered. */
   readonly requests: number;
 }
 
@@ -107,7 +111,10 @@ export class GracefulServer implements AsyncDisposable {
     }
   }
 
-  /** Aborts when the server accepts no more connections. End your streams and WebSockets then, or they are cut after `timeoutMs`. */
+  /**
+   * A signal that aborts when the server stops accepting connections. End your streams and WebSockets then, or they are
+   * closed by force after `timeoutMs`.
+   */
   get signal(): AbortSignal {
     return this.#stopped.signal;
   }
@@ -119,8 +126,8 @@ export class GracefulServer implements AsyncDisposable {
 
   /**
    * Starts the shutdown: each response now closes its connection, and after `delayMs` the server stops listening.
-   * Resolves when no connection is left, at most `timeoutMs` later. Requests that are cut before their response starts
-   * are reported as errors. Safe to call twice.
+   * Resolves when no connection is left. Connections that are still open after a further `timeoutMs` are closed by
+   * force, and requests whose response had not started are reported as errors. Safe to call twice.
    */
   close(): Promise<void> {
     return (this.#closing ??= this.#close());

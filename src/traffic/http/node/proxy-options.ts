@@ -13,9 +13,10 @@ export interface StickyCookie extends Pick<
   /** The name of the cookie. */
   readonly cookie: string;
   /**
-   * Signs the cookie and hides server addresses. Use at least 16 random bytes, the same in all proxies.
+   * The secret that is used to sign the cookie and to hide the server address in it. Use at least 16 random bytes, the
+   * same in all proxies.
    *
-   * @defaultValue random: sessions are lost when the proxy restarts, and are not shared between proxies
+   * @defaultValue a random secret, so sessions are lost when the proxy restarts, and are not shared between proxies
    */
   readonly secret?: string | Uint8Array;
 }
@@ -36,49 +37,58 @@ export interface ReverseProxyOptions extends Omit<ServersOptions, 'onError'> {
    * @defaultValue none
    */
   readonly trustedProxies?: Iterable<string>;
-  /** Whether to send the `Forwarded` header to servers too. @defaultValue false: `X-Forwarded-*` is more common */
+  /**
+   * Whether to send the `Forwarded` header to servers too.
+   *
+   * @defaultValue false: only the more common `X-Forwarded-*` headers are sent
+   */
   readonly forwarded?: boolean;
   /**
    * Whether servers see the client's `Host` header instead of their own host.
    *
-   * @defaultValue true: servers build links from it
+   * @defaultValue true, because servers build links from the `Host` header
    */
   readonly preserveHost?: boolean;
   /**
-   * Headers to set or remove in each request, after the proxy has added its own: an object, or a function that is called
-   * once for each request. If one cannot be sent, the client gets 503, and `onError` says why.
+   * Headers to set or remove in each request, after the proxy has added its own: an object, or a function that is
+   * called once for each request. If a header cannot be sent, the client gets status 503, and `onError` is called with
+   * the reason.
    *
    * @defaultValue none
    */
   readonly requestHeaders?: HeaderChanges | ((request: IncomingMessage) => HeaderChanges);
   /**
-   * Headers to set or remove in each response, like `requestHeaders`. If a header cannot be sent, the client gets 502.
-   * The function must not read the body.
+   * Headers to set or remove in each response: an object, or a function that returns one. The function must not read
+   * the response body. If a header cannot be sent, the client gets status 502.
    *
    * @defaultValue none
    */
   readonly responseHeaders?: HeaderChanges | ((answer: IncomingMessage, request: IncomingMessage) => HeaderChanges);
   /**
-   * How long DNS, TCP and TLS together may take for a new connection, in milliseconds. After that any request is retried,
-   * since it reached no server.
+   * How long DNS, TCP and TLS together may take for a new connection, in milliseconds. After this timeout the request
+   * can be retried whatever its method, since it reached no server.
    *
-   * @defaultValue 5000, but at most `attemptTimeoutMs` and half of `timeoutMs`
+   * @defaultValue 5000, or `attemptTimeoutMs`, or half of `timeoutMs`, whichever is smallest
    */
   readonly connectTimeoutMs?: number;
   /**
    * How long an idle connection to a server is kept for reuse, in milliseconds; 0 disables reuse. Set it below the idle
    * timeout of your servers. If a server announces a shorter time in `Keep-Alive`, that time minus one second applies.
    *
-   * @defaultValue 4000: Node.js, Apache and others close after 5 s
+   * @defaultValue 4000, because Node.js, Apache and other servers close idle connections after 5 s
    */
   readonly idleTimeoutMs?: number;
   /**
    * The maximum size of a response's headers, in bytes.
    *
-   * @defaultValue `--max-http-header-size` of Node.js, which is 16384 unless set
+   * @defaultValue 16384, or the value of the Node.js flag `--max-http-header-size` if it is set
    */
   readonly maxHeaderBytes?: number;
-  /** Options of TLS for servers with `https://` URLs, such as `ca` or `servername`. @defaultValue what the platform trusts */
+  /**
+   * The TLS options for servers with `https://` URLs, such as `ca` or `servername`.
+   *
+   * @defaultValue none: the default certificate authorities of Node.js are trusted
+   */
   readonly tls?: ConnectionOptions;
   /**
    * How long a response may stall after it has started, in milliseconds. Also applies when the client stops reading.
@@ -93,10 +103,11 @@ export interface ReverseProxyOptions extends Omit<ServersOptions, 'onError'> {
    */
   readonly errorPage?: (failure: ProxyFailure, request: IncomingMessage) => ErrorPage;
   /**
-   * Called when a request gets no answer or only a part of it, when a list of servers is refused, and when a source
-   * fails.
+   * Called when a request gets no response or an incomplete one. If `servers` is an async iterable, it is also called
+   * when that iterable fails or yields an unusable list.
    *
-   * @defaultValue `log` gets it, except for malformed requests, slow clients and WebSockets that are cut
+   * @defaultValue none: the errors go to `log`. Malformed requests, slow clients and interrupted WebSockets are not
+   * logged
    */
   readonly onError?: (error: unknown, request?: IncomingMessage) => void;
 }

@@ -9,23 +9,26 @@ import type { ReverseProxyOptions } from './proxy-options.js';
 /** What {@link reverseProxy} returns: a listener for `http.createServer`, with methods that control the proxy. */
 export interface ReverseProxy extends AsyncDisposable {
   /**
-   * Handles a request. Also register it for `checkContinue` to let servers refuse a body before the client sends it.
+   * Handles a request. Also register this listener for the HTTP server's `checkContinue` event to let servers refuse a
+   * body before the client sends it.
    */
   (request: IncomingMessage | Http2ServerRequest, response: ServerResponse | Http2ServerResponse): void;
-  /** Passes on WebSockets and other protocols: `server.on('upgrade', proxy.upgrade)`. */
+  /** A listener that forwards WebSockets and other protocol upgrades: `server.on('upgrade', proxy.upgrade)`. */
   readonly upgrade: (request: IncomingMessage, socket: Duplex, head: Buffer) => void;
   /** Returns the status of each server, in the order of the list. */
   status(): ServerStatus[];
-  /** Replaces the list of servers. Open requests finish. @throws InvalidOptionError when an entry is wrong */
+  /** Replaces the list of servers. Open requests finish. @throws InvalidOptionError if an entry is invalid */
   setServers(servers: Iterable<HttpServer>): void;
-  /** Stops sending requests to a server, even for sticky sessions. Resolves when it has none in flight. */
+  /**
+   * Stops sending requests to a server, even for sticky sessions. Resolves when the server has no requests in flight.
+   */
   drain(server: string): Promise<void>;
   /** Sends requests to a drained server again. */
   resume(server: string): void;
   /**
    * Shuts the proxy down; call it after `server.close()`. Clients are asked to send no more requests, but those that
-   * arrive are still answered. Resolves when no request is in flight. After `timeoutMs` it cuts the remaining ones,
-   * such as event streams. Safe to call twice.
+   * arrive are still answered. Resolves when no request is in flight. After `timeoutMs` it aborts the remaining
+   * requests, such as event streams. Safe to call twice.
    */
   close(): Promise<void>;
 }

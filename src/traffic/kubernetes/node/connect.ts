@@ -15,27 +15,33 @@ export interface KubernetesOptions extends ReportOptions {
    * The `https://` URL of the API server. If you set it, the files of the service account are read only if you also set
    * `serviceAccountFolder`.
    *
-   * @defaultValue from `KUBERNETES_SERVICE_HOST` and `KUBERNETES_SERVICE_PORT`
+   * @defaultValue the URL built from the environment variables `KUBERNETES_SERVICE_HOST` and `KUBERNETES_SERVICE_PORT`
    */
   readonly url?: string | undefined;
   /**
    * A bearer token, or a function that returns one. The function is called before each request, and again after a 401.
    *
-   * @defaultValue the file `token`
+   * @defaultValue the contents of the file `token` in `serviceAccountFolder`
    */
   readonly token?: string | (() => string | Promise<string>) | undefined;
   /**
    * The certificate authorities to trust, as PEM.
    *
-   * @defaultValue the file `ca.crt`; without files, those that Node.js trusts
+   * @defaultValue the contents of the file `ca.crt` in `serviceAccountFolder`. If no folder is used, the authorities
+   * that Node.js trusts
    */
   readonly ca?: string | Uint8Array | undefined;
-  /** The default namespace for Leases and Services. @defaultValue the file `namespace`; without files, `default` */
+  /**
+   * The default namespace for Leases and Services.
+   *
+   * @defaultValue the contents of the file `namespace` in `serviceAccountFolder`. If no folder is used, `'default'`
+   */
   readonly namespace?: string | undefined;
   /**
-   * Where the files `token`, `ca.crt` and `namespace` are.
+   * The folder with the service account's files `token`, `ca.crt` and `namespace`.
    *
-   * @defaultValue `/var/run/secrets/kubernetes.io/serviceaccount`, unless `url` is given
+   * @defaultValue `/var/run/secrets/kubernetes.io/serviceaccount`. If `url` is set, there is no default and no folder
+   * is used
    */
   readonly serviceAccountFolder?: string | undefined;
   /** The time limit of a request, in milliseconds. @defaultValue 10000 */
@@ -57,7 +63,8 @@ const POD_FOLDER = '/var/run/secrets/kubernetes.io/serviceaccount';
  * their copies are a minute old, and after a 401. If that fails, the client keeps the copies and reports to `onError`.
  * An idle client does not keep the process alive.
  *
- * @throws InvalidOptionError, also outside a pod without `url`; QuorateError with code `invalid-config` if a file cannot be read
+ * @throws InvalidOptionError if an option is invalid, or if the program runs outside a pod and `url` is not set
+ * @throws QuorateError with code `invalid-config` if a file of the service account cannot be read
  */
 export async function connectKubernetes(options: KubernetesOptions = {}): Promise<KubernetesClient> {
   checkOptionKeys('connectKubernetes', checkOptions('options', options), KEYS);

@@ -12,26 +12,30 @@ import {
 import { checkClock } from '../../../base/core/system.js';
 import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
 
-/** A part of a program that can be left out under load. */
+/** The settings of one feature that can be switched off under high load. */
 export interface DegradableFeature {
-  /** The feature is off at this level and above. */
+  /** The lowest degradation level at which the feature is off. It is also off at all higher levels. */
   readonly offFrom: number;
   /**
    * Computes the result while the feature is off.
    *
-   * @defaultValue callers get a `RefusedError` with code `switched-off`
+   * @defaultValue none: callers get a `RefusedError` with code `switched-off`
    */
   readonly fallback?: () => unknown;
 }
 
 /** Options of {@link Degradation}. */
 export interface DegradationOptions {
-  /** The load at which each level starts, beginning with level 1: `[0.7, 0.9]`. Use the same unit as in `report`. */
+  /**
+   * The load at which each level starts, beginning with level 1, for example `[0.7, 0.9]`. Use the same unit as in
+   * `report`.
+   */
   readonly levels: readonly number[];
   /** The features by name. Calls pass that name as `key`. */
   readonly features: Readonly<Record<string, DegradableFeature>>;
   /**
-   * How long the load must stay lower before the level falls by one, in milliseconds.
+   * How long the load must stay below the threshold of the current level before the level falls by one, in
+   * milliseconds.
    *
    * @defaultValue 10000, to prevent flapping
    */
@@ -88,7 +92,10 @@ export class Degradation implements Policy {
     this.#clock = checkClock(options.clock);
   }
 
-  /** Reports the current load. The level rises at once and falls slowly. */
+  /**
+   * Reports the current load. The degradation level rises at once when the load rises. When the load falls, the level
+   * falls by one per `calmMs`.
+   */
   report(load: number): void {
     checkNumber('load', load, { min: 0, max: Number.MAX_VALUE, integer: false });
     if (this.#isFixed) return;
@@ -104,7 +111,9 @@ export class Degradation implements Policy {
     this.#change(this.#level - 1);
   }
 
-  /** Fixes the level regardless of the load; `null` makes it automatic again. */
+  /**
+   * Holds the degradation level at a value, regardless of the load. Pass `null` to let the level follow the load again.
+   */
   setLevel(level: number | null): void {
     if (level !== null) this.#change(checkNumber('level', level, { min: 0, max: this.#levels.length }));
     this.#isFixed = level !== null;
@@ -124,9 +133,12 @@ export class Degradation implements Policy {
   }
 
   /**
-   * Runs a task of the feature `key`, or its fallback while that is off.
+   * Runs a task that belongs to the feature named by the option `key`. While the feature is off, runs the feature's
+   * fallback instead.
    *
-   * @throws RefusedError with code `switched-off`; what the task throws; InvalidOptionError for an unknown feature
+   * @throws RefusedError with code `switched-off` if the feature is off and has no fallback
+   * @throws InvalidOptionError if `key` is not the name of a feature
+   * @throws any error that the task throws
    */
   async run<T>(task: Task<T>, options?: CallOptions): Promise<T> {
     const signal = signalOf(options);

@@ -11,7 +11,11 @@ import type { CallOptions } from '../policy.js';
 export interface FailoverOptions extends RepeatRules {
   /** Interchangeable targets, such as regions. In `standby` mode, list the preferred one first. */
   readonly targets: readonly string[];
-  /** `standby`: one target gets all calls. `active`: all get some, in turn. @defaultValue `'standby'` */
+  /**
+   * How calls are spread. `standby`: one target gets all calls. `active`: all working targets take turns.
+   *
+   * @defaultValue `'standby'`
+   */
   readonly mode?: 'standby' | 'active';
   /**
    * Whether calls return to a preferred target automatically when it recovers, or only after `switchTo`. Choose
@@ -21,7 +25,12 @@ export interface FailoverOptions extends RepeatRules {
    * @defaultValue `'automatic'`
    */
   readonly failback?: 'automatic' | 'manual';
-  /** When a target counts as down, and when it is tried again. @defaultValue the defaults of `CircuitBreaker` */
+  /**
+   * The options of each target's circuit breaker, which decides when the target counts as down and when it is tried
+   * again.
+   *
+   * @defaultValue the defaults of `CircuitBreaker`
+   */
   readonly breaker?: CircuitBreakerOptions;
   /** Called when the active target changes. Only for `standby`. */
   readonly onSwitch?: (target: string, before: string) => void;
@@ -66,7 +75,9 @@ export class Failover {
   /**
    * Runs a task on a working target. If no target works and one returned a `Response`, resolves with that response.
    *
-   * @throws what the task throws; RefusedError with code `circuit-open` when all are down; the reason of the signal
+   * @throws RefusedError with code `circuit-open` if all targets are down
+   * @throws the error of the task if no other target can be tried
+   * @throws the signal's reason if the signal aborts
    */
   async run<T>(
     task: (target: string, signal: AbortSignal | undefined) => T | Promise<T>,
@@ -116,7 +127,10 @@ export class Failover {
     this.#switch(place);
   }
 
-  /** Takes a target out, for instance when health checks fail or for maintenance, until it is set available again. */
+  /**
+   * Sets whether a target may get calls. Pass `false` when its health checks fail or for maintenance. The target then
+   * gets no calls until you pass `true`.
+   */
   setAvailable(target: string, isAvailable: boolean): void {
     this.#breakers[this.#placeOf(target)]!.force(isAvailable ? null : 'open');
     if (this.#isStandby) this.#choose();

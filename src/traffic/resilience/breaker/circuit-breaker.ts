@@ -21,7 +21,10 @@ export interface CircuitBreakerOptions {
   readonly failureRate?: number;
   /** The length of the window in which calls are counted, in milliseconds. @defaultValue 10000, as Hystrix does */
   readonly windowMs?: number;
-  /** Counts this many recent calls, however old, instead of using `windowMs`. Use it when calls are rare. */
+  /**
+   * The number of most recent calls from which the failure rate is computed, however old they are. It is an alternative
+   * to `windowMs`. Use it when calls are rare.
+   */
   readonly windowCalls?: number;
   /**
    * The minimum number of calls in the window before the circuit can open.
@@ -37,18 +40,28 @@ export interface CircuitBreakerOptions {
   readonly openMs?: number;
   /** The longest time that the circuit stays open, in milliseconds. @defaultValue 60000 */
   readonly maxOpenMs?: number;
-  /** How many probe calls decide whether the circuit closes. They are judged by `failureRate` too. @defaultValue 1 */
+  /**
+   * How many probe calls decide whether the circuit closes. The circuit opens again if the fraction of these probes
+   * that fail reaches `failureRate`.
+   *
+   * @defaultValue 1
+   */
   readonly probes?: number;
-  /** A probe that takes longer counts as failed. @defaultValue 10000 */
+  /**
+   * The time limit of a probe call in the half-open state, in milliseconds. A probe that hangs for longer counts as
+   * failed.
+   *
+   * @defaultValue 10000
+   */
   readonly probeTimeoutMs?: number;
-  /** A call that takes longer counts as failed. @defaultValue none */
+  /** A call that takes longer than this many milliseconds counts as failed, even if it succeeds. @defaultValue none */
   readonly slowCallMs?: number;
   /**
    * Classifies an error as `failed`, or as `ignored` if it says nothing about the service's health. If the task returns
    * a `Response` with status 408, 429 or 5xx, this function gets an error with `status` and `response`.
    *
-   * @defaultValue `ignored` if the caller aborted, made an invalid call, or got a normal refusal such as `not-found` or
-   * `rate-limited`; otherwise `failed`
+   * @defaultValue a function that returns `ignored` if the caller aborted, made an invalid call, or got a normal
+   * refusal such as `not-found` or `rate-limited`; otherwise `failed`
    */
   readonly judge?: (error: unknown, signal: AbortSignal | undefined) => Verdict;
   /** Called after each change of the circuit's state. */
@@ -105,7 +118,7 @@ export interface CircuitBreakerStatus {
   readonly state: BreakerState;
   /** Whether `force` holds the circuit in this state. */
   readonly forced: boolean;
-  /** Calls in the window, and how many of them failed. */
+  /** The number of calls in the window. `failures` says how many of them failed. */
   readonly calls: number;
   readonly failures: number;
   /** How many calls were refused since the breaker was created. */
@@ -125,8 +138,8 @@ interface CallEnd {
  * thing that can fail independently, such as a server.
  *
  * When too many calls fail, the circuit opens and all calls are refused. After a while a few calls pass as probes, and
- * the circuit closes if they succeed. Results of calls that began in an earlier state are ignored. An `ignored` probe
- * makes room for another one, and a probe that hangs fails after `probeTimeoutMs`.
+ * the circuit closes if they succeed. Results of calls that began in an earlier state are ignored. If the result of a
+ * probe is classified as `ignored`, another probe may start, and a probe that hangs fails after `probeTimeoutMs`.
  *
  * O(1) per call, without timers.
  */
@@ -183,7 +196,8 @@ export class CircuitBreaker implements Policy {
   /**
    * Runs a task unless the circuit is open, and records the result.
    *
-   * @throws RefusedError with code `circuit-open`; what the task throws
+   * @throws RefusedError with code `circuit-open` if the breaker refuses the call
+   * @throws any error that the task throws
    */
   run<T>(task: Task<T>, options?: CallOptions): Promise<T> {
     try {

@@ -12,19 +12,23 @@ export interface FallbackOptions<T> {
    * Computes a substitute result, such as a cached one, when a call fails. It must have the type that the tasks return.
    */
   readonly use: FallbackTask<T>;
-  /** Replaces `use` when a limit or a breaker refused the call before it reached the server. @defaultValue `use` */
+  /**
+   * The fallback to run instead of `use` when a limit or a breaker refused the call before it reached the server.
+   *
+   * @defaultValue `use`
+   */
   readonly useWhenRefused?: FallbackTask<T>;
   /**
    * Whether to use the fallback for this error.
    *
-   * @defaultValue true, except for errors that mean the call itself is invalid
+   * @defaultValue a function that returns true unless the error means that the call itself is invalid
    */
   readonly applies?: (error: unknown) => boolean;
   /**
    * The maximum number of asynchronous fallbacks that run at once. Set it if your fallback could overload another
    * service. Further calls fail with their original error.
    *
-   * @defaultValue any number, since calls fail in bursts
+   * @defaultValue no limit, because many calls often fail at the same time
    */
   readonly maxConcurrent?: number;
 }
@@ -58,9 +62,10 @@ export class Fallback<Result> implements Policy {
   }
 
   /**
-   * Runs a task.
+   * Runs a task. If the task fails, returns the result of the fallback instead.
    *
-   * @throws what the task throws when there is no fallback for it; what the fallback throws
+   * @throws the task's error if the fallback is not used for that error
+   * @throws any error that the fallback throws
    */
   async run<T>(task: Task<T>, options?: CallOptions): Promise<T> {
     const signal = signalOf(options);

@@ -5,13 +5,13 @@ import { checkClock, systemRandom } from '../../../base/core/system.js';
 import { checkSignal, pause } from '../../../base/waiting/index.js';
 import { isSameEverywhere, isValidNo } from '../verdict.js';
 
-/** What decides whether a request may be sent again. */
+/** The options that decide whether a request may be sent again. */
 export interface RepeatRules {
   /**
    * Whether the request is safe to send twice.
    *
-   * @defaultValue false: it is retried only if it had no effect, as shown by a `QuorateError` with outcome `failed` or
-   * by `wasNotDone`
+   * @defaultValue false: the request is retried only if it had no effect. That is the case if the error is a
+   * `QuorateError` with outcome `failed`, or if `wasNotDone` returns true
    */
   readonly idempotent?: boolean;
   /**
@@ -38,7 +38,7 @@ export function isLastWord(error: unknown, { wasNotDone }: RepeatRules): boolean
 
 /** Options of {@link backOff}. */
 export interface BackOffOptions {
-  /** Ends the wait when it aborts. */
+  /** A signal that ends the wait when it aborts. */
   readonly signal?: AbortSignal | undefined;
   /** Returns a random number in [0, 1). @defaultValue `Math.random` */
   readonly random?: () => number;
@@ -49,8 +49,8 @@ export interface BackOffOptions {
 /**
  * Waits for a random fraction of the given time, so that clients that failed together do not retry together.
  *
- * @param leastMs - the minimum wait
- * @throws the reason of the signal
+ * @param leastMs - a fixed time that is added to the random wait, in milliseconds
+ * @throws the signal's reason if the signal aborts
  * @deprecated use `Retry`, whose pauses double and are never close to 0
  */
 export async function backOff(ms: number, options: BackOffOptions, leastMs = 0): Promise<void> {

@@ -12,14 +12,18 @@ import { isLastWord, isSafeToRepeat, type RepeatRules } from './repeating.js';
 export interface RetryOptions extends RepeatRules {
   /** The maximum number of attempts, including the first. @defaultValue 3 */
   readonly maxAttempts?: number;
-  /** Limits the retries of all calls together. @defaultValue one with the defaults of `RetryBudget` */
+  /**
+   * Limits the retries of all calls together.
+   *
+   * @defaultValue `new RetryBudget()`, which allows 1 retry for every 5 calls, plus 10 retries per second
+   */
   readonly budget?: RetryBudget;
   /**
    * Returns false for errors that a retry cannot fix. If the task returns a `Response` with status 408, 429 or 5xx,
    * this function gets an error with `status` and `response`.
    *
-   * @defaultValue false for final errors such as `not-found`, for a handler's own codes, and for HTTP statuses such as
-   * 404
+   * @defaultValue a function that returns false for permanent errors such as `not-found`, for error codes that an RPC
+   * handler defines, and for HTTP statuses such as 404
    */
   readonly isRetryable?: (error: unknown) => boolean;
   /**
@@ -51,8 +55,9 @@ export interface RetryStatus {
 }
 
 /**
- * Runs a task again when it fails, if that is safe and the budget allows it. To send each attempt to another server use `retrying` of
- * `quorate/balancer/layers`. Retry in one place only: three attempts in each of three layers are 27 calls.
+ * Runs a task again when it fails, if that is safe and the budget allows it. To send each attempt to another server use
+ * `retrying` of `quorate/balancer/layers`. Retry in one place only: if three nested layers each make three attempts,
+ * one call becomes 27.
  */
 export class Retry implements Policy {
   readonly kind = 'retry';
@@ -87,7 +92,8 @@ export class Retry implements Policy {
    * Runs a task, and retries it on failure. If the last attempt returns a `Response`, resolves with it whatever its
    * status.
    *
-   * @throws what the last attempt throws; the reason of the signal
+   * @throws the error of the last attempt
+   * @throws the signal's reason if the signal aborts
    */
   async run<T>(task: Task<T>, options?: CallOptions): Promise<T> {
     const signal = signalOf(options);

@@ -10,7 +10,8 @@ import { signalOf, type CallOptions, type Policy, type Task } from '../policy.js
 export interface TimeLimitOptions {
   readonly timeoutMs: number;
   /**
-   * What the limit covers. Put an `attempt` limit inside a `Retry`, and a `total` limit outside.
+   * Whether the limit covers one attempt or all attempts of a call. In `wrap`, put an `attempt` limit inside a `Retry`,
+   * and a `total` limit outside.
    *
    * @defaultValue `'attempt'`
    */
@@ -55,10 +56,12 @@ export class TimeLimit implements Policy {
   }
 
   /**
-   * Runs a task.
+   * Runs a task with the time limit.
    *
-   * @throws TimeoutError with outcome `unknown`, which names the last error of a `Retry` inside
-   * @throws the reason of the signal; what the task throws
+   * @throws TimeoutError with outcome `unknown` if the task does not finish within `timeoutMs`. If this policy wraps a
+   * `Retry`, the message includes the error of the last failed attempt
+   * @throws the signal's reason if the signal aborts
+   * @throws any error that the task throws
    */
   async run<T>(task: Task<T>, options?: CallOptions): Promise<T> {
     const signal = signalOf(options);

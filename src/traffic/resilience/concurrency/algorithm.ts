@@ -3,7 +3,7 @@ import { systemRandom } from '../../../base/core/system.js';
 
 /** Measurements of the calls in one window. */
 export interface ConcurrencySample {
-  /** The average duration of the calls. */
+  /** The average duration of the calls, in milliseconds. */
   readonly rttMs: number;
   /** The highest number of concurrent calls. */
   readonly inFlight: number;
@@ -21,11 +21,15 @@ export interface ConcurrencyAlgorithm {
 
 /** The initial, minimum and maximum limit. All algorithms take these options. */
 export interface LimitRange {
-  /** @defaultValue 20 */
+  /** The concurrency limit at the start. @defaultValue 20 */
   readonly initial?: number;
-  /** @defaultValue 20, or `initial` if that is less */
+  /** The lowest concurrency limit that the algorithm may choose. @defaultValue 20, or `initial` if that is less */
   readonly min?: number;
-  /** @defaultValue 200, or `initial` if that is more; for `vegas` 1000 */
+  /**
+   * The highest concurrency limit that the algorithm may choose.
+   *
+   * @defaultValue 200 (1000 for `vegas`), or `initial` if that is more
+   */
   readonly max?: number;
 }
 
@@ -43,13 +47,19 @@ function isIdle(limit: number, { inFlight }: ConcurrencySample): boolean {
 
 /** Options of {@link aimd}. */
 export interface AimdOptions extends LimitRange {
-  /** Calls that take longer on average count as dropped. @defaultValue 5000 */
+  /**
+   * If the average duration of the calls in a window exceeds this many milliseconds, the limit is lowered, as it is
+   * after a dropped call.
+   *
+   * @defaultValue 5000
+   */
   readonly timeoutMs?: number;
 }
 
 /**
- * Additive increase, multiplicative decrease: raises the limit by one after each good window, and lowers it by a tenth
- * after a window with drops. Use it for servers that refuse calls when overloaded.
+ * Additive increase, multiplicative decrease: lowers the concurrency limit by 10 % after a window in which a call was
+ * dropped (refused or timed out). After any other window that used at least half of the limit, it raises the limit by
+ * one. Use it for servers that refuse calls when overloaded.
  */
 export function aimd(options: AimdOptions = {}): ConcurrencyAlgorithm {
   const { initial, min, max } = checkRange(checkOptions('options', options));
@@ -74,8 +84,8 @@ export type Gradient2Options = LimitRange;
 const LONG = 600;
 
 /**
- * Compares recent latency with its long-term average, and lowers the limit while latency grows. It also reacts to
- * drops. Use it for servers whose calls vary in duration.
+ * Compares recent latency with its long-term average, and lowers the concurrency limit while latency grows. It also
+ * lowers the limit when calls are refused or time out. Use it for servers whose calls vary in duration.
  */
 export function gradient2(options: Gradient2Options = {}): ConcurrencyAlgorithm {
   const { initial, min, max } = checkRange(checkOptions('options', options));

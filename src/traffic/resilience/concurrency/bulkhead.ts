@@ -42,7 +42,10 @@ export class Bulkhead implements Policy {
     this.#maxPerKey = checkNumber('maxPerKey', maxPerKey, { min: 1 });
   }
 
-  /** Starts a call if there is room. If it returns true, end the call with {@link Bulkhead.leave}. */
+  /**
+   * Starts a call if `maxConcurrent` and `maxPerKey` allow it. If this method returns true, end the call with
+   * {@link Bulkhead.leave}.
+   */
   enter(key = ''): boolean {
     const ofKey = this.#perKey.get(key) ?? 0;
     if (this.#inFlight >= this.#maxConcurrent || ofKey >= this.#maxPerKey) {
@@ -54,7 +57,7 @@ export class Bulkhead implements Policy {
     return true;
   }
 
-  /** Ends a call. Does nothing when the key has none. */
+  /** Ends a call. Does nothing if the key has no open call. */
   leave(key = ''): void {
     const left = (this.#perKey.get(key) ?? 0) - 1;
     if (left < 0) return;
@@ -64,9 +67,10 @@ export class Bulkhead implements Policy {
   }
 
   /**
-   * Runs a task if there is room.
+   * Runs a task if `maxConcurrent` and `maxPerKey` allow another call.
    *
-   * @throws OverloadedError; what the task throws
+   * @throws OverloadedError if one of these limits is reached
+   * @throws any error that the task throws
    */
   async run<T>(task: Task<T>, options?: CallOptions): Promise<T> {
     const signal = signalOf(options);

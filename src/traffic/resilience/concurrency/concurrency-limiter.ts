@@ -11,7 +11,11 @@ import { gradient2, type ConcurrencyAlgorithm } from './algorithm.js';
 
 /** Options of {@link ConcurrencyLimiter}. */
 export interface ConcurrencyLimiterOptions {
-  /** `aimd()`, `vegas()` or `gradient2()`, one for each limiter. @defaultValue `gradient2()` */
+  /**
+   * The algorithm that adjusts the limit: `aimd()`, `vegas()` or `gradient2()`. Create a separate one for each limiter.
+   *
+   * @defaultValue `gradient2()`
+   */
   readonly algorithm?: ConcurrencyAlgorithm;
   /** The minimum time between adjustments of the limit, in milliseconds. @defaultValue 1000 */
   readonly windowMs?: number;
@@ -20,8 +24,8 @@ export interface ConcurrencyLimiterOptions {
   /**
    * Whether an error means that the server is overloaded.
    *
-   * @defaultValue errors with code `timeout` or `overloaded`, HTTP status 503 or 504, and calls that were given up
-   * because the time was up
+   * @defaultValue a function that returns true for the codes `timeout` and `overloaded`, for HTTP status 503 or 504,
+   * and for calls that were aborted by a timeout
    */
   readonly isDrop?: (error: unknown, signal: AbortSignal | undefined) => boolean;
   /** @defaultValue `systemClock` */
@@ -72,7 +76,10 @@ export class ConcurrencyLimiter implements Policy {
     this.#clock = checkClock(options.clock);
   }
 
-  /** Starts a call if there is room. If it returns true, end the call with {@link ConcurrencyLimiter.leave}. */
+  /**
+   * Starts a call if the current limit allows it. If this method returns true, end the call with
+   * {@link ConcurrencyLimiter.leave}.
+   */
   enter(): boolean {
     if (this.#inFlight + 1 > Math.max(1, this.#algorithm.limit)) {
       this.#refused++;
@@ -86,7 +93,7 @@ export class ConcurrencyLimiter implements Policy {
   /**
    * Ends a call.
    *
-   * @param rttMs - how long the call took
+   * @param rttMs - how long the call took, in milliseconds
    * @param result - `ignored` if the duration is meaningless, as for a call that failed at once
    */
   leave(rttMs: number, result: 'succeeded' | 'dropped' | 'ignored', now = this.#clock.now()): void {
@@ -100,9 +107,10 @@ export class ConcurrencyLimiter implements Policy {
   }
 
   /**
-   * Runs a task if there is room.
+   * Runs a task if the current limit allows another call.
    *
-   * @throws OverloadedError; what the task throws
+   * @throws OverloadedError if the limit is reached
+   * @throws any error that the task throws
    */
   async run<T>(task: Task<T>, options?: CallOptions): Promise<T> {
     const signal = signalOf(options);

@@ -13,23 +13,23 @@ import type { CallOptions, Policy, Task } from '../policy.js';
 export interface DividedRateLimiterOptions extends Omit<RateLimiterOptions, 'algorithm'>, ReportOptions {
   /** The initial number of members that share the limit. Change it with `setMembers`. @defaultValue 1 */
   readonly members?: number;
-  /** The maximum number of members. @defaultValue 1000 */
+  /** The highest member count that `members` and `setMembers` accept. @defaultValue 1000 */
   readonly maxMembers?: number;
 }
 
 export const DIVIDED_KEYS = 'limit windowMs burst maxKeys clock members maxMembers onError log';
 
 /**
- * Splits a rate limit evenly among the members of a fleet. It makes no network requests, so it works during any outage.
- * Use it when a load balancer spreads calls evenly: a member that gets more calls than others refuses some even though
- * the fleet is below the limit.
+ * Splits a rate limit evenly among several processes, called members. It makes no network requests, so it works during
+ * any outage. Use it when a load balancer spreads calls evenly: a member that gets more calls than others refuses some
+ * even though all members together are below the limit.
  *
  * Tell each member how many members there are, for example from a registry of `quorate/coordination`: `for await (const
  * list of registry.watch('api')) limiter.setMembers(list.length)`.
  *
- * A member keeps its old share until it learns of a change: 4 members that each assume 3 allow 4/3 of the limit. With
- * more members than `burst`, each still has a burst of one call. A call that costs more than the member's share passes
- * only if the whole share is unused, and later calls then wait longer.
+ * A member keeps its old share until it learns of a change. For example, if 4 members each assume that there are 3,
+ * together they allow 4/3 of the limit. With more members than `burst`, each still has a burst of one call. A call that
+ * costs more than the member's share passes only if the whole share is unused, and later calls then wait longer.
  */
 export class DividedRateLimiter implements Policy {
   readonly kind = 'rate-limit';
@@ -81,7 +81,9 @@ export class DividedRateLimiter implements Policy {
     return { ...this.#limiter.look(key, now, calls), limit: this.#share.burst };
   }
 
-  /** Runs a task if a call of `key` may pass. Rejects as `RateLimiter.run` does. */
+  /**
+   * Runs a task if this member's share of the limit allows another call for `key`. Rejects as `RateLimiter.run` does.
+   */
   run<T>(task: Task<T>, options?: CallOptions): Promise<T> {
     return this.#limiter.run(task, options);
   }

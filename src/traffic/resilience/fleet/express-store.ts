@@ -11,11 +11,13 @@ export interface ExpressRateLimitHits {
 
 /** The option `store` of `express-rate-limit`, which calls these methods. */
 export interface ExpressRateLimitStore {
-  /** Separates the keys of different limits that apply to the same request. */
+  /** The key prefix, which separates the keys of different limits that apply to the same request. */
   readonly prefix: string;
   /**
-   * Called by the middleware with its options. @throws InvalidOptionError if `limit` or `windowMs` differs from the
-   * limiter's, which applies nevertheless
+   * Called by the middleware with its options.
+   *
+   * @throws InvalidOptionError if `limit` or `windowMs` differs between the middleware and the limiter. The limiter's
+   * values apply in any case
    */
   init(options: { readonly limit: unknown; readonly windowMs: number }): void;
   /** Counts a request, if it is allowed. */

@@ -12,7 +12,7 @@ import {
   type SharedRateLimiterStatus,
 } from './shared-rate-limiter.js';
 
-/** The part of a Redis client that the limiter needs. `ioredis` fits. */
+/** The part of a Redis client that the limiter needs. An `ioredis` client implements it. */
 export interface ScriptClient {
   /** Runs a Lua script. The first `keyCount` of `args` are the keys. */
   eval(script: string, keyCount: number, ...args: (string | number)[]): Promise<unknown>;
@@ -28,18 +28,18 @@ export interface NodeRedisClient {
 
 /** Options of {@link RedisRateLimiter}. */
 export interface RedisRateLimiterOptions extends SharedRateLimiterOptions {
-  /** A client or cluster of `ioredis` or `redis`, or an object with the `eval` of `ioredis`. */
+  /** A client or cluster of `ioredis` or `redis`, or an object with an `eval` method like that of `ioredis`. */
   readonly redis: ScriptClient | NodeRedisClient;
   /**
-   * The prefix of the keys in Redis. It is followed by the name, the rule and the caller's key. If you set it without
-   * `name`, the caller's key follows directly, so each limit needs its own prefix.
+   * The prefix of the keys in Redis. The limiter appends its `name`, its limit settings and the caller's key. If you
+   * set `keyPrefix` without `name`, only the caller's key is appended, so each limit needs its own prefix.
    *
    * @defaultValue `'quorate:limit:'`
    */
   readonly keyPrefix?: string;
   /**
-   * How many keys one script may have. Set 1 behind a proxy that sends a script to the server of its first key, such as twemproxy.
-   * Redis Cluster is recognized.
+   * The maximum number of keys that one Lua script checks. Set it to 1 behind a proxy that sends a script to the server
+   * of its first key, such as twemproxy. With Redis Cluster, the limiter switches to 1 automatically.
    *
    * @defaultValue 32
    */
@@ -62,8 +62,8 @@ export class RedisRateLimiter extends SharedRateLimiter {
   }
 
   /**
-   * Works like {@link SharedRateLimiter.consume}. Calls in the same turn of the event loop share a script; in a
-   * cluster, each key needs its own.
+   * Works like {@link SharedRateLimiter.consume}. Calls in the same turn of the event loop are sent to Redis in one Lua
+   * script. With Redis Cluster, one script is sent per key.
    */
   override consume(key?: string, calls?: number): Promise<RateLimitResult> {
     return super.consume(key, calls);

@@ -15,7 +15,8 @@ import type { LimitStore } from './limit-store.js';
 /** The options that `RedisRateLimiter` and `SqlRateLimiter` share. */
 export interface SharedRateLimiterOptions extends DividedRateLimiterOptions {
   /**
-   * Limiters share their counts if they have the same name, `limit`, `windowMs` and `burst`. Up to 64 letters, digits and `_./-`.
+   * The name of the limit. Limiters share their counts if they have the same name, `limit`, `windowMs` and `burst`. The
+   * name may have up to 64 letters, digits and `_./-`.
    *
    * @defaultValue `'default'`
    */
@@ -55,13 +56,14 @@ const REMEMBER_MS = 1000;
 const [UNTIL, FULL_AT] = [0, 1];
 
 /**
- * The base of `RedisRateLimiter` and `SqlRateLimiter`: a rate limit that a fleet shares through a store. It is exact
- * however calls are spread. Calls in the same turn of the event loop share one request. A key over its limit is refused
- * locally for up to a second. There is nothing to close.
+ * The base of `RedisRateLimiter` and `SqlRateLimiter`: a rate limit that several processes (members) share through
+ * Redis or a database (the store). The limit is exact however calls are spread among the members. Calls in the same
+ * turn of the event loop share one request to the store. A key over its limit is refused locally for up to a second.
+ * There is nothing to close.
  *
  * While the store is unavailable, each member allows its share, like `DividedRateLimiter`. If `members` is correct, the
- * fleet keeps to the limit. In the window in which the outage starts, up to twice the limit may pass, because members
- * do not know the store's counts. The start of each outage is reported.
+ * members together stay within the limit. In the window in which the outage starts, up to twice the limit may pass,
+ * because members do not know the store's counts. The start of each outage is reported.
  *
  * @group Inner
  */
@@ -118,8 +120,9 @@ export abstract class SharedRateLimiter implements Policy {
   /**
    * Checks whether the calls are allowed, and counts them if so. Also returns the remaining quota and its HTTP headers.
    *
-   * @throws RefusedError with code `limit-unavailable` while the store is unavailable, with `whenAway: 'refuse'`
-   * @throws OverloadedError when 10,000 calls with different keys or costs wait for a database; InvalidOptionError
+   * @throws RefusedError with code `limit-unavailable` if the store is unavailable and `whenAway` is `'refuse'`
+   * @throws OverloadedError if 10,000 calls with different keys or costs are already waiting for the database
+   * @throws InvalidOptionError if `calls` is invalid or more than `burst`
    */
   consume(key = '', calls = 1): Promise<RateLimitResult> {
     return this.#consume(key, calls);
@@ -143,7 +146,8 @@ export abstract class SharedRateLimiter implements Policy {
    * Refunds calls that were allowed, for instance because they failed. While the store is unavailable, the refund
    * applies only to this member.
    *
-   * @throws OverloadedError, InvalidOptionError
+   * @throws OverloadedError if too many calls are already waiting for the database
+   * @throws InvalidOptionError if `calls` is invalid
    */
   async refund(key = '', calls = 1): Promise<void> {
     checkNumber('calls', calls, { min: 0 });
@@ -158,9 +162,10 @@ export abstract class SharedRateLimiter implements Policy {
   }
 
   /**
-   * Runs a task if a call of `key` may pass.
+   * Runs a task if the rate limit allows another call for `key`.
    *
-   * @throws RefusedError with code `rate-limited`, and as {@link SharedRateLimiter.consume}; what the task throws
+   * @throws RefusedError with code `rate-limited` if the key is over its limit
+   * @throws the errors of {@link SharedRateLimiter.consume}, and any error that the task throws
    */
   async run<T>(task: Task<T>, options?: CallOptions): Promise<T> {
     const signal = signalOf(options);

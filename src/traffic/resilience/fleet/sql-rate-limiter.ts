@@ -35,7 +35,7 @@ export class SqlRateLimiter extends SharedRateLimiter {
     return this.#table.schema;
   }
 
-  /** Creates the table unless it is there. */
+  /** Creates the table if it does not exist. */
   createTable(): Promise<void> {
     return this.#table.create();
   }

@@ -15,9 +15,9 @@ export interface RateRule {
 export interface LimitAlgorithm {
   /** How many elements of `numbers` the state of one key takes. */
   readonly width: number;
-  /** A key without calls for this long has its whole limit again, and can be forgotten. */
+  /** After this many milliseconds without calls, a key has its whole limit again, and its state can be dropped. */
   readonly keepMs: number;
-  /** How long to wait until calls may pass; 0 when they may now. */
+  /** Milliseconds until the given number of calls may pass; 0 if they may pass now. */
   waitMs(numbers: Float64Array, at: number, calls: number, now: number): number;
   /** Counts calls that pass. */
   count(numbers: Float64Array, at: number, calls: number, now: number): void;

@@ -12,15 +12,22 @@ export interface LeakyQueueOptions {
   /** How many calls of a key pass in `windowMs`, evenly spread. */
   readonly limit: number;
   readonly windowMs: number;
-  /** A call that would have to wait longer is refused at once. */
+  /**
+   * The longest time that a call may wait in the queue, in milliseconds. A call that would have to wait longer is
+   * refused at once.
+   */
   readonly maxWaitMs: number;
   /**
    * The maximum number of waiting calls, across all keys.
    *
-   * @defaultValue the calls that one key may make in `maxWaitMs`, but from 1000 to 100000
+   * @defaultValue the number of calls that one key may make in `maxWaitMs`, but at least 1000 and at most 100000
    */
   readonly maxQueued?: number;
-  /** How many keys are kept. @defaultValue 1000000 */
+  /**
+   * The maximum number of keys whose pace is tracked. Beyond it, the least recently used keys are forgotten.
+   *
+   * @defaultValue 1000000
+   */
   readonly maxKeys?: number;
   /** @defaultValue `systemClock` */
   readonly clock?: Clock;
@@ -39,7 +46,7 @@ const LATE_MS = 20;
 /**
  * A leaky bucket that queues calls and releases those of each key at an even pace. Use it for a service that must not
  * get bursts, such as a third-party API. Queueing adds latency, so use `RateLimiter` if the caller can retry. Calls
- * that become due between two timer ticks pass together, at most 20 ms worth.
+ * that become due between two timer ticks are released together, but no more than the rate allows in 20 ms.
  *
  * O(1) per call, with one timer for all calls.
  */
@@ -81,10 +88,13 @@ export class LeakyQueue implements Policy, AsyncDisposable {
   }
 
   /**
-   * Runs a task when it is its turn.
+   * Waits in the queue of `key`, and then runs the task.
    *
-   * @throws RefusedError with code `rate-limited` when it would wait for too long; OverloadedError, ClosedError, the reason of the signal;
-   * what the task throws
+   * @throws RefusedError with code `rate-limited` if the call would wait longer than `maxWaitMs`
+   * @throws OverloadedError if `maxQueued` calls are already waiting
+   * @throws ClosedError if the queue is closed
+   * @throws the signal's reason if the signal aborts
+   * @throws any error that the task throws
    */
   async run<T>(task: Task<T>, options?: CallOptions): Promise<T> {
     const signal = signalOf(options);

@@ -15,7 +15,11 @@ export interface RateLimiterOptions {
   readonly windowMs: number;
   /** How many calls may pass at once. `slidingCounter` and `slidingLog` always allow `limit`. @defaultValue `limit` */
   readonly burst?: number;
-  /** `gcra`, `slidingCounter`, `slidingLog`, or your own. @defaultValue `gcra`: exact, and one number a key */
+  /**
+   * The algorithm that counts calls: `gcra`, `slidingCounter`, `slidingLog`, or your own.
+   *
+   * @defaultValue `gcra`, which is exact and stores one number per key
+   */
   readonly algorithm?: (rule: RateRule) => LimitAlgorithm;
   /**
    * The maximum number of keys. Beyond it, the least recently used keys are forgotten and get their full limit again.
@@ -31,7 +35,7 @@ export interface RateLimiterOptions {
 export interface RateLimiterStatus {
   readonly allowed: number;
   readonly refused: number;
-  /** How many keys are stored. Some keys may be counted twice. */
+  /** An upper bound on the number of stored keys: a key may be counted twice. */
   readonly keys: number;
   /** How many keys were forgotten because there were more than `maxKeys`. */
   readonly forgotten: number;
@@ -74,7 +78,7 @@ export class RateLimiter implements Policy {
    *
    * O(keys), and O(1) when the limit is the same as before.
    *
-   * @throws InvalidOptionError, and then changes nothing
+   * @throws InvalidOptionError if an option is invalid; the limit then stays unchanged
    */
   setLimit(options: Pick<RateLimiterOptions, 'limit' | 'windowMs' | 'burst'>): void {
     checkOptionKeys('setLimit', options, 'limit windowMs burst');
@@ -106,7 +110,7 @@ export class RateLimiter implements Policy {
    *
    * @param calls - the cost, for example the number of calls in a batch
    * @param now - the clock's current time, if you already have it
-   * @throws InvalidOptionError if the cost is too high ever to pass
+   * @throws InvalidOptionError if `calls` is negative, or is more than `burst` and so could never be allowed
    */
   allow(key = '', calls = 1, now = this.#clock.now()): boolean {
     const { burst } = this.#rule;
@@ -145,9 +149,10 @@ export class RateLimiter implements Policy {
   }
 
   /**
-   * Runs a task if a call of `key` may pass.
+   * Runs a task if the rate limit allows another call for `key`.
    *
-   * @throws RefusedError with code `rate-limited`; what the task throws
+   * @throws RefusedError with code `rate-limited` if the key is over its limit
+   * @throws any error that the task throws
    */
   async run<T>(task: Task<T>, options?: CallOptions): Promise<T> {
     const signal = signalOf(options);

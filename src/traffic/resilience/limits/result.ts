@@ -1,23 +1,24 @@
 /** The remaining quota of a key. */
 export interface RateLimitState {
-  /** How many calls may pass at once, at most. */
+  /** The maximum number of calls that may pass at once (the burst size). */
   readonly limit: number;
   /** How many calls may pass now. */
   readonly remaining: number;
   /** Milliseconds until `limit` calls may pass again. */
   readonly resetMs: number;
-  /** How long to wait for the next call; 0 when it may pass now. */
+  /** Milliseconds until the next call may pass; 0 when it may pass now. */
   readonly retryAfterMs: number;
 }
 
-/** What `consume` of each rate limiter returns: the verdict, and what is left after it. */
+/** What `consume` of each rate limiter returns: whether the call is allowed, and the remaining quota. */
 export interface RateLimitResult extends RateLimitState {
   readonly allowed: boolean;
-  /** How long to wait until the refused calls may pass; 0 when they were allowed. */
+  /** Milliseconds until the refused calls may pass; 0 when they were allowed. */
   readonly retryAfterMs: number;
   /**
-   * For the HTTP answer: `RateLimit` and `RateLimit-Policy` of the IETF draft, the older `RateLimit-Limit`, `RateLimit-Remaining`
-   * and `RateLimit-Reset`, and after a refusal `Retry-After`. Times are whole seconds, rounded up.
+   * The headers for the HTTP response: `RateLimit` and `RateLimit-Policy` of the IETF draft, the older
+   * `RateLimit-Limit`, `RateLimit-Remaining` and `RateLimit-Reset`, and after a refusal `Retry-After`. Times are whole
+   * seconds, rounded up.
    */
   readonly headers: Record<string, string>;
 }

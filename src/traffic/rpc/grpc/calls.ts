@@ -64,7 +64,7 @@ export class Calls {
     void call.answer(server, deadline).then(() => this.#running--);
   }
 
-  /** Ends all calls, whatever their handlers do. */
+  /** Ends all open calls, even if their handlers are still running. */
   close(reason: QuorateError): void {
     this.#deadlines.close();
     for (const call of this.#open) call.end(reason);

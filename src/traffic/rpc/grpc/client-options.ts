@@ -15,7 +15,7 @@ export interface GrpcClientOptions extends Omit<RpcClientOptions, 'transport' | 
   /**
    * Turns TLS on. `{}` trusts the system's certificate authorities; add `cert` and `key` for mutual TLS.
    *
-   * @defaultValue none: plain text
+   * @defaultValue none: connections are not encrypted
    */
   readonly tls?: GrpcTlsOptions | undefined;
   /**
@@ -53,7 +53,7 @@ export interface GrpcClientOptions extends Omit<RpcClientOptions, 'transport' | 
   /**
    * The timeout for connecting, including the TLS and HTTP/2 handshakes, in milliseconds.
    *
-   * @defaultValue 3000, which leaves a call time to try another server
+   * @defaultValue 3000, so that a call still has time to try another server
    */
   readonly connectTimeoutMs?: number;
   /**
@@ -63,13 +63,18 @@ export interface GrpcClientOptions extends Omit<RpcClientOptions, 'transport' | 
    * @defaultValue 300000: the shortest interval that servers in Go, Java and C++ accept by default
    */
   readonly keepAliveMs?: number;
-  /** How long a server has to answer a ping, in milliseconds. Then its calls fail with `connection-lost`. @defaultValue 20000 */
+  /**
+   * How long a server has to answer a ping, in milliseconds. If no answer comes in time, the calls on that connection
+   * fail with `connection-lost`.
+   *
+   * @defaultValue 20000
+   */
   readonly keepAliveTimeoutMs?: number;
   /**
    * Called when a source of `servers` fails or gives an invalid list, when a server stays unreachable, and when a
    * server answers `too_many_pings`.
    *
-   * @defaultValue `log` gets it
+   * @defaultValue none: the errors go to `log`
    */
   readonly onError?: ((error: unknown) => void) | undefined;
 }

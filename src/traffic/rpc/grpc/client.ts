@@ -21,7 +21,7 @@ import type { GrpcTlsOptions } from './tls.js';
 
 /** The state and counts of a {@link GrpcClient}. */
 export interface GrpcClientStatus {
-  /** `closed` once `close` was called. */
+  /** The state of the client: `open`, or `closed` once `close` is called. */
   readonly state: 'open' | 'closed';
   /** The number of open calls, including those that wait for a connection. */
   readonly calls: number;

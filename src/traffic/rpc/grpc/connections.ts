@@ -5,7 +5,10 @@ import { Connection, type ConnectionOptions } from './connection.js';
 /** The state of a client's connection to one server. */
 export interface GrpcConnectionStatus {
   readonly address: string;
-  /** `idle` until a call needs the server. `failing` after a failed connection, until a new one is ready. */
+  /**
+   * The state of the connection. It is `idle` until a call needs the server. After a connection fails, it is `failing`
+   * until a new connection is ready.
+   */
   readonly state: 'idle' | 'connecting' | 'ready' | 'failing';
   /** The last error, if the state is `failing`. */
   readonly error?: QuorateError;

@@ -17,7 +17,7 @@ import { sendEach } from '../streams/send-each.js';
 import { codecTypeOf, grpcTypeOf, MAX_DETAIL_BYTES, statusFields } from './fields.js';
 import { ENCODINGS, framed, IncomingMessages, writeMessage } from './messages.js';
 
-/** What the calls of a server share. */
+/** The settings and functions that all calls of a gRPC server share. */
 export interface CallSettings {
   readonly maxMessageBytes: number;
   readonly compresses: boolean;

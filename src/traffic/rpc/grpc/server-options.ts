@@ -12,13 +12,17 @@ import { checkGrpcTls, type GrpcTlsOptions, type TlsContext } from './tls.js';
 export interface GrpcServerOptions extends ReportOptions {
   /** The address to listen on, such as `{ host: '0.0.0.0', port: 50051 }`. Port 0 picks a free port. */
   readonly listen: HostPort;
-  /** The server's certificate and key. With `ca`, clients need a certificate too. @defaultValue none: plain text */
+  /**
+   * The server's certificate and key. With `ca`, clients need a certificate too.
+   *
+   * @defaultValue none: connections are not encrypted
+   */
   readonly tls?: GrpcTlsOptions | undefined;
   /**
    * Handles all non-gRPC requests on the same port, over HTTP/1.1 or HTTP/2. Pass `httpHandler(server)` to serve
    * Connect.
    *
-   * @defaultValue such requests get status 415
+   * @defaultValue none: non-gRPC requests get status 415
    */
   readonly http?: FetchHandler | undefined;
   /**
@@ -45,7 +49,12 @@ export interface GrpcServerOptions extends ReportOptions {
   readonly reflection?: boolean;
   /** The interval between pings to a client, in milliseconds; `Infinity` disables pings. @defaultValue 60000 */
   readonly keepAliveMs?: number;
-  /** How long a client has to answer a ping, in milliseconds. Then its calls are cancelled. @defaultValue 20000 */
+  /**
+   * How long a client has to answer a ping, in milliseconds. If no answer comes in time, that client's calls are
+   * cancelled.
+   *
+   * @defaultValue 20000
+   */
   readonly keepAliveTimeoutMs?: number;
   /**
    * How long `close` keeps accepting calls while health checks report `NOT_SERVING`, in milliseconds. Set it to the
@@ -55,7 +64,8 @@ export interface GrpcServerOptions extends ReportOptions {
    */
   readonly delayMs?: number;
   /**
-   * How long open calls get to finish after `delayMs`, in milliseconds. Then they end with `UNAVAILABLE`.
+   * How long open calls get to finish after `delayMs`, in milliseconds. Calls that are still open after that end with
+   * the status `UNAVAILABLE`.
    *
    * @defaultValue 10000
    */

@@ -21,7 +21,7 @@ import { checkGrpcTls, type GrpcTlsOptions } from './tls.js';
 
 /** The state and counts of a {@link GrpcServer}. */
 export interface GrpcServerStatus {
-  /** `closing` once `close` was called. */
+  /** The state of the server: `open`, then `closing` once `close` is called, and finally `closed`. */
   readonly state: 'open' | 'closing' | 'closed';
   /** The number of open connections, including idle ones. */
   readonly connections: number;
@@ -108,7 +108,10 @@ export class GrpcServer implements AsyncDisposable {
     return formatAddress(this.#settings.listen.host, this.#port);
   }
 
-  /** Aborts when the server stops accepting connections. End your streams then, or they are cut after `timeoutMs`. */
+  /**
+   * A signal that aborts when the server stops accepting connections. End your streams then, or they are closed by
+   * force after `timeoutMs`.
+   */
   get signal(): AbortSignal {
     return this.#stopped.signal;
   }
@@ -187,7 +190,8 @@ function notGrpc(): Response {
  * support Protobuf. All methods support `application/grpc+json` and `application/grpc+msgpack`.
  *
  * @throws InvalidOptionError
- * @throws QuorateError with code `address-in-use` or `address-unavailable`
+ * @throws QuorateError with code `address-in-use` if another process listens on the address, or `address-unavailable`
+ * if this process cannot listen on it
  */
 export async function openGrpcServer(server: RpcServer, options: GrpcServerOptions): Promise<GrpcServer> {
   if (!(server instanceof RpcServer)) throw new InvalidOptionError('server', server, 'a result of rpcServer()');

@@ -29,19 +29,22 @@ import {
 
 /** What {@link httpClient} takes. */
 export interface HttpClientOptions {
-  /** Sends a request to a path. Pass the `fetch` of `balancedFetch({ servers })` to get balancing and retries. */
+  /**
+   * The function that sends each request. It gets a path, not a full URL. Pass the `fetch` of
+   * `balancedFetch({ servers })` to get balancing and retries.
+   */
   readonly fetch: Fetch;
   /** The path prefix under which the server is mounted, such as `/api`. @defaultValue `''` */
   readonly prefix?: string;
   /** Wraps each call. The first middleware is the outermost. @defaultValue none */
   readonly middleware?: Iterable<Middleware<OutgoingCall>>;
-  /** How long a call may take, in milliseconds, unless it or its method says otherwise. @defaultValue 5000 */
+  /** How long a call may take, in milliseconds, unless the call or its method sets a timeout. @defaultValue 5000 */
   readonly timeoutMs?: number;
   /** The content type of the values. Only MessagePack can carry bytes. @defaultValue `'application/json'` */
   readonly type?: 'application/json' | 'application/msgpack';
   /**
-   * Other codecs in order of preference, such as `protobufCodec(root)`. If the server or method supports none, `type`
-   * is used.
+   * Codecs in order of preference, such as `protobufCodec(root)`. If the server or the method supports none of them,
+   * the call uses the content type in the option `type`.
    *
    * @defaultValue none
    */

@@ -12,11 +12,17 @@ import {
 export interface ContentRule<Group> {
   /** The host without its port: `shop.example`, or `*.example` for all subdomains. */
   readonly host?: string;
-  /** A path prefix, such as `/v2/`. `/café/` also matches `/caf%C3%A9/` and `/a/../café/`. */
+  /**
+   * A path prefix, such as `/v2/`. Paths are normalized first, so the prefix `/café/` also matches `/caf%C3%A9/` and
+   * `/a/../café/`.
+   */
   readonly path?: string;
-  /** Headers by name. Each value must match exactly. */
+  /** The headers that the request must have, by name. Each value must match exactly. */
   readonly headers?: Readonly<Record<string, string>>;
-  /** Matches if the client prefers this language among those in the rules. `de` also matches `de-CH`. */
+  /**
+   * A language tag. The rule matches if the request's `Accept-Language` ranks this language highest among the languages
+   * of all rules. `de` also matches `de-CH`.
+   */
   readonly language?: string;
   /** The value to return on a match, such as a `reverseProxy`, a `balancedFetch` or a client. */
   readonly group: Group;

@@ -30,13 +30,13 @@ export interface HttpHandlerOptions extends LogOptions {
   readonly prefix?: string;
   /** The maximum size of a body, or of one item of a stream, in bytes. @defaultValue 8 MiB, as for messages over TCP */
   readonly maxBodyBytes?: number;
-  /** The header field `WWW-Authenticate` of answers with status 401. @defaultValue `'Bearer'` */
+  /** The value of the `WWW-Authenticate` header in responses with status 401. @defaultValue `'Bearer'` */
   readonly challenge?: string;
   /**
    * Called when the handler cannot read a request because of a server-side mistake, as when a framework has already
    * read the body. Errors of calls go to the `onError` of the server.
    *
-   * @defaultValue `log` gets it
+   * @defaultValue none: the errors go to `log`
    */
   readonly onError?: ((error: unknown) => void) | undefined;
 }

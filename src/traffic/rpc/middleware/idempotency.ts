@@ -21,7 +21,7 @@ export interface IdempotencyKeysOptions {
   /**
    * Returns the owner of a key. Calls of different owners never share an answer, even with the same key.
    *
-   * @defaultValue the calling node together with its `authorization` metadata
+   * @defaultValue a function that combines the id of the calling node with the call's `authorization` metadata
    */
   readonly owner?: (context: CallContext) => string;
   /** @defaultValue `systemClock` */

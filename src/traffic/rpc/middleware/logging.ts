@@ -31,7 +31,7 @@ export interface LoggingOptions {
  * Middleware that logs each call when it ends, on servers and clients. Records omit inputs, outputs and all metadata
  * except the trace, since these may hold secrets.
  *
- * @param write - for instance `(record) => logger.info(record)`
+ * @param write - the function that gets each record, for instance `(record) => logger.info(record)`
  */
 export function logging(write: (record: CallRecord) => void, options: LoggingOptions = {}): CommonMiddleware {
   checkFunction('write', write);

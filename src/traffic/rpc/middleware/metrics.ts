@@ -14,7 +14,9 @@ export interface MethodMetrics {
   readonly errors: Readonly<Record<string, number>>;
   /** The total duration of all ended calls, in milliseconds. */
   readonly totalMs: number;
-  /** How many calls took at most each duration in {@link DURATIONS_MS}. */
+  /**
+   * A cumulative histogram: for each duration in {@link DURATIONS_MS}, the number of calls that took at most that long.
+   */
   readonly within: readonly number[];
 }
 

@@ -9,14 +9,14 @@ import { formatTraceparent, randomId, takeParent, type TraceContext } from '../t
 export interface Span extends TraceContext {
   /** The name of the span: `service/method`. */
   readonly name: string;
-  /** The span of the caller; `null` for the first one of a trace. */
+  /** The id of the caller's span; `null` for the first span of a trace. */
   readonly parentId: string | null;
   /** When the call began, in milliseconds since the Unix epoch. */
   readonly startMs: number;
   readonly durationMs: number;
-  /** What the call was rejected with; `undefined` when it was answered. */
+  /** The error with which the call was rejected; `undefined` if the call succeeded. */
   readonly error: unknown;
-  /** The code of the error that the caller got. Absent when the call was answered. */
+  /** The code of the error that the caller got. Absent if the call succeeded. */
   readonly code?: string;
   /** The message of `error`, since JSON omits it from an `Error`. */
   readonly message?: string;
@@ -26,7 +26,11 @@ export interface Span extends TraceContext {
 export interface TracingOptions {
   /** Called at the end of each call whose trace is recorded. @defaultValue none: the trace is only passed on */
   readonly onSpan?: (span: Span) => void;
-  /** Whether a trace that begins here is recorded. @defaultValue always true */
+  /**
+   * Decides whether to record a new trace. It is called only for calls that do not continue a trace.
+   *
+   * @defaultValue a function that always returns true
+   */
   readonly isSampled?: (call: Call) => boolean;
   /** The source of random ids: uniform in [0, 1). @defaultValue `systemRandom` */
   readonly random?: () => number;
@@ -35,8 +39,8 @@ export interface TracingOptions {
 }
 
 /**
- * Middleware that traces calls with the metadata `traceparent` (W3C Trace Context), on servers and clients. A call made
- * `within` a context continues that context's trace.
+ * Middleware that traces calls with the metadata `traceparent` (W3C Trace Context), on servers and clients. A call that
+ * passes a handler's context as the option `within` continues that context's trace.
  */
 export function tracing(options: TracingOptions = {}): CommonMiddleware {
   const { onSpan, isSampled = () => true, random = systemRandom } = checkOptions('options', options);

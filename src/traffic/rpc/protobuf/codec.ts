@@ -39,11 +39,12 @@ export interface ProtobufOptions {
  * for a service made by `defineService`.
  *
  * Services and methods are matched by name, and the file may capitalize the first letter: `stock/reserve` matches
- * `rpc Reserve` in `service Stock`. If several packages have that service, the first is used with a warning; give your
- * service its full name to choose. Methods that are not in the file keep using JSON or MessagePack.
+ * `rpc Reserve` in `service Stock`. If several packages have that service, the first is used with a warning. To choose
+ * another, include the package in the name of your service. Methods that are not in the file keep using JSON or
+ * MessagePack.
  *
- * Handlers and clients get plain objects: enums are strings, and the option `int64` sets the type of 64-bit integers.
- * If encoding would change a value, it is rejected with the code `not-encodable` and the path of its field.
+ * Handlers and clients get plain objects: enums are strings, and the option `int64` sets the type of 64-bit integers. A
+ * value that would be changed by encoding is rejected with the code `not-encodable` and the path of its field.
  *
  * @throws InvalidOptionError
  */

@@ -38,8 +38,8 @@ export interface ProtobufServiceOptions<M extends Methods> extends ProtobufOptio
 
 /**
  * Defines a service from a `.proto` file that `protobufjs` 8 has parsed. Method names are in lower camel case. A method
- * with an `idempotency_level` is idempotent. Servers and clients use Protobuf for this service without the option
- * `codecs`.
+ * with an `idempotency_level` is idempotent. Servers and clients use Protobuf for this service automatically: you do
+ * not need the option `codecs`.
  *
  * Values have the same form as with {@link protobufCodec}, except that an unset optional field is always missing, even
  * in proto2 and editions.

@@ -31,7 +31,7 @@ export type LinkMessage =
   /** There were so many items, and no more come. */
   | { readonly id: number; readonly end: number };
 
-/** What all links of a transport have in common. */
+/** The channel, clock and codec that the links of a transport use. */
 export interface LinkOptions {
   readonly channel: Channel;
   readonly clock: Clock;
@@ -62,8 +62,8 @@ export class Link implements ServedStreams {
   #wakeReader: () => void = () => {};
 
   /**
-   * @param credit - how much this end may send before the other end grants more; `allowed` is how much the other end
-   * may send
+   * @param credit - how many bytes this end may send before the other end grants more; `allowed` is how many bytes the
+   * other end may send
    */
   constructor(
     id: number,
@@ -78,7 +78,12 @@ export class Link implements ServedStreams {
     this.#allowed = allowed;
   }
 
-  /** Sends an item when there is room. @throws what the link has failed with; QuorateError with code `too-large` */
+  /**
+   * Sends an item, after waiting until flow control allows it.
+   *
+   * @throws the link's error if the link has failed
+   * @throws QuorateError with code `too-large` if the item exceeds the transport's size limit
+   */
   async send(value: unknown): Promise<void> {
     const { channel, clock, codec } = this.#options;
     while (this.#credit <= 0 && this.#failure === null)
@@ -166,7 +171,7 @@ export class Link implements ServedStreams {
     this.#wakeReader();
   }
 
-  /** Ends both directions. What has arrived can still be read. */
+  /** Ends both directions. Items that have already arrived can still be read. */
   fail(reason: unknown): void {
     if (this.#failure !== null) return;
     this.#failure = { reason };

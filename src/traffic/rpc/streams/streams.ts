@@ -89,7 +89,11 @@ export class Streams {
     }
   }
 
-  /** Creates the server's end of a call's streams. @throws MalformedError */
+  /**
+   * Creates the server's end of a call's streams.
+   *
+   * @throws MalformedError if the call has an invalid stream id or window
+   */
   accept(from: NodeId, stream: unknown, codecs?: MethodCodecs): Link {
     const { id, window } = Object(stream) as Readonly<Record<string, unknown>>;
     if (!isCount(id) || !isCount(window) || this.#links.has(id))

@@ -19,13 +19,18 @@ export interface OpenApiOptions {
   readonly description?: string;
   /** The path prefix as clients see it, such as `/api`. @defaultValue `''` */
   readonly prefix?: string;
-  /** The base URLs of your API, such as `['https://shop.example']`. @defaultValue the origin of the document */
+  /**
+   * The base URLs of your API, such as `['https://shop.example']`.
+   *
+   * @defaultValue none: OpenAPI tools then use the origin that serves the document
+   */
   readonly servers?: Iterable<string>;
   /**
    * Converts a schema to the JSON Schema (draft 2020-12) of the values that it accepts. Return `undefined` to use the
-   * default conversion, or `{}` to allow any value. `name` looks like `stock.reserve.input`.
+   * default conversion, or `{}` to allow any value. The argument `name` identifies the schema, for example
+   * `stock.reserve.input`.
    *
-   * @defaultValue uses Standard JSON Schema, which zod 4 supports
+   * @defaultValue a conversion through the Standard JSON Schema interface, which zod 4 supports
    */
   readonly toJsonSchema?: (schema: AnySchema, name: string) => object | undefined;
 }
@@ -45,7 +50,8 @@ export interface OpenApiDocument {
  * as a Connect API. The document does not cover middleware, such as authentication.
  *
  * @param services - results of `defineService`, `protobufService` or `implement`
- * @throws InvalidOptionError, also if schemas cannot be converted to JSON Schema; the message lists them
+ * @throws InvalidOptionError if an option is invalid, or if schemas cannot be converted to JSON Schema. The message
+ * lists those schemas
  */
 export function openApiOf(
   services: Iterable<ServiceDefinition | Implementation>,
