@@ -18,13 +18,13 @@ import { toPosition, type Position } from './position.js';
 /** What `append` resolves with. */
 export interface AppendResult<Known = Position> {
   /**
-   * The position after the appended records, in the partitions that got them. `null` with `query`, since records get
-   * their offsets at the commit.
+   * The position after the appended records, in the partitions that got them. `null` if you passed the option `query`,
+   * since the records get their offsets only when your transaction commits.
    */
   readonly position: Known;
   /** The version of the last appended record; `null` unless the stream is versioned. */
   readonly version: number | null;
-  /** How many records were new. The others had an id that the stream knows. */
+  /** How many records were new. The other records were dropped as duplicates, by their id. */
   readonly added: number;
 }
 

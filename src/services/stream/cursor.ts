@@ -33,8 +33,8 @@ export class Cursor {
   readonly #due: Set<number>;
 
   /**
-   * @param report - gets an outage that lasts
-   * @param trail - of an earlier cursor, for one that may go on where that stopped
+   * @param report - called with the error if an outage continues for a long time
+   * @param trail - what an earlier cursor has read; pass it if this cursor may continue where the earlier one stopped
    */
   constructor(
     log: Log,
@@ -59,9 +59,10 @@ export class Cursor {
   }
 
   /**
-   * Waits for a page that moves an offset, also through an outage. Keeps the process alive.
+   * Waits for the next page that advances the offset of a partition, even during an outage. Keeps the process alive.
    *
-   * @throws QuorateError with code `trimmed`, `stream-deleted` or `foreign-position`; ClosedError; the reason of the signal
+   * @throws QuorateError with code `trimmed`, `stream-deleted` or `foreign-position`; ClosedError; the abort reason of
+   * the signal
    */
   next(given: AbortSignal, inTurn: InTurn = (_, read) => read()): Promise<PartitionPage> {
     const { clock, closed } = this.#log.link;

@@ -30,11 +30,17 @@ export interface StreamInfo extends StreamLayout, StreamRetention {
   readonly name: string;
   /** Distinguishes this stream from an earlier one with the same name: up to 64 letters, digits and `_-`. */
   readonly id: string;
-  /** The offset ranges that were skipped by restores, in order. No count includes them. */
+  /**
+   * The offset ranges that were skipped by restores, in order. These offsets are not counted in the lag or in the
+   * number of records.
+   */
   readonly gaps?: readonly { readonly partition: number; readonly from: number; readonly to: number }[];
 }
 
-/** A stream to open. Limits that are left out stay as they are, or are `null` for a new stream. */
+/**
+ * The settings with which a stream is opened. An omitted retention limit keeps its stored value, or is `null` (no
+ * limit) for a new stream.
+ */
 export interface StreamDefinition extends Omit<StreamInfo, keyof StreamRetention | 'gaps'>, Partial<StreamRetention> {}
 
 /** A record to append. Its strings are well-formed and contain no NUL. */
@@ -87,7 +93,10 @@ export type Appended =
 export interface Bounds {
   /** The offset at which the partition starts; records below it were trimmed. In a new partition it is 0 or more. */
   readonly start: number;
-  /** An offset after all records, and at most the offset of the next record. Reading from `start` reaches it. */
+  /**
+   * The offset at which the partition ends. All stored records are below it, and the next appended record gets this
+   * offset or a higher one. A reader that begins at `start` reaches this offset.
+   */
   readonly end: number;
 }
 
@@ -106,7 +115,7 @@ export interface StreamCapabilities {
   readonly wakes: boolean;
   /** Whether streams can be versioned. */
   readonly versions: boolean;
-  /** Whether `open`, `append` and `readKey` take `query`. */
+  /** Whether `open`, `append` and `readKey` accept the option `query`, to run in the user's transaction. */
   readonly transactions: boolean;
   /**
    * Whether the engine drops a record whose id the partition received within the last two minutes. Otherwise a repeated
@@ -137,25 +146,38 @@ export interface InTransaction extends CallOptions {
  *
  * - Each call is durable, may be repeated after an error, and sees all that was acknowledged before. Temporary errors
  *   have the code `unavailable` or `timeout`.
- * - A call with a stream whose `id` the engine does not have throws `streamDeleted`. The retention in its argument may be out of date.
+ * - A call with a stream whose `id` the engine does not have throws `streamDeleted`. The retention limits in the
+ *   `stream` argument may be out of date.
  * - Times are whole milliseconds since the Unix epoch, by the clock of the engine.
- * - A record has up to 528 KiB by `recordBytes`. An `Append` has 1 to 1,000 records and up to 768 KiB, a call up to
- *   1,000 records and 4 MiB. An answer has up to 1,000 records, and ends with the record that takes it over 1 MiB.
+ * - A record has up to 528 KiB by `recordBytes`. An `Append` has 1 to 1,000 records and up to 768 KiB. One call of
+ *   `append` has up to 1,000 records and 4 MiB. A read returns up to 1,000 records, and stops after the record that
+ *   brings the total above 1 MiB.
  */
 export interface StreamEngine {
   /** The engine's name, such as `postgres`. */
   readonly name: string;
   readonly caps: StreamCapabilities;
   readonly groups: GroupEngine;
-  /** The partition of a key, for an engine with a hash of its own. @defaultValue by the hash `murmur3` */
+  /**
+   * Returns the partition of a key. Implement it if the engine has its own hash function.
+   *
+   * @defaultValue none: the `murmur3` hash of the key decides
+   */
   partitionOf?(key: string, partitions: number): number;
-  /** How many offsets count as one in the lag and the size of a stream, for an engine that leaves wide gaps. @defaultValue 1 */
+  /**
+   * Returns how many offsets count as one record when the lag and the number of records are computed. Implement it if
+   * the engine leaves wide gaps between offsets.
+   *
+   * @defaultValue 1
+   */
   strideOf?(stream: StreamInfo): number;
   /**
    * Opens the stream with this name, creating it from the definition if it is missing. Then sets the limits that the
-   * definition gives, except `maxAgeMs` of a versioned stream. The caller compares the layouts.
+   * definition gives, except `maxAgeMs` of a versioned stream. The caller checks that the stored layout matches the
+   * definition.
    *
-   * @throws QuorateError with code `stream-full` beyond 1,000 streams, or a higher limit of the engine
+   * @throws QuorateError with code `stream-full` if a new stream would exceed the engine's limit on streams, which is
+   * 1,000 or more
    */
   open(definition: StreamDefinition, options?: InTransaction): Promise<StreamInfo>;
   /** Lists the first 1,000 streams, sorted by name. */
@@ -164,15 +186,17 @@ export interface StreamEngine {
    * Performs the appends in order, and returns the result of each. After an error, any of them may have been applied.
    * But a record is never stored without the earlier records of this call that have its key and partition.
    *
-   * A record whose id the partition knows is dropped, also within one call. An append of only such records succeeds whatever `expected` is.
+   * A record is dropped as a duplicate if the partition remembers its id, even from the same call. An append that
+   * contains only duplicates succeeds, regardless of `expected`.
    */
   append(stream: StreamInfo, appends: readonly Append[], options?: InTransaction): Promise<readonly Appended[]>;
   /**
    * Reads records from an offset on, without waiting for new records. A later read never shows a record below `next`
    * that this read left out.
    *
-   * @param from - above `end`, the page is empty and `next` is `from`
-   * @throws `trimmed` if `from` is below `start`
+   * @param from - the offset to start at. If it is above the partition's `end`, the page is empty and its `next` equals
+   * `from`
+   * @throws the error that `trimmed` creates, if `from` is below the partition's `start`
    */
   read(stream: StreamInfo, partition: number, from: number, options?: CallOptions): Promise<RecordPage>;
   /**
@@ -181,16 +205,16 @@ export interface StreamEngine {
    */
   bounds(stream: StreamInfo, options?: CallOptions): Promise<readonly (Bounds & { readonly bytes: number | null })[]>;
   /**
-   * Returns an offset between `start` and `end`. Reading from it gives first the earliest record appended at or after
-   * the given time.
+   * Returns an offset between `start` and `end`. A read from that offset begins with the first record that was appended
+   * at or after `time`.
    */
   offsetAt(stream: StreamInfo, partition: number, time: number, options?: CallOptions): Promise<number>;
   /**
    * Reads the records of a key in a versioned stream after a version, and the key's current version. The cost must not
-   * grow with other keys. With `query`, the result includes the records that this transaction has appended, and its
-   * offsets are meaningless.
+   * depend on the records of other keys. With `query`, the result includes the records that this transaction has
+   * appended, and its offsets are meaningless.
    *
-   * @throws `keyErased`
+   * @throws the error that `keyErased` creates, if the key was erased
    */
   readKey(
     stream: StreamInfo,
@@ -199,7 +223,10 @@ export interface StreamEngine {
   ): Promise<{ readonly records: readonly StoredRecord[]; readonly version: number }>;
   /** Removes the records of a key from a versioned stream and from its storage, and refuses the key from now on. Offsets stay as they are. */
   erase(stream: StreamInfo, partition: number, key: string, options?: CallOptions): Promise<void>;
-  /** Raises `start` of a partition that is not versioned to `before`, or to `end` if that is lower. */
+  /**
+   * Removes the records below the offset `before`: raises the partition's `start` to `before`, but not above `end`. Not
+   * for a versioned stream.
+   */
   trim(stream: StreamInfo, partition: number, before: number, options?: CallOptions): Promise<void>;
   /**
    * Removes some records that are beyond the retention limits, unless the server does that itself. Returns whether more
@@ -209,8 +236,8 @@ export interface StreamEngine {
   /** Deletes a stream with its records. A stream that is already gone is not an error. */
   delete(stream: StreamInfo, options?: CallOptions): Promise<void>;
   /**
-   * Calls `wake` after an append, with the partition, or with `null` for any partition. Also calls `wake` whenever it
-   * may have missed an append, such as at the start.
+   * Calls `wake` after an append. The argument is the partition, or `null` if any partition may have new records. Also
+   * calls `wake` whenever the engine may have missed an append, such as when watching starts.
    */
   watch(stream: StreamInfo, wake: (partition: number | null) => void): Cancel;
   /** Closes the resources that the engine opened. Later calls reject with code `closed`. Closing twice is harmless. */
@@ -227,29 +254,37 @@ export interface Assignment {
   /** The `isCopy` argument of the last commit; `false` before the first. */
   readonly isCopy: boolean;
   /**
-   * The `passed` argument of the last commit: a finished record beyond `offset`. All records before it are finished
-   * too, except the `open` ones. If an engine drops this field, those records are handled again.
+   * The `passed` argument of the last commit. It identifies a record after `offset` that was already handled. All
+   * earlier records were handled too, except those whose offsets are in `open`. If an engine does not store this field,
+   * the handled records after `offset` are handled again.
    */
   readonly passed?: { readonly offset: number; readonly id: string; readonly open: readonly number[] } | undefined;
   /** The last seek of this partition, for consumers that keep positions elsewhere. `offset` already reflects it. */
   readonly seek: { readonly id: string; readonly offset: number } | null;
-  /** Aborts when work must wind down: the partition moves, or the group was paused or told to seek. */
+  /**
+   * A signal that aborts when the member must finish its work on the partition: the partition moves to another member,
+   * the group was paused, or `seek` was called.
+   */
   readonly releasing: AbortSignal;
-  /** Aborts, after `releasing`, when another member may have the partition. */
+  /** A signal that aborts when another member may already own the partition. `releasing` aborts first. */
   readonly signal: AbortSignal;
-  /** Throws unless this member still has the partition, judging by the clock. @throws the reason of `signal` */
+  /**
+   * Checks, by the clock, that this member still owns the partition.
+   *
+   * @throws the abort reason of `signal` if the member no longer owns the partition
+   */
   requireValid(): void;
   /**
    * Stores the offset at which the group continues. Waits through an outage. Make one call at a time.
    *
-   * @param isCopy - whether the true position is in the handler's database; by default it is not
-   * @throws QuorateError with code `not-held` once a later owner has begun; the reason of `signal`
+   * @param isCopy - `true` if this offset is only a copy of the position in the handler's database; `false` by default
+   * @throws QuorateError with code `not-held` if a newer owner has taken the partition; the abort reason of `signal`
    */
   commit(offset: number, isCopy?: boolean, passed?: Assignment['passed']): Promise<void>;
   /**
    * Reads as the engine's `read` does, but waits for a page whose `next` is above `from`.
    *
-   * @defaultValue `read` and `watch` of the engine
+   * @defaultValue none: the engine's `read` and `watch` are used
    */
   read?(from: number, signal: AbortSignal): Promise<RecordPage>;
 }
@@ -259,11 +294,11 @@ export interface GroupMember {
   readonly id: string;
   /** How long partitions stay with this member after it died, in milliseconds. */
   readonly ttlMs: number;
-  /** How long a partition that moves waits for `run` to end, in milliseconds. */
+  /** How long to wait for `run` to end before its partition moves to another member, in milliseconds. */
   readonly drainMs: number;
   /**
-   * With `from: 'end'`, the end offsets at the time this member joins. If it can, an engine keeps the first member's
-   * offsets for partitions that have no position.
+   * The end offset of each partition when this member joins; set only if the consumer has `from: 'end'`. If possible,
+   * an engine stores the `starts` of the group's first member, and uses them for partitions without a committed offset.
    */
   readonly starts?: ReadonlyMap<number, number> | undefined;
   /** Called with errors of background work. */
@@ -290,8 +325,8 @@ export interface StoredGroup {
  */
 export interface GroupEngine {
   /**
-   * Joins the group, and takes a share of the partitions until the result is closed. Resolves without waiting for
-   * partitions.
+   * Joins the group. The member gets a share of the partitions until you call `close` on the returned object. Resolves
+   * without waiting for partitions.
    */
   join(
     stream: StreamInfo,
@@ -309,8 +344,8 @@ export interface GroupEngine {
   /** Pauses or resumes a group. Members of a paused group work on no partitions. */
   setPaused(stream: StreamInfo, group: string, isPaused: boolean, options?: CallOptions): Promise<void>;
   /**
-   * Sets the offsets of some partitions. Commits of earlier assignments do not undo the seek. A retried call has the
-   * same `id`.
+   * Sets the offsets of some partitions. Commits of earlier assignments do not undo the seek. If the call is retried,
+   * `options.id` stays the same.
    */
   seek(
     stream: StreamInfo,
@@ -318,7 +353,7 @@ export interface GroupEngine {
     offsets: ReadonlyMap<number, number>,
     options?: CallOptions & { readonly id?: string },
   ): Promise<void>;
-  /** Removes a group. @throws `groupInUse` */
+  /** Removes a group. @throws the error that `groupInUse` creates, if the group has members */
   remove(stream: StreamInfo, group: string, options?: CallOptions): Promise<void>;
 }
 
@@ -333,7 +368,7 @@ export const MAX_PAGE_BYTES = 1024 ** 2;
 export const KNOWN_MS = 120_000;
 
 /**
- * The size of a record for limits: its strings, plus a small overhead for the engine.
+ * Returns the size of a record in bytes, as size limits count it: the bytes of its strings, plus a small overhead.
  *
  * @group Inner
  */

@@ -45,14 +45,18 @@ export class Log {
     this.#wanted = wanted;
   }
 
-  /** Makes one attempt to open the stream. @throws QuorateError with code `layout-differs` */
+  /**
+   * Makes one attempt to open the stream.
+   *
+   * @throws QuorateError with code `layout-differs` if the stream was created with a different layout
+   */
   async open(signal: AbortSignal): Promise<Opened> {
     if (this.#opened !== undefined) return this.#opened;
     const info = await this.#define({ signal });
     return (this.#opened ??= { info, tail: new Tail(this.link, info), sweeper: new Sweeper(this.link, info) });
   }
 
-  /** One attempt of a request. */
+  /** Makes one attempt at a request, without retries. */
   async use<Result>(signal: AbortSignal, request: (opened: Opened) => Promise<Result>): Promise<Result> {
     const opened = await this.open(signal);
     return this.noticing(opened, request(opened));
@@ -66,7 +70,10 @@ export class Log {
     return this.link.call(given, (signal) => this.use(signal, ({ info }) => request(info, signal)));
   }
 
-  /** One attempt of a request in the user's transaction, whose pool may have no second connection. */
+  /**
+   * Makes one attempt at a request inside the user's transaction. It uses no other connection, since the pool may have
+   * none free.
+   */
   async useIn<Result>(query: DriverQuery, request: (info: StreamInfo) => Promise<Result>): Promise<Result> {
     if (this.#opened !== undefined) return this.noticing(this.#opened, request(this.#opened.info));
     const result = await request(await this.#define({ query }));
@@ -110,7 +117,8 @@ export class Log {
   /**
    * Resolves a starting point to offsets, in one attempt.
    *
-   * @param partitions - those that are needed; by default all, or those that a position covers
+   * @param partitions - the partitions to return offsets for. By default all partitions, or only those in `from` if it
+   * is a position
    * @throws QuorateError with code `foreign-position`; InvalidOptionError
    */
   async offsetsOf(info: StreamInfo, from: From, signal: AbortSignal, partitions?: readonly number[]): Promise<Offsets> {

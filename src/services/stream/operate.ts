@@ -6,7 +6,7 @@ import { deadName, deadRange, groupStatus, type Group, type GroupStatus } from '
 import type { Stream, StreamStatus } from './stream.js';
 import type { Streams } from './streams.js';
 
-/** A stream with its groups. */
+/** A stream's settings and size, with the status of its consumer groups. */
 export interface StreamCounts extends StreamInfo, Pick<StreamStatus, 'bounds'> {
   /** How many records the stream keeps. The count may include erased records and other gaps between offsets. */
   readonly records: number;

@@ -14,7 +14,11 @@ import { Trail } from './trail.js';
 export interface ReadOptions extends CallOptions {
   /** Where reading begins. @defaultValue `'start'` */
   readonly from?: From | undefined;
-  /** Reads only this partition. @defaultValue all, in turns: records are in order within each */
+  /**
+   * Reads only this partition.
+   *
+   * @defaultValue none: all partitions are read in turn, and records are in order only within a partition
+   */
   readonly partition?: number;
   /**
    * Whether the read waits for new records, even through outages. Otherwise the read ends after the records that

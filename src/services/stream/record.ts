@@ -10,7 +10,11 @@ import type { Position } from './position.js';
 export interface RecordDraft<Data = unknown> {
   /** The record's data, stored as JSON. */
   readonly data: Data;
-  /** Records with one key are in one partition, and are handled in order. Up to 255 bytes. @defaultValue none */
+  /**
+   * The record's key, up to 255 bytes. Records with the same key go to the same partition, and are handled in order.
+   *
+   * @defaultValue none
+   */
   readonly key?: string | null | undefined;
   /**
    * The record's id, up to 255 bytes. Give one if your program may append the record again: a record with a known id is
@@ -19,7 +23,12 @@ export interface RecordDraft<Data = unknown> {
    * @defaultValue a new id
    */
   readonly id?: string | undefined;
-  /** Up to 32 headers with string values, of 8 KiB in all. Names have letters, digits and `_.-`. @defaultValue none */
+  /**
+   * The record's headers: up to 32 string values, at most 8 KiB in total. Header names consist of letters, digits and
+   * `_.-`.
+   *
+   * @defaultValue none
+   */
   readonly headers?: Readonly<Record<string, string>> | undefined;
 }
 
@@ -36,7 +45,10 @@ export interface StreamRecord<Data = unknown> {
   readonly partition: number;
   /** The record's place in its partition. Offsets grow, perhaps with gaps. */
   readonly offset: number;
-  /** The position from which to continue after this record. From `read`, it covers all partitions of that read. */
+  /**
+   * The position from which to continue after this record. If the record came from `read`, the position covers all
+   * partitions that this call reads.
+   */
   readonly position: Position;
 }
 

@@ -21,8 +21,8 @@ import { traceAppend } from './traced.js';
 /** Options of {@link Stream.append}. */
 export interface AppendOptions extends CallOptions {
   /**
-   * Appends only if the key has this version, which is 0 for a new key. All records must have that key, and all are
-   * written or none.
+   * Appends only if the key has this version, which is 0 for a new key. All records must have that key, and they are
+   * written atomically.
    *
    * @defaultValue any version
    */
@@ -75,17 +75,17 @@ export class Stream<Input = unknown, Data = Input> {
   }
 
   /**
-   * Appends as a part of your transaction, on an engine in that database. The records can be read once it has committed. Roll back if it
-   * throws.
+   * Appends inside your own database transaction. The stream must be stored in the same database. The records can be
+   * read once the transaction has committed. Roll back the transaction if the call throws.
    */
   append(
     records: RecordDraft<Input> | readonly RecordDraft<Input>[],
     options: AppendOptions & { readonly query: DriverQuery },
   ): Promise<AppendResult<null>>;
   /**
-   * Appends one record, or 1 to 1,000 records of up to 4 MiB in all. Calls of one process keep their order, and share
-   * requests. After an error with the outcome `unknown` some records may be stored: append them again with the same
-   * ids.
+   * Appends one record, or 1 to 1,000 records of up to 4 MiB in all. Calls from one process are applied in order, and
+   * may be sent together in one request. After an error with the outcome `unknown` some records may be stored: append
+   * them again with the same ids.
    *
    * @throws QuorateError with code `too-large`, `invalid-input`, `layout-differs`, `conflict`, `erased` or `stream-full`
    */
@@ -117,21 +117,25 @@ export class Stream<Input = unknown, Data = Input> {
    * Reads the records, for a reader that keeps its own position. To share the work among processes, use
    * {@link Stream.consume}.
    *
-   * @throws QuorateError with code `trimmed` if retention removed records before they were read, `foreign-position` or
-   * `stream-deleted`
+   * @throws QuorateError with code `trimmed` if retention removed records before they were read; `foreign-position` if
+   * the position is from another stream, or the server has lost records; `stream-deleted` if the stream was deleted
    */
   read(options: ReadOptions = {}): AsyncIterableIterator<StreamRecord<Data>> {
     checkReadOptions('read', options);
     return stoppable(options.signal, (signal) => eachOf(this.#batches(options, signal)));
   }
 
-  /** As {@link Stream.read}, with up to 1,000 records of one partition at a time, which is faster. */
+  /** Reads like {@link Stream.read}, but yields batches of up to 1,000 records from one partition. This is faster. */
   readBatches(options: ReadOptions = {}): AsyncIterableIterator<readonly StreamRecord<Data>[]> {
     checkReadOptions('readBatches', options);
     return stoppable(options.signal, (signal) => this.#batches(options, signal));
   }
 
-  /** The records of one key of a versioned stream. @throws QuorateError with code `erased` */
+  /**
+   * Reads the records of one key of a versioned stream.
+   *
+   * @throws QuorateError with code `erased` if the key was erased
+   */
   readKey(key: string, options: ReadKeyOptions = {}): AsyncIterableIterator<StreamRecord<Data>> {
     const { afterVersion = 0 } = checkOptionKeys('readKey', checkOptions('options', options), 'afterVersion signal');
     const place = { key: checkLabel('key', key), afterVersion: checkNumber('afterVersion', afterVersion, { min: 0 }) };
@@ -152,7 +156,7 @@ export class Stream<Input = unknown, Data = Input> {
   /**
    * Joins a group that handles each record at least once, in order for each key. Processes with the same group share the partitions.
    *
-   * @param group - up to 48 letters, digits and `_-`
+   * @param group - the group's name: up to 48 letters, digits and `_-`
    * @throws InvalidOptionError
    */
   consume(
@@ -212,7 +216,11 @@ export class Stream<Input = unknown, Data = Input> {
     );
   }
 
-  /** Deletes the stream with its records, groups and dead letters. @throws QuorateError with code `conflict` while it has consumers */
+  /**
+   * Deletes the stream with its records, groups and dead letters.
+   *
+   * @throws QuorateError with code `conflict` if the stream still has consumers
+   */
   async delete(options?: CallOptions): Promise<void> {
     const signal = signalOf('delete', options);
     const groups = (await this.groups(options)).map((name) => this.group(name));

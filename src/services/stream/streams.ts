@@ -53,8 +53,8 @@ export interface StreamOptions<Schema extends StandardSchema = StandardSchema> {
 }
 
 /**
- * The streams on one engine. Each of `quorate/stream/node`, `/sql`, `/nats`, `/redis` and `/kafka` makes one. Use the constructor for an
- * engine of your own.
+ * The streams on one engine. To get an instance, use a function from `quorate/stream/node`, `/sql`, `/nats`, `/redis`
+ * or `/kafka`. Use the constructor for an engine of your own.
  */
 export class Streams implements AsyncDisposable {
   readonly engine: StreamEngine;
@@ -73,10 +73,12 @@ export class Streams implements AsyncDisposable {
   }
 
   /**
-   * Returns a stream whose data is validated by a schema. This makes no request: the first call creates the stream.
+   * Returns a stream whose data is validated by a schema. This makes no request: the first call of one of the stream's
+   * methods creates the stream if it is missing.
    *
    * @param name - up to 64 letters, digits and `_.-`
-   * @throws InvalidOptionError; QuorateError with code `not-supported`
+   * @throws InvalidOptionError; QuorateError with code `not-supported` if the engine does not support `versioned`,
+   * `maxBytes` or `maxAgeMs` and you set that option
    */
   stream<Schema extends StandardSchema>(
     name: string,
@@ -91,14 +93,13 @@ export class Streams implements AsyncDisposable {
     return new Stream({ appender, schema, deadOf: (group) => this.#appenderOf(deadName(name, group), {}) });
   }
 
-  /** The streams that the engine has, up to 1,000. */
+  /** Lists the engine's streams, up to 1,000. */
   async streams(options?: CallOptions): Promise<readonly StreamInfo[]> {
     return this.#link.call(signalOf('streams', options), (signal) => this.engine.list({ signal }));
   }
 
   /**
-   * Drains consumers, sends the records that were appended, ends readers, and closes the engine. Closing twice is
-   * harmless.
+   * Drains consumers, sends pending appends, ends readers, and closes the engine. Closing twice is harmless.
    */
   close(): Promise<void> {
     return this.#link.close(async () => void (await Promise.all(this.#unsent)));

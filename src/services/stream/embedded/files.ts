@@ -22,11 +22,14 @@ export interface SegmentFiles {
   remove(name: string): Promise<void>;
   /** Resolves once the contents of these files, and the list of files, are durable. */
   sync(names: readonly string[]): Promise<void>;
-  /** Closes the files. The member makes no call after this one. @defaultValue nothing is closed */
+  /** Closes the files. The member makes no call after this one. @defaultValue none: nothing is closed */
   close?(): Promise<void>;
 }
 
-/** {@link SegmentFiles} in memory, for tests. They outlive their member, as a `MemoryJournal` does. */
+/**
+ * {@link SegmentFiles} in memory, for tests. They keep their contents after the member closes, as a `MemoryJournal`
+ * does.
+ */
 export function memorySegmentFiles(): SegmentFiles {
   const files = new Map<string, Uint8Array>();
   const resize = (name: string, size: number): Uint8Array => {

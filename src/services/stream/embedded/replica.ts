@@ -33,7 +33,7 @@ export interface StreamsLimits {
   /** How many keys all versioned streams may have together, up to 2^26. A key takes 50 to 100 bytes of memory. @defaultValue 1,000,000 */
   readonly maxKeys?: number;
   /**
-   * The size at which a new file of records begins, in bytes. Retention frees the disk a file at a time.
+   * The size at which a new file of records begins, in bytes. Retention frees disk space only by deleting whole files.
    *
    * @defaultValue 16 MiB
    */
@@ -53,13 +53,16 @@ export type StreamsReplicaOptions = WithoutState<ReplicaOptions> &
 /** Options of {@link openStreamsClient}: the options of `Streams`, and those of `openClient` except `state`. */
 export type StreamsClientOptions = Omit<ClientOptions, 'state'> & StreamsOptions;
 
-/** Streams in a process that is a member of their cluster. Closing them drains the consumers, and then stops the member. */
+/**
+ * Streams as a member uses them: this process is part of the cluster that stores the records. `close` drains the
+ * consumers, and then stops the member.
+ */
 export interface MemberStreams extends Streams {
   /** This process's member of the cluster, for administration, `inspect` and metrics. */
   readonly member: ClusterCalls & Pick<Replica, 'node' | 'transport' | 'journal' | 'status' | 'ready' | 'serve'>;
 }
 
-/** Streams in a process that is a client of their cluster. */
+/** Streams as a client uses them: the records are stored by a cluster of other processes. */
 export interface ClientStreams<Cluster = ClusterCalls> extends Streams {
   /** Calls that inspect and change the cluster. */
   readonly cluster: Cluster;
@@ -69,7 +72,8 @@ export interface ClientStreams<Cluster = ClusterCalls> extends Streams {
  * Opens a member that keeps streams, on your own transport, journal and files. In Node.js, `openStreams` of
  * `quorate/stream/node` also opens those for you.
  *
- * @throws QuorateError with code `journal-missing-file` when the only member lacks a file; whatever `openReplica` throws
+ * @throws QuorateError with code `journal-missing-file` if the cluster has one member, and a file of its records is
+ * missing or damaged; whatever `openReplica` throws
  */
 export async function openStreamsReplica(options: StreamsReplicaOptions): Promise<MemberStreams> {
   const keys = `${REPLICA_KEYS} ${LINK_KEYS} ${LIMIT_KEYS} files` as const;

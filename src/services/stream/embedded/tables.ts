@@ -89,7 +89,7 @@ const FULL_GENERATIONS = 4;
 /** An id is known for `KNOWN_MS`, unless so many others come sooner. */
 export const KNOWN_IDS = FULL_GENERATIONS * GENERATION_IDS;
 
-/** When the first and the last id of a generation arrived. */
+/** The arrival times of the first and the last record id in a generation: a set of ids that are forgotten together. */
 export type Span = readonly [first: number, last: number];
 
 /** The recent ids of all streams, each with the version of its record. They are forgotten a generation at a time. */
@@ -131,7 +131,7 @@ export class KnownIds {
   }
 }
 
-/** A key of a versioned stream. Positions are those of frames in its partition. */
+/** A key of a versioned stream. Its position fields refer to frames in the key's partition. */
 export interface Key {
   readonly version: number;
   readonly last: number;

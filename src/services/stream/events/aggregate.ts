@@ -43,14 +43,19 @@ export interface AggregateOptions<State, Command, Written, Event = Written> {
   readonly maxAttempts?: number;
   /** The approximate memory limit for cached snapshots of recently used keys, in bytes. @defaultValue 16 MiB */
   readonly cacheBytes?: number;
-  /** Stores snapshots, so that a new process need not read all events of a key. @defaultValue only in memory */
+  /**
+   * Stores snapshots, so that a new process need not read all events of a key.
+   *
+   * @defaultValue none: snapshots are kept only in the memory of this process
+   */
   readonly snapshots?: SnapshotOptions | undefined;
 }
 
 /** Options of {@link Aggregate.execute}. */
 export interface ExecuteOptions extends CallOptions {
   /**
-   * An idempotency key of up to 255 bytes. The command is skipped if this id is among the last 1,000 of its key.
+   * An idempotency key of up to 255 bytes. The command is skipped if this id is among the last 1,000 command ids of the
+   * aggregate's key.
    *
    * @defaultValue none
    */
@@ -66,8 +71,8 @@ export interface AggregateState<State, Known = Position> {
   /** The number of events of the key. */
   readonly version: number;
   /**
-   * The position after the key's last event, for `waitFor` of a projection. It fits in a header or a cookie. `null`
-   * with `query`.
+   * The position after the key's last event, for `waitFor` of a projection. It fits in a header or a cookie. `null` if
+   * the command ran with the option `query`.
    */
   readonly position: Known;
 }
@@ -95,8 +100,8 @@ interface Call<Command> extends InTransaction {
 const BACK_OFF = { backoffMs: 5, maxBackoffMs: 500 };
 
 /**
- * Event sourcing on a versioned stream: the records of a key are the history of one order, one account or the like. Any number of
- * processes may run commands for a key. Each call reads the stream, so none acts on an old state.
+ * Event sourcing on a versioned stream: the records of a key are the history of one order, one account or the like. Any
+ * number of processes may run commands for a key. Each call reads the stream, so no call uses an outdated state.
  *
  * @typeParam Written - the events as they are appended
  * @typeParam Event - the events as parsed by the stream's schema
@@ -131,13 +136,20 @@ export class Aggregate<State, Command, Written, Event = Written> {
     this.#turns = new KeyTurns(log.link);
   }
 
-  /** The state of a key, with all events that were acknowledged before. @throws QuorateError with code `erased`; what `evolve` throws */
+  /**
+   * Returns the state of a key, including all events that were acknowledged before this call.
+   *
+   * @throws QuorateError with code `erased` if the key was erased; what `evolve` throws
+   */
   async load(key: string, options?: CallOptions): Promise<AggregateState<State>> {
     const current = await this.#histories.read(checkLabel('key', key), { signal: signalOf('load', options) });
     return { state: current.state, version: current.version, position: current.position! };
   }
 
-  /** Runs a command as a part of your transaction, on an engine in that database. Roll back if it throws. */
+  /**
+   * Runs a command inside your own database transaction. The stream must be stored in the same database. Roll back the
+   * transaction if the call throws.
+   */
   execute(
     key: string,
     command: Command,
@@ -148,7 +160,8 @@ export class Aggregate<State, Command, Written, Event = Written> {
    * `unknown` the events may be stored: repeat the command with the same `id`.
    *
    * @throws what `decide` or `evolve` throws, and then nothing is written
-   * @throws QuorateError with code `conflict` after `maxAttempts`, `erased`, or one of those of `append`
+   * @throws QuorateError with code `conflict` if all `maxAttempts` attempts conflicted with other writes, `erased` if
+   * the key was erased, or any code that the stream's `append` throws
    */
   execute(key: string, command: Command, options?: ExecuteOptions): Promise<CommandResult<State, Event>>;
   async execute(

@@ -12,7 +12,10 @@ import { parseRecord, toRecord, type StreamRecord } from '../record.js';
 import type { Stream, StreamParts } from '../stream.js';
 import { checkEvolved, partsOf } from './checks.js';
 
-/** Options of {@link openMemoryProjection}. Without `onError` and `log` it reports as `Streams` does. */
+/**
+ * Options of {@link openMemoryProjection}. If you omit `onError` and `log`, errors go to the `onError` or `log` of
+ * `Streams`.
+ */
 export interface MemoryProjectionOptions<State, Event> extends CallOptions, ReportOptions {
   /** Makes the state before the first event. */
   readonly initial: () => State;
@@ -24,8 +27,8 @@ export interface MemoryProjectionOptions<State, Event> extends CallOptions, Repo
 }
 
 /**
- * Computes a state in this process from all records of a stream, and follows the stream, also through outages. Resolves when it has the
- * records that were there at its start. Keeps the process alive until it is closed.
+ * Computes a state in this process from all records of a stream, and follows the stream, also through outages. Resolves
+ * once the state includes all records that existed when the call began. Keeps the process alive until it is closed.
  *
  * @throws InvalidOptionError; what `evolve` or the schema throws
  */
@@ -53,8 +56,9 @@ export async function openMemoryProjection<State, Written, Event>(
 }
 
 /**
- * A state that follows a stream. It never skips a record: if a record cannot be applied, the projection reports the
- * error and stops, and all its calls throw that error.
+ * An in-memory state that is computed from a stream's records, and updated as new records arrive. It never skips a
+ * record: if a record cannot be applied, the projection reports the error and stops, and all its calls throw that
+ * error.
  */
 export class MemoryProjection<State> implements AsyncDisposable {
   readonly #log: Log;
@@ -90,7 +94,7 @@ export class MemoryProjection<State> implements AsyncDisposable {
   /**
    * The state after the records that this process has read so far. Do not change it.
    *
-   * @throws what has stopped the projection, unless that was `close`
+   * @throws the error that stopped the projection, if there is one; `close` does not cause an error here
    */
   get state(): State {
     if (this.#failure !== undefined) throw this.#failure.error;
@@ -101,7 +105,7 @@ export class MemoryProjection<State> implements AsyncDisposable {
    * Waits until the projection has applied the records up to a position, and returns the state. Use it to read your own
    * write.
    *
-   * @throws TimeoutError
+   * @throws TimeoutError if the wait takes longer than `timeoutMs`
    */
   async waitFor(position: Position, options: GroupWaitOptions = {}): Promise<State> {
     return this.#until('waitFor', checkPosition('position', position), options, this.#log.link.timeoutMs);
@@ -110,7 +114,7 @@ export class MemoryProjection<State> implements AsyncDisposable {
   /**
    * Waits until the projection has applied all records that the stream has now, and returns the state.
    *
-   * @throws TimeoutError
+   * @throws TimeoutError if the wait takes longer than `timeoutMs`
    */
   async untilCaughtUp(options: GroupWaitOptions = {}): Promise<State> {
     return this.#until('untilCaughtUp', 'end', options, Infinity);

@@ -20,7 +20,8 @@ import { currentOf, Versions, type Marks } from './versions.js';
 /** Options of {@link Projection.run}: the options of `consume`, except those that could skip records. */
 export interface ProjectOptions extends Omit<ConsumeOptions, 'from' | 'maxAttempts' | 'whenTrimmed'>, CallOptions {
   /**
-   * A new version is ready once it is less than this far behind the stream, in milliseconds; at least 500.
+   * How far a new version of the projection may lag behind the stream and still become ready, in milliseconds; at least
+   * 500.
    *
    * @defaultValue 5000
    */
@@ -35,7 +36,9 @@ export interface ProjectInOptions extends ProjectOptions {
   readonly table?: string;
 }
 
-/** One process that works on one version of a projection. It keeps the process alive until it is closed. */
+/**
+ * A handle to the work of this process on one version of a projection. It keeps the process alive until it is closed.
+ */
 export interface Projector extends AsyncDisposable {
   /** The underlying consumer, for `status`. Close the projector rather than this consumer. */
   readonly consumer: Consumer;
@@ -52,9 +55,9 @@ export interface ProjectionStatus {
 }
 
 /**
- * A read model that outlives its processes, such as a table. Each of its versions is a consumer group, so a new one is
- * built from the start of the stream while the old one serves. Processes that only read also create a `Projection`, to
- * find out which version to read.
+ * A read model that outlives its processes, such as a table. Each of its versions is a consumer group, so a new version
+ * is built from the start of the stream while readers still use the old version. Processes that only read also create a
+ * `Projection`, to find out which version to read.
  *
  * @typeParam Written - the events as they are appended
  * @typeParam Event - the events as parsed by the stream's schema
@@ -143,7 +146,11 @@ export class Projection<Written = unknown, Event = Written> {
     return currentOf(await this.#marks(signalOf('current', options)));
   }
 
-  /** Waits until a version has caught up for the first time, in whichever process. @throws QuorateError with code `conflict` if it was dropped */
+  /**
+   * Waits until a version has caught up with the stream for the first time. The version may run in any process.
+   *
+   * @throws QuorateError with code `conflict` if the version was dropped
+   */
   async untilReady(version: number, options: GroupWaitOptions = {}): Promise<void> {
     const whom = `the projection ${this.#groupOf(version)}`;
     await withinWait(this.#log, { call: 'untilReady', options, usualMs: Infinity, whom }, (given) =>
@@ -155,10 +162,11 @@ export class Projection<Written = unknown, Event = Written> {
   }
 
   /**
-   * Waits until the current version has the records up to a position: for a reader that must see its own write.
+   * Waits until the current version has handled the records up to a position. Use it to read your own write.
    *
    * @returns the version to read
-   * @throws TimeoutError; QuorateError with code `foreign-position`
+   * @throws TimeoutError after `timeoutMs`; QuorateError with code `foreign-position` if the position is not from this
+   * stream
    */
   async waitFor(position: Position, options: GroupWaitOptions = {}): Promise<number> {
     const log = this.#log;

@@ -30,9 +30,14 @@ export interface SnapshotOptions {
    * Snapshots with a different version are ignored.
    */
   readonly schemaVersion: number;
-  /** After how many events of a key a snapshot is stored. @defaultValue 100 */
+  /** How many events of a key lie between two stored snapshots. @defaultValue 100 */
   readonly every?: number;
-  /** How long the store may take, in milliseconds. Then the events are read instead. @defaultValue 1000 */
+  /**
+   * How long a call to the snapshot store may take, in milliseconds. If loading a snapshot takes longer, the state is
+   * rebuilt from the key's events.
+   *
+   * @defaultValue 1000
+   */
   readonly timeoutMs?: number;
 }
 
@@ -55,7 +60,7 @@ export interface History {
   readonly last: string;
   /** The ids of the key's last commands, oldest first, each with the version before the command. */
   readonly commands: readonly (readonly [string, number])[];
-  /** The version of which the store has a snapshot. */
+  /** The key's version in the last snapshot that was sent to the store. */
   readonly stored: number;
 }
 

@@ -10,8 +10,9 @@ export interface VersionedEvent {
 }
 
 /**
- * For each type of event, the functions from its version 1 to 2, from 2 to 3 and so on. They must be pure. An event
- * whose type has upcasters must declare its `schemaVersion`, so that no writer can forget it.
+ * For each type of event, a list of functions that convert the event from version 1 to 2, from 2 to 3 and so on. The
+ * functions must be pure. An event whose type has upcasters must declare its `schemaVersion`, so that no writer can
+ * forget it.
  */
 export type Upcasters<Event extends VersionedEvent> = {
   readonly [One in Event as One['type']]: One extends { readonly schemaVersion: number }
@@ -23,7 +24,7 @@ export type Upcasters<Event extends VersionedEvent> = {
  * A `schema` for a stream of events whose shapes change. All readers of the stream get each event in its newest shape, and what is stored
  * stays as it is. An event of a type or a version that is not listed is an error with code `unknown-format`.
  *
- * @typeParam Event - the newest shapes
+ * @typeParam Event - the events in their newest shapes
  * @typeParam Written - the shapes that this program appends, if some are older
  * @param schema - checks each event in its newest shape
  * @throws InvalidOptionError

@@ -97,8 +97,8 @@ export class Consumer implements AsyncDisposable {
   }
 
   /**
-   * Passes the group's dead letters to this handler again, and resolves when all have ended. Records that fail again
-   * become dead letters again. Replay is out of order: later records of the same keys were already handled.
+   * Passes the group's dead letters to this handler again, and resolves when all of them have been tried. Records that
+   * fail again become dead letters again. Replay is out of order: later records of the same keys were already handled.
    *
    * @returns the number of dead letters that were replayed
    */
@@ -111,8 +111,8 @@ export class Consumer implements AsyncDisposable {
   }
 
   /**
-   * Reads no more, waits up to `drainMs` for handlers, stores the positions and hands the partitions over. Closing
-   * twice is harmless.
+   * Stops reading, waits up to `drainMs` for running handlers, stores the positions, and releases the partitions to
+   * other consumers. Closing twice is harmless.
    */
   async close(): Promise<void> {
     this.#closing.abort(new ClosedError('the consumer'));

@@ -39,14 +39,18 @@ export interface GroupWaitOptions extends CallOptions {
   /**
    * How long to wait, in milliseconds.
    *
-   * @defaultValue `Infinity` for `untilCaughtUp`, and `timeoutMs` of `Streams` for `waitFor`
+   * @defaultValue `Infinity` for `untilCaughtUp` and `untilReady`; `waitFor` uses the option `timeoutMs` of `Streams`
    */
   readonly timeoutMs?: number;
 }
 
 /** Options of {@link Group.deadLetters}. */
 export interface DeadLettersOptions extends CallOptions {
-  /** How many of the oldest dead letters to return, up to 1,000 and about 1 MiB. @defaultValue 100 */
+  /**
+   * How many of the oldest dead letters to return, up to 1,000. The result is also limited to about 1 MiB.
+   *
+   * @defaultValue 100
+   */
   readonly limit?: number;
 }
 
@@ -86,12 +90,20 @@ export class Group<Data = unknown> {
     return groupStatus(this.#log.link.engine, info, { group: this.name, dead, ...stored }, bounds);
   }
 
-  /** Waits until the group has finished all records that the stream has now. A dead letter counts as finished. @throws TimeoutError */
+  /**
+   * Waits until the group has finished all records that the stream has now. A dead letter counts as finished.
+   *
+   * @throws TimeoutError if the wait takes longer than `timeoutMs`
+   */
   async untilCaughtUp(options: GroupWaitOptions = {}): Promise<void> {
     return this.#until('untilCaughtUp', 'end', options, Infinity);
   }
 
-  /** Waits until the group has finished the records up to a position: for a reader that must see its own write. @throws TimeoutError */
+  /**
+   * Waits until the group has finished the records up to a position. Use it to read your own write.
+   *
+   * @throws TimeoutError if the wait takes longer than `timeoutMs`
+   */
   async waitFor(position: Position, options: GroupWaitOptions = {}): Promise<void> {
     return this.#until('waitFor', checkPosition('position', position), options, this.#log.link.timeoutMs);
   }
@@ -120,7 +132,10 @@ export class Group<Data = unknown> {
     await this.#call('seek', options, (info, signal) => this.#groups.seek(info, this.name, offsets, { id, signal }));
   }
 
-  /** The oldest records that the group has given up. `replayDead` of a consumer handles them again. */
+  /**
+   * Returns the group's oldest dead letters: records that the group stopped retrying. `replayDead` of a consumer
+   * handles them again.
+   */
   async deadLetters(options: DeadLettersOptions = {}): Promise<readonly DeadLetter<Data>[]> {
     const { limit = 100 } = checkOptionKeys('deadLetters', checkOptions('options', options), 'limit signal');
     checkNumber('limit', limit, { min: 1, max: MAX_RECORDS });
@@ -152,10 +167,10 @@ export class Group<Data = unknown> {
   }
 
   /**
-   * Forgets the group and its dead letters. Positions stored in your own `database` remain: delete them together with
+   * Deletes the group and its dead letters. Positions stored in your own `database` remain: delete them together with
    * the handler's data.
    *
-   * @throws QuorateError with code `conflict` while it has consumers
+   * @throws QuorateError with code `conflict` if the group still has consumers
    */
   async delete(options?: CallOptions): Promise<void> {
     const given = signalOf('delete', options);
@@ -211,7 +226,11 @@ export function groupStatus(
   return { stream: info.name, group, isPaused, members, lag, dead, partitions };
 }
 
-/** Runs a wait within the limits of its options. @throws TimeoutError, InvalidOptionError */
+/**
+ * Runs a wait within the limits of its options.
+ *
+ * @throws TimeoutError if the wait takes longer than `timeoutMs`; InvalidOptionError
+ */
 export function withinWait<Result>(
   log: Log,
   wait: { readonly call: string; readonly options: GroupWaitOptions; readonly usualMs: number; readonly whom: string },

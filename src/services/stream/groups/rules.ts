@@ -15,7 +15,10 @@ export interface Delivery {
    * The number of this attempt, from 1. It is counted per process: the next owner of the partition starts at 1 again.
    */
   readonly attempt: number;
-  /** Aborts when another process may have the partition, and after `timeoutMs` or `drainMs`. */
+  /**
+   * A signal that aborts when another process may own the partition, when the attempt exceeds `timeoutMs`, or when the
+   * consumer has waited `drainMs` for the handler to end.
+   */
   readonly signal: AbortSignal;
   /**
    * The fencing token of the partition's owner, higher than that of every earlier owner. Send it to systems that must
@@ -63,7 +66,12 @@ export interface ConsumeOptions extends LogOptions {
   readonly backoffMs?: number;
   /** The longest pause between attempts, in milliseconds. @defaultValue 60000, or `backoffMs` if that is more */
   readonly maxBackoffMs?: number;
-  /** How long an attempt may take, in milliseconds. Then its signal aborts, and it counts as failed. @defaultValue `Infinity` */
+  /**
+   * How long an attempt may take, in milliseconds. After that time the handler's signal aborts, and the attempt counts
+   * as failed.
+   *
+   * @defaultValue `Infinity`
+   */
   readonly timeoutMs?: number;
   /**
    * What to do when retention has removed unread records. `stop`: the partition waits for `seek`. `skip`: it continues
@@ -81,14 +89,14 @@ export interface ConsumeOptions extends LogOptions {
   /**
    * Called with the record for each failed attempt, and without a record for other errors.
    *
-   * @defaultValue that of `Streams`
+   * @defaultValue the `onError` of `Streams`
    */
   readonly onError?: ((error: unknown, record?: FailedRecord) => void) | undefined;
 }
 
 /**
- * Options of `consume` for exactly-once handling. Here `concurrency` counts partitions, each of which uses a
- * connection, and defaults to 4.
+ * Options of `consume` for exactly-once handling. With these options, `concurrency` is the number of partitions that
+ * are handled at once, and defaults to 4. Each of these partitions uses a database connection.
  */
 export interface ConsumeInOptions extends ConsumeOptions {
   /** The database to which the handler writes. It may differ from the stream's database. */

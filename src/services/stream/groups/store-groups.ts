@@ -63,9 +63,10 @@ function offsetOf(progress: Progress | undefined, seek: Assignment['seek'] = nul
 }
 
 /**
- * Consumer groups on a store, for engines that have none of their own. The partitions are shards, and a position is
- * written under the token of its owner. Keep the store with the records, so that a failover or a restore rolls both
- * back together. You close the store yourself.
+ * Implements consumer groups on a `CoordinationStore`, for engines without their own groups. Partitions are assigned to
+ * members as shards, and each position is written with the fencing token of the partition's owner. Keep the store on
+ * the same server as the records, so that a failover or a restore rolls both back together. You close the store
+ * yourself.
  */
 export function storeGroups(store: CoordinationStore): GroupEngine {
   const change = async (key: string, update: (control: Control) => Control, options?: CallOptions): Promise<void> => {

@@ -22,7 +22,7 @@ export interface Holder {
   readonly isRebalancing: boolean;
   /** Whether partitions may be worked on now. */
   readonly isWorking: boolean;
-  /** Ends all holdings if the session may have run out. */
+  /** Gives up all of the member's partitions if its Kafka session may have expired. */
   checkSession(): void;
   marks(): Promise<readonly Mark[]>;
   commit(partition: number, mark: Mark): Promise<void>;

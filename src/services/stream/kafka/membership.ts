@@ -63,7 +63,7 @@ export class Membership implements Holder {
     return !this.isRebalancing && this.#assigned.every((partition) => this.holdings.get(partition)?.isOver === false);
   }
 
-  /** Starts or winds down the runs, after a change of `isWorking`. */
+  /** Starts or stops the work on the member's partitions after `isWorking` has changed. */
   steer(): void {
     for (const holding of this.holdings.values()) void (this.isWorking ? holding.wake() : holding.release());
   }
@@ -72,7 +72,10 @@ export class Membership implements Holder {
     if (this.retrying.clock.now() >= this.#validUntil) this.#keep([], 'Kafka has not confirmed the session in time');
   }
 
-  /** Reads the group's marks. Partitions that begin together share one request. */
+  /**
+   * Reads the group's committed offsets and their metadata. Partitions whose work starts at the same time share one
+   * request.
+   */
   marks(): Promise<readonly Mark[]> {
     const { topics, stream, group } = this.#place;
     return (this.#marks ??= readMarks(topics, stream, group).finally(() => (this.#marks = undefined)));
@@ -87,7 +90,7 @@ export class Membership implements Holder {
     if (!this.#confirmed.has(partition)) throw unavailableError('Kafka', 'the consumer has stopped');
   }
 
-  /** Waits up to `drainMs` for the runs, and leaves. */
+  /** Waits up to `drainMs` for the work on its partitions to end, and leaves the group. */
   close(): Promise<void> {
     return (this.#closing ??= this.#close());
   }

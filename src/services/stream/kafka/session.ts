@@ -52,7 +52,7 @@ export class Session {
     this.on('crash', ({ error }) => this.fail(error));
   }
 
-  /** Aborts when the session ends, with the cause as its reason. */
+  /** A signal that aborts when the session ends, with the cause as its reason. */
   get signal(): AbortSignal {
     return this.#over.signal;
   }
@@ -71,7 +71,11 @@ export class Session {
     }
   }
 
-  /** Joins in the background. @param take - gets each batch before its event */
+  /**
+   * Joins the group in the background.
+   *
+   * @param take - called with each batch of messages, before the consumer emits the event for that batch
+   */
   start(topic: string, take: (messages: readonly KafkaMessage[], partition: number) => void = () => {}): void {
     const { consumer, signal } = this;
     const start = async (): Promise<void> => {
@@ -87,7 +91,7 @@ export class Session {
     this.#over.abort(fromKafka(error));
   }
 
-  /** Leaves the group. A join that is under way ends first: kafkajs cannot stop it. */
+  /** Leaves the group. First waits for a join that is in progress, since kafkajs cannot cancel a join. */
   close(): Promise<void> {
     this.fail(new ClosedError('the consumer'));
     return (this.#closing ??= disconnectAfter(this.#clock, [this.#starting], this.consumer));

@@ -24,8 +24,8 @@ export interface NatsStreamsOptions
    */
   readonly prefix?: string;
   /**
-   * The number of replicas of new streams and of the groups; 3 survive the loss of one server. Existing ones keep their
-   * number.
+   * How many copies NATS keeps of each new stream and of the consumer groups. With 3, the data survives the loss of one
+   * server. Streams and groups that already exist keep their number of copies.
    *
    * @defaultValue 1
    */

@@ -21,8 +21,8 @@ import type { StreamsOptions } from '../streams.js';
 import { DirectoryFiles } from './files.js';
 
 /**
- * Options of {@link openStreams}: the options of `Streams`, and those of `openMember` except `state`. `encryption` is
- * refused.
+ * Options of {@link openStreams}: the options of `Streams`, and those of `openMember` except `state`. The option
+ * `encryption` is not supported.
  */
 export type OpenStreamsOptions = WithoutState<MemberOptions> & StreamsOptions & StreamsLimits;
 
@@ -37,7 +37,8 @@ export interface ConnectStreamsOptions extends Omit<ConnectOptions, 'state'>, St
  * serves clients. It can also run as the only member. A cluster of three members survives the loss of any one. With
  * `stopOnSignals`, consumers drain before the member stops.
  *
- * @throws QuorateError with code `journal-missing-file` when the only member lacks a file; whatever `openMember` of `quorate/state/node` throws
+ * @throws QuorateError with code `journal-missing-file` if the cluster has one member, and a file of its records is
+ * missing or damaged; whatever `openMember` of `quorate/state/node` throws
  */
 export async function openStreams(
   options: OpenStreamsOptions | InStatefulSet<OpenStreamsOptions>,

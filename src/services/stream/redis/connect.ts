@@ -19,7 +19,11 @@ export interface RedisStreamsOptions extends RedisAccess, StreamsOptions {
    * @defaultValue `'quorate:'`
    */
   readonly prefix?: string;
-  /** Encrypts the connections. `true` trusts the platform's certificate authorities. @defaultValue as the url says */
+  /**
+   * Encrypts the connections. `true` trusts the platform's certificate authorities.
+   *
+   * @defaultValue `true` if the scheme of `url` is `rediss`, otherwise `false`
+   */
   readonly tls?: boolean | EngineTlsOptions;
 }
 
@@ -29,9 +33,9 @@ const GROUPS_POLL_MS = 1000;
 /**
  * Opens the streams in Redis 7.0 or newer: one server, Sentinel or Cluster.
  *
- * A failover loses writes that the replica has not received, so appended records can vanish and others get their
- * offsets. Set `appendonly yes`, `appendfsync always` and `maxmemory-policy noeviction`. It warns of a server that
- * keeps no log or evicts keys.
+ * A failover loses writes that the replica has not received, so appended records can vanish and new records can reuse
+ * their offsets. Set `appendonly yes`, `appendfsync always` and `maxmemory-policy noeviction`. This function warns if
+ * the server has no append-only file, or evicts keys.
  *
  * @throws InvalidOptionError
  * @throws QuorateError with code `unavailable`, `timeout`, `unauthorized`, `wrong-server` or `missing-package`

@@ -11,9 +11,17 @@ export interface PostgresStreamsOptions extends Omit<SqlStreamsOptions, 'databas
    * by commas, the primary is used.
    */
   readonly url: string;
-  /** Encrypts the connections. `true` trusts the platform's certificate authorities. @defaultValue as the url says */
+  /**
+   * Encrypts the connections. `true` trusts the platform's certificate authorities.
+   *
+   * @defaultValue none: the TLS settings in `url` apply
+   */
   readonly tls?: boolean | EngineTlsOptions;
-  /** How many connections run statements. One more listens while there are readers. @defaultValue 4 */
+  /**
+   * The most connections that run statements. While there are readers, one extra connection listens for new records.
+   *
+   * @defaultValue 4
+   */
   readonly maxConnections?: number;
 }
 

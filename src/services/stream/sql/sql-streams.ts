@@ -28,7 +28,7 @@ export interface SqlStreamsOptions extends StreamsOptions {
    * The store that keeps the consumer groups. It stays open when the streams close. Keep it in the same database, so
    * that a restore rolls back groups and records together.
    *
-   * @defaultValue tables with `prefix`
+   * @defaultValue a store in `database`, in tables whose names begin with `prefix`
    */
   readonly store?: CoordinationStore;
 }
