@@ -2,8 +2,8 @@ import type { Query } from '../../io/sql/query.js';
 import type { BranchFence } from './fence.js';
 
 /**
- * Identifies a branch of a transaction. Pass both names to the service that you call: with a `BranchFence`, that
- * service does each operation once.
+ * Identifies a branch of a transaction. Pass `transaction` and `branch` to the service that you call: with a
+ * `BranchFence`, that service does each operation once.
  */
 export interface BranchContext {
   /** The id of the transaction. */
@@ -11,8 +11,8 @@ export interface BranchContext {
   /** The name of the branch: unique within the transaction, and the same when the branch's work is repeated. */
   readonly branch: string;
   /**
-   * Aborts when the transaction aborts, or when the coordinator stops. After a stop the work is repeated later, perhaps
-   * by another process.
+   * A signal that aborts when the transaction aborts, or when the coordinator stops. After a stop the work is repeated
+   * later, perhaps by another process.
    */
   readonly signal: AbortSignal;
 }
@@ -25,7 +25,10 @@ export interface BranchContext {
  * @typeParam Result - what `run` resolves with: plain data, since it is stored
  */
 export interface Branch<Result> {
-  /** Does the work, or reserves what it needs. If it throws, the transaction may go on without it or abort. */
+  /**
+   * Does the work, or reserves what it needs. If this function throws, the transaction either aborts or continues
+   * without this branch.
+   */
   run(context: BranchContext): Result | Promise<Result>;
   /** Makes the work final after the decision to commit. Retried until it succeeds. */
   confirm?(context: BranchContext): unknown;

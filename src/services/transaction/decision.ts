@@ -4,12 +4,12 @@ import type { TransactionHistory, TransactionState } from './store/store.js';
 
 /**
  * Where the coordinator keeps its decisions, such as its `TransactionStore`. If you wrap that store, return the whole
- * result of its `get`: the steps show which branches failed.
+ * result of its `get`: the `steps` in that result show which branches failed.
  */
 export interface DecisionStore {
   /**
-   * Returns the state of a transaction. Resolves with `null` for an unknown transaction, which was aborted or has ended
-   * everywhere.
+   * Returns the state of a transaction. Resolves with `null` for an unknown transaction. Such a transaction was
+   * aborted, or has ended in all its branches.
    */
   get(transaction: string): Promise<{ readonly state: TransactionState } | null>;
 }

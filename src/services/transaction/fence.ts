@@ -24,7 +24,7 @@ export interface FencedOperation {
 /**
  * The verdict of a {@link BranchFence} on an operation. `first`: do the work now. `repeated`: the work was already
  * done. `empty`: the operation undoes work that was never done, and that work is now blocked. `late`: the operation
- * arrived after its undo. Do the work only for `first`; answer the others as successes.
+ * arrived after its undo. Do the work only for `first`; for the other verdicts, report success to the caller.
  */
 export type FenceVerdict = 'first' | 'repeated' | 'empty' | 'late';
 
@@ -107,9 +107,11 @@ export class BranchFence {
    * connection ends before COMMIT is answered. So either the work happens once, or the call throws and nothing
    * happened.
    *
-   * @param work - gets a function that runs statements. What it returns is stored, as JSON, for calls that are repeated
+   * @param work - does the work, using the function that it gets to run statements. Its result is stored as JSON, and
+   * repeated calls return that result
    * @throws what `work` throws
-   * @throws InvalidOptionError; QuorateError with code `missing-table`; as {@link Database.transaction}
+   * @throws InvalidOptionError; QuorateError with code `missing-table` if the fence's table does not exist; the same
+   * errors as {@link Database.transaction}
    */
   async run<Result>(
     operation: FencedOperation,
@@ -160,7 +162,7 @@ export class BranchFence {
    *
    * @param query - runs a statement in that transaction
    * @throws InvalidOptionError for names that are empty or too long
-   * @throws QuorateError with code `missing-table`
+   * @throws QuorateError with code `missing-table` if the fence's table does not exist
    */
   enter(query: DriverQuery, operation: FencedOperation): Promise<FenceVerdict> {
     return this.#enter(query, operation, this.#insert, null);
@@ -212,10 +214,10 @@ export class BranchFence {
   }
 
   /**
-   * Finds out whether an operation was done. If not, blocks it, so that it gets the verdict `late`. Use it for recovery
-   * after a lost answer.
+   * Finds out whether an operation was done. If it was not, blocks the operation: a later call for it gets the verdict
+   * `late`. Use this method for recovery after a lost answer.
    *
-   * @throws as {@link Database.transaction}
+   * @throws the same errors as {@link Database.transaction}
    */
   async settle(operation: FencedOperation): Promise<boolean> {
     return this.database.transaction((query) =>

@@ -29,7 +29,8 @@ export interface AtOptions extends LogOptions {
   readonly table?: string;
   /**
    * Whether to refuse tables that an undo might not restore exactly. If `true`, `install` refuses such a table, and
-   * `run` refuses a table that has become one or cannot be installed again. If `false`, both only warn.
+   * `run` refuses a table that has changed into such a table or cannot be installed again. If `false`, `install` and
+   * `run` only warn.
    *
    * @defaultValue `false`
    */
@@ -72,7 +73,10 @@ export class AtBranches {
     this.#tables = database.dialect === 'sqlite' ? [log, current] : [log];
   }
 
-  /** The statements that create the tables that all branches share, for your own migrations. `install` creates more. */
+  /**
+   * The statements that create the tables that all branches share, for your own migrations. `install` creates further
+   * tables and triggers, which are not included.
+   */
   get schema(): readonly string[] {
     return [...this.#fence.schema, ...this.#tables.flatMap((table) => table.schema)];
   }
@@ -89,9 +93,10 @@ export class AtBranches {
    * not lock a table that is up to date.
    *
    * @param table - the name as written in SQL: `accounts`, `shop."Order lines"`
-   * @throws InvalidOptionError when its changes cannot be undone, such as without a primary key
-   * @throws QuorateError with code `table-in-use`: other transactions keep it locked, or its primary key has changed while branches are open
-   * @throws QuorateError with code `no-permission`
+   * @throws InvalidOptionError if changes to the table cannot be undone, for example because it has no primary key
+   * @throws QuorateError with code `table-in-use` if other transactions keep the table locked, or its primary key has
+   * changed while branches are open
+   * @throws QuorateError with code `no-permission` if the database user may not change the table's triggers
    */
   async install(table: string): Promise<void> {
     const name = await this.#installer.find(table);
@@ -102,7 +107,8 @@ export class AtBranches {
   /**
    * Removes what `install` created for this one table.
    *
-   * @throws QuorateError with code `table-in-use` while a branch that changed it has not ended; otherwise as `install`
+   * @throws QuorateError with code `table-in-use` if a branch that changed the table has not ended; also the errors of
+   * `install`
    */
   async uninstall(table: string): Promise<void> {
     await this.#installer.uninstall(await this.#installer.find(table));
@@ -114,7 +120,7 @@ export class AtBranches {
    * `run` throws `branch-ended` if it is called after `cancel`. It throws `lock-timeout` if another transaction has
    * changed a row and is still open after the database's `maxRetries` retries. `cancel` restores all rows exactly, or
    * changes nothing: it throws `row-changed` when others changed a row in spite of the triggers, and `undo-refused`
-   * when a rule of the database forbids it.
+   * when a rule of the database forbids the undo.
    */
   branch<Result>(work: BranchWork<Result>): Required<Branch<Result>> {
     checkFunction('work', work);

@@ -12,7 +12,7 @@ import { twoPhaseCommit } from './two-phase/protocol.js';
 export interface CommitNodeOptions extends NodeOptions, ReportOptions {
   /**
    * The resource of this node that takes part in transactions.
-   * @defaultValue none: the node only coordinates, and votes no where it is named as a participant
+   * @defaultValue none: the node only coordinates, and votes no in any transaction that lists it as a participant
    */
   readonly participant?: Participant;
   /**
@@ -24,7 +24,7 @@ export interface CommitNodeOptions extends NodeOptions, ReportOptions {
   /**
    * The address of each node by id, including this node; `null` if the transport already knows the address.
    *
-   * @defaultValue the transport knows them all
+   * @defaultValue none: the transport must already know all addresses
    */
   readonly members?: Readonly<Record<NodeId, string | null>>;
   /**

@@ -25,10 +25,13 @@ import { checkSettlement, type Settlement } from './settlements.js';
 export interface CommitNodeEvents {
   /**
    * A participant of a transaction that this node coordinates did not do what was decided. An operator must repair the
-   * data. Without a listener, `onError` or `log` gets it.
+   * data. Without a listener, the event is reported to `onError` or `log`.
    */
   heuristic: [report: HeuristicReport];
-  /** The local participant threw, or the decision log failed. Without a listener, `onError` or `log` gets it. */
+  /**
+   * The local participant threw, or the decision log failed. Without a listener, the event is reported to `onError` or
+   * `log`.
+   */
   problem: [problem: CommitProblem];
   /** The node's journal failed. Reopen the node. Without a listener or `onError` the error is uncaught. */
   failed: [error: unknown];
@@ -46,8 +49,8 @@ export interface CommitNodeStatus extends Omit<NodeStatus, 'admitted'>, CommitSt
  * One node of a group that commits transactions atomically: all participants of a transaction commit it, or all abort it. Each
  * node may coordinate, take part with its {@link Participant}, or both. Made by {@link CommitNode.open}.
  *
- * For changes on several databases or services that can prepare. Where one of them cannot, use a saga; where all data is in one
- * database, use its transactions.
+ * Use it for changes to several databases or services that support a prepare phase. If one of them does not, use a
+ * saga. If all data is in one database, use that database's transactions.
  */
 export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDisposable {
   readonly #options: ResolvedCommitNodeOptions;
@@ -66,7 +69,7 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
    * Opens a node: recovers its state from the journal and the participant, and joins the group.
    *
    * @throws InvalidOptionError naming the option, the value and what is allowed
-   * @throws MalformedError when another protocol wrote the group of the journal
+   * @throws MalformedError if the journal's records for this `group` were written by another protocol
    */
   static async open(options: CommitNodeOptions): Promise<CommitNode> {
     const resolved = resolveCommitNodeOptions(options);
@@ -78,7 +81,7 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
     return new CommitNode(resolved, journal, state, found);
   }
 
-  /** @param found - what the participant has prepared */
+  /** @param found - the names of the transactions that the participant has prepared */
   private constructor(options: ResolvedCommitNodeOptions, journal: CommitJournal, state: unknown, found: string[]) {
     super();
     const { transport, clock, group, participant, protocol, callTimeoutMs } = options;
@@ -123,12 +126,13 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
    * `committed` if all voted yes, otherwise `aborted`. The participants then carry out the decision, even after
    * failures.
    *
-   * @param transaction - its name, the same on all participants, and never used again
+   * @param transaction - the transaction's name. Use the same name on all participants, and never reuse it
    * @param participants - the nodes that take part
    * @throws InvalidOptionError
-   * @throws QuorateError whose `outcome` tells whether the transaction may be committed yet. `failed`: `overloaded`,
-   * `commit-pending` if this node is already committing this transaction, `closed`; `unknown`: `timeout`, and `closed`
-   * and `node-failed` while it was under way
+   * @throws QuorateError with outcome `failed` if this call did not start the commit. The code is `overloaded`,
+   * `closed`, or `commit-pending` if this node is already committing this transaction. With outcome `unknown`, the
+   * transaction may still commit. The code is then `timeout`, or `closed` or `node-failed` if the node stopped during
+   * the call
    */
   async commit(transaction: string, participants: Iterable<NodeId>, options?: CallOptions): Promise<CommitDecision> {
     this.#driver.requireOpen();
@@ -154,9 +158,10 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
    * transaction the other way. Ask them first: one that has committed or aborted knows the decision. The action is
    * recorded (see {@link settlements}), and reported as `heuristic` if the real decision differs.
    *
-   * @param reason - who does it and why, in at most 1000 characters
-   * @throws QuorateError with code `not-in-doubt`, or `settled` if an operator already chose the opposite decision
-   * @throws what the participant throws: call it again
+   * @param reason - who settles the transaction and why, in at most 1000 characters
+   * @throws QuorateError with code `not-in-doubt` if the transaction is not in doubt on this node, or `settled` if an
+   * operator already chose the opposite decision
+   * @throws what the participant throws; in that case call `settle` again
    */
   async settle(transaction: string, decision: CommitDecision, reason: string): Promise<void> {
     this.#driver.requireOpen();

@@ -20,7 +20,11 @@ export interface CommitNodeReport extends Pick<CommitNodeStatus, 'inDoubt' | 'st
 
 /** Options of a {@link CommitOperator}. */
 export interface CommitOperatorOptions {
-  /** The option `group` of the nodes. @defaultValue `'two-phase-commit'`, the default group of that protocol */
+  /**
+   * The option `group` of the nodes.
+   *
+   * @defaultValue `'two-phase-commit'`, the default group of nodes that use two-phase commit
+   */
   readonly group?: string;
   /** How long a node has to connect and to answer, in milliseconds. @defaultValue 5000 */
   readonly timeoutMs?: number;
@@ -73,7 +77,7 @@ export class CommitOperator implements AsyncDisposable {
    * Returns a node's waiting transactions, and its manual settlements with the newest first. Each list has at most 500
    * items.
    *
-   * @throws as {@link Requests.request}
+   * @throws the same errors as {@link Requests.request}
    */
   async report(node: NodeId): Promise<CommitNodeReport> {
     return (await this.#ask(node, { type: 'report' })) as CommitNodeReport;
@@ -82,7 +86,7 @@ export class CommitOperator implements AsyncDisposable {
   /**
    * Tells a node to commit or abort its part of a transaction: see {@link CommitNode.settle}.
    *
-   * @throws as that method does, and as {@link Requests.request}
+   * @throws the same errors as `CommitNode.settle` and {@link Requests.request}
    */
   async settle(node: NodeId, transaction: string, decision: CommitDecision, reason: string): Promise<void> {
     await this.#ask(node, { type: 'settle', transaction, decision, reason });

@@ -15,15 +15,16 @@ export type HeuristicOutcome = CommitDecision | 'mixed';
 
 /**
  * A resource that takes part in transactions: a database, a queue, a set of files. A transaction has the same name on
- * all of them. Your program delivers the work to the resource. A restart must discard all work that was not prepared.
+ * all participants. Your program delivers the work to the resource. A restart must discard all work that was not
+ * prepared.
  *
  * Each function may be called again for the same transaction, also after it succeeded, and must then do nothing. The calls for one
  * transaction come one after the other.
  */
 export interface Participant {
   /**
-   * Makes the work of a transaction durable, so that it can be committed and aborted, and votes. Votes `no` for a
-   * transaction that it does not know. A thrown error counts as `no`.
+   * Makes the work of a transaction durable, so that it can still be either committed or aborted, and returns a vote.
+   * Return `no` for an unknown transaction. A thrown error counts as `no`.
    */
   prepare(transaction: string): Vote | Promise<Vote>;
   /**

@@ -103,7 +103,10 @@ export interface CommitProtocol<Message, Write, State> {
   parseMessage(value: unknown): Message | undefined;
   /** Parses a value from a journal. Returns `undefined` if it is not a valid record. */
   parseRecord(value: unknown): Write | undefined;
-  /** Returns records that rebuild the durable part of the state. They replace the journal from time to time. */
+  /**
+   * Returns records that rebuild the durable part of the state. From time to time, the node replaces the journal's
+   * contents with these records.
+   */
   recordsOf(state: State): Iterable<Write>;
   /** Summarizes a state as a status. */
   status(state: State): CommitStatus;

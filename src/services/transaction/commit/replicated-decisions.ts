@@ -33,7 +33,7 @@ export class DecisionTable implements StateMachine<DecisionAnswer> {
     return [...this.#unfinished.values()];
   }
 
-  /** Applies commands in order. Commands from a newer version change nothing. */
+  /** Applies commands in order. Unknown commands, such as those from a newer release, change nothing. */
   apply(commands: readonly CommittedCommand[]): readonly DecisionAnswer[] {
     return commands.map(({ data }) => {
       const command = parseKind(codec.decode(data), COMMANDS);

@@ -31,7 +31,7 @@ export interface CoordinatorStatus {
 
 /** Options of a call that waits for a transaction. */
 export interface WaitOptions {
-  /** Ends the wait. The transaction goes on. */
+  /** A signal that ends the wait when it aborts. The transaction continues. */
   readonly signal?: AbortSignal;
 }
 
@@ -94,14 +94,15 @@ export class Coordinator implements AsyncDisposable {
   }
 
   /**
-   * Runs a transaction, and waits for its end. A call with the same id gets the same result, and does nothing twice. The input is plain data, as
-   * JSON has it; leave it out if the function takes none.
+   * Runs a transaction, and waits for its end. A call with the same id gets the same result, and does nothing twice.
+   * The input must be plain data that JSON can represent. Omit it if the saga's function takes no input.
    *
-   * @param id - at most 128 characters, such as the number of an order
-   * @returns what its function returned
-   * @throws TransactionAbortedError when it was aborted and undone
-   * @throws QuorateError with code `needs-attention` and outcome `unknown`, when it cannot finish without an operator
-   * @throws as {@link start}
+   * @param id - the transaction's id, such as an order number; at most 128 characters
+   * @returns what the saga's function returned
+   * @throws TransactionAbortedError if the transaction was aborted and undone
+   * @throws QuorateError with code `needs-attention` and outcome `unknown`, if the transaction cannot finish without an
+   * operator
+   * @throws the same errors as {@link start}
    */
   run<Result>(definition: Saga<undefined, Result>, id: string): Promise<Result>;
   run<Input, Result>(definition: Saga<Input, Result>, id: string, input: Input, options?: WaitOptions): Promise<Result>;
@@ -136,8 +137,8 @@ export class Coordinator implements AsyncDisposable {
   /**
    * Starts a transaction. Once the promise resolves, the transaction is stored and continues even if this process ends.
    *
-   * @throws QuorateError with code `id-reused` when there is another transaction with this id
-   * @throws ClosedError; InvalidOptionError; as the store
+   * @throws QuorateError with code `id-reused` if a transaction with this id has a different name or input
+   * @throws ClosedError; InvalidOptionError; what the store throws
    */
   start(definition: Saga<undefined>, id: string): Promise<void>;
   start<Input>(definition: Saga<Input>, id: string, input: Input): Promise<void>;
@@ -203,7 +204,7 @@ export class Coordinator implements AsyncDisposable {
   /**
    * Waits for the end of a transaction that any process runs.
    *
-   * @throws as {@link run}; QuorateError with code `unknown-transaction`
+   * @throws the same errors as {@link run}; QuorateError with code `unknown-transaction` if no transaction has this id
    */
   async result(id: string, options?: WaitOptions): Promise<unknown> {
     this.#requireOpen();

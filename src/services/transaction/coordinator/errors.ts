@@ -7,8 +7,8 @@ import type { Thrown } from './thrown.js';
 
 /**
  * Throw this from a step that cannot succeed. The step is not retried, and its transaction aborts. The step counts as
- * having had no effect and is not undone, unless `outcome` is `unknown`. A job that throws this error is dead at once.
- * Code `final`.
+ * having had no effect and is not undone, unless `outcome` is `unknown`. A job that throws this error becomes a dead
+ * job, without retries. Code `final`.
  */
 export class FinalError extends QuorateError {
   static override get name(): string {
@@ -26,7 +26,7 @@ export class TransactionAbortedError extends QuorateError {
     return 'TransactionAbortedError';
   }
 
-  /** The step that failed; `null` if it was aborted for another reason, such as its time limit. */
+  /** The step that failed; `null` if the transaction was aborted for another reason, such as its time limit. */
   readonly step: string | null;
 
   constructor(id: string, cause: unknown, step: string | null = null) {

@@ -41,9 +41,12 @@ export const MAX_PAUSES = 100;
 export class History {
   /** The highest `order` among the stored outcomes. */
   readonly lastOrder: number = 0;
-  /** Whether steps may have begun without a record: a claim left no trace, as those of older coordinators do. */
+  /**
+   * Whether steps may have begun without a record: true if an earlier claim stored nothing, as happens with older
+   * coordinators.
+   */
   readonly hasGaps: boolean;
-  /** How many claims in a row ended without progress and without a pause, as by a crash. */
+  /** How many claims in a row ended without progress and without a pause, for example because of a crash. */
   readonly lostClaims: number;
   readonly #token: number;
   readonly #attempts: number;
@@ -88,8 +91,9 @@ export class History {
   }
 
   /**
-   * The duties stored when a step began and when it ended, which two releases may have written. `undefined` if an older
-   * coordinator ran the step, or the step never ran.
+   * Returns a step's duties (`confirm`, `cancel`, `pivot`), as stored when the step began and when it ended. Different
+   * releases of the program may have written these two records. `undefined` if an older coordinator ran the step, or
+   * the step never ran.
    */
   dutiesOf(label: string): readonly Duty[] | undefined {
     const [first, last] = [this.#begun.get(label)?.duties, this.#outcomes.get(label)?.duties];

@@ -2,7 +2,7 @@ import type { StoredError } from './errors.js';
 import type { History } from './history.js';
 import { isPivot, mayHaveHappened, type ExecutedStep } from './step.js';
 
-/** The steps of a transaction that is to end. */
+/** The steps of a transaction that is about to commit or abort. */
 export interface Ending {
   readonly steps: readonly ExecutedStep[];
   /** Steps that have a record, and that the function has not called. */

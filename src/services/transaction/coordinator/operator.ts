@@ -45,7 +45,11 @@ export class TransactionOperator {
     );
   }
 
-  /** Starts the next attempt of a waiting transaction at once. @throws as {@link abort} */
+  /**
+   * Starts the next attempt of a waiting transaction at once.
+   *
+   * @throws QuorateError with code `unknown-transaction` if no transaction has this id, as {@link abort} does
+   */
   async retry(id: string): Promise<void> {
     const isWaiting = ({ owner, dueInMs }: TransactionRecord): boolean => owner === null && dueInMs !== null;
     await this.#change(id, (record) => (isWaiting(record) ? { dueInMs: 0, attempts: 0 } : null));
@@ -55,7 +59,8 @@ export class TransactionOperator {
    * Aborts a transaction: its steps are undone.
    *
    * @param reason - reported to callers that wait for the transaction
-   * @throws QuorateError with code `unknown-transaction`, or `decided` if the decision to commit was already made
+   * @throws QuorateError with code `unknown-transaction` if no transaction has this id, or `decided` if the decision to
+   * commit was already made
    */
   async abort(id: string, reason = 'an operator aborted it'): Promise<void> {
     const error = storedError(new QuorateError('aborted-by-operator', reason));
@@ -74,7 +79,8 @@ export class TransactionOperator {
    * Marks a decided transaction as ended, without further attempts. Call it after you have done the remaining work by
    * hand.
    *
-   * @throws QuorateError with code `unknown-transaction`, or `undecided`
+   * @throws QuorateError with code `unknown-transaction` if no transaction has this id, or `undecided` if the
+   * transaction is still open
    */
   async settle(id: string): Promise<void> {
     await this.#change(id, ({ state }) => {

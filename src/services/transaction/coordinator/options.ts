@@ -36,12 +36,12 @@ export interface CoordinatorOptions extends ReportOptions {
    * Called in place of `onError` when a transaction needs attention, cannot be stored or loses its claim. `id` is
    * `null` when the store does not answer, or when transactions are waiting that no process runs.
    *
-   * @defaultValue `onError` or `log` gets the problem
+   * @defaultValue none: problems go to `onError` or `log`
    */
   readonly onProblem?: (problem: { readonly id: string | null; readonly message: string }) => void;
   /** The clock for pauses and time limits. @defaultValue `systemClock` */
   readonly clock?: Clock;
-  /** The source of randomness for retry jitter and for the coordinator's name. @defaultValue the platform's */
+  /** The source of randomness for retry jitter and for the coordinator's name. @defaultValue `Math.random` */
   readonly random?: () => number;
 }
 

@@ -6,8 +6,8 @@ import type { Branch, BranchContext } from '../branch.js';
 /** What the function of a step gets. */
 export interface StepContext extends BranchContext {
   /**
-   * An idempotency key to send with requests: it stays the same when the step is retried. An undo has its own key; its
-   * `transaction` and `branch` identify the step that it undoes.
+   * An idempotency key to send with requests: it stays the same when the step is retried. An undo gets a different key,
+   * but the same `transaction` and `branch` as the step that it undoes.
    */
   readonly key: string;
 }
@@ -24,7 +24,7 @@ export interface StepOptions {
   /**
    * How many attempts the step gets before the transaction aborts.
    *
-   * @defaultValue without a limit: until the time limit of the transaction
+   * @defaultValue no limit: the step is retried until the transaction times out
    */
   readonly maxAttempts?: number;
   /**
@@ -68,7 +68,8 @@ export interface SagaOptions {
    */
   readonly timeoutMs?: number;
   /**
-   * The longest pause before the first retry of a step, in milliseconds. It doubles with each retry.
+   * The pause before the first retry of a step, in milliseconds. It doubles with each retry. Jitter shortens each pause
+   * by up to half.
    *
    * @defaultValue 100
    */
@@ -76,7 +77,7 @@ export interface SagaOptions {
   /** The longest pause between retries of a step, in milliseconds. @defaultValue 60,000 */
   readonly maxPauseMs?: number;
   /**
-   * After how many failed attempts in a row the transaction is marked as needing attention. Retries continue.
+   * How many attempts must fail in a row before the transaction is marked as needing attention. Retries continue.
    *
    * @defaultValue 10
    */

@@ -22,7 +22,12 @@ export interface HeldOptions extends ReportOptions {
   readonly askAfterMs?: number;
   /** How long a branch waits for a decision before it rolls back, in milliseconds. @defaultValue 60,000 */
   readonly maxHoldMs?: number;
-  /** How many branches may be open at the same time. Each has a connection, so leave some of the pool to others. @defaultValue 5 */
+  /**
+   * How many branches may be open at the same time. Each open branch holds a connection, so keep this number below the
+   * size of the pool.
+   *
+   * @defaultValue 5
+   */
   readonly maxOpen?: number;
   /**
    * How long the work waits for rows that other transactions have changed, in milliseconds. MariaDB and MySQL count
@@ -94,7 +99,7 @@ export class HeldBranches {
    * Makes a branch whose work is done by statements in this database. Its `run`, `confirm` and `cancel` must be called in the same process.
    *
    * `run` throws {@link OverloadedError} when `maxOpen` branches are open, `branch-ended` if it is called after
-   * `cancel`, and `lock-timeout`.
+   * `cancel`, and `lock-timeout` if it waits longer than `lockTimeoutMs` for a lock.
    */
   branch<Result>(work: BranchWork<Result>): Required<Branch<Result>> {
     checkFunction('work', work);

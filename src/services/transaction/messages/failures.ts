@@ -11,15 +11,19 @@ export interface FailureOptions {
   /**
    * The pause after each failure of a message, in milliseconds. The last pause repeats for further failures.
    *
-   * @defaultValue doubles from 1 s to 10 minutes, with jitter between 50 % and 100 %
+   * @defaultValue 1 s at first, doubling up to 10 minutes; jitter shortens each pause by up to half
    */
   readonly pausesMs?: Pauses;
-  /** How many times a message must fail before `onAlarm` is called. @defaultValue 10: after about 6 minutes */
+  /**
+   * How many times a message must fail before `onAlarm` is called.
+   *
+   * @defaultValue 10, which takes about 6 minutes with the default pauses
+   */
   readonly alarmAfter?: number;
   /**
    * Called for a message that fails too often. The message is still retried until you intervene.
    *
-   * @defaultValue `onError` or `log` gets each failure
+   * @defaultValue none: each failure goes to `onError` or `log`
    */
   readonly onAlarm?: (message: FailingMessage) => void;
 }

@@ -22,7 +22,7 @@ export interface HalfMessagesOptions extends ReportOptions {
    * name of its own, since a check looks for a producer's transactions in only one database.
    */
   readonly producer: string;
-  /** Sends the messages. Its database may be another one than that of the local transactions. */
+  /** The outbox that sends the messages. It may be in a different database from the local transactions. */
   readonly outbox: Outbox;
   /** A fence in the database of the local transactions. */
   readonly fence: BranchFence;
@@ -43,8 +43,8 @@ export type CheckOptions = RelayOptions & FailureOptions;
 /**
  * Messages that are sent if, and only if, a local transaction commits, where that transaction and the outbox are in
  * different databases. A message is stored before the transaction and released after it. If the process dies in
- * between, a check asks the transaction's database. With a single database, use an {@link Outbox} alone: it needs fewer
- * writes.
+ * between, a background check asks the transaction's database whether the transaction committed. With a single
+ * database, use an {@link Outbox} alone: it needs fewer writes.
  */
 export class HalfMessages {
   readonly #outbox: Outbox;
@@ -88,7 +88,8 @@ export class HalfMessages {
    * twice, also while the first call runs. Messages with the same key are sent in the order of their transactions.
    *
    * @returns what `work` returns
-   * @throws what `work` throws, and as {@link BranchFence.run}; the message is sent if the transaction did commit
+   * @throws what `work` throws, and the same errors as {@link BranchFence.run}. If the transaction committed despite
+   * the error, the message is still sent
    * @throws QuorateError with code `checked-too-early`: the transaction began so late that a check had discarded the
    * message; nothing happened
    */
@@ -133,7 +134,12 @@ export class HalfMessages {
     for (const one of [...earlierThan(id, committed), id]) await this.submit(one);
   }
 
-  /** Releases a message by hand, whatever became of its transaction and of earlier messages. @returns false if it was released or discarded before */
+  /**
+   * Releases a message by hand, so that it is sent even if its transaction did not commit or earlier messages still
+   * wait.
+   *
+   * @returns `false` if the message was already released or discarded
+   */
   submit(id: string): Promise<boolean> {
     return this.#outbox.database.transaction(async (query) => {
       const half = await this.#table.takeOut(query, id);
@@ -142,15 +148,19 @@ export class HalfMessages {
     });
   }
 
-  /** Removes a message by hand, so that it is never sent. @returns false if it was released or discarded before */
+  /**
+   * Removes a message by hand, so that it is never sent.
+   *
+   * @returns `false` if the message was already released or discarded
+   */
   discard(id: string): Promise<boolean> {
     return this.#outbox.database.transaction(async (query) => (await this.#table.takeOut(query, id)) !== null);
   }
 
   /**
    * Starts settling, in the background, the messages of processes that died. It asks the database whether each local
-   * transaction committed, and prevents the others from ever committing. At least one process with this `producer` must
-   * call it.
+   * transaction committed, and prevents uncommitted transactions from ever committing. At least one process with this
+   * `producer` must call it.
    *
    * @throws InvalidOptionError
    */
@@ -181,8 +191,8 @@ export class HalfMessages {
   }
 
   /**
-   * Counts the messages that are neither released nor removed. If the oldest stays older than `checkAfterMs` for long,
-   * no process is running `check`.
+   * Counts the messages that are neither released nor removed. If the age of the oldest message stays above
+   * `checkAfterMs` for a long time, no process is running `check`.
    */
   status(): Promise<MessageCount> {
     return this.#table.count();

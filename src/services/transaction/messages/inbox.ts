@@ -55,10 +55,12 @@ export class Inbox {
   }
 
   /**
-   * Handles a message in a transaction, unless it was handled. If the work throws, nothing happened, and the message can come again.
+   * Handles a message in a transaction, unless the message was already handled. If `work` throws, the transaction rolls
+   * back, and a later delivery of the message is handled.
    *
-   * @param work - gets a function that runs statements. What it returns is stored, as JSON, for messages that are repeated
-   * @throws as {@link BranchFence.run}
+   * @param work - handles the message, using the function that it gets to run statements. Its result is stored as JSON,
+   * and returned again for duplicates of the message
+   * @throws the same errors as {@link BranchFence.run}
    */
   async run<Result>(
     message: ReceivedMessage,
@@ -74,7 +76,7 @@ export class Inbox {
    * Records, inside your own transaction, that a message is handled. Roll back if the work fails.
    *
    * @returns whether the message is new; if it is not, skip the work
-   * @throws as {@link BranchFence.enter}
+   * @throws the same errors as {@link BranchFence.enter}
    */
   async enter(query: DriverQuery, message: ReceivedMessage): Promise<boolean> {
     return (await this.#fence.enter(query, operationOf(message))) === 'first';

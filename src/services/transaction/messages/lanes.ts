@@ -4,7 +4,10 @@ import type { StoredMessage } from './message-table.js';
 export interface Group {
   readonly key: string;
   readonly messages: StoredMessage[];
-  /** The read that found them: later ones left out what else there is. */
+  /**
+   * The number of the table read that found these messages. Later reads skip this group's key, so the key may have more
+   * messages.
+   */
   readonly read: number;
   /** Whether the group is likely to fail: it has failed before, or its receiver does not answer. */
   isSuspect: boolean;

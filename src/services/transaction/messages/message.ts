@@ -27,11 +27,11 @@ export interface FailingMessage {
   readonly attempts: number;
   /** Why the last attempt failed. */
   readonly reason: string;
-  /** When the message is sent again, in milliseconds since 1970; `null` for never. */
+  /** When the message is sent again, in milliseconds since 1970; `null` if it will not be sent again. */
   readonly nextAt: number | null;
   /**
-   * The whole body. A list includes at most 4 million characters of JSON across all bodies, but always includes the
-   * body of its first message.
+   * The message's body. A list of failing messages includes at most 4 million characters of JSON across all bodies, but
+   * always includes the body of its first message.
    *
    * @defaultValue none: the body did not fit into the list
    */
@@ -60,7 +60,7 @@ export function checkAnswer(answer: unknown): void {
  */
 export interface TracedMessage extends TracedWork {
   readonly id: string;
-  /** The table of the outbox, or the consumer of the inbox. */
+  /** The name of the outbox's table, or the name of the inbox's consumer. */
   readonly name: string;
   /**
    * The message's W3C Trace Context from the previous step. A value set by the subscriber of `start` is passed to the

@@ -23,15 +23,15 @@ export interface NewNotice<Body = unknown> {
   readonly about: string;
   /** The content of the notice, sent as JSON. */
   readonly body: Body;
-  /** Adding a notice again with the same id does nothing. @defaultValue a random id */
+  /** The notice's id. Adding a notice again with the same id does nothing. @defaultValue a random id */
   readonly id?: string;
 }
 
 /** A notice as it is sent. */
 export interface Notice<Body = unknown> extends Required<NewNotice<Body>> {
   /**
-   * Increases with each notice. A receiver can ignore a notice that is older than the last one it got about the same
-   * subject.
+   * A number that increases with each notice. A receiver can ignore a notice that is older than the last one it got
+   * about the same subject.
    */
   readonly sequence: number;
   /** The number of this attempt to send the notice, from 1. */
@@ -58,11 +58,21 @@ export interface NoticeStatus {
 
 /** Options of {@link Notifications.relay}. */
 export interface NotificationRelayOptions extends RelayOptions {
-  /** How long to wait after each failure, in milliseconds. After the last pause and one more failure, the notice has failed. @defaultValue 16 pauses in three days */
+  /**
+   * How long to wait after each failure, in milliseconds. If the attempt after the last pause also fails, the notice is
+   * marked `failed`.
+   *
+   * @defaultValue 16 pauses that grow from 10 seconds to 8 hours, about three days in total
+   */
   readonly pausesMs?: Pauses;
-  /** Signs `id.seconds.text`, for the header `webhook-signature`. @defaultValue none: no signature */
+  /**
+   * Returns the value of the header `webhook-signature`. The argument is the string to sign: the notice's id, the
+   * timestamp in seconds and the JSON body, joined by dots.
+   *
+   * @defaultValue none: no signature
+   */
   readonly sign?: (content: string) => string | Promise<string>;
-  /** Called for a notice whose last attempt failed. @defaultValue `onError` or `log` gets each failure */
+  /** Called for a notice whose last attempt failed. @defaultValue none: each failure goes to `onError` or `log` */
   readonly onAlarm?: (notice: FailingMessage) => void;
 }
 

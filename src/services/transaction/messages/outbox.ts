@@ -15,15 +15,15 @@ export interface OutboxOptions {
   /** The table of the messages. @defaultValue `'quorate_outbox'` */
   readonly table?: string;
   /**
-   * Whether each transaction with a message sends NOTIFY to the channel `quorate_outbox`, so that other processes learn of it at once. For
-   * PostgreSQL, where such transactions commit one after another.
+   * Whether each transaction with a message sends NOTIFY to the channel `quorate_outbox`, so that other processes learn
+   * of it at once. Only for PostgreSQL. Transactions that send NOTIFY commit one at a time.
    *
-   * @defaultValue `false`: other processes look every `pollMs`
+   * @defaultValue `false`: other processes poll for messages every `pollMs`
    */
   readonly notify?: boolean;
   /**
-   * Whether messages keep the trace in which they were added, in the column `traceparent`. `createTable` adds it to a table that lacks it.
-   * Processes without this option, and older versions, can use the same table.
+   * Whether messages keep the trace in which they were added, in the column `traceparent`. `createTable` adds the
+   * column if it is missing. Processes without this option, and older versions, can use the same table.
    *
    * @defaultValue `false`: the table needs no such column
    */
@@ -46,7 +46,9 @@ export type SendMessage<Body = unknown> = (
   options: { readonly signal: AbortSignal },
 ) => unknown;
 
-/** Options of {@link Outbox.relay}. While a message waits after a failure, the later ones of its key wait with it. */
+/**
+ * Options of {@link Outbox.relay}. While a message waits after a failure, later messages with the same key also wait.
+ */
 export type OutboxRelayOptions = RelayOptions &
   FailureOptions & {
     /**
@@ -116,7 +118,8 @@ export class Outbox {
    * Starts a relay that sends messages in the background, including messages that other processes added. Each message
    * goes to one relay, so all relays of an outbox must send to the same place.
    *
-   * @throws InvalidOptionError; QuorateError with code `relay-conflict` if this process has a relay with another function or `target`
+   * @throws InvalidOptionError; QuorateError with code `relay-conflict` if this process already has a relay for this
+   * outbox with a different send function or `target`
    */
   relay<Body = unknown>(send: SendMessage<Body>, options: OutboxRelayOptions = {}): Relay {
     checkFunction('send', send, 'a function that sends a message');

@@ -26,7 +26,7 @@ export interface RelayOptions extends ReportOptions {
    * How many messages are sent at the same time, at most. Messages that have failed before use at most half of these
    * slots.
    *
-   * @defaultValue 16; 256 for `toStream` and `toRabbitMq`
+   * @defaultValue 16, or 256 if the send function comes from `toStream` or `toRabbitMq`
    */
   readonly concurrency?: number;
   /**

@@ -33,7 +33,12 @@ export interface Target {
 /** A name fits into the name of a relay, which has at most 128 characters. */
 const NAME = /^[!-~]([ -~]{0,78}[!-~])?$/;
 
-/** @param given - the option `target` @throws InvalidOptionError */
+/**
+ * Identifies where a relay sends messages: by a name, and by a checksum of the send function's code.
+ *
+ * @param given - the option `target`
+ * @throws InvalidOptionError if `given` is not a valid name
+ */
 export function targetOf(send: Send, given: string | undefined): Target & { readonly adapter: Adapter | undefined } {
   if (given !== undefined && !(typeof given === 'string' && NAME.test(given)))
     throw new InvalidOptionError('target', given, '1 to 80 printable ASCII characters, without a space at either end');

@@ -6,31 +6,33 @@ import { checkNodeIds } from '../commit/names.js';
 /** Options of `paxosCommit`. */
 export interface PaxosCommitOptions {
   /**
-   * The nodes that keep the votes: 2F+1 of them, so that F may fail and nothing blocks. They may be participants too. The same list
-   * on all nodes; change it only when no transaction is open.
+   * The nodes that keep the votes: with 2F+1 acceptors, F may fail without blocking any transaction. They may be
+   * participants too. Use the same list on all nodes, and change it only when no transaction is open.
    */
   readonly acceptors: readonly NodeId[];
   /**
    * How long to wait for an answer before a message is resent or a leader tries a higher ballot, in milliseconds. The
    * wait may double each time, up to 16 times this value.
-   * @defaultValue 250: far more than two round trips and two writes take in one place
+   * @defaultValue 250, which is far longer than two round trips and two writes within one data center
    */
   readonly retryMs?: number;
   /**
-   * How long a participant may take to vote. Then the leader aborts the transaction, unless an acceptor has the vote.
-   * @defaultValue 5000: time for a busy database to prepare
+   * How long a participant may take to vote, in milliseconds. After that time the leader aborts the transaction, unless
+   * an acceptor has the vote.
+   * @defaultValue 5000, which gives a busy database time to prepare
    */
   readonly prepareTimeoutMs?: number;
   /**
    * How long the leader may be silent before another node takes over, in milliseconds. Each node waits a random time of
-   * up to twice this value, so that one goes first.
-   * @defaultValue 2000: eight times `retryMs`, enough to hear from a live leader
+   * up to twice this value, so that nodes rarely take over at the same time.
+   * @defaultValue 2000, which is eight times the default `retryMs`
    */
   readonly leaderTimeoutMs?: number;
   /**
-   * How many transactions a node may have open, as leader, participant or acceptor. Beyond that it starts no new
-   * transactions, and does not answer for those of other nodes. These abort unless enough other acceptors answer.
-   * @defaultValue 10000: each takes about a kilobyte
+   * How many transactions a node may have open, as leader, participant or acceptor. At the limit, the node starts no
+   * new transactions, and does not answer messages about new transactions of other nodes. Those transactions abort
+   * unless enough other acceptors answer.
+   * @defaultValue 10000; each open transaction takes about a kilobyte
    */
   readonly maxTransactions?: number;
 }

@@ -36,7 +36,10 @@ export interface RabbitMqMessage<Body = unknown> {
   readonly attempt: number;
 }
 
-/** Handles a message in the transaction of the inbox. It may run again after a rollback. The signal aborts when its work will be rolled back. */
+/**
+ * Handles a message in the transaction of the inbox. The handler may run again after a rollback. Its signal aborts when
+ * the handler's work will be rolled back.
+ */
 export type RabbitMqHandler<Body = unknown> = (
   message: RabbitMqMessage<Body>,
   delivery: { readonly query: Query; readonly signal: AbortSignal },
@@ -62,7 +65,7 @@ export interface RabbitMqConsumerOptions extends LogOptions {
   readonly queue: string;
   /** The inbox that remembers the ids of handled messages. It must be in the database to which the handler writes. */
   readonly inbox: Inbox;
-  /** The consumer's name in the inbox. @defaultValue `queue` */
+  /** The consumer's name in the inbox. @defaultValue the value of the option `queue` */
   readonly consumer?: string;
   /**
    * How many messages this process holds at once, including those that wait for a retry. Up to 65,535.
@@ -90,10 +93,10 @@ export interface RabbitMqConsumerOptions extends LogOptions {
   /**
    * Called with the message for each failed attempt, and without one for errors of the connection.
    *
-   * @defaultValue `log` gets them
+   * @defaultValue none: errors go to `log`
    */
   readonly onError?: ((error: unknown, failed?: FailedDelivery) => void) | undefined;
-  /** The clock for pauses and time limits. @defaultValue the system's */
+  /** The clock for pauses and time limits. @defaultValue `systemClock` */
   readonly clock?: Clock;
 }
 
@@ -103,7 +106,7 @@ export interface RabbitMqConsumerOptions extends LogOptions {
  */
 export interface RabbitMqConsumer extends AsyncDisposable {
   /**
-   * Starts no more messages, waits up to `drainMs` for handlers, and disconnects. Unfinished messages return to the
+   * Stops handling new messages, waits up to `drainMs` for handlers, and disconnects. Unfinished messages return to the
    * queue. Closing twice is harmless.
    */
   close(): Promise<void>;

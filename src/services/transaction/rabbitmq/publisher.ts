@@ -34,7 +34,7 @@ export interface ToRabbitMqOptions<Body = unknown> {
    * @defaultValue 10,000
    */
   readonly timeoutMs?: number;
-  /** The clock for pauses and time limits. @defaultValue the system's */
+  /** The clock for pauses and time limits. @defaultValue `systemClock` */
   readonly clock?: Clock;
 }
 
@@ -43,12 +43,13 @@ export interface RabbitMqTarget<Body = unknown> extends AsyncDisposable {
   /**
    * Resolves once the broker has confirmed that a queue has the message.
    *
-   * @throws QuorateError with code `not-found` if no queue takes it, `not-received`, `unavailable` or `timeout`; what `connect` throws
+   * @throws QuorateError with code `not-found` if no queue matches the message, `not-received` if the broker refuses
+   * the message, `unavailable` or `timeout`; what `connect` throws
    */
   (message: Message<Body>, options?: CallOptions): Promise<void>;
   /**
-   * Closes the target permanently. Needed only if you call the target from your own send function: a relay that was
-   * given the target directly disconnects it when the relay closes.
+   * Closes the target permanently. Needed only if you call the target from your own send function: if you pass the
+   * target directly to a relay, closing the relay disconnects the target.
    */
   close(): Promise<void>;
 }

@@ -7,7 +7,7 @@ import { idToFind, LIST_OPTIONS, type TransactionStore } from './store.js';
 /**
  * Keeps transactions in a replicated state: they need no database, and go on while a majority of the members is up.
  *
- * @param calls - `member.state` of a member or a client whose state is {@link transactionState}
+ * @param calls - the `state` property of a member or a client that was opened with {@link transactionState}
  */
 export function replicatedTransactions(calls: Calls<typeof transactionState>): TransactionStore {
   const get = async (given: string) => {

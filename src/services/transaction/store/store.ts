@@ -15,7 +15,7 @@ export interface TransactionRecord {
   /** The name of the transaction's definition. Coordinators claim transactions by name. */
   readonly name: string;
   readonly state: TransactionState;
-  /** Increases with each claim. An update with an older token is refused. */
+  /** A fencing token that increases with each claim. An update with an older token is refused. */
   readonly token: number;
   /**
    * The owner of the claim, or the last owner if `dueInMs` has passed. `null` while the transaction waits to become
@@ -111,7 +111,7 @@ export interface ListOptions {
  * Durable storage for transactions. A process claims due transactions under a lease that it renews. If the process
  * dies, others claim them. All times are durations by the store's clock, so the clocks of processes may differ.
  *
- * A call that rejects may have taken effect: each can be repeated.
+ * A call that rejects may still have taken effect. Every call is safe to repeat.
  */
 export interface TransactionStore {
   /**

@@ -38,10 +38,11 @@ export interface XaOptions {
    */
   readonly maxKept?: number;
   /**
-   * In MariaDB and MySQL: the `formatID` of new branches. Pass 1 for MySQL, whose crash recovery may roll back prepared branches of any other
-   * format. Set it in all processes together, then run `FLUSH BINARY LOGS`. Version 0.1.0 cannot end such branches.
+   * In MariaDB and MySQL: the `formatID` of new branches. Pass 1 for MySQL, whose crash recovery may roll back prepared
+   * branches of any other format. Set it in all processes together, then run `FLUSH BINARY LOGS`. Version 0.1.0 of
+   * quorate cannot end branches with format 1.
    *
-   * @defaultValue quorate's own format number
+   * @defaultValue 7,697,013, quorate's own format number
    */
   readonly formatId?: 1;
   /** The name of the table that the branch fence uses. @defaultValue `'quorate_fence'` */
@@ -139,7 +140,8 @@ export class XaBranches {
    * Makes a branch whose work is done by statements in this database.
    *
    * Its `run` throws `prepare-disabled` when PostgreSQL has no room for prepared transactions, `branch-prepared` when
-   * an earlier call did the work, `branch-ended` if it is called after `cancel`, and `lock-timeout`.
+   * an earlier call did the work, `branch-ended` if it is called after `cancel`, and `lock-timeout` if it waits longer
+   * than `lockTimeoutMs` for a lock.
    */
   branch<Result>(work: BranchWork<Result>): Required<Branch<Result>> {
     checkFunction('work', work);
@@ -195,11 +197,12 @@ export class XaBranches {
    * of the coordinator and at the other databases first. If the coordinator comes back and has decided otherwise, it
    * shows the transaction as needing attention.
    *
-   * @param branch - one of {@link prepared}
-   * @param reason - who does it and why: kept in the table of the fence, see {@link settled}
-   * @throws InvalidOptionError; QuorateError with code `not-prepared`, or `settled` if an operator already chose the
-   * opposite decision
-   * @throws QuorateError with code `branch-busy`: in MariaDB and MySQL, the connection that prepared it is still open
+   * @param branch - a branch that {@link prepared} returned
+   * @param reason - who ends the branch and why. The reason is stored in the fence's table; see {@link settled}
+   * @throws InvalidOptionError; QuorateError with code `not-prepared` if the branch is not prepared in this database,
+   * or `settled` if an operator already chose the opposite decision
+   * @throws QuorateError with code `branch-busy` in MariaDB and MySQL, if the connection that prepared the branch is
+   * still open
    */
   async settle(branch: BranchId, decision: 'commit' | 'abort', reason: string): Promise<void> {
     const { transaction, coordinator } = checkOptions('branch', branch, 'a branch from prepared()');
@@ -224,7 +227,10 @@ export class XaBranches {
     await this.#end(branch, decision);
   }
 
-  /** The branches that operators ended by hand in this database, the last one first, until `clean` of the fence deletes them. */
+  /**
+   * Lists the branches that operators ended by hand in this database, newest first. They stay in the list until the
+   * fence's `clean` deletes them.
+   */
   async settled(options: { readonly limit?: number } = {}): Promise<readonly SettledBranch[]> {
     const limit = limitOf('settled', options);
     const { dialect } = this.#fence.database;
@@ -240,7 +246,8 @@ export class XaBranches {
    * Ends prepared branches that a crash left behind, as the coordinator decided. Call it when a coordinator starts, and then every minute or two,
    * for each database: branches are seen and ended only where they were prepared.
    *
-   * @throws what the store throws; InvalidOptionError; QuorateError with code `database-unavailable`, or `no-permission` in MySQL
+   * @throws what the store throws; InvalidOptionError; QuorateError with code `database-unavailable`, or
+   * `no-permission` if the MySQL user lacks `XA_RECOVER_ADMIN`
    */
   async recover(options: XaRecoveryOptions): Promise<readonly RecoveredBranch[]> {
     checkOptions('options', options, 'an object with store');

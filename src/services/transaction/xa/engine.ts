@@ -16,7 +16,10 @@ export interface BranchId {
 export interface PreparedBranch extends BranchId {
   /** The database's name for the branch, in the form that SQL statements accept. */
   readonly name: string;
-  /** How long ago the branch was prepared or began, in milliseconds by the database's clock. */
+  /**
+   * The branch's age, in milliseconds by the database's clock. PostgreSQL counts from when the branch was prepared;
+   * MariaDB and MySQL count from when it began.
+   */
   readonly ageMs: number;
   /** The tables in which the branch holds locks; `null` for MariaDB and MySQL, which do not report them. */
   readonly tables: readonly string[] | null;

@@ -15,7 +15,12 @@ export interface ThreePhaseOptions {
   readonly prepareTimeoutMs?: number;
   /** How long to wait for an answer before resending, in milliseconds. @defaultValue 500 */
   readonly retryMs?: number;
-  /** How many transactions a node may coordinate at once, and in how many it may take part. @defaultValue 10000 */
+  /**
+   * The most transactions that a node may coordinate at once. The same limit applies to transactions in which it is a
+   * participant.
+   *
+   * @defaultValue 10000
+   */
   readonly maxTransactions?: number;
   /**
    * Returns the commit quorum and the abort quorum for a number of participants. Their sum must be greater than that

@@ -43,8 +43,9 @@ const RECORDS: Kinds<ThreePhaseRecord> = {
 
 /**
  * Three-phase commit with quorums: participants end a transaction without its coordinator while a majority of them is
- * connected. It costs one round trip and n forced writes more than two-phase commit. It also aborts or blocks more
- * often than two-phase commit with decisions on a replicated log. Use it for learning and comparison.
+ * connected. Compared with two-phase commit, it costs one extra round trip, and one extra forced write for each
+ * participant. It also aborts or blocks more often than two-phase commit with decisions on a replicated log. Use it for
+ * learning and comparison.
  *
  * @throws InvalidOptionError naming the option, the value and what is allowed; also for quorums that do not overlap
  */
@@ -54,8 +55,8 @@ export function threePhaseCommit(options: ThreePhaseOptions = {}): ThreePhaseCom
 }
 
 /**
- * Three-phase commit as in textbooks, without quorums. **It breaks transactions**: when the network is cut, one side may commit and the
- * other abort. For lessons and tests only.
+ * Three-phase commit as in textbooks, without quorums. **It can break atomicity**: during a network partition, one side
+ * may commit and the other abort. For lessons and tests only.
  */
 export function threePhaseCommitThatMaySplit(options: Omit<ThreePhaseOptions, 'quorums'> = {}): ThreePhaseCommit {
   checkOptionKeys('threePhaseCommitThatMaySplit', options, KEYS);

@@ -9,7 +9,7 @@ export interface TwoPhaseOptions {
   /**
    * How long a coordinator waits for votes before it aborts, in milliseconds.
    *
-   * @defaultValue 5000: time for a busy database to prepare
+   * @defaultValue 5000, which gives a busy database time to prepare
    */
   readonly prepareTimeoutMs?: number;
   /**
@@ -19,16 +19,16 @@ export interface TwoPhaseOptions {
    */
   readonly retryMs?: number;
   /**
-   * How many transactions a node may coordinate at once, and in how many it may take part. Beyond that it refuses new
-   * transactions, and votes no.
+   * The most transactions that a node may coordinate at once. The same limit applies to transactions in which it is a
+   * participant. At the limit, a coordinator refuses new transactions, and a participant votes no.
    * @defaultValue 10000
    */
   readonly maxTransactions?: number;
   /**
-   * Where this node records its decisions, so that another node with the same log can take over. Each decision costs a
-   * round trip more.
+   * Where this node records its decisions, so that another node with the same log can take over. Each decision then
+   * costs one extra round trip.
    *
-   * @defaultValue the journal of the node: participants wait while that node is down
+   * @defaultValue none: decisions are kept in this node's journal, so participants wait while this node is down
    */
   readonly decisions?: DecisionLog;
   /**

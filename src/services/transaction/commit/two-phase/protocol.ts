@@ -46,8 +46,9 @@ const RECORDS: Kinds<TwoPhaseRecord> = {
 export type TwoPhaseCommit = CommitProtocol<TwoPhaseMessage, TwoPhaseRecord, TwoPhaseState>;
 
 /**
- * Two-phase commit: the coordinator asks all participants to prepare, and commits if all vote yes. The fewest messages and writes, but
- * participants that have voted yes keep their locks while the coordinator is down.
+ * Two-phase commit: the coordinator asks all participants to prepare, and commits if all vote yes. Of the commit
+ * protocols, it needs the fewest messages and writes. But participants that have voted yes keep their locks while the
+ * coordinator is down.
  *
  * @throws InvalidOptionError naming the option, the value and what is allowed
  */
