@@ -137,7 +137,10 @@ export class AgentWeights {
     this.#balancer.remove?.(node);
   }
 
-  /** Says whether a server may get requests, if its agent agrees. Ignored for unknown servers. */
+  /**
+   * Marks a server as available or down. An available server gets requests only if its agent also allows them. Ignored
+   * for unknown servers.
+   */
   setAvailable(node: string, available: boolean): void {
     const agent = this.#agents.get(node);
     if (agent !== undefined) this.#change(node, agent, { ...agent, available });

@@ -2,7 +2,7 @@ import { checkList, checkNumber, checkOptionKeys, checkOptions } from '../../bas
 
 /** Options of {@link deterministicAperture}. */
 export interface ApertureOptions {
-  /** The number of this client, from 0. Each client needs its own. */
+  /** The index of this client, from 0 to `clients` - 1. Each client needs a different index. */
   readonly client: number;
   /** How many clients there are. */
   readonly clients: number;
@@ -21,8 +21,8 @@ export interface ApertureOptions {
  * It works with any weighted balancer, and assumes that all clients make equally many requests. When a server or client
  * joins or leaves, some connections change. O(servers log servers).
  *
- * @param nodes - the same for all clients, in any order
- * @returns servers with weights above 0 and at most 1; see {@link replaceNodes}
+ * @param nodes - the names of all servers. Every client must pass the same names, in any order
+ * @returns this client's servers, each with a weight above 0 and at most 1. Pass them to {@link replaceNodes}
  * @throws InvalidOptionError
  */
 export function deterministicAperture(

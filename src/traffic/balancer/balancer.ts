@@ -11,8 +11,8 @@ export interface Balancer<Context = void> {
   /** All servers, available or not, in the order in which they were added. O(servers). */
   readonly nodes: readonly string[];
   /**
-   * Set if layers must not adjust the weights often. `ignored`: weights have no effect. `whole`: weights must be whole
-   * numbers. `placed`: weights decide which keys a server gets.
+   * How the strategy uses weights. It is set only if layers must not adjust the weights often. `ignored`: weights have
+   * no effect. `whole`: weights must be whole numbers. `placed`: weights decide which keys a server gets.
    *
    * @defaultValue undefined: weights may be any numbers and change at any time
    */
@@ -20,7 +20,8 @@ export interface Balancer<Context = void> {
   /**
    * Adds a server, or changes its weight, with effect from the next pick. A new server starts as available.
    *
-   * @param weight - its share relative to others, from 0. With 0 it gets no new requests.
+   * @param weight - the server's share of requests relative to other servers, 0 or more. With 0 it gets no new
+   * requests.
    * @defaultValue 1
    * @throws InvalidOptionError
    */
@@ -33,7 +34,8 @@ export interface Balancer<Context = void> {
   /** Marks a server as available or down. It keeps its weight. Unknown servers are ignored. */
   setAvailable(node: string, available: boolean): void;
   /**
-   * Chooses a server for a request. Only `pick` and `done` change what is chosen next.
+   * Chooses a server for a request. Reading the state of the balancer does not affect later picks; calls of `pick` and
+   * `done` do.
    *
    * @throws NoNodeError when all servers are down or have weight 0
    */
@@ -63,7 +65,10 @@ export interface NodeState {
 /** The server picked for one request. Call `done` when the request ends. */
 export interface Lease {
   readonly node: string;
-  /** Call it when the request is over, however it ended. Further calls do nothing. */
+  /**
+   * Tells the balancer that the request has ended. Call it after success, failure or cancellation. Further calls do
+   * nothing.
+   */
   readonly done: (result?: RequestResult) => void;
 }
 

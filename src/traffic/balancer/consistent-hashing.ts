@@ -11,14 +11,15 @@ import { RoundRobin } from './round-robin.js';
 /** Options of {@link ConsistentHashing}. */
 export interface ConsistentHashingOptions<Context> {
   /**
-   * The key of a request; undefined or empty when it has none. `uriKey`, `urlParameter`, `headerKey` and `cookieKey` make
-   * such functions; `clientAddress` finds the source address.
+   * Returns the key of a request; undefined or an empty string if the request has no key. `uriKey`, `urlParameter`,
+   * `headerKey` and `cookieKey` make such functions; `clientAddress` finds the source address.
    */
   readonly key: (context: Context) => Key | undefined;
   /**
    * Creates the hashing algorithm that maps keys to servers.
    *
-   * @defaultValue `(nodes) => new HashRing(nodes)`: O(1), any weights, and only keys of a changed server move
+   * @defaultValue `(nodes) => new HashRing(nodes)`: its lookups are O(1), it accepts any weights, and a change to one
+   * server moves only keys to or from that server
    */
   readonly hash?: (nodes: readonly WeightedNode[]) => ConsistentHash;
   /**
@@ -47,7 +48,7 @@ export interface ConsistentHashingOptions<Context> {
  *
  * A pick costs one hash lookup, or more while servers are down.
  *
- * @typeParam Context - what the key is taken from
+ * @typeParam Context - the argument of `pick`, such as a request, from which `key` extracts the key
  */
 export class ConsistentHashing<Context> extends UncountedMembers<Context> {
   /** Literal, since builds that minify rename classes. @internal */
@@ -118,7 +119,7 @@ export class ConsistentHashing<Context> extends UncountedMembers<Context> {
   /**
    * Picks the key's most preferred server that can take a request. Without a key, the `fallback` picks.
    *
-   * @throws NoNodeError, OverloadedError when all available servers have `maxInFlight` requests
+   * @throws NoNodeError if no server is available; OverloadedError if all available servers have `maxInFlight` requests
    */
   pick(context: Context): Lease {
     const key = this.#key(context);

@@ -7,7 +7,7 @@ import { UncountedMembers, type UncountedMember } from './members.js';
 export interface EarliestDeadlineFirstOptions {
   /**
    * Picks a random start in the sequence; must return a number in [0, 1). Set it when many clients make few requests
-   * each, or they all start with the heaviest server.
+   * each. Otherwise they all start with the heaviest server.
    *
    * @defaultValue none: starts at the beginning
    */
@@ -20,15 +20,15 @@ const UNIT = 232_792_560;
 const HORIZON = 65_536;
 
 /**
- * Weighted round robin, as in Envoy and gRPC: a server is due again 1 / weight after its last pick, and the earliest
- * due is picked. Weights 5/1/1 give `aaaabca`; equal weights take turns.
+ * Weighted round robin, as in Envoy and gRPC: each pick takes the server with the earliest deadline, and then moves
+ * that deadline 1 / weight later, in virtual time. Weights 5/1/1 give `aaaabca`; equal weights take turns.
  *
  * It suits any weights, many servers, and frequent weight changes. Shares follow the weights even while servers are
  * idle. It ignores load; to consider load, use `PowerOfTwoChoices` or `LeastConnections`.
  *
- * O(log servers); O(servers) for the first pick after a change. A new server first waits 1 / weight. A new weight
- * applies at once. Shares are exact for whole weights up to 22. For other weights within a factor of 512 of each other,
- * they are accurate to one in 500 million.
+ * O(log servers); O(servers) for the first pick after a change. A new server's first deadline is 1 / weight from now. A
+ * new weight applies at once. Each server's share of requests is exact for whole weights up to 22. For other weights
+ * within a factor of 512 of each other, the error is at most one part in 500 million.
  */
 export class EarliestDeadlineFirst extends UncountedMembers {
   readonly #start: number;

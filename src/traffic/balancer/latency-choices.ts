@@ -23,8 +23,8 @@ export interface LatencyOptions {
   /** Returns the time of a monotonic clock, in milliseconds. @defaultValue `performance.now` */
   readonly now?: () => number;
   /**
-   * How fast an unused server's cost decays, so that a slow server is tried again: the milliseconds in which the cost
-   * falls to 1 / e.
+   * The time in which an unused server's cost falls to 1 / e (37 %) of its value, in milliseconds. This decay lets a
+   * slow server be tried again.
    *
    * @defaultValue 10000, as in Finagle: a server that took 100 times as long as others is tried again after 46 s
    */

@@ -5,9 +5,10 @@ import { LatencyChoices, LatencyMember, type LatencyOptions } from './latency-ch
 /** Options of {@link LatencyQuantile}. */
 export interface LatencyQuantileOptions extends LatencyOptions {
   /**
-   * Which quantile counts, from 0.01 to 0.9999.
+   * The latency quantile by which servers are compared, from 0.01 to 0.9999.
    *
-   * @defaultValue 0.95: the slow requests that users notice. Each further nine needs ten times as many requests
+   * @defaultValue 0.95, which reflects the slow requests that users notice. Estimating 0.999 takes ten times as many
+   * requests as estimating 0.99
    */
   readonly quantile?: number;
 }

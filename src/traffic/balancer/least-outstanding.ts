@@ -7,7 +7,7 @@ import { loadOf, Members, placeBehind, PlacedMember } from './members.js';
 /** Options of {@link LeastOutstanding}. */
 export interface LeastOutstandingOptions {
   /**
-   * Returns a random number in [0, 1). Draws the first server.
+   * Returns a random number in [0, 1). It chooses the server to start with.
    *
    * @defaultValue `Math.random`, so that clients do not all begin with the same server
    */

@@ -7,7 +7,7 @@ import { Members, UncountedMember } from './members.js';
 
 /** Options of {@link NginxIpHash}. */
 export interface NginxIpHashOptions<Context> {
-  /** The address of the client: `request.socket.remoteAddress`, or what `clientAddress` finds. */
+  /** Returns the address of the client, such as `request.socket.remoteAddress` or the result of `clientAddress`. */
   readonly address: (context: Context) => string | undefined;
 }
 
@@ -34,7 +34,7 @@ class Peer extends UncountedMember {
  *
  * O(servers). Weights must be whole numbers. Keep their sum to a few hundred.
  *
- * @typeParam Context - what the address is taken from
+ * @typeParam Context - the argument of `pick`, such as a request, from which `address` extracts the client's address
  */
 export class NginxIpHash<Context> extends Members<Peer, Context> {
   /** Literal, since builds that minify rename classes. @internal */
@@ -50,7 +50,7 @@ export class NginxIpHash<Context> extends Members<Peer, Context> {
   /** 0 after a change, until the next pick. */
   #totalWeight = 0;
 
-  /** @throws InvalidOptionError also for a weight that is not a whole number */
+  /** @throws InvalidOptionError for an invalid option or server, including a weight that is not a whole number */
   constructor(nodes: Nodes, options: NginxIpHashOptions<Context>) {
     super();
     checkOptionKeys('NginxIpHash', options, 'address');

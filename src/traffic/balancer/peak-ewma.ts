@@ -11,8 +11,8 @@ export type PeakEwmaOptions = LatencyOptions;
  * server is avoided after one request, and tried again later.
  *
  * Use it when the latencies of servers differ or change. If some requests take a hundred times longer on any server,
- * use `LatencyQuantile` or `PowerOfTwoChoices`. Give requests a timeout: a hanging request only counts as one in
- * flight.
+ * use `LatencyQuantile` or `PowerOfTwoChoices`. Give requests a timeout: a request that hangs counts as in flight, but
+ * does not raise the average latency until it ends.
  *
  * A new server is tried first, with a single request. O(1); reads the clock at the start and end of each request.
  */

@@ -42,8 +42,8 @@ export interface PowerOfTwoChoicesOptions {
   /** Returns a random number in [0, 1). @defaultValue `Math.random` */
   readonly random?: () => number;
   /**
-   * Draws both servers by their weights, so that shares follow weights even while servers are idle. A pick then takes
-   * O(log servers).
+   * Whether the two servers are drawn with probabilities proportional to their weights. Each server's share of requests
+   * then follows its weight even while servers are idle. A pick then takes O(log servers).
    *
    * @defaultValue false: all servers are drawn equally often, and the heavier of two idle servers wins
    */

@@ -9,7 +9,7 @@ import { checkNodes } from './checks.js';
  *
  * If any server is rejected, nothing changes.
  *
- * @throws InvalidOptionError as `add` does
+ * @throws InvalidOptionError if `add` rejects the name or weight of a server
  */
 export function replaceNodes(
   balancer: Pick<Balancer, 'nodes' | 'add'> & { remove(node: string): unknown },

@@ -2,7 +2,7 @@ import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/opti
 import type { Balancer, NodeState } from './balancer.js';
 import { checkBalancer, checkNode, MAX_WEIGHT } from './checks.js';
 
-/** The load of a server since its last report, or over some seconds. */
+/** The load that a server reports, measured since its last report or over the last few seconds. */
 export interface LoadReport {
   /** Requests a second. */
   readonly requestsPerSecond: number;
@@ -21,9 +21,14 @@ export interface ReportedWeightsOptions {
    * @defaultValue 10000
    */
   readonly blackoutMs?: number;
-  /** How old a report may be, in milliseconds. @defaultValue 180000 */
+  /** How long a server's last report stays valid, in milliseconds. @defaultValue 180000 */
   readonly expirationMs?: number;
-  /** How much utilization is added when all requests fail. @defaultValue 1 */
+  /**
+   * How strongly failures lower a server's weight: this value, times the fraction of requests that fail, is added to
+   * the server's utilization.
+   *
+   * @defaultValue 1
+   */
   readonly errorPenalty?: number;
 }
 
@@ -96,10 +101,10 @@ export class ReportedWeights {
   }
 
   /**
-   * Records a server's report for the next {@link ReportedWeights.update}. Ignores invalid reports, and reports beyond
-   * 65,536 servers. O(1).
+   * Records a server's report for the next {@link ReportedWeights.update}. Ignores invalid reports, and reports from
+   * further servers once 65,536 servers have reported. O(1).
    *
-   * @param now - monotonic milliseconds
+   * @param now - the time of a monotonic clock, in milliseconds
    */
   report(node: string, load: LoadReport, now: number): void {
     const { requestsPerSecond: rate, utilization, errorsPerSecond: errors = 0 } = load;
@@ -111,7 +116,7 @@ export class ReportedWeights {
     this.#reporters.set(node, { weight, since, at: now });
   }
 
-  /** Sets the weights of all servers. O(servers). @param now - monotonic milliseconds */
+  /** Sets the weights of all servers. O(servers). @param now - the time of a monotonic clock, in milliseconds */
   update(now: number): void {
     const nodes = new Set(this.#balancer.nodes);
     const known = new Map<string, number>();

@@ -8,9 +8,9 @@ import { UncountedMembers, type UncountedMember } from './members.js';
  * Use it for a few servers. With thousands of them, or many clients that make few requests each, use
  * `EarliestDeadlineFirst`. With this strategy, all clients begin with the heaviest server.
  *
- * O(servers). Exact for whole weights. After a change no server is far ahead of its share or behind it: the credit of a
- * server that leaves is divided among the others, and a new one begins at zero (Stoica & Abdel-Wahab 1995, "Earliest
- * Eligible Virtual Deadline First").
+ * O(servers). With whole weights, each server's share of requests is exact. After the servers or weights change, no
+ * server gets far more or fewer requests than its share: the credit of a server that leaves is divided among the
+ * others, and a new one begins at zero (Stoica & Abdel-Wahab 1995, "Earliest Eligible Virtual Deadline First").
  */
 export class SmoothWeightedRoundRobin extends UncountedMembers {
   #nodes: readonly UncountedMember[] = [];

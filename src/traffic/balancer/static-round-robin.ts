@@ -21,8 +21,8 @@ export interface StaticRoundRobinOptions {
  * Weighted round robin from a table, like HAProxy's `static-rr`: weights 4/3/2 give `ababcaabc`.
  *
  * It is the fastest weighted strategy. Use it when weights rarely change: each change rebuilds the table, which takes
- * 20 ms for 1,000 servers of 50 slots. If weights change often use `EarliestDeadlineFirst`; to spread the picks of
- * heavy servers, `SmoothWeightedRoundRobin`.
+ * 20 ms for 1,000 servers with 50 table slots each. If weights change often use `EarliestDeadlineFirst`; to spread the
+ * picks of heavy servers, `SmoothWeightedRoundRobin`.
  *
  * Weights are whole numbers from 0 to 256, for at most 4,096 servers. O(1); O(slots * servers) at the first pick after
  * a change. After a change it continues at the same position in the round. If weights change as often as requests
@@ -52,7 +52,7 @@ export class StaticRoundRobin extends Members<UncountedMember> {
 
   /**
    * Adds a server, or changes its weight. @param weight - a whole number from 0 to 256. @defaultValue 1
-   * @throws InvalidOptionError also when there are 4,096 nodes already
+   * @throws InvalidOptionError for an invalid name or weight, or for a new server when there are already 4,096
    */
   override add(node: string, weight = 1): void {
     checkNode(node, weight);

@@ -12,7 +12,7 @@ export interface BloomFilterOptions {
   /**
    * The probability that `has` returns true for a key that was never added.
    *
-   * @defaultValue 0.01: 10 bits a key; 0.001 takes 15
+   * @defaultValue 0.01, which takes 10 bits of memory per key. A rate of 0.001 takes 15 bits per key
    */
   readonly falsePositiveRate?: number;
 }
@@ -55,7 +55,7 @@ export class BloomFilter {
     this.#words = new Uint32Array(Math.ceil(this.#bits / 32));
   }
 
-  /** Adds a key. @throws InvalidOptionError when it is not a string */
+  /** Adds a key. @throws InvalidOptionError if the key is not a string */
   add(key: string): void {
     for (const bit of this.#bitsOf(key)) {
       const [word, mask] = [Math.floor(bit / 32), 1 << (bit % 32)];
@@ -67,7 +67,7 @@ export class BloomFilter {
   /**
    * Whether the key may have been added. `false` is always right.
    *
-   * @throws InvalidOptionError when it is not a string
+   * @throws InvalidOptionError if the key is not a string
    */
   has(key: string): boolean {
     return this.#bitsOf(key).every((bit) => (this.#words[Math.floor(bit / 32)]! & (1 << (bit % 32))) !== 0);

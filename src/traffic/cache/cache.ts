@@ -58,7 +58,7 @@ export class Cache<Key, Value> {
     this.#loads = load === undefined ? null : new Loads({ load, timeoutMs, maxLoads, clock, store });
   }
 
-  /** The value of a key while it is fresh. Loads nothing. */
+  /** Returns the cached value of a key; `undefined` if it is missing or has expired. It never calls `load`. */
   get(key: Key): Value | undefined {
     const entry = this.#entries.get(key);
     if (entry !== undefined && (entry.freshUntil === null || this.#time.now() < entry.freshUntil)) {
@@ -75,8 +75,9 @@ export class Cache<Key, Value> {
    *
    * Concurrent callers share one load. If it fails, they all get its error, and the next call loads again.
    *
-   * @throws what `load` throws, and the reason of the signal
-   * @throws QuorateError with code `timeout` after `loadTimeoutMs`, `overloaded` when `maxLoads` are under way
+   * @throws any error that `load` throws; the signal's reason if it aborts
+   * @throws QuorateError with code `timeout` after `loadTimeoutMs`, or with code `overloaded` if `maxLoads` loads are
+   * already running
    */
   async fetch(key: Key, options?: FetchOptions): Promise<Value | undefined> {
     const signal = checkSignal(checkOptionKeys('fetch', options, 'signal')?.signal);

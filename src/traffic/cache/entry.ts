@@ -16,7 +16,7 @@ export class Entry {
   /** @internal */
   after: Entry = this;
   key: unknown;
-  /** Bytes that count towards the limit. */
+  /** The size of the entry in bytes, which counts towards `maxBytes`. */
   size = 0;
   /** How long the value took to load, in milliseconds. */
   loadMs = 0;
@@ -39,7 +39,10 @@ export interface EvictionPolicy {
   evict(): Entry;
 }
 
-/** Makes a policy for one cache: {@link Sieve}, {@link Lru}, {@link WTinyLfu}, or a class of your own. */
+/**
+ * The class of an eviction policy, of which each cache creates its own instance: {@link Sieve}, {@link Lru},
+ * {@link WTinyLfu}, or a class of your own.
+ */
 export type EvictionPolicyClass = new (random: () => number) => EvictionPolicy;
 
 /** Entries in an order, the oldest first. An entry is in one list at a time. Every call takes O(1). */

@@ -1,8 +1,8 @@
 import { EntryList, type Entry, type EvictionPolicy } from './entry.js';
 
 /**
- * Evicts the least recently used entry. Use it when keys are read again soon or never. Otherwise {@link Sieve} has more
- * hits.
+ * Evicts the least recently used entry. Use it if a key is usually either read again soon, or never read again.
+ * Otherwise {@link Sieve} has more hits.
  */
 export class Lru implements EvictionPolicy {
   readonly #entries = new EntryList();

@@ -8,7 +8,9 @@ import { Sieve } from './sieve.js';
 
 /** The second argument of a `load` function. */
 export interface LoadContext {
-  /** Aborts when the last caller has left, or the load took longer than `loadTimeoutMs`. */
+  /**
+   * A signal that aborts when all waiting callers have cancelled, or when the load takes longer than `loadTimeoutMs`.
+   */
   readonly signal: AbortSignal;
 }
 
@@ -28,7 +30,7 @@ export interface CacheOptions<Key, Value> extends LogOptions {
   /**
    * The maximum number of entries, up to 8,388,608.
    *
-   * @defaultValue 10,000, a few megabytes of small values; with `maxBytes` 8,388,608
+   * @defaultValue 10,000, which is a few megabytes of small values; 8,388,608 if `maxBytes` is set
    */
   readonly maxEntries?: number;
   /**
@@ -41,26 +43,27 @@ export interface CacheOptions<Key, Value> extends LogOptions {
    * Returns the size of a value in bytes. Required with `maxBytes`. A size of 0 counts as 1, as does a cached "not
    * found".
    *
-   * @defaultValue each counts as 1
+   * @defaultValue none: each value has size 1
    */
   readonly sizeOf?: (value: Value, key: Key) => number;
   /**
    * The eviction policy: `Sieve`, `Lru`, `WTinyLfu`, or a class of your own.
    *
-   * @defaultValue `Sieve`: more hits than LRU on most loads, for less work
+   * @defaultValue `Sieve`: on most workloads it has more hits than LRU, and uses less CPU time
    */
   readonly policy?: EvictionPolicyClass;
   /**
    * How long a value is fresh, in milliseconds: a number, or a function of value and key. A negative result says that the value
    * has expired already.
    *
-   * @defaultValue `Infinity`: until it is deleted or evicted
+   * @defaultValue `Infinity`: a value stays fresh until it is deleted or evicted
    */
   readonly ttlMs?: number | ((value: Value, key: Key) => number);
   /**
    * How long the cache remembers that a key has no value, in milliseconds.
    *
-   * @defaultValue 5000, or `ttlMs` if that is a lower number: a new key is found soon, and requests for a missing one cost one load in 5 s
+   * @defaultValue 5000, or `ttlMs` if that is a lower number. So a newly created key is found soon, and a missing key
+   * causes only one load every 5 s
    */
   readonly notFoundTtlMs?: number;
   /** Loads a value that `fetch` does not find in the cache. @defaultValue none: `fetch` throws */
@@ -69,29 +72,34 @@ export interface CacheOptions<Key, Value> extends LogOptions {
    * Called before each load. If it returns `false`, the key counts as not found and is not loaded. Use it with a
    * `BloomFilter` of all existing keys.
    *
-   * @defaultValue every key may exist
+   * @defaultValue none: no load is skipped
    */
   readonly mayExist?: (key: Key) => boolean;
   /**
    * For this many milliseconds after a value expires, `fetch` returns it at once and reloads it in the background.
    *
-   * @defaultValue 0: it waits for the new one
+   * @defaultValue 0: `fetch` waits for the new value
    */
   readonly staleWhileRevalidateMs?: number;
   /**
    * For this many milliseconds after a value expires, `fetch` returns it if the load fails.
    *
-   * @defaultValue 0: it throws
+   * @defaultValue 0: `fetch` throws the error of the load
    */
   readonly staleIfErrorMs?: number;
   /**
-   * Lets `fetch` refresh a value shortly before it expires. Each call may start the refresh at random, more likely the
-   * longer a load takes. The authors of XFetch advise 1; 2 refreshes twice as early.
+   * Lets `fetch` refresh a value shortly before it expires. Each call decides at random whether to start the refresh
+   * (the XFetch algorithm). The longer the last load took, the earlier the refresh tends to start. This option scales
+   * that lead time: the authors of XFetch advise 1, and 2 doubles it.
    *
    * @defaultValue 0: no early refresh
    */
   readonly earlyRefresh?: number;
-  /** How long a load may take, in milliseconds. @defaultValue 30,000: a loader that hangs does not hold its key for ever */
+  /**
+   * How long a load may take, in milliseconds.
+   *
+   * @defaultValue 30,000, so that a load that hangs does not block its key forever
+   */
   readonly loadTimeoutMs?: number;
   /** How many loads may be under way; more are refused with code `overloaded`. @defaultValue 4096 */
   readonly maxLoads?: number;
@@ -99,7 +107,7 @@ export interface CacheOptions<Key, Value> extends LogOptions {
    * Called when a load fails and callers get an expired value instead. Also called when `ttlMs` or `sizeOf` fails for a
    * loaded value; callers then get the value, but it is not cached.
    *
-   * @defaultValue `log` gets it
+   * @defaultValue none: the errors go to `log`
    */
   readonly onError?: (error: unknown, key: Key) => void;
   /** Tells the time. @defaultValue `systemClock` */
@@ -113,13 +121,13 @@ export const CACHE_KEYS = `maxEntries maxBytes sizeOf policy ttlMs notFoundTtlMs
 
 /** Options of one `set`. */
 export interface SetOptions {
-  /** How long this value is fresh, in milliseconds. @defaultValue that of the cache */
+  /** How long this value is fresh, in milliseconds. @defaultValue the cache's `ttlMs` */
   readonly ttlMs?: number | undefined;
 }
 
 /** Options of one `fetch`. */
 export interface FetchOptions {
-  /** Stops waiting. The load goes on while others wait for it. */
+  /** A signal that cancels this call. The load continues if other callers are waiting for it. */
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -135,7 +143,10 @@ export interface CacheStatus {
   readonly staleHits: number;
   /** Calls of `get` and `fetch` that found no usable value. */
   readonly misses: number;
-  /** Misses that returned an expired value instead of an error, within `staleIfErrorMs`. Always set by a `Cache`. */
+  /**
+   * Misses that returned an expired value instead of an error, within `staleIfErrorMs`. The field is optional in the
+   * type, but `Cache` always sets it.
+   */
   readonly staleOnError?: number;
   /** Entries evicted because the cache was full. */
   readonly evictions: number;

@@ -9,7 +9,7 @@ export interface BertierOptions extends ExpectedArrivalOptions {
   readonly beta?: number;
   /** The weight of the error's mean deviation in the margin. @defaultValue 4, as in the paper */
   readonly phi?: number;
-  /** How many recent arrivals the estimate uses. @defaultValue 1000, as in the paper; 8 bytes each */
+  /** How many recent arrivals the estimate uses. @defaultValue 1000, as in the paper. Each arrival takes 8 bytes */
   readonly windowSize?: number;
 }
 
@@ -28,7 +28,7 @@ const enum Own {
  * suspicion, so use it only where mistakes are cheap, such as when choosing a faster server. It was designed for local
  * networks.
  *
- * O(1) with a window.
+ * O(1) per call; it stores a window of recent arrivals.
  */
 export class Bertier extends ExpectedArrival {
   /** @internal */

@@ -5,12 +5,17 @@ import { ExpectedArrival, type ExpectedArrivalOptions } from './expected-arrival
 /** Options of {@link ChenNfdE}. */
 export interface ChenNfdEOptions extends ExpectedArrivalOptions {
   /**
-   * How long after its expected arrival a heartbeat is missed (alpha in the paper), in milliseconds.
+   * How long after its expected arrival a heartbeat counts as missed (alpha in the paper), in milliseconds.
    *
-   * @defaultValue 1500: one may be lost if the next one is not half a second late
+   * @defaultValue 1500: with one heartbeat a second, this tolerates one lost heartbeat if the next is less than 500 ms
+   * late
    */
   readonly marginMs?: number;
-  /** How many recent arrivals the estimate uses. @defaultValue 32, as in the paper's simulations; 8 bytes each */
+  /**
+   * How many recent arrivals the estimate uses.
+   *
+   * @defaultValue 32, as in the paper's simulations. Each arrival takes 8 bytes
+   */
   readonly windowSize?: number;
 }
 
@@ -22,7 +27,7 @@ export interface ChenNfdEOptions extends ExpectedArrivalOptions {
  * It gives a steady detection time and a known mistake rate; see `configureNfdE`. It needs numbered heartbeats sent at
  * exact intervals. If the interval is unknown, or other work delays heartbeats, use a phi accrual detector.
  *
- * O(1) with a window.
+ * O(1) per call; it stores a window of recent arrivals.
  */
 export class ChenNfdE extends ExpectedArrival {
   /** @internal */

@@ -11,7 +11,8 @@ export interface ChenNfdSOptions {
   /**
    * How long after it was sent a heartbeat is still fresh (delta in the paper), in milliseconds.
    *
-   * @defaultValue 1500: one may be lost if the next one is not later than half a second
+   * @defaultValue 1500: with one heartbeat a second, this tolerates one lost heartbeat if the next arrives within 500
+   * ms of being sent
    */
   readonly shiftMs?: number;
 }
@@ -25,7 +26,7 @@ export interface ChenNfdSOptions {
  * monitor must know when heartbeats are sent, which needs synchronised clocks or a single machine. Otherwise use
  * {@link ChenNfdE}.
  *
- * O(1), no window.
+ * O(1) time and memory.
  */
 export class ChenNfdS extends Detector {
   /** @internal */

@@ -21,14 +21,15 @@ const KEYS = 'loss delay mistakeRecurrenceMs mistakeDurationMs minIntervalMs';
 
 /** Limits on how often and how long a live process may be suspected, and on the heartbeat rate. */
 export interface MistakeRequirements {
-  /** The minimum mean time between mistakes: E(T_MR). */
+  /** The lower limit on the mean time between false suspicions, in milliseconds: E(T_MR). */
   readonly mistakeRecurrenceMs: number;
-  /** The maximum mean duration of a mistake: E(T_M). */
+  /** The upper limit on the mean duration of a false suspicion, in milliseconds: E(T_M). */
   readonly mistakeDurationMs: number;
   /**
    * The shortest heartbeat interval that may be proposed, in milliseconds.
    *
-   * @defaultValue 1, to avoid thousands of heartbeats a second; at least a millionth of the detection time
+   * @defaultValue 1, to avoid thousands of heartbeats a second. Whatever this value, the proposed interval is at least
+   * a millionth of the detection time
    */
   readonly minIntervalMs?: number;
 }
@@ -52,7 +53,9 @@ export interface NfdERequirements extends MistakeRequirements, UnsynchronisedLin
 export interface NfdSConfiguration {
   readonly intervalMs: number;
   readonly shiftMs: number;
-  /** What these options achieve, or guarantee when the distribution of delays is not known. */
+  /**
+   * The quality of service with these options. If the distribution of delays is unknown, these are worst-case values.
+   */
   readonly quality: NfdSQuality;
 }
 
@@ -60,7 +63,7 @@ export interface NfdSConfiguration {
 export interface NfdEConfiguration {
   readonly intervalMs: number;
   readonly marginMs: number;
-  /** What these options guarantee. */
+  /** The quality of service that these options guarantee. */
   readonly quality: NfdEQuality;
 }
 
@@ -73,7 +76,7 @@ export interface NfdEConfiguration {
  * The result assumes that losses and delays are stable and independent; see {@link qualityOfNfdS}. If they change,
  * measure and configure again, and give the sender the new interval.
  *
- * O(i detectionTimeMs / minIntervalMs), where i is some hundreds; mostly far less.
+ * The worst case is O(i × detectionTimeMs / minIntervalMs), where i is a few hundred. Most calls take far less.
  *
  * @example
  * ```ts
@@ -152,7 +155,10 @@ function chooseInterval(wanted: MistakeRequirements, { link, requirement, detect
 export type QualityRequirement =
   'detectionTimeMs' | 'detectionBeyondDelayMs' | 'mistakeRecurrenceMs' | 'mistakeDurationMs';
 
-/** No detector meets the requirements over this link. Code `unattainable-quality`. The message names both values. */
+/**
+ * No detector meets the requirements over this link. Code `unattainable-quality`. The message names the requested value
+ * and, if known, the best attainable one.
+ */
 export class UnattainableQualityError extends QuorateError {
   static override get name(): string {
     return 'UnattainableQualityError';

@@ -79,10 +79,10 @@ abstract class DeviationPhi extends PhiAccrual {
  * 5.61.
  *
  * Use it for regular heartbeats on networks whose delays change slowly; for very irregular ones, use
- * {@link ExponentialPhi}. It does not learn from an interval that ends a suspicion, so suspicions recur if intervals
- * become much longer for good.
+ * {@link ExponentialPhi}. It does not record an interval that was long enough to cause a suspicion. So if intervals
+ * become permanently much longer, the process is suspected again and again.
  *
- * O(1) with a window.
+ * O(1) per call; it stores a window of recent intervals.
  */
 export class LogisticPhi extends DeviationPhi {
   /** @throws InvalidOptionError */
@@ -104,10 +104,10 @@ export class LogisticPhi extends DeviationPhi {
  * acceptable pause nor a minimum deviation; set `acceptablePauseMs: 0` to drop the pause.
  *
  * Use it for regular heartbeats on networks whose delays change slowly; for very irregular ones, use
- * {@link ExponentialPhi}. It does not learn from an interval that ends a suspicion, so suspicions recur if intervals
- * become much longer for good.
+ * {@link ExponentialPhi}. It does not record an interval that was long enough to cause a suspicion. So if intervals
+ * become permanently much longer, the process is suspected again and again.
  *
- * O(1) with a window.
+ * O(1) per call; it stores a window of recent intervals.
  */
 export class NormalPhi extends DeviationPhi {
   /** @throws InvalidOptionError */

@@ -21,7 +21,7 @@ export interface ExponentialPhiOptions extends PhiAccrualOptions {
  * that arrive at random, as with gossip; for regular ones, use {@link LogisticPhi}. It ignores intervals longer than
  * `maxIntervalMs`, even if most are that long.
  *
- * O(1) with a window.
+ * O(1) per call; it stores a window of recent intervals.
  */
 export class ExponentialPhi extends PhiAccrual {
   /** @internal */

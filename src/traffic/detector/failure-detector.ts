@@ -3,8 +3,8 @@
  * messages. So it only suspects the process, and trusts it again when a heartbeat arrives (Chandra & Toueg 1996,
  * "Unreliable Failure Detectors for Reliable Distributed Systems").
  *
- * It has no clock: you pass every time, in milliseconds of one monotonic clock. It suspects nothing until the first
- * heartbeat arrives or you call {@link FailureDetector.expectFrom}.
+ * It has no clock: you pass the time to its methods, in milliseconds of one monotonic clock. It suspects nothing until
+ * the first heartbeat arrives or you call {@link FailureDetector.expectFrom}.
  */
 export interface FailureDetector {
   /** The suspicion level at which the process is suspected. */
@@ -14,15 +14,15 @@ export interface FailureDetector {
    *
    * @param sequence - the heartbeat's number, which the sender increments at every interval. A duplicate or
    * out-of-order heartbeat is ignored.
-   * @defaultValue one above the highest
-   * @throws InvalidOptionError for a time before that of the last heartbeat
+   * @defaultValue the highest number so far, plus 1
+   * @throws InvalidOptionError if `at` is earlier than the last heartbeat
    */
   heartbeat(at: number, sequence?: number): void;
   /**
    * Starts waiting as if a heartbeat had arrived at the time `at`, without learning from the silence before it. Call it
    * for a process that has sent no heartbeat yet, or after the monitor itself was paused.
    *
-   * @throws InvalidOptionError for a time before that of the last heartbeat
+   * @throws InvalidOptionError if `at` is earlier than the last heartbeat
    */
   expectFrom(at: number): void;
   /** How strongly the process is suspected: 0 or more, on the same detector-specific scale as `threshold`. */

@@ -19,7 +19,7 @@ export interface FixedTimeoutOptions {
  * It is simple and enough for most uses. Set the timeout to at least two intervals plus the longest delay that you want
  * to tolerate. If delays are unknown or change, an adaptive detector suspects sooner while the network is calm.
  *
- * O(1), no window.
+ * O(1) time and memory.
  */
 export class FixedTimeout extends Detector {
   /** @internal */

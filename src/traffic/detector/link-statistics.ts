@@ -6,7 +6,7 @@ export interface LinkStatisticsOptions {
   /**
    * How many recent sequence numbers the statistics cover. Measuring a loss of 1 % takes several hundred.
    *
-   * @defaultValue 1000, as for phi accrual; 16 bytes each
+   * @defaultValue 1000, as for phi accrual. Each sequence number takes 16 bytes
    */
   readonly windowSize?: number;
   /**
@@ -25,7 +25,10 @@ export interface LinkStatisticsOptions {
 export interface LinkEstimate {
   /** The fraction of heartbeats in the window that have not arrived; NaN before the first heartbeat. */
   readonly loss: number;
-  /** `meanMs` is NaN unless clocks are synchronised; `varianceMs2` is NaN until two heartbeats came. */
+  /**
+   * The mean and variance of the message delay. `meanMs` is NaN unless clocks are synchronised. `varianceMs2` is NaN
+   * until two heartbeats have arrived.
+   */
   readonly delay: DelayMoments;
 }
 

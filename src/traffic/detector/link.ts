@@ -11,7 +11,7 @@ export interface DelayDistribution {
   /**
    * The delays at which the distribution jumps or bends, in any order.
    *
-   * @defaultValue none; results are then accurate to 1e-6 if it has many jumps
+   * @defaultValue none. If the distribution has many jumps and you omit them, results are accurate only to 1e-6
    */
   readonly breaks?: Iterable<number>;
 }
@@ -24,7 +24,11 @@ export interface DelayMoments {
   readonly varianceMs2: number;
 }
 
-/** Exponentially distributed delays, as in the paper's simulations. O(1). @throws InvalidOptionError */
+/**
+ * Exponentially distributed delays, as in the simulations of Chen, Toueg & Aguilera 2002. O(1).
+ *
+ * @throws InvalidOptionError
+ */
 export function exponentialDelay(meanMs: number): DelayDistribution {
   checkNumber('meanMs', meanMs, { min: Number.MIN_VALUE, integer: false });
   return { exceeds: (ms) => Math.exp(-ms / meanMs) };

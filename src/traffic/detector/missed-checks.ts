@@ -4,12 +4,12 @@ import { checkDuration } from './durations.js';
 
 /** Options of {@link MissedChecks}. */
 export interface MissedChecksOptions {
-  /** How often the monitor checks, in milliseconds: as often as heartbeats are sent. @defaultValue 1000 */
+  /** How often the monitor checks, in milliseconds. Set it to the heartbeat interval. @defaultValue 1000 */
   readonly intervalMs?: number;
   /**
-   * How many checks in a row must miss a heartbeat.
+   * How many checks in a row must find no new heartbeat before the process is suspected.
    *
-   * @defaultValue 2: a single loss is forgiven
+   * @defaultValue 2, which tolerates one lost heartbeat
    */
   readonly misses?: number;
 }
@@ -22,7 +22,7 @@ export interface MissedChecksOptions {
  * Many services use this scheme because one timer serves all peers. Detection takes `misses` to `misses` + 1 intervals
  * from the last heartbeat. For faster or steadier detection, use `FixedTimeout`.
  *
- * O(1), no window. Chen Shuo, "Multithreaded server programming in Linux with C++", section 9.3.
+ * O(1) time and memory. Chen Shuo, "Multithreaded server programming in Linux with C++", section 9.3.
  */
 export class MissedChecks extends Detector {
   /** @internal */

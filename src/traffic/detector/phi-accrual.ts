@@ -8,10 +8,14 @@ export interface PhiAccrualOptions {
    * The phi at which the process is suspected, up to 300. At 1, one suspicion in ten is a mistake; at 2, one in a
    * hundred; and so on, if intervals follow the assumed distribution.
    *
-   * @defaultValue 8, as in Akka and in Cassandra; what that means in milliseconds depends on the estimator
+   * @defaultValue 8, as in Akka and in Cassandra. How long a silence it takes to reach that phi depends on the detector
    */
   readonly threshold?: number;
-  /** How many intervals are remembered. @defaultValue 1000, as in Akka and in Cassandra; 8 bytes each */
+  /**
+   * How many recent heartbeat intervals the estimate uses.
+   *
+   * @defaultValue 1000, as in Akka and in Cassandra. Each interval takes 8 bytes
+   */
   readonly windowSize?: number;
   /** The heartbeat interval to assume until some have been measured, in milliseconds. @defaultValue 1000 */
   readonly intervalMs?: number;

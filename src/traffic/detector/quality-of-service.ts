@@ -13,25 +13,31 @@ import {
 
 /** How often a detector suspects a live process, and for how long, on average. */
 export interface MistakeQuality {
-  /** The time from one mistake to the next: E(T_MR). `Infinity` when there are none, and when the first never ends. */
+  /**
+   * The mean time between the starts of two false suspicions, in milliseconds: E(T_MR). It is `Infinity` if there are
+   * no false suspicions, or if the first one never ends.
+   */
   readonly mistakeRecurrenceMs: number;
-  /** How long a mistake lasts: E(T_M). 0 when there are none, `Infinity` when the first never ends. */
+  /**
+   * The mean duration of a false suspicion, in milliseconds: E(T_M). It is 0 if there are no false suspicions, and
+   * `Infinity` if the first one never ends.
+   */
   readonly mistakeDurationMs: number;
-  /** How often mistakes are made: lambda_M. */
+  /** The mean number of false suspicions per second: lambda_M. */
   readonly mistakesPerSecond: number;
-  /** How long it takes from the end of a mistake to the next: E(T_G). */
+  /** The mean time from the end of one false suspicion to the start of the next, in milliseconds: E(T_G). */
   readonly goodPeriodMs: number;
-  /** The probability that the process is not suspected, at any time: P_A. */
+  /** The probability that a live process is not suspected at a random moment: P_A. */
   readonly queryAccuracy: number;
 }
 
-/** What `ChenNfdS` achieves. */
+/** The quality of service of `ChenNfdS`: its detection time and its false suspicions. */
 export interface NfdSQuality extends MistakeQuality {
   /** The maximum time from a crash until the process is permanently suspected: T_D. */
   readonly detectionTimeMs: number;
 }
 
-/** What `ChenNfdE` achieves. */
+/** The quality of service of `ChenNfdE`: its detection time and its false suspicions. */
 export interface NfdEQuality extends MistakeQuality {
   /** The maximum time from a crash until the process is permanently suspected, minus the mean message delay. */
   readonly detectionBeyondDelayMs: number;

@@ -7,17 +7,21 @@ import { Window } from './windowed-detector.js';
 export interface TwoWindowOptions extends ExpectedArrivalOptions {
   /** How long after its expected arrival a heartbeat is missed, in milliseconds. @defaultValue 1500, as for `ChenNfdE` */
   readonly marginMs?: number;
-  /** How many recent arrivals the short window holds, from 1 to 64. @defaultValue 1, as in the paper: the last one */
+  /**
+   * How many recent arrivals the short window holds, from 1 to 64.
+   *
+   * @defaultValue 1, as in the paper: only the last arrival
+   */
   readonly shortWindowSize?: number;
   /** How many recent arrivals the long window holds; at least `shortWindowSize`. @defaultValue 1000, as in the paper */
   readonly windowSize?: number;
 }
 
 /**
- * 2W-FD of Tomsic, Sens, Garcia, Arantes & Sopena 2015 ("2W-FD: A Failure Detector Algorithm with QoS"). It computes
- * Chen's estimate over a short and a long window, and uses the later one. The short window follows a sudden slowdown at
- * once. The long window keeps a few fast messages from tightening the deadline. So it makes fewer mistakes than
- * `ChenNfdE` when delays come in bursts, but detects a little later.
+ * 2W-FD of Tomsic, Sens, Garcia, Arantes & Sopena 2015 ("2W-FD: A Failure Detector Algorithm with QoS"). It estimates
+ * the next heartbeat's arrival as `ChenNfdE` does, over a short and a long window, and uses the later estimate. The
+ * short window follows a sudden slowdown at once. The long window keeps a few fast messages from tightening the
+ * deadline. So it makes fewer mistakes than `ChenNfdE` when delays come in bursts, but detects a little later.
  *
  * It needs the same heartbeats as `ChenNfdE`, and suits wide-area networks. O(short window) per update.
  */

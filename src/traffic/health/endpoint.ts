@@ -4,8 +4,8 @@ export interface Endpoint {
   readonly node: string;
   /** The server's share of requests relative to other servers, from 0. @defaultValue 1 */
   readonly weight?: number;
-  /** The server's priority level; lower levels are preferred, as in SRV records. @defaultValue unknown */
+  /** The server's priority level; lower levels are preferred, as in SRV records. @defaultValue none */
   readonly priority?: number;
-  /** The server's zone. @defaultValue unknown */
+  /** The server's zone. @defaultValue none */
   readonly zone?: string;
 }

@@ -19,7 +19,7 @@ export interface ThresholdState {
   failures: number;
 }
 
-/** How many equal results in a row change the state. */
+/** How many checks in a row must pass or fail to change a server's health. */
 export interface Thresholds {
   /** How many checks must pass in a row to make a server healthy. */
   readonly healthyThreshold: number;
@@ -54,29 +54,29 @@ const LONGEST_MS = 86_400_000;
 
 /** Options of {@link HealthChecks}. */
 export interface HealthChecksOptions extends Partial<Thresholds>, LogOptions {
-  /** `httpCheck()` or `tcpCheck()` of `quorate/health/node`, or any function. */
+  /** The function that checks one server: `httpCheck()` or `tcpCheck()` of `quorate/health/node`, or your own. */
   readonly check: HealthCheck;
   /**
    * The time between the starts of two checks of a server, in milliseconds, up to a day. A check that takes longer
    * delays the next one.
    *
-   * @defaultValue 2000, as in HAProxy; 2 s to a minute are usual
+   * @defaultValue 2000, as in HAProxy. Usual values are from 2 s to a minute
    */
   readonly intervalMs?: number;
   /**
    * A server's first check comes at a random time within this many milliseconds, to spread the checks. 0 checks at
    * once.
    *
-   * @defaultValue that of `intervalMs`
+   * @defaultValue the value of `intervalMs`
    */
   readonly firstCheckWithinMs?: number;
   /**
-   * The interval after a result that contradicts the current state, in milliseconds.
+   * The time between checks after a healthy server fails a check, or an unhealthy server passes one, in milliseconds.
    *
-   * @defaultValue that of `intervalMs`
+   * @defaultValue the value of `intervalMs`
    */
   readonly fastIntervalMs?: number;
-  /** The interval while a server is down. @defaultValue that of `intervalMs` */
+  /** The time between checks while a server is unhealthy, in milliseconds. @defaultValue the value of `intervalMs` */
   readonly downIntervalMs?: number;
   /**
    * How long a check may take before it fails, in milliseconds, up to a day. It may be longer than the interval.
@@ -109,10 +109,10 @@ export interface HealthChecksOptions extends Partial<Thresholds>, LogOptions {
   /** The maximum number of servers. @defaultValue 10000 */
   readonly maxNodes?: number;
   /**
-   * Gets the error of the check that makes a server unhealthy, and of each check for which this process lacks files or
-   * memory. Other failed checks are only in `status()`.
+   * Called with the error of the check that makes a server unhealthy. Also called for each check that fails because
+   * this process is out of file descriptors, buffers or memory. Other failed checks appear only in `status()`.
    *
-   * @defaultValue `log` gets it
+   * @defaultValue none: the errors go to `log`
    */
   readonly onError?: ((error: unknown, node: string) => void) | undefined;
   /** Returns a random number in [0, 1). @defaultValue `Math.random` */
@@ -259,7 +259,7 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
     return [...this.#nodes.values()].map(({ cancel: _, ...status }) => status);
   }
 
-  /** Ends all checks. The last state stays. Safe to call twice. */
+  /** Ends all checks. Each server keeps its last known health. Safe to call twice. */
   async close(): Promise<void> {
     this.#closed = true;
     this.#due.clear();

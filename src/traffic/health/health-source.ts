@@ -62,7 +62,7 @@ const TELLING = ['trusted', 'suspected', 'restarted', 'stopped'] as const satisf
 /**
  * Derives health from heartbeats: a server is unhealthy while it is suspected, or after it announced that it stops.
  * This is cheaper than checks when many clients watch a server. But heartbeats only show that a process is alive, not
- * that it answers; `progressTimeoutMs` helps with that.
+ * that it answers; set `progressTimeoutMs` to detect a process whose work hangs.
  *
  * Use the peer ids as server names in the balancer. Call `watch` for each peer, because `watchAll` forgets peers that
  * are gone. Remove a server from the balancer before you stop watching it.

@@ -9,31 +9,40 @@ export type EjectionReason = 'consecutive-failures' | 'success-rate' | 'failure-
  * Options of {@link OutlierDetector}. The numbers are those of Envoy and gRPC (proposal A50); all rules are on by default.
  */
 export interface OutlierDetectorOptions extends LogOptions {
-  /** How often servers are compared. @defaultValue 10000 */
+  /** How often the servers' failure rates are compared, in milliseconds. @defaultValue 10000 */
   readonly intervalMs?: number;
   /**
-   * How long the first ejection of a server lasts; the next ones last twice, three times as long, and so on. @defaultValue
-   * 30000
+   * How long the first ejection of a server lasts, in milliseconds. The second lasts twice as long, the third three
+   * times as long, and so on. @defaultValue 30000
    */
   readonly baseEjectionMs?: number;
-  /** How long an ejection lasts at most, unless `baseEjectionMs` is more. @defaultValue 300000 */
+  /**
+   * The maximum duration of an ejection, in milliseconds. If `baseEjectionMs` is larger, that value is the maximum.
+   *
+   * @defaultValue 300000
+   */
   readonly maxEjectionMs?: number;
   /**
    * Limits the ejected fraction of servers, from 0 to 1. A server can be ejected only while the fraction is below this
-   * value: 0.1 allows two of 15. Any value above 0 allows at least one. The last server is never ejected.
+   * value: with 15 servers, 0.1 allows two to be ejected. Any value above 0 allows at least one. The last server is
+   * never ejected.
    *
    * @defaultValue 0.1
    */
   readonly maxEjected?: number;
-  /** How many failures in a row eject a server at once; `false` for never. @defaultValue 5, as in Envoy */
+  /** How many failures in a row eject a server at once; `false` turns this rule off. @defaultValue 5, as in Envoy */
   readonly consecutiveFailures?: number | false;
-  /** Ejects servers whose success rate is far below that of the others; `false` for never. @defaultValue `{}` */
+  /**
+   * Ejects servers whose success rate is far below that of the others; `false` turns this rule off.
+   *
+   * @defaultValue `{}`
+   */
   readonly successRate?: SuccessRateOptions | false;
-  /** Ejects servers that fail almost all their requests; `false` for never. @defaultValue `{}` */
+  /** Ejects servers that fail almost all their requests; `false` turns this rule off. @defaultValue `{}` */
   readonly failurePercentage?: FailurePercentageOptions | false;
-  /** Called when a server is ejected, with the duration. What it throws goes to `log`. */
+  /** Called when a server is ejected, with the duration. Errors that this function throws go to `log`. */
   readonly onEjection?: (node: string, reason: EjectionReason, forMs: number) => void;
-  /** Called when an ejection is over. What it throws goes to `log`. */
+  /** Called when an ejection is over. Errors that this function throws go to `log`. */
   readonly onReturn?: (node: string) => void;
   /** Returns the time of a monotonic clock, in milliseconds. @defaultValue `performance.now` */
   readonly now?: () => number;
@@ -48,7 +57,10 @@ export interface OutlierStatus extends OutlierCounts {
   readonly node: string;
   /** When the server's ejection ends, in milliseconds of `now`; null if it is not ejected. */
   readonly ejectedUntil: number | null;
-  /** The length of its last ejection as a multiple of `baseEjectionMs`, minus one for each full interval since. */
+  /**
+   * The length of the server's last ejection, as a multiple of `baseEjectionMs`. It falls by one, down to 0, for each
+   * full interval in which the server is not ejected.
+   */
   readonly multiplier: number;
   /** The number of failures since the server's last success. */
   readonly consecutiveFailures: number;
@@ -150,8 +162,8 @@ export class OutlierDetector {
   }
 
   /**
-   * Ends a server's ejection early, for example when a health check passes. Its next ejection is still longer. Returns
-   * whether it was ejected. O(ejected servers).
+   * Ends a server's ejection early, for example when a health check passes. This does not reset the ejection time,
+   * which grows with each ejection. Returns whether the server was ejected. O(ejected servers).
    */
   endEjection(node: string): boolean {
     const now = this.#update();
@@ -163,7 +175,7 @@ export class OutlierDetector {
     return true;
   }
 
-  /** Whether a server is ejected, as of the last call. O(1). */
+  /** Whether a server is ejected, as of the last `update` or the end of the last request. O(1). */
   isEjected(node: string): boolean {
     const tracked = this.#nodes.get(node);
     return tracked !== undefined && this.#ejected.has(tracked);
@@ -267,7 +279,7 @@ export class OutlierDetector {
   }
 }
 
-/** The requests of a server in an interval. */
+/** The counts of a server's requests in one interval. */
 export interface OutlierCounts {
   /** Requests that ended. */
   readonly requests: number;
@@ -275,7 +287,10 @@ export interface OutlierCounts {
   readonly failures: number;
 }
 
-/** When a success rate is too low; the defaults are those of Envoy and gRPC. */
+/**
+ * Options of the rule that ejects a server whose success rate is far below the mean. The defaults are those of Envoy
+ * and gRPC.
+ */
 export interface SuccessRateOptions {
   /**
    * A server is ejected if its success rate is more than this many standard deviations below the mean. @defaultValue
@@ -283,20 +298,26 @@ export interface SuccessRateOptions {
    */
   readonly stdevFactor?: number;
   /**
-   * The rule applies only if at least this many servers have `minRequests`.
+   * The rule applies only if at least this many servers each had `minRequests` requests in the interval.
    *
-   * @defaultValue 5, the fewest among which one can be 2 deviations below the mean
+   * @defaultValue 5: with fewer servers, no success rate can be 2 standard deviations below the mean
    */
   readonly minNodes?: number;
   /** The minimum number of requests per interval for a server to be judged. @defaultValue 100 */
   readonly minRequests?: number;
 }
 
-/** When too many requests fail; the defaults are those of Envoy and gRPC. */
+/**
+ * Options of the rule that ejects a server if too many of its requests fail. The defaults are those of Envoy and gRPC.
+ */
 export interface FailurePercentageOptions {
   /** A server is ejected if more than this fraction of its requests fail, from 0 to 1. @defaultValue 0.85 */
   readonly threshold?: number;
-  /** The rule applies only if at least this many servers have `minRequests`. @defaultValue 5 */
+  /**
+   * The rule applies only if at least this many servers each had `minRequests` requests in the interval.
+   *
+   * @defaultValue 5
+   */
   readonly minNodes?: number;
   /** The minimum number of requests per interval for a server to be judged. @defaultValue 50 */
   readonly minRequests?: number;

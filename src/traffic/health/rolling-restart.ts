@@ -10,11 +10,18 @@ import { onFairTimeout } from './fair-timeout.js';
 /** The steps for each server, in this order. */
 export type RestartStep = 'check' | 'drain' | 'idle' | 'stop' | 'start' | 'healthy' | 'admit';
 
-/** How to restart a server. When one of these rejects or throws, that step has failed. */
+/** The functions that restart a server. If one of them rejects or throws, that step has failed. */
 export interface RestartActions {
-  /** Keeps new requests away: let its health check fail, stop its heartbeats, or tell the balancers. */
+  /**
+   * Keeps new requests away from the server. For example, make its health check fail, stop its heartbeats, or tell the
+   * balancers.
+   */
   drain(node: string): unknown;
-  /** Returns how many requests the server still has. @defaultValue unknown: waits for all of `idleDeadlineMs` */
+  /**
+   * Returns how many requests the server still has.
+   *
+   * @defaultValue none: the restart waits for the whole of `idleDeadlineMs`
+   */
   inFlight?(node: string): number | Promise<number>;
   /** Stops the server, and resolves when it has exited. */
   stop(node: string): unknown;
@@ -35,7 +42,7 @@ export interface RestartActions {
 /** The progress of a rolling restart. */
 export interface RestartProgress {
   readonly node: string;
-  /** The step that begins; `done` when the server has requests again. */
+  /** The step that begins; `done` once the server may get requests again. */
   readonly step: RestartStep | 'done';
   /** How many servers are done. */
   readonly done: number;
@@ -47,20 +54,21 @@ export interface RestartProgress {
 /** Options of {@link rollingRestart}. Errors that do not reject the restart go to `onError` or `log`. */
 export interface RollingRestartOptions extends ReportOptions {
   /**
-   * How long clients need to notice that a server drains: the interval of their checks times the threshold.
+   * How long to wait after `drain` for clients to notice it, in milliseconds. Use the interval of their health checks
+   * times the number of failed checks that they require.
    *
    * @defaultValue 5000
    */
   readonly noticeMs?: number;
   /**
-   * How long to wait for open requests; then the server is stopped all the same.
+   * How long to wait for open requests to end, in milliseconds. After that, the server is stopped anyway.
    *
    * @defaultValue 30000
    */
   readonly idleDeadlineMs?: number;
-  /** How long a server may take until it is healthy. @defaultValue 60000 */
+  /** How long a server may take to become healthy after `start`, in milliseconds. @defaultValue 60000 */
   readonly healthyDeadlineMs?: number;
-  /** How long `drain`, `stop`, `start` and `admit` may take each. @defaultValue 60000 */
+  /** The time limit for each call of `drain`, `stop`, `start` and `admit`, in milliseconds. @defaultValue 60000 */
   readonly stepDeadlineMs?: number;
   /** How long a server must stay healthy before the next one is restarted. @defaultValue 0 */
   readonly settleMs?: number;
@@ -68,11 +76,11 @@ export interface RollingRestartOptions extends ReportOptions {
   readonly pollMs?: number;
   /** Whether all other servers must be healthy before one is taken out. @defaultValue true */
   readonly requireOthers?: boolean;
-  /** Called when a step begins. What it throws is reported, and the restart goes on. */
+  /** Called when a step begins. If it throws, the error goes to `onError` or `log`, and the restart continues. */
   readonly onProgress?: (progress: RestartProgress) => void;
   /**
-   * Stops the restart before the next server. A draining server is admitted again, and a stopped server is started
-   * first.
+   * A signal that cancels the rolling restart. If the current server is still draining, it is admitted again without a
+   * restart. If it is already being stopped or started, its restart is completed first.
    */
   readonly signal?: AbortSignal | undefined;
   /** @defaultValue `systemClock` */
@@ -128,7 +136,8 @@ export class RollingRestartError extends QuorateError {
  * Keeps the process alive until it is over. For members of a consensus group, hand over leadership in `drain`, and let
  * `isHealthy` say whether the member has caught up.
  *
- * @throws RollingRestartError, the reason of the signal, InvalidOptionError
+ * @throws RollingRestartError if a step fails; the signal's reason if it aborts; InvalidOptionError for an invalid
+ * argument
  */
 export async function rollingRestart(
   nodes: readonly string[],

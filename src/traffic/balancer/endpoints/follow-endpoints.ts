@@ -10,7 +10,11 @@ import { replaceValidNodes } from '../replace-nodes.js';
 
 /** Options of {@link followEndpoints}. */
 export interface FollowEndpointsOptions extends LogOptions {
-  /** Stops following, and ends the source. The servers stay. @defaultValue none */
+  /**
+   * When this signal aborts, `followEndpoints` rejects and ends the source. The balancer keeps its servers.
+   *
+   * @defaultValue none
+   */
   readonly signal?: AbortSignal | undefined;
   /**
    * Called with each list before it is applied to the balancer. Update health checks and grouping layers here. If it
@@ -21,9 +25,10 @@ export interface FollowEndpointsOptions extends LogOptions {
   readonly onEndpoints?: (endpoints: readonly Endpoint[]) => void;
   /**
    * Called for each rejected list, with an {@link EndpointsRefusedError} or the balancer's error; the servers stay
-   * unchanged. Also called for each entry skipped from a source with `skipInvalid`. If it throws, following ends.
+   * unchanged. Also called for each entry skipped from a source with `skipInvalid`. If this function throws,
+   * `followEndpoints` rejects.
    *
-   * @defaultValue `log` gets it
+   * @defaultValue none: the errors go to `log`
    */
   readonly onError?: ((error: unknown) => void) | undefined;
   /**
@@ -46,7 +51,7 @@ export interface FollowEndpointsOptions extends LogOptions {
  *
  * Resolves when the source ends. It runs in the background and does not keep the process alive. O(servers) per list.
  *
- * @throws InvalidOptionError, the reason of the signal, and what the source throws
+ * @throws InvalidOptionError for an invalid option; the signal's reason if it aborts; any error that the source throws
  */
 export async function followEndpoints(
   balancer: Pick<Balancer, 'nodes' | 'add'> & { remove(node: string): unknown },

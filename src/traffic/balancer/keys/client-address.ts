@@ -7,7 +7,7 @@ import type { ProxyHeader } from './proxy-header.js';
 
 /** What is known about the sender of a request. */
 export interface ClientConnection {
-  /** The other end of the connection: `request.socket.remoteAddress`. */
+  /** The IP address of the other end of the connection, such as `request.socket.remoteAddress`. */
   readonly remoteAddress?: string | undefined;
   /** The header fields of the request, if it is HTTP. */
   readonly headers?: HeaderFields | undefined;
@@ -17,7 +17,7 @@ export interface ClientConnection {
 
 /** Options of {@link clientAddress}. */
 export interface ClientAddressOptions {
-  /** Which addresses are your own proxies: `trustedProxies(['10.0.0.0/8'])`. */
+  /** Returns whether an address belongs to one of your own proxies. Create it with `trustedProxies(['10.0.0.0/8'])`. */
   readonly trusted: (address: string) => boolean;
   /**
    * The header in which your proxies record the client's address. Name only a header that they write, since clients can
@@ -146,7 +146,8 @@ const MAPPED_BITS = 96;
  *
  * IPv4-mapped addresses count as IPv4.
  *
- * @throws InvalidOptionError naming the entry, also for a prefix such as `10.1.0.0/8`, which may be a typing error
+ * @throws InvalidOptionError if an entry is not an address or a prefix, or if a prefix has host bits set, as in
+ * `10.1.0.0/8`. The message names the entry
  */
 export function trustedProxies(entries: Iterable<string>): (address: string) => boolean {
   const prefixes = Array.from(checkList('trustedProxies', entries, 'addresses'), parsePrefix);

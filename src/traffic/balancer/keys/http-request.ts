@@ -115,9 +115,9 @@ export function cookiePairs(field: string): CookiePair[] {
 
 /** Options of {@link uriKey}. */
 export interface UriKeyOptions {
-  /** Includes the query. @defaultValue false */
+  /** Whether the key includes the query string as well as the path. @defaultValue false */
   readonly whole?: boolean;
-  /** Uses only this many characters from the start. @defaultValue none */
+  /** Uses at most this many characters, from the start of the path, as the key. @defaultValue none */
   readonly len?: number;
   /** Uses only this many path segments: 2 turns `/a/b/c` into `/a/b`. @defaultValue none */
   readonly depth?: number;
@@ -129,7 +129,7 @@ const SCHEME_AND_AUTHORITY = /^[a-z][a-z\d+.-]*:\/\/([^/?#]*)/i;
  * Uses the path of a request as the key, like HAProxy's `balance uri`, so that each path is cached on one server.
  * Nothing is decoded: `/%61` and `/a` are two keys.
  *
- * @throws InvalidOptionError; the function that it returns never throws
+ * @throws InvalidOptionError for an invalid option; the function that it returns never throws
  */
 export function uriKey(options: UriKeyOptions = {}): (request: Pick<HttpRequest, 'url'>) => string | undefined {
   checkOptionKeys('uriKey', options, 'whole len depth');

@@ -6,7 +6,9 @@ export type ProxyEndpoint = { readonly address: string; readonly port: number } 
 
 /** What the PROXY protocol says about a connection. */
 export interface ProxyHeader {
-  /** The client; null when the proxy connected for itself, as for its health checks. */
+  /**
+   * The client's address; null if the proxy opened the connection on its own behalf, for example for a health check.
+   */
   readonly source: ProxyEndpoint | null;
   /** The address that the client connected to; null when `source` is null. */
   readonly destination: ProxyEndpoint | null;

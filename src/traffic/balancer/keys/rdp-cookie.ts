@@ -14,7 +14,7 @@ const MAX_BYTES = 259; // TPKT_BYTES + 1 + 254: a sum would stay in every bundle
  * more of the packet is needed; `cookie` is null when there is none. Pass the packet on to the server.
  *
  * @param name - the cookie's name, case-insensitive. @defaultValue 'mstshash'
- * @throws MalformedError when it is not a connection request
+ * @throws MalformedError if the packet is not a connection request
  */
 export function rdpCookie(bytes: Uint8Array, name = 'mstshash'): { readonly cookie: string | null } | 'incomplete' {
   const [version = TPKT_VERSION, , high, low, indicator, type] = bytes;

@@ -16,7 +16,10 @@ import type { CookiePick } from './sessions/cookie-sessions.js';
 export interface Attempt {
   /** The number of this attempt, starting at 1. */
   readonly attempt: number;
-  /** Aborts when the caller gives up, or another attempt was quicker. Pass it on, for instance to `fetch`. */
+  /**
+   * A signal that aborts when the caller cancels the request, or when another attempt succeeds first. Pass it on, for
+   * instance to `fetch`.
+   */
   readonly signal: AbortSignal;
 }
 
@@ -88,7 +91,8 @@ export const ABORTED: RequestResult = { failed: false, aborted: true };
  * Converts the error of an attempt into a result for the balancer. An abort by the caller does not count against the
  * server, unless it was a timeout, as with `AbortSignal.timeout`.
  *
- * @param hadAllTime - whether it was the first attempt; later ones have only the time that is left
+ * @param hadAllTime - whether this was the first attempt. Only then does a timeout count against the server, because
+ * later attempts had less time
  */
 export function resultOf(error: unknown, signal: AbortSignal | undefined, hadAllTime: boolean): RequestResult {
   if (signal?.aborted === true) return hadAllTime && isOutOfTime(signal) ? FAILED : ABORTED;

@@ -6,7 +6,7 @@ import { Grouped, isLease, type Group, type GroupedOptions } from './grouped.js'
 
 /** Options of {@link Backups}. */
 export interface BackupsOptions<Context = void> extends GroupedOptions<Context> {
-  /** Whether a server is a backup. Called when it is added. */
+  /** Returns whether a server is a backup. Called when the server is added. */
   readonly isBackup: (node: string) => boolean;
   /**
    * Whether all backups share the requests, like HAProxy's `allbackups`. Otherwise the first backup gets them all.
@@ -44,7 +44,8 @@ export class Backups<Context = void> extends Grouped<boolean, Context> {
   }
 
   /**
-   * Picks a server that is not a backup, or else a backup. @throws NoNodeError, OverloadedError when servers are full
+   * Picks a server that is not a backup, or else a backup. @throws NoNodeError if no server is available;
+   * OverloadedError if the available servers are full
    */
   pick(context: Context): Lease {
     const found = this.attempt(this.group(false), context);

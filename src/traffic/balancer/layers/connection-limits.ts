@@ -36,8 +36,8 @@ export interface ConnectionLimitsOptions {
  * Limits each server to `maxPerNode` concurrent requests. Every strategy skips full servers, including hashing. When
  * all servers are full, `acquire` waits, and `pick` throws.
  *
- * Make it the outermost layer, or put it right inside sessions: only this layer has
- * `acquire`. To limit all servers together, or by priority, use `RequestScheduler`.
+ * Make it the outermost layer, or put it directly inside `CookieSessions`: other layers do not pass on `acquire`. To
+ * limit all servers together, or by priority, use `RequestScheduler`.
  *
  * O(1) per request; when a server becomes full or free, O(servers) for most strategies. So choose a limit that is
  * seldom reached.
@@ -108,8 +108,9 @@ export class ConnectionLimits<Context = void> extends Layer<Context> implements 
   /**
    * Waits in the queue until a server is free, and picks it.
    *
-   * @throws NoNodeError when all are down; OverloadedError when the queue is full, or a more important request took the
-   * place; TimeoutError with outcome `failed`; ClosedError; the reason of the signal
+   * @throws NoNodeError if all servers are down; OverloadedError if the queue is full, or a request of higher priority
+   * displaces this one; TimeoutError with outcome `failed` if the wait takes too long; ClosedError after `close`; the
+   * signal's reason if it aborts
    */
   async acquire(context: Context, options: WaitOptions = {}): Promise<Lease> {
     checkSignal(checkOptionKeys('acquire', options, 'signal timeoutMs priority').signal);

@@ -186,7 +186,7 @@ export class Group<Key, Context> {
   hosts = 0;
   /** The number of available servers with a weight above 0. */
   available = 0;
-  /** Like `available`, but a server in slow start counts only as a fraction. */
+  /** The number of available servers with a weight above 0, where a server in slow start counts as less than one. */
   ready = 0;
   #panics = false;
   readonly #told = new Map<string, Told>();

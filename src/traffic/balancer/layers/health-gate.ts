@@ -6,12 +6,12 @@ import type { OutlierEjection } from './outlier-ejection.js';
 
 /** Options of {@link HealthGate}. */
 export interface HealthGateOptions {
-  /** Says which servers are healthy, such as `HealthChecks`. @defaultValue none: call `setHealthy` */
+  /** An object that reports which servers are healthy, such as `HealthChecks`. @defaultValue none: call `setHealthy` */
   readonly source?: HealthSource;
   /**
-   * Whether a server that recovers returns at once, even if `OutlierEjection` has ejected it.
+   * Whether a server that becomes healthy again gets requests at once, even if `OutlierEjection` has ejected it.
    *
-   * @defaultValue true: its requests failed while it was down
+   * @defaultValue true, because the failures that caused the ejection happened while the server was down
    */
   readonly endsEjections?: boolean;
 }
@@ -48,7 +48,7 @@ export class HealthGate<Context = void> extends Layer<Context> implements Dispos
     ];
   }
 
-  /** Says whether a server is healthy. Ignored for unknown servers. */
+  /** Marks a server as healthy or unhealthy. Ignored for unknown servers. */
   setHealthy(node: string, healthy: boolean): void {
     const recovers = healthy && this.#unhealthy.delete(node);
     if (!healthy && this.has(node)) this.#unhealthy.add(node);
@@ -61,7 +61,7 @@ export class HealthGate<Context = void> extends Layer<Context> implements Dispos
     return !this.#unhealthy.has(node);
   }
 
-  /** Stops following the source. The last state stays. Safe to call twice. */
+  /** Unsubscribes from the source. Each server keeps its last known health. Safe to call twice. */
   close(): void {
     for (const unsubscribe of this.#unsubscribe) unsubscribe?.();
   }

@@ -24,7 +24,7 @@ export interface HedgeOptions {
   /**
    * Limits hedges and retries, for all requests to the same servers together.
    *
-   * @defaultValue one for each balancer, with the defaults of `RetryBudget`
+   * @defaultValue a `RetryBudget` with default options, shared by all requests through the same balancer
    */
   readonly budget?: RetryBudget;
   /**
@@ -34,7 +34,7 @@ export interface HedgeOptions {
   readonly delayMs: number;
   /** The maximum number of attempts, including the first. @defaultValue 2 */
   readonly maxAttempts?: number;
-  /** Ends all attempts when it aborts. */
+  /** A signal that cancels the request and aborts all its attempts. */
   readonly signal?: AbortSignal | undefined;
   /** @defaultValue `systemClock` */
   readonly clock?: Clock;
@@ -48,8 +48,9 @@ export interface HedgeOptions {
  * Use it only for idempotent requests. It does not help when all servers are slow. Takes the same arguments as
  * `retrying`.
  *
- * @param send - rejects when the server is at fault
- * @throws the error of the last attempt, if all fail; NoNodeError; the reason of the signal; InvalidOptionError
+ * @param send - sends the request to one server. It should reject if that server fails
+ * @throws the error of the last attempt, if all fail; NoNodeError if no server is available; the signal's reason if it
+ * aborts; InvalidOptionError for an invalid option
  */
 export function hedged<Context, T>(
   balancer: Balancer<Context>,

@@ -37,7 +37,10 @@ export abstract class Layer<Context = void> implements Balancer<Context> {
   onRecovery: ((node: string) => void) | undefined;
   readonly #told = new Map<string, Told>();
 
-  /** @param inner - without servers: add them to the outermost layer @throws InvalidOptionError */
+  /**
+   * @param inner - the balancer to wrap. It must be empty: add servers to the outermost layer
+   * @throws InvalidOptionError
+   */
   constructor(inner: Balancer<Context>) {
     const allowed = 'an empty balancer: create it without servers, and add them to the outermost layer';
     this.inner = checkEmpty('inner', inner, allowed);

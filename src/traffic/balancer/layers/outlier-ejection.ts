@@ -53,8 +53,8 @@ export class OutlierEjection<Context = void> extends Layer<Context> {
   }
 
   /**
-   * Ends a server's ejection early, for example when a health check passes. Its next ejection is still longer. Returns
-   * whether it was ejected. O(ejected servers).
+   * Ends a server's ejection early, for example when a health check passes. This does not reset the ejection time,
+   * which grows with each ejection. Returns whether the server was ejected. O(ejected servers).
    */
   endEjection(node: string): boolean {
     return this.#detector.endEjection(node);

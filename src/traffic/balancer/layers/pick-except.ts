@@ -8,7 +8,7 @@ import { withAllInside, type Layer } from './layer.js';
  * Picks a server other than the given ones, for example to retry a failed request. Hashing moves on to the next
  * preferred server. O(servers), so do not use it for every request.
  *
- * @throws NoNodeError when there is no other
+ * @throws NoNodeError if no other server is available
  */
 export function pickExcept<Context>(balancer: Balancer<Context>, context: Context, except: Iterable<string>): Lease;
 export function pickExcept(balancer: Balancer, except: Iterable<string>): Lease;

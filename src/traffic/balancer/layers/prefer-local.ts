@@ -10,11 +10,11 @@ import { checkOverprovisioning } from './priority-loads.js';
 export interface PreferLocalOptions<Context = void> extends GroupedOptions<Context> {
   /** The zone of this client. */
   readonly zone: string;
-  /** The zone of a server. Called when it is added. */
+  /** Returns the zone of a server. Called when the server is added. */
   readonly zoneOf: (node: string) => string;
   /**
    * A zone's capacity relative to its normal load, 1 or more. All requests stay in the zone while at least 1 /
-   * `overprovisioning` of it is available.
+   * `overprovisioning` of its servers are available.
    *
    * @defaultValue 1.4, as in Envoy
    */
@@ -23,7 +23,7 @@ export interface PreferLocalOptions<Context = void> extends GroupedOptions<Conte
    * The fraction of all clients that is in this zone, from 0 to 1. Set it when zones have unequal numbers of clients,
    * so that none is overloaded.
    *
-   * @defaultValue none: each zone can take the requests of its own clients
+   * @defaultValue none: each zone is assumed to have enough capacity for its own clients
    */
   readonly localShareOfClients?: number;
   /** Returns a random number in [0, 1). @defaultValue `Math.random` */
@@ -31,8 +31,8 @@ export interface PreferLocalOptions<Context = void> extends GroupedOptions<Conte
 }
 
 /**
- * Prefers servers of the client's own zone while enough of them are available. Other requests go to the other zones, by
- * available weight. The fraction that stays in the zone is:
+ * Prefers servers of the client's own zone while enough of them are available. The remaining requests go to the other
+ * zones, in proportion to the weight of their available servers. The fraction that stays in the zone is:
  *
  *     min(1, overprovisioning * available servers of the zone / its servers,
  *            weight available in the zone / weight available anywhere / localShareOfClients)
@@ -81,7 +81,11 @@ export class PreferLocal<Context = void> extends Grouped<string, Context> {
     return this.#localShare;
   }
 
-  /** Chooses a zone, and a server in it. @throws NoNodeError, OverloadedError when servers are full */
+  /**
+   * Chooses a zone, and a server in it.
+   *
+   * @throws NoNodeError if no server is available; OverloadedError if the available servers are full
+   */
   pick(context: Context): Lease {
     this.#refresh();
     const drawn = draw(this.#random);

@@ -8,11 +8,14 @@ import { checkOverprovisioning, divideLoad, type LoadDivision, type PriorityLoad
 
 /** Options of {@link PriorityLevels}. */
 export interface PriorityLevelsOptions<Context = void> extends GroupedOptions<Context>, PriorityLoadsOptions {
-  /** The level of a server, from 0, which is preferred most. There may be gaps. Called when the server is added. */
+  /**
+   * Returns the priority level of a server. Level 0 is preferred most, and the numbers need not be consecutive. Called
+   * when the server is added.
+   */
   readonly priorityOf: (node: string) => number;
   /**
-   * A level panics and uses all its servers when its available fraction is below this, and all levels together cannot
-   * take the load. 0 disables panic.
+   * A level panics and uses all its servers when the fraction of its servers that are available is below this value,
+   * and all levels together cannot take the load. 0 disables panic.
    *
    * @defaultValue 0.5, as in Envoy: otherwise the remaining servers would get twice their load and fail too
    */
@@ -37,8 +40,8 @@ export interface PriorityLevel {
 
 /**
  * Groups servers into priority levels, such as regions, as in Envoy. Requests spill over to the next level when the
- * earlier ones have too few healthy servers. A level gets all requests while 1 / 1.4 of it is available, and 70 % when
- * half is; `priorityLoads` has the formula.
+ * earlier ones have too few healthy servers. By default, the first level gets all requests while at least 1 / 1.4 of
+ * its servers are available, and 70 % when half are; `priorityLoads` has the formula.
  *
  * When all levels together cannot take the load, a level that is less than half available **panics**: it uses all its
  * servers, since the health checks may be wrong. In panic, `setAvailable(node, false)` does not keep requests away.
@@ -84,7 +87,11 @@ export class PriorityLevels<Context = void> extends Grouped<number, Context> {
     });
   }
 
-  /** Chooses a level, and a server in it. @throws NoNodeError, OverloadedError when servers are full */
+  /**
+   * Chooses a level, and a server in it.
+   *
+   * @throws NoNodeError if no server is available; OverloadedError if the available servers are full
+   */
   pick(context: Context): Lease {
     const found = this.attempt(this.#draw(), context);
     return isLease(found) ? found : this.firstOf(this.#levels, context);

@@ -4,8 +4,8 @@ import type { Group } from './grouped.js';
 /** Options of {@link priorityLoads}. */
 export interface PriorityLoadsOptions {
   /**
-   * A level's capacity relative to its normal load, 1 or more. It gets its full load while at least 1 /
-   * `overprovisioning` of it is healthy.
+   * A level's capacity relative to its normal load, 1 or more. A level gets its full load while at least 1 /
+   * `overprovisioning` of its servers are healthy.
    *
    * @defaultValue 1.4, as in Envoy: a level tolerates the loss of 28 % of its servers
    */
@@ -27,7 +27,7 @@ export interface LoadDivision {
  *
  * Use it to predict what `PriorityLevels` will do. O(levels).
  *
- * @param healthShares - the healthy fraction of each level, from 0 to 1
+ * @param healthShares - for each level, the fraction of its servers that are healthy, from 0 to 1
  * @throws InvalidOptionError
  */
 export function priorityLoads(healthShares: readonly number[], options: PriorityLoadsOptions = {}): readonly number[] {

@@ -13,12 +13,16 @@ export interface RetryOptions extends RepeatRules {
   /**
    * Limits retries, for all requests to the same servers together.
    *
-   * @defaultValue one for each balancer, with the defaults of `RetryBudget`
+   * @defaultValue a `RetryBudget` with default options, shared by all requests through the same balancer
    */
   readonly budget?: RetryBudget;
   /** The maximum number of attempts, including the first. @defaultValue 3 */
   readonly maxAttempts?: number;
-  /** Returns false for errors that other servers would give, too. @defaultValue always true */
+  /**
+   * Returns whether to retry after an error. Return false if other servers would give the same error.
+   *
+   * @defaultValue a function that always returns true
+   */
   readonly isRetryable?: (error: unknown) => boolean;
   /**
    * The first retry waits between half and all of this time, in milliseconds. Each later wait doubles.
@@ -30,7 +34,9 @@ export interface RetryOptions extends RepeatRules {
   readonly maxBackoffMs?: number;
   /** Called for each attempt that failed and is followed by another one. */
   readonly onRetry?: (node: string, error: unknown, attempt: number) => void;
-  /** Gives up when it aborts, once the current attempt has ended. */
+  /**
+   * A signal that cancels the request. No further attempt starts, but `retrying` waits for the current attempt to end.
+   */
   readonly signal?: AbortSignal | undefined;
   /** Returns a random number in [0, 1). @defaultValue `Math.random` */
   readonly random?: () => number;
@@ -48,8 +54,9 @@ const KEYS = 'idempotent wasNotDone budget maxAttempts isRetryable backoffMs max
  * `CookieSessions`, pass the request: `retrying(sessions, request, (node, { forward, respond }) => ...)`. If servers
  * are slow rather than broken, use `hedged`.
  *
- * @param send - rejects when the server is at fault
- * @throws what the last attempt rejects with; NoNodeError; the reason of the signal; InvalidOptionError
+ * @param send - sends the request to one server. It should reject if that server fails
+ * @throws the error of the last attempt; NoNodeError if no server is available; the signal's reason if it aborts;
+ * InvalidOptionError for an invalid option
  */
 export function retrying<Context, T>(
   balancer: Balancer<Context>,

@@ -17,7 +17,8 @@ export interface SlowStartOptions {
    */
   readonly windowMs?: number;
   /**
-   * How the weight grows: 1 is linear, more is faster at first, less is slower at first; from 0.1.
+   * The shape of the curve along which the weight grows, 0.1 or more. At 1 the growth is linear. Higher values make it
+   * faster at first, and lower values slower.
    *
    * @defaultValue 1, as in Envoy and HAProxy
    */
@@ -44,7 +45,8 @@ const REFUSALS = {
 
 /**
  * Gradually raises the share of a new or recovered server, so that it can compile code or fill caches. Its weight is
- * multiplied by max(`minWeight`, (t / `windowMs`) ^ (1 / `aggression`)), as in Envoy.
+ * multiplied by max(`minWeight`, (t / `windowMs`) ^ (1 / `aggression`)), as in Envoy, where t is the time since its
+ * slow start began.
  *
  * Servers added before the first request start with their full weight. It has little effect when requests are few. With
  * `LeastConnections` it limits a server's concurrent requests, not how often the server is picked.
@@ -70,7 +72,10 @@ export class SlowStart<Context = void> extends Layer<Context> {
   /** Whether there was a request. */
   #inUse = false;
 
-  /** @param inner - without servers: add them to the outermost layer @throws InvalidOptionError, LayerOrderError */
+  /**
+   * @param inner - the balancer to wrap. It must be empty: add servers to the outermost layer
+   * @throws InvalidOptionError, LayerOrderError
+   */
   constructor(inner: Balancer<Context>, options: SlowStartOptions = {}) {
     super(inner);
     refuseWhatCannotStart(inner);

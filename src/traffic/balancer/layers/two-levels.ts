@@ -10,7 +10,7 @@ import { PriorityLevels } from './priority-levels.js';
 export interface TwoLevelsOptions<Context = void> extends GroupedOptions<Context> {
   /** The balancer that picks the group. Pass an empty one; the groups are added to it for you. */
   readonly groups: Balancer<Context>;
-  /** The group of a server. Called when it is added. */
+  /** Returns the group of a server. Called when the server is added. */
   readonly groupOf: (node: string) => string;
   /**
    * The weight of a group, from 0. Called when the group has changed.
@@ -27,7 +27,7 @@ export interface TwoLevelsOptions<Context = void> extends GroupedOptions<Context
  * To prefer one group over another, use `PriorityLevels`, `PreferLocal` or `Backups`. If the chosen group has no free
  * server, other groups are tried.
  *
- * A pick costs both picks, plus O(servers in the group) after the group has changed.
+ * A pick costs one pick of a group and one of a server, plus O(servers in the group) after the group has changed.
  */
 export class TwoLevels<Context = void> extends Grouped<string, Context> {
   /** Literal, since builds that minify rename classes. @internal */
@@ -58,7 +58,11 @@ export class TwoLevels<Context = void> extends Grouped<string, Context> {
     this.#weightOf = weightOf;
   }
 
-  /** Picks a group, and a server in it. @throws NoNodeError, OverloadedError when servers are full */
+  /**
+   * Picks a group, and a server in it.
+   *
+   * @throws NoNodeError if no server is available; OverloadedError if the available servers are full
+   */
   pick(context: Context): Lease {
     this.#refresh();
     const closed: string[] = [];

@@ -29,7 +29,7 @@ import {
 
 /** Options of {@link FleetCache}. The options of `Cache` apply to the keys that this member owns. */
 export interface FleetCacheOptions<Value> extends Omit<CacheOptions<string, Value>, 'load' | 'onError'>, ReportOptions {
-  /** Loads a value: plain data, which the transport can send. */
+  /** Loads the value of a key. The value must be plain data that the transport can send. */
   readonly load: Loader<string, Value>;
   /** Connects this member with the others. It stays open when the cache is closed. */
   readonly transport: Transport;
@@ -38,7 +38,11 @@ export interface FleetCacheOptions<Value> extends Omit<CacheOptions<string, Valu
    * change. Endpoint weights apply: a member of weight 2 owns twice as many keys.
    */
   readonly members: readonly NodeId[] | AsyncIterable<readonly NodeId[] | readonly Endpoint[]>;
-  /** The channel of the transport. Give each of several caches its own. @defaultValue `'cache'` */
+  /**
+   * The name of the transport channel that the cache uses. Caches that share a transport need different names.
+   *
+   * @defaultValue `'cache'`
+   */
   readonly channelName?: string;
   /**
    * How long a member caches a value that it got from the key's owner, in milliseconds. After that it still returns the
@@ -49,7 +53,8 @@ export interface FleetCacheOptions<Value> extends Omit<CacheOptions<string, Valu
    */
   readonly hotTtlMs?: number;
   /**
-   * How long to wait for the owner of a key before this member loads the value by itself, in milliseconds. Loads that take longer are done twice.
+   * How long to wait for the owner of a key before this member loads the value by itself, in milliseconds. If the owner
+   * takes longer to load a value, both members load it.
    *
    * @defaultValue 2000
    */
@@ -58,7 +63,7 @@ export interface FleetCacheOptions<Value> extends Omit<CacheOptions<string, Valu
 
 /** The contents and counters of a {@link FleetCache}. */
 export interface FleetCacheStatus {
-  /** The members, as far as this one knows. */
+  /** The ids of all members that this member knows of. */
   readonly members: readonly NodeId[];
   /** The cache of values that this member loaded: its own keys, and keys whose owner was unreachable. */
   readonly own: CacheStatus;
@@ -142,7 +147,8 @@ export class FleetCache<Value> implements AsyncDisposable {
   /**
    * The value of a key, from this member or the owner of the key; `undefined` when it does not exist.
    *
-   * @throws what `load` throws if this member loads it, otherwise QuorateError with code `load-failed`; the reason of the signal
+   * @throws the error of `load` if it fails on this member; QuorateError with code `load-failed` if it fails on the
+   * key's owner; the signal's reason if it aborts
    */
   async fetch(key: string, options?: FetchOptions): Promise<Value | undefined> {
     return this.#ownerOf(key) === this.#id ? this.#own.fetch(key, options) : this.#hot.fetch(key, options);

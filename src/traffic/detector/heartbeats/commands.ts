@@ -1,7 +1,7 @@
 import type { NodeId } from '../../../base/core/node-id.js';
 import type { HeartbeatMetadata } from './messages.js';
 
-/** What the local host asks of a `HeartbeatMachine`. @group Machine */
+/** A command that the host gives to its `HeartbeatMachine`. @group Machine */
 export type HeartbeatCommand =
   /** Start sending heartbeats to this peer. */
   | { readonly type: 'beatTo'; readonly peer: NodeId }
@@ -24,11 +24,14 @@ export type HeartbeatCommand =
 export interface HeartbeatReport {
   /** How busy this process is: any finite number, on a scale that you choose. */
   readonly load?: number | null;
-  /** See `MAX_METADATA_ENTRIES` and `MAX_METADATA_CHARACTERS`. */
+  /**
+   * Strings to send with each heartbeat, such as a version or a zone. Their limits are `MAX_METADATA_ENTRIES` and
+   * `MAX_METADATA_CHARACTERS`.
+   */
   readonly metadata?: HeartbeatMetadata | null;
 }
 
-/** What a `HeartbeatMachine` tells its host. @group Machine */
+/** An event that a `HeartbeatMachine` reports to its host. @group Machine */
 export type HeartbeatOutput =
   | ({ readonly type: 'trusted' } & PeerTrusted)
   | ({ readonly type: 'suspected' } & PeerSuspected)
@@ -47,12 +50,12 @@ export interface PeerTrusted {
   readonly run: string;
 }
 
-/** A peer may be gone. */
+/** A peer is suspected of having failed. */
 export interface PeerSuspected {
   readonly peer: NodeId;
   /** The gpid of the peer's run, as a string; `null` when no heartbeat ever came. */
   readonly run: string | null;
-  /** No heartbeat came for too long, or the connection was lost. */
+  /** Why the peer is suspected: no heartbeat came for too long, or the connection was lost. */
   readonly reason: SuspicionReason;
 }
 

@@ -34,11 +34,15 @@ export interface HeartbeatsOptions extends HeartbeatOptions, ReportOptions {
    * test the same connection. Closing the heartbeats leaves it open.
    */
   readonly transport: Pick<Transport, 'channel'> & Partial<Pick<Transport, 'id'>>;
-  /** The channel of the transport, the same at both ends. @defaultValue `'heartbeats'` */
+  /**
+   * The name of the transport channel for heartbeats. All peers must use the same name.
+   *
+   * @defaultValue `'heartbeats'`
+   */
   readonly channelName?: string;
   /** @defaultValue `systemClock` */
   readonly clock?: Clock;
-  /** Gets a sentence for each event. @deprecated use `log` */
+  /** Receives a log line for each event. @deprecated use `log` */
   readonly logger?: HeartbeatsLogger;
 }
 
@@ -66,13 +70,13 @@ export interface HeartbeatsEvents {
   /** This process was paused. No peer is suspected for heartbeats missed during the pause. */
   paused: [pause: Paused];
   /**
-   * Heartbeats have ended, because something threw, such as the option `detector`. Code `heartbeats-failed`.
+   * Heartbeats have ended because of an exception, for example from the `detector` function. Code `heartbeats-failed`.
    * Without a listener for this event or for `error`, and without `onError`, it is an uncaught error.
    */
   failed: [error: QuorateError];
   /**
-   * Code `overloaded` means that a peer was not added because `maxPeers` was reached. The error of `failed` is emitted
-   * here too. Without a listener, errors go to `onError` or `log`.
+   * An error occurred. Code `overloaded` means that a peer was not added because `maxPeers` was reached. The error of
+   * the `failed` event is emitted here too. Without a listener, errors go to `onError` or `log`.
    */
   error: [error: QuorateError];
 }
@@ -83,7 +87,7 @@ export interface HeartbeatsStatus extends HeartbeatCounters {
   readonly failed: QuorateError | null;
   /** Received messages that were malformed. */
   readonly malformed: number;
-  /** Messages that the transport dropped here: it was not connected, or its queue was full. */
+  /** Outgoing messages that the transport dropped because it was not connected or its queue was full. */
   readonly dropped: number;
 }
 
@@ -178,7 +182,7 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
     if (peer !== this.#self) this.#command({ type: 'watch', peer });
   }
 
-  /** Forgets a peer. */
+  /** Stops watching a peer, and forgets its state. */
   unwatch(peer: NodeId): void {
     this.#driver.input({ type: 'command', command: { type: 'unwatch', peer } });
   }

@@ -35,12 +35,12 @@ export interface HeartbeatOptions {
   /**
    * How long to wait for a newly watched peer's first heartbeat before suspecting it, in milliseconds.
    *
-   * @defaultValue 10000, or ten intervals when that is more: time to start and to connect
+   * @defaultValue 10000, or ten intervals if that is longer. This gives the peer time to start and to connect
    */
   readonly firstHeartbeatMs?: number;
   /**
    * Whether to watch every peer that sends heartbeats. A peer not passed to `watch` is forgotten a day after it is
-   * gone, or sooner if its place is needed.
+   * gone, or sooner if `maxPeers` is reached and another peer needs the room.
    *
    * @defaultValue `false`: only peers passed to `watch`
    */
@@ -48,20 +48,20 @@ export interface HeartbeatOptions {
   /**
    * The maximum number of peers to watch, and to send heartbeats to.
    *
-   * @defaultValue 100000: at one heartbeat a second they use 5 % of a core, not counting the transport
+   * @defaultValue 100000. At one heartbeat a second, that many peers use 5 % of a core, not counting the transport
    */
   readonly maxPeers?: number;
   /**
    * Whether to suspect a trusted peer as soon as its connection is lost. Its next heartbeat clears the suspicion.
    *
-   * @defaultValue `true`: live processes rarely lose connections, and those of a killed process are closed
+   * @defaultValue `true`: a live process rarely loses a connection, and a killed process's connections are closed
    */
   readonly suspectOnDisconnect?: boolean;
   /**
    * How late a timer may fire before this process considers itself paused, in milliseconds. It does not suspect peers
    * for heartbeats missed during a pause.
    *
-   * @defaultValue one interval
+   * @defaultValue the value of `intervalMs`
    */
   readonly pauseToleranceMs?: number;
 }

@@ -12,7 +12,7 @@ export interface HeartbeatState {
   progressAt: number;
   /** Arrival times before this time are unreliable, because this process was paused. */
   graceUntil: number;
-  /** Whether the lack of room for more peers was already reported since there last was room. */
+  /** Whether the machine has already reported that `maxPeers` is reached. It is reset when there is room again. */
   full?: boolean;
   /** Whether this process has said that it stops. */
   left: boolean;
@@ -77,8 +77,9 @@ export interface PeerState {
 export interface RetiredRun {
   readonly run: string;
   /**
-   * A heartbeat numbered above this shows that the run is still alive: it was sent long after the run was retired, or
-   * the run was only replaced by an older one. `Infinity` if no heartbeat can show that.
+   * A heartbeat with a sequence number above this value shows that the retired run is still alive. Either that
+   * heartbeat was sent long after the run was retired, or the run was replaced by an older run. `Infinity` if no
+   * heartbeat can show that the run is alive.
    */
   readonly lastDue: number;
 }
@@ -93,7 +94,7 @@ export interface HeartbeatCounters {
   received: number;
   /** Heartbeats that were out of order, duplicated, or received after their run announced its stop. */
   stale: number;
-  /** Heartbeats whose number is not due for another minute. */
+  /** Heartbeats that were ignored because, judging by their sequence number, they arrived more than a minute early. */
   early: number;
   /** Messages from runs that have been replaced. */
   retired: number;

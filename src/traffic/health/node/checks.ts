@@ -21,7 +21,8 @@ const ATTEMPT_MS = 1000;
  * Returns a function that gives the host and port of a server: from the option `address`, or else from its name, such
  * as `10.0.0.1:80` or `[::1]:80`.
  *
- * @throws InvalidOptionError, at once and for each node
+ * @throws InvalidOptionError if `address` is not a function. The returned function also throws it if it must parse a
+ * name that is not a valid address
  */
 export function targetOf(address: ((node: string) => HostPort) | undefined): (node: string) => Target {
   if (address !== undefined)
@@ -45,7 +46,11 @@ export class HealthCheckError extends QuorateError {
 
 /** Options of {@link tcpCheck}. */
 export interface TcpCheckOptions {
-  /** Where a server listens. @defaultValue its name: `host:port` or `[::1]:port` */
+  /**
+   * Returns the host and port at which to check a server.
+   *
+   * @defaultValue none: the server's name is parsed as `host:port` or `[::1]:port`
+   */
   readonly address?: (node: string) => HostPort;
 }
 

@@ -32,16 +32,16 @@ export interface DnsEndpointsOptions extends LogOptions {
    * @defaultValue `A`
    */
   readonly type?: 'A' | 'AAAA' | 'both' | 'SRV';
-  /** The port of all servers, from 1 to 65535. Not for SRV, whose records have it. */
+  /** The port of all servers, from 1 to 65535. Omit it for SRV records, which contain their own ports. */
   readonly port?: number;
   /**
-   * The shortest time from an answer to the next query, whatever its time to live.
+   * The shortest time from an answer to the next query, in milliseconds, even if the answer's time to live is shorter.
    *
    * @defaultValue 30000, as in gRPC: otherwise many clients overload DNS when servers fail
    */
   readonly minIntervalMs?: number;
   /**
-   * The longest time to the next query.
+   * The longest time between two queries, in milliseconds.
    *
    * @defaultValue 300000
    */
@@ -58,16 +58,21 @@ export interface DnsEndpointsOptions extends LogOptions {
   /** The maximum number of records in an answer. A larger answer counts as a failure. @defaultValue 4096 */
   readonly maxNodes?: number;
   /**
-   * Called for each query that failed, and for SRV records that were left out. What it throws goes to `log`.
+   * Called for each query that failed, and for SRV records that were left out. Errors that this function throws go to
+   * `log`.
    *
-   * @defaultValue `log` gets it
+   * @defaultValue none: the errors go to `log`
    */
   readonly onError?: (error: DnsError) => void;
   /** Stops all queries when it aborts; a pending `next` rejects with its reason. @defaultValue none */
   readonly signal?: AbortSignal | undefined;
-  /** Addresses of DNS servers, such as `10.0.0.2` or `10.0.0.2:5353`. @defaultValue those of the system */
+  /** Addresses of DNS servers, such as `10.0.0.2` or `10.0.0.2:5353`. @defaultValue the system's DNS servers */
   readonly servers?: readonly string[];
-  /** Answers the queries in place of `servers`. @defaultValue that of Node.js */
+  /**
+   * Your own resolver for the queries. It cannot be combined with `servers`.
+   *
+   * @defaultValue a `Resolver` of `node:dns/promises`
+   */
   readonly resolver?: DnsResolver;
   /** Returns a random number in [0, 1). @defaultValue `Math.random` */
   readonly random?: () => number;
@@ -142,7 +147,7 @@ export class DnsEndpoints implements AsyncIterable<readonly Endpoint[]>, AsyncDi
   /**
    * Waits until the list changes, and returns the newest list. The first call sends the first query.
    *
-   * @throws the reason of the signal
+   * @throws the reason of the `signal` option, if it aborts
    */
   next(): Promise<IteratorResult<readonly Endpoint[], undefined>> {
     if (this.#state === 'new') this.#ask();

@@ -19,17 +19,22 @@ import { HealthCheckError, targetOf } from './checks.js';
 export interface HttpCheckOptions extends HttpExpectation {
   /** The path, with its query. @defaultValue `/` */
   readonly path?: string;
-  /** @defaultValue `GET` */
+  /** The HTTP method of the check. @defaultValue `GET` */
   readonly method?: string;
   /** Further headers, such as `host`. @defaultValue none */
   readonly headers?: Readonly<Record<string, string>>;
   /**
-   * Options of TLS, such as `ca`, `servername` or `cert`; `{}` for HTTPS with the certificates that the system trusts.
+   * TLS options, such as `ca`, `servername` or `cert`. Pass `{}` to use HTTPS with the certificates that the system
+   * trusts.
    *
-   * @defaultValue none: HTTP
+   * @defaultValue none: the check uses plain HTTP
    */
   readonly tls?: Pick<RequestOptions, 'ca' | 'cert' | 'key' | 'servername' | 'rejectUnauthorized'>;
-  /** Where a server listens. @defaultValue its name: `host:port` or `[::1]:port` */
+  /**
+   * Returns the host and port at which to check a server.
+   *
+   * @defaultValue none: the server's name is parsed as `host:port` or `[::1]:port`
+   */
   readonly address?: (node: string) => HostPort;
 }
 

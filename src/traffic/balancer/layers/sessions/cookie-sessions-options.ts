@@ -15,17 +15,21 @@ export type CookieMode = 'insert' | 'rewrite' | 'prefix';
 export interface CookieSessionsOptions {
   /** The name of the cookie. In modes `rewrite` and `prefix`, use the name of the application's cookie. */
   readonly name: string;
-  /** @defaultValue `'insert'`, which needs nothing of the application */
+  /**
+   * Whether the balancer sets its own cookie or changes the application's cookie.
+   *
+   * @defaultValue `'insert'`, which needs no cookie from the application
+   */
   readonly mode?: CookieMode;
   /**
-   * Signs the cookie: `hmacSigner` of `quorate/balancer/node`.
+   * Signs the cookie, so that clients cannot forge it. Use `hmacSigner` of `quorate/balancer/node`.
    *
    * @defaultValue none: clients can choose their server by writing another value
    */
   readonly signer?: Signer;
   /**
-   * How long a session lasts without a request, in milliseconds, from 1000. Responses then set the cookie again, once a
-   * second at most. Mode `insert` only.
+   * How long a session lasts without a request, in milliseconds, from 1000. With this option, responses renew the
+   * cookie, at most once a second. Mode `insert` only.
    *
    * @defaultValue none: as long as the browser keeps the cookie
    */
@@ -62,14 +66,23 @@ export interface CookieSessionsOptions {
   readonly preserve?: boolean;
   /** The `Path` of the cookie. Mode `insert` only. @defaultValue `'/'` */
   readonly path?: string;
-  /** The `Domain` of the cookie. Mode `insert` only. @defaultValue none: this host alone */
+  /**
+   * The `Domain` of the cookie. Mode `insert` only.
+   *
+   * @defaultValue none: the browser sends the cookie only to the host that set it
+   */
   readonly domain?: string;
   /** Whether the cookie is sent by HTTPS only. Set it if you use HTTPS. Mode `insert` only. @defaultValue false */
   readonly secure?: boolean;
-  /** Whether scripts cannot read the cookie. Mode `insert` only. @defaultValue true */
+  /**
+   * Whether the cookie has the attribute `HttpOnly`, which hides it from scripts in the browser. Mode `insert` only.
+   *
+   * @defaultValue true
+   */
   readonly httpOnly?: boolean;
   /**
-   * Whether the cookie is sent with requests from other sites. Mode `insert` only.
+   * The cookie's `SameSite` attribute, which says whether browsers send it with requests from other sites. Mode
+   * `insert` only.
    *
    * @defaultValue none: the browser decides
    */

@@ -17,7 +17,7 @@ import { SessionUnavailableError } from './when-unavailable.js';
 
 /** The server picked for a request, and the cookies to pass on. */
 export interface CookiePick extends Lease {
-  /** The same `node` and `done`, as a lease. */
+  /** The lease from the inner balancer. It has the same `node` and `done` as this object. */
   readonly lease: Lease;
   /** The `Cookie` field for the server: `headers: { cookie: forward }`. Empty when there are no cookies. */
   readonly forward: string;
@@ -95,7 +95,10 @@ export class CookieSessions<Context = void> {
   readonly #tokens: CookieTokens;
   readonly #counters = { kept: 0, started: 0, moved: 0, expired: 0, unknown: 0, invalid: 0 };
 
-  /** @param balancer - with all its layers @throws InvalidOptionError */
+  /**
+   * @param balancer - the balancer that picks the servers, already wrapped in all its layers
+   * @throws InvalidOptionError
+   */
   constructor(balancer: Balancer<Context>, options: CookieSessionsOptions) {
     checkCookieOptions(options);
     const { name, mode = 'insert', signer, maxIdleMs = Infinity, maxLifeMs = Infinity } = options;
@@ -122,8 +125,9 @@ export class CookieSessions<Context = void> {
   /**
    * Picks the server named in the request's cookie, or starts a new session: `sessions.pick(request)`.
    *
-   * @param context - a request with its `headers`, or what the balancer inside needs
-   * @param cookies - the `Cookie` field of the request, whatever it holds; null for none. @defaultValue that of `context.headers`
+   * @param context - a request with its `headers`, or the context that the inner balancer needs
+   * @param cookies - the request's `Cookie` header, which may be malformed; null if there is none. @defaultValue the
+   * `Cookie` header in `context.headers`
    * @throws NoNodeError, SessionUnavailableError; InvalidOptionError if `idOf` returns an invalid or duplicate id, or
    * `cookies` is not a string
    */
@@ -134,7 +138,7 @@ export class CookieSessions<Context = void> {
     return this.#picked(visit, this.#again(visit.found) ?? this.#balancer.pick(context as Context));
   }
 
-  /** As {@link CookieSessions.pick}, but waits while all servers are full, if the balancer inside does. */
+  /** As {@link CookieSessions.pick}, but waits while all servers are full, if the inner balancer has a queue. */
   async acquire(context: Context | Pick<HttpRequest, 'headers'>, options?: WaitOptions): Promise<CookiePick> {
     checkSignal(options?.signal);
     const visit = this.#visit(context);

@@ -100,7 +100,8 @@ export function splitPrefix(value: string): { readonly token: string; readonly r
 }
 
 /**
- * Signs cookies, so that clients cannot invent them: `hmacSigner` of `quorate/balancer/node`, or one of another platform.
+ * Signs cookies, so that clients cannot forge them. On Node.js, use `hmacSigner` of `quorate/balancer/node`. On other
+ * platforms, implement this interface.
  */
 export interface Signer {
   /** Returns the signature of a string. The signature may use any characters allowed in cookies, except `|` and `~`. */

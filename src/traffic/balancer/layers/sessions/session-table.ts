@@ -9,8 +9,8 @@ import { checkWhenUnavailable, SessionUnavailableError, type WhenUnavailable } f
 /** Options of {@link SessionTable}. */
 export interface SessionTableOptions<Context> {
   /**
-   * The key of a request's session: `cookieKey`, `headerKey`, `urlParameter`, `clientAddress`, or any function. Requests
-   * without a key, or with one of more than 1024 characters, have no session.
+   * Returns the key of a request's session. Use `cookieKey`, `headerKey`, `urlParameter`, `clientAddress`, or any
+   * function. Requests without a key, or with one of more than 1024 characters, have no session.
    */
   readonly key: (context: Context) => string | undefined;
   /**
@@ -54,7 +54,8 @@ export interface SessionTableStatus {
   /** Sessions that expired. */
   readonly expired: number;
   /**
-   * Sessions that were forgotten because there were too many: raise the limit, or look for clients that make up keys.
+   * How many sessions were dropped because the table was full. If this grows, raise `maxSessions`, or look for clients
+   * that send invented keys.
    */
   readonly evicted: number;
 }
@@ -88,7 +89,7 @@ const EXPIRED_A_PICK = 2;
  *
  * O(1); no timers.
  *
- * @typeParam Context - what the key is taken from
+ * @typeParam Context - the argument of `pick`, such as a request, from which `key` extracts the key
  */
 export class SessionTable<Context> extends Layer<Context> {
   /** Literal, since builds that minify rename classes. @internal */
