@@ -6,7 +6,7 @@ import { isVersionVector } from './vector.js';
 
 /**
  * A set of events. Each event is identified by a dot: its node and its sequence number on that node, from 1. The set is
- * compact when the numbers have few gaps. Plain data, which its functions change in place.
+ * compact when the numbers have few gaps. It is plain data, and the functions that add events change it in place.
  *
  * A replica records here which changes it has seen. It can then tell a value that it never had from one that was
  * removed.
@@ -15,8 +15,8 @@ export interface CausalContext {
   /** For each node, how many of its events are in the set, counting from 1 up to the first gap. */
   vector: Record<NodeId, number>;
   /**
-   * For each node, its events after the first gap: the first and last number of each run, ascending. Nodes without such
-   * events are omitted.
+   * For each node, its events after the first gap, as ranges in ascending order. Each range is given by its first and
+   * last number. Nodes without such events are omitted.
    */
   beyond: Record<NodeId, number[]>;
 }
@@ -64,7 +64,8 @@ export function addDots({ vector, beyond }: CausalContext, node: NodeId, first: 
 }
 
 /**
- * Adds all events of another set, which is not changed. O(nodes), plus one {@link addDots} for each run after a gap.
+ * Adds all events of another set, which is not changed. O(nodes), plus one {@link addDots} for each range of events
+ * after a gap.
  */
 export function mergeContext(context: CausalContext, { vector, beyond }: CausalContext): void {
   for (const node in vector) addDots(context, node, 1, vector[node]);

@@ -8,8 +8,8 @@ export interface DottedVersion<Value> {
   /** How many writes this server accepted. */
   readonly count: number;
   /**
-   * The values written at this server that no later write replaced, newest first: from write `count`, `count - 1` and
-   * so on.
+   * The values written at this server that no later write replaced, newest first. The first value is from write number
+   * `count`, the second from write number `count - 1`, and so on.
    */
   readonly values: readonly Value[];
 }
@@ -58,7 +58,7 @@ export function writeDotted<Value>(
   return { ...left, [node]: { count: count + 1, values: [value, ...values] } };
 }
 
-/** Merges the versions of two servers. Keeps each value that neither server has seen replaced. */
+/** Merges the versions of two servers. A value is dropped only if one of the servers knows a write that replaced it. */
 export function mergeDotted<Value>(a: DottedVersions<Value>, b: DottedVersions<Value>): DottedVersions<Value> {
   const merged: Record<NodeId, DottedVersion<Value>> = { ...a };
   for (const node in b) merged[node] = a[node] === undefined ? b[node]! : mergeVersion(a[node], b[node]!);

@@ -21,7 +21,7 @@ const LOWEST: HybridTimestamp = /* @__PURE__ */ Object.freeze({ ms: 0, counter: 
 export interface HybridTimestamp {
   /** Milliseconds since the Unix epoch; a whole number below 2^48. */
   readonly ms: number;
-  /** Tells events of one millisecond apart; 0 to 65535. */
+  /** Orders timestamps that have the same `ms`; 0 to 65535. */
   readonly counter: number;
 }
 
@@ -34,20 +34,21 @@ export interface HybridClockOptions {
    * timestamps that are further ahead, so that one wrong clock cannot move the time of all nodes. Must exceed the clock
    * skew between any two machines.
    *
-   * @defaultValue 500: clocks that are set by NTP differ by less
+   * @defaultValue 500. Clocks that are synchronised by NTP differ by less than that
    */
   readonly maxOffsetMs?: number;
   /**
-   * All new timestamps will be later than this one. Pass the last timestamp of the previous run, or the bound that it
-   * stored. Needed if the machine's clock can be set back while the program is down.
+   * All new timestamps will be later than this one. Pass the last timestamp of the previous run, or the last bound that
+   * `storeBound` stored. Needed if the machine's clock can be set back while the program is down.
    *
-   * @defaultValue none: the machine's clock alone decides
+   * @defaultValue none: the first timestamp comes from the machine's clock
    */
   readonly after?: HybridTimestamp;
   /**
-   * Stores an upper bound on all timestamps until the next call. Pass that bound as `after` in the next run. The bound
-   * must be durable when the function returns. Called at most once every `maxOffsetMs / 2`, while timestamps are being
-   * made. Not needed if your program stores its timestamps anyway.
+   * Your function that stores `bound`, an upper limit for all timestamps that the clock makes until it calls the
+   * function again. Pass the stored bound as `after` in the next run. The bound must be durable when the function
+   * returns. Called at most once every `maxOffsetMs / 2`, while timestamps are being made. Not needed if your program
+   * stores its timestamps anyway.
    *
    * @defaultValue none
    */

@@ -5,16 +5,20 @@ import { isCount } from '../core/parsing.js';
 
 /** A timestamp of a {@link LamportClock}. Plain data. Timestamps are unique as long as node ids are unique. */
 export interface LamportTimestamp {
-  /** A whole number from 1. */
+  /** The value of the clock's counter at the event: a whole number from 1. */
   readonly time: number;
   readonly node: NodeId;
 }
 
 /** Options of a {@link LamportClock}. */
 export interface LamportClockOptions {
-  /** The id of this node. It breaks ties. */
+  /** The id of this node. Timestamps with the same time are ordered by id. */
   readonly id: NodeId;
-  /** The time of the last timestamp that this node made or received in an earlier run. @defaultValue 0: there was none */
+  /**
+   * The time of the last timestamp that this node made or received in an earlier run.
+   *
+   * @defaultValue 0, for a node without an earlier run
+   */
   readonly after?: number;
 }
 
@@ -47,7 +51,8 @@ export class LamportClock {
   /**
    * Advances the clock past the timestamp of a received message, and returns a timestamp for the arrival.
    *
-   * @throws MalformedError for a time that is not a whole number, or more than 2^52, which no honest node reaches
+   * @throws MalformedError if the received time is not a whole number from 0 to 2^52. A correct node never reaches that
+   * limit
    */
   receive({ time }: LamportTimestamp): LamportTimestamp {
     if (!isCount(time) || time > MAX_TIME)

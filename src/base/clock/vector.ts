@@ -44,8 +44,8 @@ export function incrementVector(vector: VersionVector, node: NodeId): VersionVec
 
 /**
  * Returns a vector with only the nodes in `members`. Use it to drop nodes that have left, since vectors otherwise keep
- * every node for ever. Wait until every member has all events of those nodes, and then prune on all members: a pruned
- * vector compares as before an unpruned one.
+ * every node for ever. Wait until every member has all events of those nodes, and then prune on all members. Otherwise
+ * a pruned vector looks older than the same vector unpruned.
  */
 export function pruneVector(vector: VersionVector, members: Iterable<NodeId>): VersionVector {
   const kept = new Set(members);
@@ -59,8 +59,8 @@ export function isVersionVector(value: unknown): value is VersionVector {
 }
 
 /**
- * Encodes a vector. Equal vectors give equal bytes. An id takes its length plus one byte, and a count takes one byte
- * per seven bits.
+ * Encodes a vector. Equal vectors give equal bytes. A node id takes one byte per character plus one, and a count takes
+ * one byte per seven bits.
  *
  * @throws InvalidOptionError for a key that is not a node id, or a count that is not a whole number
  */

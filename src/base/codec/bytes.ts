@@ -88,7 +88,10 @@ export class ByteWriter {
     this.#used = writeCount(this.#bytes, this.#used, value);
   }
 
-  /** Writes bytes with a `count` as the length prefix. For small arrays, this is shorter than {@link block}. */
+  /**
+   * Writes bytes with a length prefix of variable size, in the format of `count`. For small arrays, this is shorter
+   * than {@link block}.
+   */
   piece(bytes: Uint8Array): void {
     this.count(bytes.length);
     this.#reserve(bytes.length);
@@ -139,7 +142,7 @@ export class ByteReader {
     return this.#bytes[this.#take(1)]!;
   }
 
-  /** Reads a float64. It can be any number, so validate it. */
+  /** Reads a float64. The result can be any number, including `NaN`, so validate it. */
   number(): number {
     return numberView(this.#bytes, this.#take(8), 8).getFloat64(0);
   }
@@ -147,8 +150,8 @@ export class ByteReader {
   /**
    * Reads a short string with one byte per character.
    *
-   * @param likely - the expected string, such as the one in the previous message. If it matches, it is returned, which
-   * saves creating, hashing and checking a new string
+   * @param likely - the expected string, such as the one in the previous message. If the bytes match this string, the
+   * method returns it and need not create a new one
    */
   ascii(likely = ''): string {
     const length = this.byte();

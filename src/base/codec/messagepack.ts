@@ -10,14 +10,14 @@ export interface MessagePackOptions {
   /**
    * How deep values may be nested: a number has depth 1, an array around it 2.
    *
-   * @defaultValue 64: more than this library's messages need, and too few to overflow the stack
+   * @defaultValue 64. That is enough for this library's messages, and cannot overflow the stack
    */
   readonly maxDepth?: number;
   /**
    * The maximum number of values in one message, including map keys. This limits the memory that hostile input can use:
    * an empty map takes one byte on the wire and about sixty in memory.
    *
-   * @defaultValue 1,048,576: at most some 64 MiB of small objects
+   * @defaultValue 1,048,576. That many small objects take about 64 MiB of memory
    */
   readonly maxValues?: number;
 }
@@ -30,8 +30,8 @@ export interface MessagePackOptions {
  *
  * Do not compare values by their bytes: equal objects encode differently if their keys were added in a different order.
  *
- * @returns a codec whose `encode` throws {@link NotEncodableError} and whose `decode` throws `MalformedError`; both
- * linear in the size of the value
+ * @returns a codec whose `encode` throws {@link NotEncodableError} and whose `decode` throws `MalformedError`. Both
+ * take time linear in the size of the value
  * @throws InvalidOptionError
  */
 export function messagePackCodec(options: MessagePackOptions = {}): Codec {

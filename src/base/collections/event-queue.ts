@@ -1,6 +1,7 @@
 /**
  * A priority queue of events by time; events of equal time come out in the order in which they were added, so that a
- * simulation is reproducible. A binary heap: O(log n) to add and to take, O(1) to add what comes after all others.
+ * simulation is reproducible. A binary heap: O(log n) to add and to take, O(1) to add an event that is later than all
+ * others.
  *
  * @group Inner
  */

@@ -28,7 +28,7 @@ export interface ConfigOptions<Schema extends StandardSchema<unknown, unknown>> 
    * How long the sources must stay unchanged before a change is applied, in milliseconds. This avoids using a
    * half-written file.
    *
-   * @defaultValue 100: editors write a file in less time
+   * @defaultValue 100. Editors need less time than that to write a file
    */
   readonly settleMs?: number;
   /**
@@ -40,7 +40,7 @@ export interface ConfigOptions<Schema extends StandardSchema<unknown, unknown>> 
   readonly refreshMs?: number;
   /** The time limit for reading the sources and validating them, in milliseconds, up to a day. @defaultValue 10000 */
   readonly timeoutMs?: number;
-  /** Aborts the first read. */
+  /** A signal that cancels the first read of the sources. */
   readonly signal?: AbortSignal | undefined;
   /** @defaultValue `systemClock` */
   readonly clock?: Clock;
@@ -48,7 +48,7 @@ export interface ConfigOptions<Schema extends StandardSchema<unknown, unknown>> 
 
 /** The status of the settings. */
 export interface ConfigStatus {
-  /** Starts at 1 and grows with each change. */
+  /** The version of the current settings. It starts at 1 and grows with each change. */
   readonly version: number;
   /** When the current settings were applied, in milliseconds since 1970. */
   readonly changedAt: number;
@@ -124,7 +124,8 @@ export class Config<Value> implements AsyncDisposable {
   }
 
   /**
-   * Calls `listener` after each change, with the new and the previous settings. If it throws, the error is uncaught.
+   * Calls `listener` after each change, with the new and the previous settings. If `listener` throws, its error becomes
+   * an uncaught exception.
    *
    * @returns a function that unsubscribes; calling it twice is harmless
    */
@@ -135,7 +136,7 @@ export class Config<Value> implements AsyncDisposable {
   /**
    * Reads all sources now and applies the result, without waiting for `settleMs`.
    *
-   * @throws ConfigError if the settings are rejected (the previous ones stay); ClosedError
+   * @throws ConfigError if the settings are rejected (the previous ones stay); ClosedError after `close`
    */
   async reload(options: { readonly signal?: AbortSignal | null | undefined } = {}): Promise<Value> {
     const signal = checkSignal(checkOptionKeys('reload', options, 'signal').signal);

@@ -2,7 +2,7 @@ import type { ConfigSource, ConfigValues } from './source.js';
 
 /** One version of the settings. */
 export interface NumberedSettings {
-  /** Counts the changes. */
+  /** The version number, which grows with each change of the settings. */
   readonly version: number;
   readonly value: object;
 }
@@ -17,7 +17,7 @@ export interface VersionedSettings {
 
 /**
  * Reads settings that all processes share: `sharedSettings(new Settings(store, 'shop', { initial: {} }))`. While the
- * store is unreachable, its last settings stay in use, so other sources can still change.
+ * store is unreachable, the last settings read from it stay in use, and changes from other sources are still applied.
  *
  * @param settings - a `Settings` of `quorate/coordination`
  * @param name - the name of this source in error messages

@@ -9,7 +9,12 @@ export interface ConfigLayer {
   readonly values: ConfigValues;
   /** Returns where a setting is defined, such as `config.yaml:3`, for messages. @defaultValue the name of the source */
   readonly placeOf?: (path: readonly string[]) => string | undefined;
-  /** Extra values that references can use besides settings, such as environment variables. @defaultValue none */
+  /**
+   * Extra values, such as environment variables, that a reference like `${HOME}` can name. They are not settings
+   * themselves.
+   *
+   * @defaultValue none
+   */
   readonly variables?: ConfigValues;
   /** @internal Variables whose own references are followed, each with all its definitions in their order. */
   readonly definitions?: ReadonlyMap<string, readonly Definition[]>;

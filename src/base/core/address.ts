@@ -13,7 +13,7 @@ const FORM = /^(?:\[([0-9a-fA-F:.%\w]+(?:%[^\s/\]]+)?)\]|([^\s:[\]/]+)):(\d{1,5}
 /**
  * Parses `host:port`, with an IPv6 host in brackets.
  *
- * @throws InvalidOptionError naming `option`
+ * @throws InvalidOptionError if the address is invalid; `option` is the option name in its message
  * @group Inner
  */
 export function parseAddress(option: string, address: unknown): HostPort {

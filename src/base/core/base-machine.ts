@@ -44,7 +44,7 @@ export abstract class BaseMachine<Message, Command, Output, Write, State extends
 
   /**
    * @param state - a new state with the journal's records applied, or the state of another machine; the machine changes
-   * it in place
+   * this object in place
    */
   constructor(state: State) {
     this.#state = state;
@@ -95,7 +95,7 @@ export abstract class BaseMachine<Message, Command, Output, Write, State extends
     return { writes, messages, outputs };
   }
 
-  /** Called when a message arrives. Does nothing by default, like the other three handlers. */
+  /** Called when a message arrives. Does nothing by default, like `onCommand`, `onPeer` and `onWake`. */
   protected onMessage(_from: NodeId, _message: Message, _now: number): void {}
 
   /** Called when the local host makes a request or answers an output. */
@@ -110,7 +110,7 @@ export abstract class BaseMachine<Message, Command, Output, Write, State extends
   /** Called when a peer seems to have connected or disconnected. This is only a hint. */
   protected onPeer(_id: NodeId, _up: boolean, _now: number): void {}
 
-  /** Makes a record durable. */
+  /** Asks the host to store a record durably. */
   protected write(record: Write): void {
     this.#writes = addEffect(this.#writes, record);
   }

@@ -6,8 +6,8 @@ export interface Codec {
   /** Encodes a value. The returned bytes are never changed later. Their `buffer` may also hold other data. */
   encode(value: unknown): Uint8Array;
   /**
-   * Encodes a value into memory that the next call of this codec overwrites. For callers that copy the bytes at once,
-   * such as a transport that appends them to its send buffer. Optional; without it, callers use `encode`.
+   * Encodes a value into memory that the next call of this codec overwrites. Use it only if you copy the bytes at once,
+   * as a transport does when it appends them to its send buffer. Optional; without it, callers use `encode`.
    */
   encodeShared?(value: unknown): Uint8Array;
   /**

@@ -6,7 +6,8 @@ const TABLE = /* @__PURE__ */ Uint32Array.from({ length: 256 }, (_, byte) => {
 });
 
 /**
- * CRC-32 as in zlib, gzip and Ethernet: from 0 to 2^32 - 1. O(length), a table of one kilobyte.
+ * Returns the CRC-32 checksum of zlib, gzip and Ethernet: a number from 0 to 2^32 - 1. Takes O(length) time, and uses a
+ * table of one kilobyte.
  *
  * @param previous - the CRC-32 of the preceding bytes, to continue a checksum; 0 to start one
  */

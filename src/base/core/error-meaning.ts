@@ -76,7 +76,7 @@ export function isFinal(error: unknown): boolean {
 
 /**
  * The HTTP status with which an RPC server answers an error. A code without a status of its own gets 422 if the call
- * had no effect, and 500 otherwise. Errors from elsewhere get 500.
+ * had no effect, and 500 otherwise. Errors that are not from this library get 500.
  */
 export function httpStatusOf(error: unknown): number {
   if (!isQuorateError(error)) return 500;

@@ -63,7 +63,7 @@ export class InvalidOptionError extends QuorateError {
 
   /** The name of the option. */
   readonly option: string;
-  /** The allowed values, in the words of the message. */
+  /** A description of the allowed values, as it appears in the error message. */
   readonly allowed: string;
 
   constructor(option: string, value: unknown, allowed: string) {

@@ -62,7 +62,7 @@ export interface Journal extends AsyncDisposable {
    * two calls, so compare `sequence`.
    */
   readCheckpoint(group: string, offset: number, maxBytes: number): Promise<CheckpointPiece | null>;
-  /** Waits for the appends under way and frees the storage. Closing twice is harmless. */
+  /** Waits for the appends in progress and releases the storage. Closing twice is harmless. */
   close(): Promise<void>;
 }
 
@@ -75,7 +75,7 @@ export interface ReplayOptions {
 
 /** Options of `read` of a {@link Journal}. */
 export interface ReadOptions {
-  /** How many bytes of data to return at most (the first entry excepted). @defaultValue 1 MiB */
+  /** How many bytes of data to return at most. The first entry is returned even if it is larger. @defaultValue 1 MiB */
   readonly maxBytes?: number;
   readonly signal?: AbortSignal | undefined;
 }
@@ -88,15 +88,18 @@ export interface CheckpointOptions {
    */
   readonly keepFrom: number;
   /**
-   * Records with index 0 to keep with the checkpoint. They hold the data from replaced records that the checkpoint
-   * lacks.
+   * Records with index 0 to keep with the checkpoint. Use them for data, such as a vote, that is in the replaced
+   * records but not in the checkpoint.
    */
   readonly carry: readonly JournalRecord[];
 }
 
 /** A piece of a checkpoint. */
 export interface CheckpointPiece {
-  /** Grows with each checkpoint of the group. All pieces of one checkpoint have the same number. */
+  /**
+   * The sequence number of the checkpoint. It grows with each checkpoint of the group. All pieces of one checkpoint
+   * have the same number.
+   */
   readonly sequence: number;
   readonly offset: number;
   readonly data: Uint8Array;

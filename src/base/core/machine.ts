@@ -10,8 +10,8 @@ import type { NodeId } from './node-id.js';
  *
  * @typeParam Message - what nodes send each other; immutable once sent; null, booleans, finite numbers, strings, bytes,
  * arrays and plain objects only
- * @typeParam Command - what the local host asks for, and its answers to outputs that asked for help
- * @typeParam Output - decisions for the host, and requests for its help
+ * @typeParam Command - what the local host asks for, and the host's answers to outputs that asked it to do something
+ * @typeParam Output - decisions for the host, and requests that the host do something
  * @typeParam Write - records to make durable, in order
  * @typeParam State - plain data
  */
@@ -62,7 +62,7 @@ export interface Effects<Message, Output, Write> {
   readonly outputs: readonly Decision<Output>[];
 }
 
-/** A message with its destination and the write that it waits for. */
+/** A message with its destination, and the number of the write that must be durable before the message is sent. */
 export interface Outgoing<Message> {
   readonly to: NodeId;
   readonly message: Message;
@@ -70,7 +70,7 @@ export interface Outgoing<Message> {
   readonly after: number;
 }
 
-/** An output with the write that it waits for. */
+/** An output of a machine, with the number of the write that must be durable before the host acts on the output. */
 export interface Decision<Output> {
   readonly output: Output;
   /** The number of the write that must be durable first; 0: none. */

@@ -13,8 +13,8 @@ export const MAX_NODE_ID_LENGTH = 128;
 const PRINTABLE = /^[\x21-\x7e]{1,128}$/;
 
 /**
- * Whether an untrusted value is a valid {@link NodeId}: 1 to 128 printable ASCII characters without spaces, and not a
- * property that every object has, such as `constructor`.
+ * Whether an untrusted value is a valid {@link NodeId}: 1 to 128 printable ASCII characters without spaces, and not the
+ * name of a property that every object has, such as `constructor`.
  */
 export function isNodeId(value: unknown): value is NodeId {
   // Ids are keys of plain objects, which seem to have the names of the prototype already.

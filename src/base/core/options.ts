@@ -40,7 +40,7 @@ export function checkBoolean(name: string, value: unknown): boolean {
 /**
  * Checks that an option is a function, and returns it.
  *
- * @typeParam F - its type
+ * @typeParam F - the type of the function
  * @param allowed - what it must be, for the error message
  * @throws {@link InvalidOptionError}
  */
@@ -72,7 +72,7 @@ export function checkOptions<Options extends object>(
  * Checks that an option is a list, and returns its items. A string is rejected although it is iterable, since each of
  * its letters would count as an item.
  *
- * @param items - what the list has, in the plural, for the error message
+ * @param items - a plural noun for the items, for the error message
  * @throws {@link InvalidOptionError}
  */
 export function checkList<Item>(name: string, value: Iterable<Item>, items: string): readonly Item[] {
@@ -186,8 +186,9 @@ export function pickOptions<Options extends object, const Keys extends string>(
 /**
  * Throws for any unknown option.
  *
- * @param call - the function that takes them, for the error message
- * @throws QuorateError with code `unknown-option`, which does not show the value; InvalidOptionError when they are not an object
+ * @param call - the name of the function that takes the options, for the error message
+ * @throws QuorateError with code `unknown-option`, whose message omits the option's value; InvalidOptionError if
+ * `options` is not an object
  * @deprecated an internal helper; it stays for programs that use it
  */
 export function checkOptionNames(call: string, options: object, names: Readonly<Record<string, true>>): void {

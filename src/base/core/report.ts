@@ -10,14 +10,14 @@ export interface LogOptions {
   /**
    * Receives warnings, and also background failures if there is no `onError`: pino, winston, `console` or a function.
    *
-   * @defaultValue process warnings
+   * @defaultValue none: warnings are emitted as process warnings
    */
   readonly log?: Logger | undefined;
 }
 
 /** Where background failures are reported: to `onError` if given, else to `log` if given, else as process warnings. */
 export interface ReportOptions extends LogOptions {
-  /** Called with each background failure. @defaultValue failures go to `log` */
+  /** Called with each background failure. @defaultValue none: failures go to `log` */
   readonly onError?: ((error: unknown) => void) | undefined;
 }
 

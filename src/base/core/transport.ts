@@ -26,7 +26,10 @@ export interface Transport extends AsyncDisposable {
   close(): Promise<void>;
 }
 
-/** Options of a {@link Channel}. The first value that is given for an option applies. */
+/**
+ * Options of a {@link Channel}. If several calls open the same channel, the first call that sets an option decides its
+ * value.
+ */
 export interface ChannelOptions {
   /**
    * Encodes the messages of this channel, on transports that encode messages. Use it if a protocol has its own format
@@ -102,7 +105,10 @@ export interface ChannelListener {
 
 /** The ordering guarantee and size limits of a {@link Channel}. */
 export interface ChannelSupport {
-  /** Messages between two nodes that both stay connected arrive in the order in which they were sent. */
+  /**
+   * Whether messages between two nodes arrive in the order in which they were sent, as long as the nodes stay
+   * connected.
+   */
   readonly ordered: boolean;
   /** The largest encoded message, in bytes. */
   readonly maxBytes: number;
@@ -120,7 +126,7 @@ export interface TransportStatus {
   readonly address: string | null;
   /** The peers that are known, by id. */
   readonly peers: readonly PeerStatus[];
-  /** Connections or messages from outside that were refused, by reason. */
+  /** How many incoming connections or messages were refused, by reason. */
   readonly refused: Readonly<Record<string, number>>;
 }
 
@@ -175,21 +181,21 @@ export interface PeerStatus {
   readonly id: NodeId;
   /**
    * The address used to connect to the peer, from `setAddress` or an option, possibly in a different form; `null` if
-   * there is none. Absent if the transport does not use addresses. A node removes only the addresses that it finds
-   * here, so a transport that omits this field keeps dialling removed members.
+   * there is none. Absent if the transport does not use addresses. When a member is removed, a cluster node clears its
+   * address only if this field shows it. So a transport that omits this field keeps dialling removed members.
    */
   readonly address?: string | null;
   /** Whether messages can flow now, as far as is known. */
   readonly connected: boolean;
   /**
-   * The features added since the first version of this library that the peer announced when it last connected. A newer
-   * message format is sent only to peers that list its feature. Absent until known, and on transports without a
-   * handshake.
+   * The protocol features that the peer announced when it last connected. Only features added since the first version
+   * of this library are listed. A newer message format is sent only to peers that list its feature. Absent until known,
+   * and on transports without a handshake.
    */
   readonly features?: readonly string[];
   /**
-   * The last problem between this node and the peer. Absent while they are connected (except for `same-id`), and on
-   * transports that do not track problems.
+   * The last problem between this node and the peer. Absent while they are connected (unless the reason is `same-id`),
+   * and on transports that do not track problems.
    */
   readonly problem?: PeerProblem;
   /** Messages accepted for sending, not counting those dropped locally. */
@@ -197,12 +203,12 @@ export interface PeerStatus {
   /** Messages received from the peer and delivered locally. */
   readonly received: number;
   /**
-   * Bytes of the messages that were sent, and of those that were delivered. Absent on transports that do not encode
-   * messages.
+   * The total size of the messages sent to the peer, in bytes. `receivedBytes` is the same for messages from the peer.
+   * Absent on transports that do not encode messages.
    */
   readonly sentBytes?: number;
   readonly receivedBytes?: number;
-  /** Messages dropped here, for whatever reason. */
+  /** The number of messages that this node dropped, for any reason. */
   readonly dropped: number;
   /** Bytes waiting to be sent. */
   readonly queuedBytes: number;

@@ -13,7 +13,7 @@ const NEXT = 0x3c6e_f372;
 export interface AnchorHashOptions {
   /**
    * The maximum number of nodes, from 1 to 2^24. It cannot change later, and must be the same in all processes, so
-   * there is no default. Twice the expected number costs little.
+   * there is no default. A capacity of twice the expected number of nodes costs little.
    */
   readonly capacity: number;
   /** Hashes keys. @defaultValue `hashKey32` */
@@ -32,7 +32,7 @@ export interface AnchorHashOptions {
  * more keys than the average with ten nodes, and 3 % more with a hundred.
  */
 export class AnchorHash extends BucketHash {
-  /** The greatest number of nodes. */
+  /** The maximum number of nodes. */
   readonly capacity: number;
   // The arrays of the paper. Of bucket b: A[b] is 0 while it is in use, and else how many were just after it was removed;
   // K[b] is the bucket that then took its place, which is b while it is in use; W lists the buckets in use first, and

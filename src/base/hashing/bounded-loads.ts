@@ -94,7 +94,7 @@ export class BoundedLoads {
     return true;
   }
 
-  /** The node that {@link BoundedLoads.acquire} would choose; undefined when no node has a weight. */
+  /** The node that {@link BoundedLoads.acquire} would choose; undefined if no node has a weight above 0. */
   peek(key: Key): string | undefined {
     const first = this.#placement.get(key);
     if (first === undefined || this.#hasRoom(first)) return first;

@@ -19,7 +19,10 @@ export interface BucketState {
   readonly buckets: number;
   /** The nodes in order of their buckets. */
   readonly nodes: readonly string[];
-  /** The buckets without a node, in the order of their removal. The next node gets the last one. */
+  /**
+   * The buckets without a node, in the order of their removal. The next node that is added gets the last bucket of this
+   * list.
+   */
   readonly removed: readonly number[];
 }
 

@@ -7,7 +7,7 @@ import { wordAt } from './mix.js';
 import type { PointList } from './points.js';
 import { MAX_POINTS, Ring } from './ring.js';
 
-/** MD5: returns 16 bytes for any bytes. It must not keep or change the bytes that it gets. */
+/** A function that returns the 16-byte MD5 hash of its input. It must not keep or change the input. */
 export type Md5 = (bytes: Uint8Array) => Uint8Array;
 
 /** Options of {@link KetamaRing}. */
@@ -25,8 +25,8 @@ const EMPTY = 'd41d8cd98f00b204e9800998ecf8427e';
  * the same node names as those clients, such as `10.0.0.1:11211`. If you need not agree with another client, use
  * `HashRing`, which is ten times as fast.
  *
- * libmemcached (PHP, Python) omits the port 11211 from names. It also places 2 % of the keys differently with 25, 47,
- * 50, 55, 71, 94, 100, 107, 109, 110 or 115 equal nodes.
+ * libmemcached (PHP, Python) omits the port 11211 from names. libmemcached also places 2 % of the keys differently from
+ * this class if there are 25, 47, 50, 55, 71, 94, 100, 107, 109, 110 or 115 nodes of equal weight.
  *
  * Weights are shares of the total. With unequal weights, adding or removing a node also moves keys between other nodes.
  *

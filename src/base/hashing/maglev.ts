@@ -12,9 +12,9 @@ const FREE = -1;
 
 /** The order in which a node takes slots: it starts at `offset` and advances by `skip`, wrapping around the table. */
 export interface MaglevPermutation {
-  /** From 0 to the table's size - 1. */
+  /** The first slot that the node tries: from 0 to `tableSize - 1`. */
   readonly offset: number;
-  /** From 1 to the table's size - 1. */
+  /** The step from one slot to the next: from 1 to `tableSize - 1`. */
   readonly skip: number;
 }
 
@@ -23,15 +23,15 @@ export interface MaglevOptions {
   /**
    * The number of slots in the table: a prime up to 2^24, ideally a hundred times the number of nodes.
    *
-   * @defaultValue 65537: shares differ by 1 % with up to 650 nodes
+   * @defaultValue 65537. With up to 650 nodes of equal weight, their shares of the slots differ by at most 1 %
    */
   readonly tableSize?: number;
-  /** Hashes keys and names. @defaultValue `hashKey32` */
+  /** The hash function for keys and node names. @defaultValue `hashKey32` */
   readonly hash?: KeyHash;
   /**
-   * The permutation of a node, to agree with tables of other programs.
+   * Returns the order in which a node takes slots. Set it to build the same table as another program.
    *
-   * @defaultValue from a hash of the name
+   * @defaultValue a permutation computed from the hash of the node's name
    */
   readonly permutation?: (node: string, tableSize: number) => MaglevPermutation;
 }

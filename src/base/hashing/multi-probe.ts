@@ -10,11 +10,11 @@ export interface MultiProbeOptions {
   /**
    * How many positions on the ring are probed for each key.
    *
-   * @defaultValue 21, as in the paper. The fullest node then has 1.05 times the average with many nodes, and about 1.2
-   * times with ten or a hundred
+   * @defaultValue 21, as in the paper. The fullest node then has 5 % more keys than the average if there are many
+   * nodes, and about 20 % more with ten or a hundred nodes
    */
   readonly probes?: number;
-  /** Hashes keys and names. @defaultValue `hashKey32` */
+  /** The hash function for keys and node names. @defaultValue `hashKey32` */
   readonly hash?: KeyHash;
 }
 

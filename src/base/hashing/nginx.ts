@@ -17,11 +17,12 @@ const MAX_TOTAL_WEIGHT = 104_857;
  * with nginx, use `HashRing`.
  *
  * Weights are whole numbers; use 0 for a server that is `down`. Only the keys of a changed server move. Unlike this
- * class, nginx falls back to round robin for empty keys, and after 21 failed points.
+ * class, nginx falls back to round robin for empty keys, and after it has tried 21 points of the ring without finding
+ * an available server.
  *
  * A lookup takes O(1). Uses 10 bytes per point. The fullest of ten servers has 10 to 20 % more keys than the average.
  *
- * @throws InvalidOptionError also for a weight that is not a whole number
+ * @throws InvalidOptionError for an invalid argument, including a weight that is not a whole number
  */
 export class NginxRing extends Ring {
   constructor(nodes: Nodes = []) {

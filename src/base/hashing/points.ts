@@ -102,7 +102,7 @@ export class Points {
 
   /**
    * @param points - the hashes, ascending; without `numbers` each is `hash * 2^20 + number of the node`
-   * @param numbers - the number of the node of each, ascending where hashes are equal
+   * @param numbers - the node number of each point, ascending where hashes are equal
    */
   constructor(points: Uint32Array | Float64Array, numbers?: Uint32Array) {
     const [hashes, nodes] = numbers === undefined ? unpacked(points) : [points as Uint32Array, numbers];

@@ -39,7 +39,7 @@ export abstract class Ring extends LaidOut {
     return null;
   }
 
-  /** How many points there are. */
+  /** The number of points on the ring. */
   get points(): number {
     return this.get('') === undefined ? 0 : this.#circle!.count(); // a lookup lays them out
   }
@@ -92,13 +92,13 @@ class Circle implements Layout {
 /** Options of {@link HashRing}. */
 export interface HashRingOptions {
   /**
-   * How many points a node of weight 1 has.
+   * How many points on the ring a node of weight 1 has.
    *
    * @defaultValue 160: the fullest of ten nodes then has about 12 % more keys than the average. Four times as many
    * points halve that excess
    */
   readonly pointsPerNode?: number;
-  /** Hashes keys and points. @defaultValue `hashKey32` */
+  /** The hash function for keys and for the positions of nodes on the ring. @defaultValue `hashKey32` */
   readonly hash?: KeyHash;
 }
 
@@ -110,12 +110,12 @@ const MANY_POINTS = 1024;
 /**
  * A hash ring (Karger et al. 1997). **Begin with this one.** When a node is added or removed, only its keys move.
  *
- * If the shares of nodes must differ by less than a few percent, use `Maglev` or `RendezvousHash`. To agree with
- * memcached clients, use `KetamaRing`.
+ * If the nodes' shares of the keys must differ by less than a few percent, use `Maglev` or `RendezvousHash`. To agree
+ * with memcached clients, use `KetamaRing`.
  *
  * A node has `pointsPerNode` points for each unit of weight. If the total exceeds 8,388,608 points, weights become
- * relative shares instead. Most keys move once at that switch. After it, if weights are unequal, adding or removing a
- * node also moves a few keys between other nodes.
+ * relative shares instead. Most keys move once when the total crosses that limit. Above the limit, if weights are
+ * unequal, adding or removing a node also moves a few keys between other nodes.
  *
  * A lookup takes O(1), but the first one after a change takes O(points). Uses 10 bytes per point.
  *

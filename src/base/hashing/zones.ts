@@ -4,8 +4,8 @@ import type { ConsistentHash } from './consistent-hash.js';
 import type { Key } from './key.js';
 
 /**
- * The zone of a node, or its zones from the widest to the narrowest, such as region, zone and rack. Must be the same in
- * every process.
+ * A function that returns the zone of a node, or its zones from the widest to the narrowest, such as region, zone and
+ * rack. It must give the same result in every process.
  */
 export type ZoneOf = (node: string) => string | readonly string[];
 
@@ -16,7 +16,7 @@ export type ZoneOf = (node: string) => string | readonly string[];
  *
  * It takes O(nodes log nodes) per key. For millions of keys, use a `ShardMap` of `quorate/hashing/sharding` instead.
  *
- * @param count - how many nodes
+ * @param count - how many nodes to pick
  * @throws InvalidOptionError
  */
 export function spreadOverZones(hash: ConsistentHash, key: Key, count: number, zoneOf: ZoneOf): string[] {

@@ -6,7 +6,7 @@ import { compareGpids, formatGpid, parseGpid, type Gpid } from './gpid.js';
 export interface MessageId {
   /** The gpid of the process that made the id. */
   readonly gpid: Gpid;
-  /** The sequence number of the id within that run, from 1. */
+  /** The sequence number of the id among the ids of one run of the process, from 1. */
   readonly counter: number;
 }
 
@@ -22,7 +22,11 @@ export interface MessageIds {
 
 /** Options of {@link messageIds}. */
 export interface MessageIdsOptions {
-  /** The counter of the first id, at least 1. @defaultValue 1: a counter restarts only with a new gpid */
+  /**
+   * The counter of the first id, at least 1.
+   *
+   * @defaultValue 1. That is safe because a restarted process has a new gpid
+   */
   readonly first?: number;
 }
 

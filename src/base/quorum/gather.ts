@@ -16,7 +16,7 @@ export interface QuorumOptions {
   /** The clock for timers. @defaultValue `systemClock` */
   readonly clock?: Clock;
   /**
-   * How long to wait, in milliseconds, for the decision and the answers after it.
+   * How long to wait, in milliseconds, for a quorum to answer. The same deadline applies to the remaining answers.
    *
    * @defaultValue 5000
    */
@@ -34,7 +34,9 @@ export interface QuorumOptions {
 
 export const QUORUM_KEYS = 'clock timeoutMs signal hedgeAfterMs';
 
-/** The same options with a required clock, for your own functions that need one. */
+/**
+ * The options of a request to a quorum, with `clock` required. Use this type for your own functions that need a clock.
+ */
 export interface QuorumRequestOptions extends QuorumOptions {
   readonly clock: Clock;
 }
@@ -54,14 +56,15 @@ export interface GatherOptions<Answer> extends QuorumOptions {
    */
   readonly first?: readonly NodeId[];
   /**
-   * Whether a member may be asked: return false for one that is known to be down. If it throws `gather` rejects.
+   * Whether a member may be asked: return false for one that is known to be down. If this function throws, `gather`
+   * rejects.
    * @defaultValue always true
    */
   readonly mayAsk?: (member: NodeId) => boolean;
   /**
    * Whether to abort pending requests after the decision. Use it for reads.
    *
-   * @defaultValue `false`: an aborted write leaves a replica out of date
+   * @defaultValue `false`, because an aborted write leaves a replica out of date
    */
   readonly stopRest?: boolean;
 }
@@ -89,9 +92,10 @@ export interface Gathered<Answer> {
  *
  * If a read must never return an older value than an earlier read, use {@link readRepair}.
  *
- * @param request - asks a member, most often by `request` of `quorate/host`
- * @throws QuorumNotReachedError (outcome `failed` or `unknown`); its `cause` is a TimeoutError when the time was up
- * @throws the reason of the signal
+ * @param request - sends the request to one member, usually with `request` of `quorate/host`
+ * @throws QuorumNotReachedError if no quorum says yes, with outcome `failed` or `unknown`. After a timeout, its `cause`
+ * is a TimeoutError
+ * @throws `signal.reason` if the signal aborts
  * @throws InvalidOptionError
  */
 export async function gather<Answer>(
@@ -290,7 +294,7 @@ export class QuorumNotReachedError extends QuorateError implements Gathered<unkn
   declare readonly pending: readonly NodeId[];
   declare readonly settled: Promise<Gathered<unknown>>;
 
-  /** @param cause - the TimeoutError, when the time was up */
+  /** @param cause - the TimeoutError, if the request timed out */
   constructor(system: QuorumSystem, gathered: Gathered<unknown>, cause?: unknown) {
     const { yes, no, unknown, pending } = gathered;
     const said = `${yes.size} agreed, ${no.size} refused or could not be reached, ${unknown.size} unknown, ${pending.length} pending`;

@@ -15,9 +15,9 @@ export interface HintsOptions<Value> {
    */
   readonly maxHints?: number;
   /**
-   * How many hints to keep for one home.
+   * How many hints to keep for one member.
    *
-   * @defaultValue half of `maxHints`, so that one home that stays down leaves room for others
+   * @defaultValue half of `maxHints`, so that a member that stays down leaves room for other members' hints
    */
   readonly maxHintsPerMember?: number;
   /** Hints to restore: the result of `entries()` before a restart. @defaultValue none */
@@ -28,7 +28,7 @@ export interface HintsOptions<Value> {
 export interface HintsStatus {
   /** The total number of hints. */
   readonly hints: number;
-  /** The number of hints for each home that has any. */
+  /** The number of hints kept for each member. Members without hints are omitted. */
   readonly perMember: ReadonlyMap<NodeId, number>;
 }
 
@@ -54,7 +54,11 @@ export class Hints<Value> {
     for (const [home, value] of options.entries ?? []) this.add(home, value);
   }
 
-  /** Keeps a value for a home. @throws OverloadedError at a limit; nothing is kept then */
+  /**
+   * Keeps a value for `home`, the member that should have stored it.
+   *
+   * @throws OverloadedError if `maxHints` or `maxHintsPerMember` is reached; the value is then not kept
+   */
   add(home: NodeId, value: Value): void {
     const values = this.#values.get(home) ?? new Fifo<Value>();
     if (this.#count >= this.#maxHints) throw new OverloadedError('the number of hints', this.#maxHints);
@@ -66,13 +70,13 @@ export class Hints<Value> {
   }
 
   /**
-   * Delivers the values for a home, in order. Each is removed only after its delivery resolves, so it may be delivered
-   * twice after a crash. Stops at the first delivery that rejects, and keeps the rest.
+   * Delivers the values that were kept for the member `home`, in order. Each is removed only after its delivery
+   * resolves, so it may be delivered twice after a crash. Stops at the first delivery that rejects, and keeps the rest.
    *
-   * @returns how many were delivered
+   * @returns how many values were delivered
    * @throws what `deliver` rejects with
    * @throws OverloadedError when another hand-off to this home is running
-   * @throws the reason of the signal
+   * @throws `signal.reason` if the signal aborts
    */
   async handOff(
     home: NodeId,

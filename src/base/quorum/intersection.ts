@@ -18,7 +18,7 @@ export class DisjointQuorumsError extends QuorateError {
   /** A quorum of the second system that shares no member with `first`. */
   readonly second: readonly NodeId[];
 
-  /** @param remedy - what to do about it, for people */
+  /** @param remedy - advice on how to fix the problem, for the error message */
   constructor(
     names: readonly [string, string],
     quorums: readonly [readonly NodeId[], readonly NodeId[]],
@@ -37,7 +37,7 @@ export class DisjointQuorumsError extends QuorateError {
  * for every system. Takes milliseconds for thresholds, grids and trees of dozens of members; the problem is hard in
  * general.
  *
- * @throws QuorateError with code `quorums-too-complex` when it would take too long
+ * @throws QuorateError with code `quorums-too-complex` if the search would take too long
  */
 export function disjointQuorums(first: QuorumSystem, second: QuorumSystem): [NodeId[], NodeId[]] | null {
   checkSystem('first', first);

@@ -22,8 +22,9 @@ export function isPair(system: QuorumSystem | ReadWriteSystem): system is ReadWr
 /**
  * Pairs a read system with a write system, so that every read reaches a member that has the last write.
  *
- * @param systems - one or both. If one is missing, it is computed as the largest system that intersects the other
- * @throws DisjointQuorumsError naming two quorums without a common member
+ * @param systems - the read system, the write system or both. If one is missing, it is computed as the largest system
+ * that intersects the other
+ * @throws DisjointQuorumsError if a read quorum and a write quorum share no member; the error names both
  */
 export function readWrite(
   systems:
@@ -72,7 +73,7 @@ export function readWriteCounts(
  * Reads from one full row of a grid, and writes to one member of each row (Cheung, Ammar and Ahamad 1992). In a square
  * of n members, a read or a write asks sqrt(n) members.
  *
- * @param rows - of equal length
+ * @param rows - the rows of members, all of equal length
  * @throws InvalidOptionError
  */
 export function readWriteGrid(rows: readonly (readonly NodeId[])[]): ReadWriteSystem {
@@ -92,8 +93,8 @@ export interface FlexibleSystem {
  * The quorums of Flexible Paxos (Howard, Malkhi and Spiegelman 2016): only quorums of different phases must intersect.
  * A small phase 2 makes decisions cheap and elections expensive.
  *
- * @param systems - one or both. The missing one is computed
- * @throws DisjointQuorumsError naming a quorum of each phase without a common member
+ * @param systems - the quorum systems of one phase or both. A missing system is computed from the other
+ * @throws DisjointQuorumsError if a quorum of phase 1 and a quorum of phase 2 share no member; the error names both
  */
 export function flexible(
   systems:
@@ -115,7 +116,7 @@ export interface FastPaxosSizes {
  * classic quorum and any two fast quorums together.
  *
  * @param size - how many members there are
- * @param classic - @defaultValue a majority
+ * @param classic - the size of a classic quorum. @defaultValue a majority
  * @throws InvalidOptionError
  */
 export function fastPaxosSizes(size: number, classic?: number): FastPaxosSizes {

@@ -18,7 +18,10 @@ export interface ReadRepairOptions<Answer> extends QuorumOptions {
    * repeat.
    */
   readonly write: (member: NodeId, answer: Answer, signal: AbortSignal) => PromiseLike<unknown>;
-  /** Positive when `a` is newer than `b`, 0 only for the same write. */
+  /**
+   * Compares the versions of two values. Returns a positive number if `a` is newer than `b`, and 0 only if both come
+   * from the same write.
+   */
   readonly compare: (a: Answer, b: Answer) => number;
   /** The members to read from first. @defaultValue all members of the read system */
   readonly first?: readonly NodeId[];
@@ -42,8 +45,8 @@ export interface ReadRepaired<Answer> {
  * Costs one round of reads, plus one round of writes if needed. `timeoutMs` covers both. Set `hedgeAfterMs`; otherwise
  * a member that stops answering delays the write until the timeout.
  *
- * @throws QuorumNotReachedError of the read or of the write
- * @throws the reason of the signal
+ * @throws QuorumNotReachedError if the read or the write does not reach a quorum
+ * @throws `signal.reason` if the signal aborts
  * @throws InvalidOptionError
  */
 export async function readRepair<Answer>(options: ReadRepairOptions<Answer>): Promise<ReadRepaired<Answer>> {

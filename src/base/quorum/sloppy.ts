@@ -6,17 +6,20 @@ import { checkSystem, or, type QuorumSystem } from './system.js';
 
 /** Options of {@link sloppyQuorum}. */
 export interface SloppyQuorumOptions<Answer> extends Omit<GatherOptions<Answer>, 'first' | 'mayAsk'> {
-  /** Members that stand in for homes, in the order in which they are asked. None of them is a home. */
+  /**
+   * Members that take a write when a home (a member that should store the key) fails or is slow. They are asked in this
+   * order. None of them may be a home.
+   */
   readonly fallbacks: readonly NodeId[];
   /**
    * How long to wait for a home before the next fallback is asked, in milliseconds.
    *
-   * @defaultValue never: only after a failure
+   * @defaultValue none: a fallback is asked only after a failure
    */
   readonly hedgeAfterMs?: number;
 }
 
-/** Says which member stores the value for a home. */
+/** The member that stored a value in a sloppy quorum, and its answer. */
 export interface Held<Answer> {
   /** The member that stores the value: the home itself, or a fallback that keeps a hint for the home. */
   readonly by: NodeId;
@@ -31,11 +34,13 @@ export interface Held<Answer> {
  * Writes succeed while most homes are down, but **a later read may miss them** until the hints are handed over. If a
  * fallback is lost, so are its hints. Use it for data whose versions can be merged later.
  *
- * @param request - asks a member; `hintFor` is the home that it stands in for, null for a home itself
+ * @param request - sends the write to one member. For a fallback, `hintFor` is the home that it replaces; for a home,
+ * `hintFor` is null
  * @param homes - the quorum system of the homes
- * @returns as {@link gather}, by home
- * @throws QuorumNotReachedError, which has such an error for each home
- * @throws the reason of the signal
+ * @returns the same result as {@link gather}, with one entry for each home
+ * @throws QuorumNotReachedError if the write is not stored for a quorum of homes. For each home that failed, it holds
+ * another QuorumNotReachedError
+ * @throws `signal.reason` if the signal aborts
  * @throws InvalidOptionError
  */
 export async function sloppyQuorum<Answer>(

@@ -91,7 +91,7 @@ export function checkSystem(name: string, system: QuorumSystem): QuorumSystem {
 }
 
 /**
- * A quorum satisfies at least `threshold` of the parts.
+ * Creates a system in which a quorum must satisfy at least `threshold` of the parts (members or nested systems).
  *
  * @throws InvalidOptionError when the threshold is below 1 or above the number of parts
  */
@@ -102,12 +102,19 @@ export function choose(threshold: number, ...parts: readonly Part[]): QuorumSyst
   return makeSystem(threshold, parts);
 }
 
-/** A quorum satisfies all parts. Without parts everything is a quorum. */
+/**
+ * Creates a system in which a quorum must satisfy all parts (members or nested systems). Without parts, every set is a
+ * quorum.
+ */
 export function and(...parts: readonly Part[]): QuorumSystem {
   return choose(parts.length, ...parts);
 }
 
-/** A quorum satisfies at least one part. @throws InvalidOptionError without parts */
+/**
+ * Creates a system in which a quorum must satisfy at least one part (a member or a nested system).
+ *
+ * @throws InvalidOptionError if there are no parts
+ */
 export function or(...parts: readonly Part[]): QuorumSystem {
   if (parts.length === 0) throw new InvalidOptionError('parts', parts, 'at least one member or system');
   return choose(1, ...parts);

@@ -12,7 +12,7 @@ const MAX_TOTAL_WEIGHT = 0x7fff_ffff;
  * members of unequal strength or trust.
  *
  * @param weights - an object of weights by member, or pairs `[part, weight]`. Weights are whole numbers, 0 or more
- * @param threshold - @defaultValue more than half of all weights
+ * @param threshold - the weight that a quorum needs. @defaultValue more than half of the total weight
  * @throws InvalidOptionError
  */
 export function weighted(
@@ -42,10 +42,10 @@ function isPairs(weights: object): weights is readonly (readonly [Part, number])
 
 /**
  * A quorum is a full row and a full column (Maekawa 1985; Cheung, Ammar and Ahamad 1992). Use it for small quorums
- * among many members: in a square of n members, a quorum has 2 sqrt(n) - 1. One failure in every row, or in every
- * column, leaves no quorum.
+ * among many members: in a square of n members, a quorum has 2 sqrt(n) - 1 members. One failure in every row, or in
+ * every column, leaves no quorum.
  *
- * @param rows - of equal length
+ * @param rows - the rows of members, all of equal length
  * @throws InvalidOptionError
  */
 export function grid(rows: readonly (readonly NodeId[])[]): QuorumSystem {
@@ -106,7 +106,7 @@ export function tree(members: readonly NodeId[], degree = 2): QuorumSystem {
  * A quorum is a full row and one member of each row below it (a crumbling wall; Peleg and Wool 1995). For small quorums
  * with high availability, begin with a row of one member and let the rows grow slowly.
  *
- * @param rows - from top to bottom
+ * @param rows - the rows of members, from top to bottom
  * @throws InvalidOptionError
  */
 export function wall(rows: readonly (readonly NodeId[])[]): QuorumSystem {

@@ -3,7 +3,7 @@ import { whileHeld } from './process-hold.js';
 import { onAbort } from './signals.js';
 import { after } from './timers.js';
 
-/** Waits for `ms` milliseconds, and keeps the process alive. @throws the reason of the signal */
+/** Waits for `ms` milliseconds, and keeps the process alive. @throws `signal.reason` if the signal aborts */
 export async function pause(clock: Clock, ms: number, signal?: AbortSignal): Promise<void> {
   await whileHeld(clock, pauseInBackground(clock, ms, signal));
   signal?.throwIfAborted();

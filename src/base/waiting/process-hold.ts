@@ -15,8 +15,9 @@ let timer: Timer | null = null;
 let holds = 0;
 
 /**
- * Keeps the process alive until the returned function is called. Timers of the system clock do not, so a program that awaits a call
- * could end in the middle of it. Does nothing for other clocks, such as a virtual one.
+ * Keeps the process alive until the returned function is called. Timers of the system clock do not keep it alive, so
+ * without this a program that awaits a call could end in the middle of it. Does nothing for other clocks, such as a
+ * virtual one.
  */
 export function holdProcess(clock: Clock): Cancel {
   if (clock.after !== systemClock.after) return () => {};

@@ -9,8 +9,8 @@ import { waitAtMost } from './limit.js';
 /** Options of {@link stopOnSignals}. */
 export interface StopOnSignalsOptions extends ReportOptions {
   /**
-   * How long to wait for this part to stop, in milliseconds. After that, the delay is reported and the next parts are
-   * stopped. The process still waits for this part before it exits.
+   * How long to wait for `stop` to finish, in milliseconds. After that, the delay is reported and the next registered
+   * `stop` function is called. The process still waits for this one before it exits.
    *
    * @defaultValue 10000
    */
@@ -40,7 +40,7 @@ let mayBeRaisedAgain = false;
  * If the program has its own handler for the signal, that handler runs once and must end the process. If it does so by
  * raising the signal again, as Nest does, the parts finish stopping first.
  *
- * @returns a function that removes this part
+ * @returns a function that unregisters `stop`
  * @throws InvalidOptionError
  */
 export function stopOnSignals(stop: () => unknown, options: StopOnSignalsOptions = {}): Cancel {

@@ -15,7 +15,8 @@ const lastErrors = new WeakMap<AbortSignal, LastError>();
 /**
  * Validates a signal and returns it, unless it has already aborted. `null` means no signal, as for `fetch`.
  *
- * @throws the reason of a signal that has aborted; InvalidOptionError for a value that is not a signal, such as its controller
+ * @throws `signal.reason` if the signal has aborted; InvalidOptionError for a value that is not a signal, such as an
+ * `AbortController`
  */
 export function checkSignal(signal: AbortSignal | null | undefined): AbortSignal | undefined {
   if (signal === undefined || signal === null) return undefined;
@@ -26,8 +27,9 @@ export function checkSignal(signal: AbortSignal | null | undefined): AbortSignal
 }
 
 /**
- * Calls `listener` when the signal aborts, until the returned function is called. All listeners share one event listener: thousands of
- * calls may have the same signal, and Node.js warns of more than ten. The last one removes it, so that the signal can be collected.
+ * Calls `listener` when the signal aborts, until the returned function is called. All listeners share one event
+ * listener: thousands of calls may have the same signal, and Node.js warns of more than ten. That event listener is
+ * removed with the last listener, so that the signal can be garbage collected.
  */
 export function onAbort(signal: AbortSignal, listener: () => void): () => void {
   const all = listeners.get(signal) ?? new Set();

@@ -30,12 +30,15 @@ export interface FileOptions {
    * @defaultValue `''`: all variables
    */
   readonly prefix?: string;
-  /** For `.env` files: maps other variables to settings, as in {@link environment}. @defaultValue none */
+  /** For `.env` files: maps variables without the prefix to settings, as in {@link environment}. @defaultValue none */
   readonly names?: Readonly<Record<string, string>>;
   /** Whether the file may be missing. @defaultValue false, so that a wrong path is noticed */
   readonly optional?: boolean;
   /**
-   * @defaultValue chosen by the end of the file name: `.json`, `.jsonc`, `.yaml`, `.yml`, `.toml`, `.env`, `.env.local`
+   * The format of the file.
+   *
+   * @defaultValue the format that the file name indicates: `.json`, `.jsonc`, `.yaml`, `.yml`, `.toml`, `.env`,
+   * `.env.local`
    */
   readonly format?: ConfigFormat;
 }

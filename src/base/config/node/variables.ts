@@ -8,12 +8,12 @@ import { isGroup, keyOf, type Path } from '../tree.js';
 export interface VariablesOptions {
   /**
    * Variables with this prefix are settings: with `SHOP_`, `SHOP_DATABASE__MAX_SIZE` sets `database.maxSize`. A double
-   * `_` separates nested names. The schema decides how a name is spelled.
+   * `_` separates nested names. Each name is converted to the spelling that the schema uses.
    *
-   * @defaultValue none: only `names` are settings
+   * @defaultValue none: only the variables listed in `names` are settings
    */
   readonly prefix?: string;
-  /** Maps other variables to settings: `{ DATABASE_URL: 'database.url' }`. @defaultValue none */
+  /** Maps variables without the prefix to settings: `{ DATABASE_URL: 'database.url' }`. @defaultValue none */
   readonly names?: Readonly<Record<string, string>>;
 }
 
@@ -86,7 +86,7 @@ function camelCase(words: string): string {
 
 /** Options of {@link environment}. */
 export interface EnvironmentOptions extends VariablesOptions {
-  /** @defaultValue `process.env` */
+  /** The environment variables to read. @defaultValue `process.env` */
   readonly variables?: Readonly<Record<string, string | undefined>>;
 }
 

@@ -31,8 +31,9 @@ export class EpochMismatchError extends QuorateError {
  * before you serve a key. O(1).
  *
  * @param theirs - the epoch in the request
- * @throws EpochMismatchError `stale-epoch` or `unknown-epoch`, with both numbers
- * @throws MalformedError for anything but an epoch
+ * @throws EpochMismatchError with code `stale-epoch` if the epoch of the request is older, or `unknown-epoch` if it is
+ * newer
+ * @throws MalformedError if `theirs` is not a valid epoch
  */
 export function checkEpoch(theirs: unknown, ours: number): void {
   checkNumber('ours', ours, { min: 1 });

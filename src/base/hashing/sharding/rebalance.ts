@@ -29,7 +29,7 @@ export interface RebalanceOptions {
 /**
  * The moves from one map to another with the same shards. O(shards).
  *
- * @throws InvalidOptionError when the shards differ
+ * @throws InvalidOptionError if the two maps do not have the same shards
  */
 export function planMoves(from: ShardMap, to: ShardMap): Move[] {
   checkMap('from', from);
@@ -48,7 +48,8 @@ export function planMoves(from: ShardMap, to: ShardMap): Move[] {
  * shards and half a second for 16,384. If shards times nodes exceeds 4,194,304, a plan may copy a few more replicas
  * than necessary.
  *
- * @param nodes - names, or names with weights; there must be at least as many nodes with a weight above 0 as replicas
+ * @param nodes - names, or names with weights; there must be at least as many nodes with a weight above 0 as a shard
+ * has replicas
  * @throws InvalidOptionError
  */
 export function rebalance(map: ShardMap, nodes: Nodes, options: RebalanceOptions = {}): Move[] {

@@ -9,11 +9,11 @@ export interface RebalancerOptions {
   readonly maxConcurrentMoves?: number;
   /** How many running moves one node may take part in. @defaultValue 2, as in Elasticsearch */
   readonly maxMovesPerNode?: number;
-  /** How often a step is tried before its move is abandoned. @defaultValue 3 */
+  /** How many times a step is tried before its move is abandoned. @defaultValue 3 */
   readonly maxAttempts?: number;
 }
 
-/** One half of a move, to be done now. Plain data. */
+/** A step that your program must perform now: it adds the new replica of a move, or removes the old one. Plain data. */
 export interface MoveStep {
   /**
    * `add`: copy the shard's data to `node`, and keep the copy up to date. `remove`: make sure that all clients have the
@@ -30,7 +30,7 @@ export interface RebalancerStatus {
   readonly waiting: number;
   readonly running: readonly MoveStep[];
   readonly finished: number;
-  /** Moves whose steps failed too often; they are not begun again. */
+  /** Moves in which a step failed `maxAttempts` times. They are not retried. */
   readonly abandoned: readonly Move[];
 }
 
@@ -48,7 +48,8 @@ interface OpenMove {
  * After a crash, or if something else changed the map, create a new rebalancer from the last published map and
  * `planMoves` or `rebalance`.
  *
- * @throws InvalidOptionError for moves that do not fit the map, or name one node of a shard twice
+ * @throws InvalidOptionError if a move cannot be applied to the map, or if the moves of one shard name the same node
+ * twice
  */
 export class Rebalancer {
   readonly #limits: Required<RebalancerOptions>;

@@ -20,7 +20,7 @@ import {
   type ShardMapJson,
 } from './shard-map-json.js';
 
-/** A part of the keys, and the nodes that hold it. */
+/** A subset of all keys, and the nodes that hold those keys. */
 export interface Shard {
   /** The id of the shard. Ids are never reused. */
   readonly id: number;
@@ -35,8 +35,8 @@ export interface HashShardMapOptions {
   /**
    * The seed of `hashKey32`.
    *
-   * @defaultValue 1. A `HashRing` uses seed 0; with the same seed, the keys of one shard would cover only a slice of
-   * such a ring
+   * @defaultValue 1. A `HashRing` uses seed 0; if the map used 0 too, all keys of one shard would fall into one small
+   * part of that ring
    */
   readonly seed?: number;
 }
@@ -54,7 +54,7 @@ export interface HashShardMapOptions {
  * the list of nodes.
  */
 export class ShardMap {
-  /** The version: greater by 1 after each change. */
+  /** The version of the map. Each change increases it by 1. */
   readonly epoch: number;
   /** Whether keys are divided by their hashes or by their order. */
   readonly by: 'hash' | 'range';
@@ -73,7 +73,7 @@ export class ShardMap {
    * Creates a map with `count` shards by hash, at epoch 1 and with no nodes assigned. The number of shards cannot
    * change later.
    *
-   * @param count - up to 65,536
+   * @param count - the number of shards, up to 65,536
    * @throws InvalidOptionError
    */
   static byHash(count: number, options: HashShardMapOptions = {}): ShardMap {
@@ -117,7 +117,7 @@ export class ShardMap {
     return [...new Set(this.shards.flatMap(({ nodes }) => nodes))].sort();
   }
 
-  /** The shard of a key. By hash O(key length), by range O(log shards). */
+  /** Returns the shard of a key. O(key length) in a map by hash, and O(log shards) in a map by range. */
   locate(key: Key): Shard {
     return this.shards[this.#partition.indexOfKey(key)]!;
   }
@@ -128,25 +128,30 @@ export class ShardMap {
     return index === undefined ? undefined : this.shards[index];
   }
 
-  /** Whether the other map has the same shards, on whatever nodes. */
+  /** Whether the other map has the same shards. The nodes that hold them may differ. */
   hasSameShards(other: ShardMap): boolean {
     return this.#partition.equals(other.#partition);
   }
 
-  /** The next map, in which these nodes hold the shard. O(shards). @throws InvalidOptionError */
+  /** Returns a new map, with the next epoch, in which `nodes` hold the shard. O(shards). @throws InvalidOptionError */
   assign(id: number, nodes: readonly string[]): ShardMap {
     return this.#withNodes(new Map([[this.#indexOf('id', id), nodes]]));
   }
 
-  /** The next map, with nodes chosen for every shard: `map.assignEach(({ id }) => ring.getN(String(id), 3))`. */
+  /**
+   * Returns a new map, with the next epoch, in which `nodesOf` chooses the nodes of every shard:
+   * `map.assignEach(({ id }) => ring.getN(String(id), 3))`.
+   */
   assignEach(nodesOf: (shard: Shard) => readonly string[]): ShardMap {
     return this.#withNodes(new Map(this.shards.map((shard, index) => [index, nodesOf(shard)])));
   }
 
   /**
-   * Returns the next map, with these moves applied: `map.move(rebalance(map, nodes))`. O(shards + moves).
+   * Returns a new map, with the next epoch and these moves applied: `map.move(rebalance(map, nodes))`. O(shards +
+   * moves).
    *
-   * @throws InvalidOptionError for a move that does not fit
+   * @throws InvalidOptionError if the shard of a move does not exist, `from` does not hold the shard, or `to` already
+   * holds it
    */
   move(...moves: readonly (Move | readonly Move[])[]): ShardMap {
     const changed = new Map<number, readonly string[]>();
@@ -158,8 +163,8 @@ export class ShardMap {
   }
 
   /**
-   * The next map, in which a range is split: the shard keeps the keys before `at`, and a new shard on the same nodes has
-   * the rest. Moves no data. O(shards).
+   * Returns a new map, with the next epoch, in which a range is split. The shard keeps the keys before `at`, and a new
+   * shard on the same nodes has the rest. Moves no data. O(shards).
    *
    * @param at - the first key of the new shard
    * @throws InvalidOptionError
@@ -179,7 +184,8 @@ export class ShardMap {
   }
 
   /**
-   * The next map, in which a range and the next one are merged. Both must be on the same nodes. O(shards).
+   * Returns a new map, with the next epoch, in which a shard is merged with the shard of the following range. Both
+   * shards must be on the same nodes. O(shards).
    *
    * @param id - the shard that stays
    * @throws InvalidOptionError

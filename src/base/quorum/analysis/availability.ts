@@ -8,11 +8,12 @@ import { fatalFailures, namesOnce } from './failures.js';
 
 /**
  * How many members can fail, in the worst case, while a quorum remains. For a read/write pair, it is the lower of the
- * two numbers. `Infinity` if every set is a quorum; -1 if even all members together are not a quorum.
+ * results for reads and for writes. `Infinity` if every set is a quorum; -1 if even all members together are not a
+ * quorum.
  *
  * For a probability instead of the worst case, use `failureProbability`.
  *
- * @throws QuorateError with code `quorums-too-complex` when it would take too long
+ * @throws QuorateError with code `quorums-too-complex` if the calculation would take too long
  */
 export function resilience(system: QuorumSystem | ReadWriteSystem): number {
   if (isPair(system)) return Math.min(resilience(system.read), resilience(system.write));
@@ -43,8 +44,9 @@ export function resilience(system: QuorumSystem | ReadWriteSystem): number {
  *
  * Takes a second for hundreds of members that each appear once, or for a grid with ten in each row.
  *
- * @param probability - that a member is down, from 0 to 1: one number for all members, or one for each
- * @throws InvalidOptionError; QuorateError with code `quorums-too-complex` when it would take much longer
+ * @param probability - the probability that a member is down, from 0 to 1: one number for all members, or one for each
+ * @throws InvalidOptionError; QuorateError with code `quorums-too-complex` if the calculation would take much longer
+ * than a second
  */
 export function failureProbability(
   system: QuorumSystem | ReadWriteSystem,

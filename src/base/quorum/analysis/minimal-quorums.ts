@@ -14,7 +14,11 @@ export interface MinimalQuorumsOptions {
    * @defaultValue 0
    */
   readonly resilience?: number;
-  /** How many to list at most. @defaultValue 100,000, which takes seconds */
+  /**
+   * The maximum number of quorums. If there are more, the call throws.
+   *
+   * @defaultValue 100,000. Listing that many takes seconds
+   */
   readonly limit?: number;
 }
 
@@ -22,7 +26,7 @@ export interface MinimalQuorumsOptions {
  * Lists the minimal quorums (those that need all their members), in the order of `system.members`. Their number grows
  * exponentially: a majority of 19 has 92,378.
  *
- * @throws InvalidOptionError; QuorateError with code `quorums-too-many` above the limit
+ * @throws InvalidOptionError; QuorateError with code `quorums-too-many` if there are more quorums than `limit`
  */
 export function minimalQuorums(system: QuorumSystem, options: MinimalQuorumsOptions = {}): NodeId[][] {
   checkSystem('system', system);

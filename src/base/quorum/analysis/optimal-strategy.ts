@@ -19,11 +19,13 @@ import {
 
 /** Upper limits that a strategy must meet. */
 export interface StrategyLimits {
-  /** See `Strategy.load`. To require a capacity of at least c, use 1 / c. */
+  /**
+   * The limit on the load of the busiest member; see `Strategy.load`. To require a capacity of at least c, use 1 / c.
+   */
   readonly load?: number;
-  /** How many members a request is sent to, on average. */
+  /** The limit on the average number of members that a request is sent to. */
   readonly network?: number;
-  /** How long a request takes, on average. */
+  /** The limit on the average time of a request, in milliseconds. */
   readonly latencyMs?: number;
 }
 
@@ -34,30 +36,35 @@ export interface OptimalStrategyOptions {
   /**
    * The fraction of requests that are reads. Needed for a read/write pair.
    *
-   * @defaultValue a half
+   * @defaultValue 0.5 if one system serves all requests
    */
   readonly readFraction?: ReadFraction;
   /** What to make as small as possible. @defaultValue `'load'` */
   readonly optimize?: Measure;
-  /** Limits on the other measures. @defaultValue none */
+  /** Upper limits on load, network load or latency, which the strategy must meet. @defaultValue none */
   readonly limits?: StrategyLimits;
-  /** How many members of each quorum may fail. @defaultValue 0 */
+  /** How many members of each picked quorum can fail while the rest still form a quorum. @defaultValue 0 */
   readonly resilience?: number;
   /** The capacity and latency of each member. @defaultValue a capacity of 1 for each, and no latency */
   readonly members?: MembersFigures;
-  /** The maximum number of quorums of each kind to consider. @defaultValue 10,000, which takes seconds */
+  /**
+   * The maximum number of read quorums, and of write quorums, to consider.
+   *
+   * @defaultValue 10,000. Optimising over that many takes seconds
+   */
   readonly maxQuorums?: number;
 }
 
 /**
  * Finds how often to pick each quorum so as to minimise load, network load or latency, within limits on the other two
- * (Naor and Wool 1998, section 3; Whittaker et al. 2021). The result is proved optimal to within 2e-7.
+ * (Naor and Wool 1998, section 3; Whittaker et al. 2021). The result is proved optimal to within 2e-7, or in rare cases
+ * 1e-5.
  *
  * Needs the package `yalps`. A thousand quorums take tens of milliseconds; ten thousand take seconds.
  *
- * @throws InvalidOptionError; {@link NoStrategyError} when no strategy keeps the limits or no quorum is that resilient;
- * QuorateError with code `missing-package` without yalps, `quorums-too-many` above `maxQuorums`, `quorums-too-complex`
- * when no result can be proved
+ * @throws InvalidOptionError; {@link NoStrategyError} if no strategy meets `limits`, or no quorum has the requested
+ * `resilience`; QuorateError with code `missing-package` if `yalps` is not installed, `quorums-too-many` if there are
+ * more quorums than `maxQuorums`, `quorums-too-complex` if no result can be proved optimal
  */
 export async function optimalStrategy(options: OptimalStrategyOptions): Promise<Strategy> {
   checkOptionKeys('optimalStrategy', options, 'system readFraction optimize limits resilience members maxQuorums');

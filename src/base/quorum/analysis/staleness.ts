@@ -4,14 +4,14 @@ import { checkNumber, checkOptionKeys } from '../../core/options.js';
 /**
  * A distribution of durations: a function that draws one sample, in milliseconds. For example, `() => 5` is always 5.
  *
- * @param random - uniform in [0, 1), such as `Math.random` or `seededRandom(1)`
+ * @param random - returns a uniform random number in [0, 1), like `Math.random` or `seededRandom(1)`
  */
 export type Distribution = (random: () => number) => number;
 
 /**
  * The exponential distribution, whose mean is 1 / rate.
  *
- * @param rate - per millisecond.
+ * @param rate - events per millisecond
  * @throws InvalidOptionError
  */
 export function exponential(rate: number): Distribution {
@@ -48,7 +48,9 @@ export function mixture(parts: readonly (readonly [weight: number, distribution:
   };
 }
 
-/** A replicated register: each write and each read goes to all members and waits for some. */
+/**
+ * A replicated register: each write and each read goes to all members, and waits for answers from only some of them.
+ */
 export interface PartialQuorums {
   /** How many replicas there are, called N. */
   readonly members: number;
@@ -108,17 +110,24 @@ export interface StalenessOptions extends PartialQuorums {
   readonly delays: MessageDelays;
   /** Returns a random number in [0, 1), like `Math.random` or `seededRandom(1)`. */
   readonly random: () => number;
-  /** How many writes to sample, each with one read. @defaultValue 100,000, for an error of some tenths of a percent */
+  /**
+   * How many writes to sample, each with one read.
+   *
+   * @defaultValue 100,000, which gives a sampling error of a few tenths of a percent
+   */
   readonly trials?: number;
 }
 
 /** The result of sampling: how soon reads see a completed write. */
 export interface Staleness {
-  /** The probability that a read that begins `afterMs` after the write was acknowledged sees it. */
+  /**
+   * The probability that a read sees a write, if the read begins `afterMs` milliseconds after the write was
+   * acknowledged.
+   */
   visibleProbability(afterMs: number): number;
   /**
-   * How long after the write was acknowledged a read must begin to see it with this probability, in milliseconds: the
-   * t-visibility. 0 when it does so at once.
+   * The time after the acknowledgement of a write, in milliseconds, from which a new read sees the write with this
+   * probability (the t-visibility). 0 if reads reach that probability at once.
    *
    * @throws InvalidOptionError
    */

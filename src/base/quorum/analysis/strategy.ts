@@ -55,7 +55,7 @@ export type WeightedQuorums = readonly (readonly [quorum: readonly NodeId[], wei
 export interface StrategyOptions {
   /** One system for all requests, or one to read and one to write with. */
   readonly system: QuorumSystem | ReadWriteSystem;
-  /** The quorums to read with, or for all requests. */
+  /** The quorums for reads, with their weights. Without `writes`, they are used for all requests. */
   readonly reads: WeightedQuorums;
   /** The quorums to write with. @defaultValue the same as `reads`, if there is one system */
   readonly writes?: WeightedQuorums;
@@ -127,9 +127,9 @@ export class Strategy {
   }
 
   /**
-   * How long a request takes on average until those that answered contain a quorum, in milliseconds.
+   * How long a request takes on average until a quorum has answered, in milliseconds.
    *
-   * @throws InvalidOptionError when a member that is needed has no latency
+   * @throws InvalidOptionError if `latencyMs` was not given for a member that the strategy uses
    */
   latencyMs(readFraction?: ReadFraction): number {
     return this.#mean(readFraction, (system, quorum) => {
@@ -148,12 +148,16 @@ export class Strategy {
     return this.#memberLoad(member, meanFraction(this.#workloads(readFraction)));
   }
 
-  /** Picks a quorum to read with. @param random - uniform in [0, 1), such as `Math.random` */
+  /**
+   * Picks a quorum to read with.
+   *
+   * @param random - a source of uniform random numbers in [0, 1), such as `Math.random`
+   */
   pickRead(random: () => number): readonly NodeId[] {
     return pick(this.reads, random());
   }
 
-  /** Picks a quorum to write with. @param random - uniform in [0, 1) */
+  /** Picks a quorum to write with. @param random - a source of uniform random numbers in [0, 1) */
   pickWrite(random: () => number): readonly NodeId[] {
     return pick(this.writes, random());
   }

@@ -17,8 +17,8 @@ export interface UniformStrategyOptions extends MinimalQuorumsOptions {
  * Returns the strategy that picks each minimal quorum equally often. It is optimal if all members are alike, as in a
  * majority or a grid. For other systems, use `optimalStrategy`.
  *
- * @throws InvalidOptionError; {@link NoStrategyError} when no quorum is that resilient; QuorateError with code
- * `quorums-too-many`
+ * @throws InvalidOptionError; {@link NoStrategyError} if no quorum has the requested `resilience`; QuorateError with
+ * code `quorums-too-many` if there are too many quorums to list
  */
 export function uniformStrategy(options: UniformStrategyOptions): Strategy {
   const { system, members = {} } = checkOptionKeys('uniformStrategy', options, 'system members resilience limit');
