@@ -39,15 +39,18 @@ export interface ChannelDriverOptions<Message, Command, Output, Write, State> ex
 export interface NodeStatus {
   readonly id: NodeId;
   /**
-   * The error that stopped this node, such as a journal failure; open the node again. `null` while it runs or after
-   * `close`.
+   * The error that stopped this node, such as a journal failure. To recover, open the node again. `null` while the node
+   * runs or after `close`.
    */
   readonly failed: Error | null;
-  /** Whether the node takes part in the protocol. A new member does once enough other members know its journal. */
+  /**
+   * Whether the node takes part in the protocol. A new member takes part once enough other members know the identity of
+   * its journal.
+   */
   readonly admitted: boolean;
   /** Received messages that were malformed. */
   readonly malformed: number;
-  /** Messages that were dropped because too many waited for the disk. */
+  /** The number of messages dropped because too many messages were waiting for a write to the disk. */
   readonly droppedMessages: number;
 }
 
@@ -124,7 +127,7 @@ export class ChannelDriver<Message, Command, Output, Write, State> {
     return new Promise((resolve) => soon(this.#options.clock, resolve));
   }
 
-  /** @throws ClosedError once the node has stopped; after a failure the error gives the reason */
+  /** @throws ClosedError once the node has stopped; if a failure stopped the node, the error names that failure */
   requireOpen(): void {
     if (this.#over === null) return;
     const what = this.#failed === null ? 'the node' : `${this.#failed.message}. The node`;

@@ -33,7 +33,7 @@ export function checkpointUnderWay(journal: Journal, group: string): Promise<voi
 /** How much of a checkpoint is read from the journal at a time, in bytes, and worked on in one turn of the event loop. */
 const READ_BYTES = 64 * 1024;
 
-/** The bytes of a group's current checkpoint; ends early, with an error, when a newer one takes its place. */
+/** Yields the bytes of a group's current checkpoint. Throws if a newer checkpoint replaces it during the read. */
 export function checkpointChunks(journal: Journal, group: string): AsyncGenerator<Uint8Array> {
   return chunksOf((offset) => journal.readCheckpoint(group, offset, READ_BYTES));
 }

@@ -56,7 +56,8 @@ const ENVELOPE_BYTES = 4096;
 /**
  * The largest payload of a message on a channel, in bytes.
  *
- * @param to - the receivers, whose limits count while they are connected. Default: only the limit of this node counts
+ * @param to - the receivers. The size limit of each connected receiver applies too. Default: only the limit of this
+ * node applies
  */
 export function maxPayloadBytes(channel: Channel, to: readonly NodeId[] = []): number {
   let most = channel.supports.maxBytes;

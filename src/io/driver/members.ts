@@ -25,7 +25,7 @@ export function idsOf(...lists: readonly (readonly Member[])[]): NodeId[] {
   return [...new Set(lists.flat().map(({ id }) => id))].sort();
 }
 
-/** Whether two lists in order name the same members at the same addresses. */
+/** Whether two sorted lists name the same members at the same addresses. */
 export function sameMembers(a: readonly Member[], b: readonly Member[]): boolean {
   return a.length === b.length && a.every(({ id, address }, i) => id === b[i]!.id && address === b[i]!.address);
 }
@@ -48,7 +48,7 @@ export function parseMembers(value: unknown): Member[] | undefined {
  * Checks the founding members.
  *
  * @param self - this node, which must be one of them
- * @param transport - what is to reach them, if it is there already
+ * @param transport - the transport that must accept their addresses; `null` if it is not open yet
  * @throws InvalidOptionError
  */
 export function checkMembers(

@@ -4,7 +4,10 @@ import { isQuorateError, QuorateError } from '../../base/core/errors.js';
 
 export { tell };
 
-/** Emits that a node has failed. Without a listener `onError` gets the error, and without that it is uncaught. */
+/**
+ * Emits the error that stopped a node. If there is no listener, `onError` gets the error. If there is no `onError`
+ * either, the error becomes an uncaught exception.
+ */
 export function tellFailure(error: unknown, emit: () => boolean, onError?: (error: unknown) => void): void {
   tell(() => {
     if (emit()) return;

@@ -12,7 +12,7 @@ import { checkMembers, type Member } from './members.js';
 
 /** The options that the nodes of all protocols share. */
 export interface NodeOptions {
-  /** Carries messages; its id is the node's. Stays open when the node closes. */
+  /** Carries the node's messages. The node takes its id from the transport. Stays open when the node closes. */
   readonly transport: Transport;
   /** Stores the node's durable state. Stays open when the node closes. */
   readonly journal: Journal;

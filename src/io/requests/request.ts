@@ -32,19 +32,19 @@ export interface RequestsOptions extends LogOptions {
    * Called for each bug in a handler, such as throwing an error that is not a `QuorateError`. The requester gets the
    * code `internal`, without the error's message.
    *
-   * @defaultValue `log` gets it
+   * @defaultValue none: the error goes to `log`
    */
   readonly onError?: ((error: unknown, request: RequestContext) => void) | undefined;
   /**
    * How long to wait for an answer, in milliseconds, unless the request says otherwise.
    *
-   * @defaultValue 5000: longer than an election, so that a request survives one, and shorter than people wait
+   * @defaultValue 5000. That is longer than a leader election takes, and still short enough for a waiting user
    */
   readonly timeoutMs?: number;
   /**
    * How many outgoing requests may be pending.
    *
-   * @defaultValue 4096: keeps the memory of a stalled peer's requests small
+   * @defaultValue 4096. This limits the memory that requests to a stalled peer can use
    */
   readonly maxPending?: number;
   /** How many incoming requests may be served at a time. @defaultValue 4096 */
@@ -52,7 +52,7 @@ export interface RequestsOptions extends LogOptions {
   /**
    * How many requests of one peer may be served at a time.
    *
-   * @defaultValue half of `maxServing`, rounded up: one peer that floods this node leaves room for the others
+   * @defaultValue half of `maxServing`, rounded up, so that one peer that floods this node leaves room for the others
    */
   readonly maxServingPerPeer?: number;
   /**
@@ -69,7 +69,7 @@ const KEYS = 'clock handler onError log timeoutMs maxPending maxServing maxServi
 export interface RequestOptions {
   /** Stops waiting for the answer. The request may still take effect. */
   readonly signal?: AbortSignal | undefined;
-  /** How long to wait, in milliseconds. @defaultValue that of `openRequests` */
+  /** How long to wait, in milliseconds. @defaultValue the `timeoutMs` given to `openRequests` */
   readonly timeoutMs?: number;
 }
 
@@ -127,17 +127,19 @@ export interface Requests extends AsyncDisposable {
    * the answer; an error with outcome `failed` if the request certainly had no effect; an error with outcome `unknown`
    * if it may have had one.
    *
-   * @throws With outcome `failed`: `unreachable` (the peer is not connected), `not-served` (it has no handler yet),
-   * `too-large`, `overloaded` (`maxPending` requests wait, here or there, or too much waits to be sent), `closed`
-   * @throws With outcome `unknown`: `timeout`, `connection-lost`, `closed` while it waited, `internal` (the handler
-   * failed), `reply-dropped` (the peer could not send its answer)
+   * @throws With outcome `failed`: `unreachable` (the peer is not connected), `not-served` (the peer has no handler
+   * yet), `too-large`, `overloaded` (`maxPending` requests are pending, the peer is serving too many, or the send queue
+   * is full), `closed`
+   * @throws With outcome `unknown`: `timeout`, `connection-lost`, `closed` (closed while the request waited),
+   * `internal` (the handler failed), `reply-dropped` (the peer could not send its answer)
    * @throws RequestError with the code and outcome that the handler of the peer gave
-   * @throws The reason of the signal: a request that was sent may still take effect
+   * @throws `signal.reason` if the signal aborts. A request that was sent may still take effect
    */
   request(to: NodeId, body: unknown, options?: RequestOptions): Promise<unknown>;
   /**
    * Answers incoming requests with this handler from now on. Open the channel as soon as you have a transport, and call
-   * `serve` once your node runs. Earlier requests then fail at once with no effect, so callers can try another node.
+   * `serve` once your node runs. Requests that arrive before `serve` fail at once with no effect, so callers can try
+   * another node.
    */
   serve(handler: RequestHandler): void;
   /** Returns the current counters. */

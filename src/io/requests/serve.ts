@@ -17,7 +17,10 @@ export interface RequestContext {
   readonly run: number;
   /** The number of the request within the requester's run. A duplicate has the same number. */
   readonly id: number;
-  /** Aborts when nobody waits for the answer any more: the requester gave up or is gone, or this side closes. */
+  /**
+   * A signal that aborts when the answer is no longer needed: the requester stopped waiting or disconnected, or this
+   * side is closing.
+   */
   readonly signal: AbortSignal;
 }
 

@@ -39,7 +39,7 @@ export interface DatabaseOptions {
   readonly maxRetries?: number;
   /** @defaultValue `systemClock` */
   readonly clock?: Clock;
-  /** Random numbers for the jitter between retries. @defaultValue the platform's */
+  /** Random numbers for the jitter between retries. @defaultValue `systemRandom` */
   readonly random?: () => number;
 }
 
@@ -57,9 +57,17 @@ export interface TransactionBounds {
   readonly begin: (query: Query) => Promise<unknown>;
   /** Makes the transaction durable, as COMMIT does. */
   readonly end: (query: Query) => Promise<unknown>;
-  /** Rolls the transaction back. Also called if the database has already rolled back; it may fail in that case. */
+  /**
+   * Rolls the transaction back. Also called if the database has already rolled back; this function may fail in that
+   * case.
+   */
   readonly undo: (query: Query) => Promise<unknown>;
-  /** Whether the connection is closed afterwards; read when the transaction has ended. @defaultValue `false` */
+  /**
+   * Whether to close the connection after the transaction instead of reusing it. This field is read when the
+   * transaction has ended.
+   *
+   * @defaultValue `false`
+   */
   readonly closes?: boolean;
   /**
    * What happens if a statement of the work, such as COMMIT, ends the transaction. With `true` the work fails with
@@ -113,7 +121,8 @@ export class Database {
    * Statements run one after another. Once an error has ended the transaction, further statements are rejected, and
    * this call fails or retries even if `work` caught the error.
    *
-   * @param bounds - for a transaction that does not end by COMMIT, such as a prepared one
+   * @param bounds - how to begin and end the transaction. Pass it for a transaction that does not end with COMMIT, such
+   * as a prepared transaction
    * @throws what `work` throws
    * @throws QuorateError with code `commit-unknown` and outcome `unknown`: the connection ended before the answer to
    * COMMIT
@@ -146,13 +155,13 @@ export class Database {
   }
 
   /**
-   * Gives `work` a connection of its own, without a transaction. Where MariaDB or MySQL has `autocommit` off, its
-   * statements are committed when it returns, and rolled back when it throws.
+   * Gives `work` a connection of its own, without a transaction. If `autocommit` is off in MariaDB or MySQL, the
+   * statements are committed when `work` returns, and rolled back when `work` throws.
    *
    * @param work - runs statements with `query`; calling `discard` closes the connection afterwards instead of reusing
    * it
    * @throws what `work` throws
-   * @throws QuorateError with code `database-unavailable`, or `commit-unknown` as {@link transaction}
+   * @throws QuorateError with code `database-unavailable` or `commit-unknown`, in the same cases as {@link transaction}
    */
   connection<Result>(work: (query: Query, discard: () => void) => Promise<Result>): Promise<Result> {
     return this.#lend((connection) => {

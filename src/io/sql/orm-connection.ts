@@ -10,13 +10,13 @@ const guarded = new WeakMap<Statements, unknown>();
 
 /**
  * The driver's own connection of a transaction, for an ORM: a client of `pg`, a reserved connection of `postgres`, a
- * connection of `mysql2/promise` or `mariadb`, or the handle of SQLite. Its statements take turns with those of
- * `query`, and are refused once the transaction has ended. Its `release` does nothing. On a server, a transaction that
- * the ORM begins on it becomes a savepoint.
+ * connection of `mysql2/promise` or `mariadb`, or the handle of SQLite. Statements on this connection and those of
+ * `query` run one at a time, and are refused once the transaction has ended. Its `release` does nothing. Except in
+ * SQLite, a transaction that the ORM begins on this connection becomes a savepoint.
  *
- * @typeParam Connection - its type in the driver, such as `pg.PoolClient`; not checked
+ * @typeParam Connection - the driver's type for the connection, such as `pg.PoolClient`; not checked at run time
  * @param query - the `query` passed to a transaction, a step or an inbox, not a wrapper around it
- * @throws InvalidOptionError for another function, or if the `connect` of the `Database` gives no `driver`
+ * @throws InvalidOptionError if `query` is any other function, or if the `connect` of the `Database` gives no `driver`
  */
 export function connectionOf<Connection = unknown>(query: DriverQuery): Connection {
   const statements = statementsOf(query);

@@ -165,7 +165,7 @@ export class MemoryJournal implements Journal {
     this.#closed = true;
   }
 
-  /** Closes it: for `await using`. */
+  /** Closes the journal at the end of an `await using` block. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }

@@ -26,7 +26,8 @@ export interface MemoryNetworkOptions {
   /**
    * How many messages may be in flight from one node to another. Further messages are dropped and counted.
    *
-   * @defaultValue 65,536: far above what protocols keep in flight, and a bound on what a stalled test can pile up
+   * @defaultValue 65,536. That is far more than protocols keep in flight, but still limits the memory that a stalled
+   * test uses
    */
   readonly maxQueuedMessages?: number;
 }
@@ -44,7 +45,7 @@ export interface MemoryTransportOptions {
    * The features that this node announces to peers. For testing clusters with mixed versions. See `features` of
    * `PeerStatus`.
    *
-   * @defaultValue all that this version can do
+   * @defaultValue all features of this version of the library
    */
   readonly features?: readonly string[];
 }

@@ -17,8 +17,8 @@ export interface TcpTransport extends SecureTransport {
  * the program.
  *
  * @throws InvalidOptionError
- * @throws QuorateError with code `address-in-use` when another program listens there, `address-unavailable` when this
- * machine cannot listen there
+ * @throws QuorateError with code `address-in-use` when another program listens on the address, `address-unavailable`
+ * when this machine cannot listen there
  */
 export async function openTcpTransport(options: TcpTransportOptions): Promise<TcpTransport> {
   const checked = checkTcpOptions(options);

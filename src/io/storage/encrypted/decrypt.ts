@@ -28,7 +28,8 @@ export class Ciphers {
 /**
  * Decrypts the replay of a backup of an encrypted journal, for `seedNewCluster` of `quorate/raft`.
  *
- * @throws InvalidOptionError; when it is read, the errors of an `EncryptedJournal`
+ * @throws InvalidOptionError for invalid options. Reading the replay throws the same errors as reading an
+ * `EncryptedJournal`
  */
 export function decryptReplay(source: Pick<Journal, 'replay'>, options: EncryptionOptions): Pick<Journal, 'replay'> {
   const ciphers = new Ciphers('decryptReplay', options);

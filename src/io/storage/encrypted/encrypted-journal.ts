@@ -119,7 +119,7 @@ export class EncryptedJournal implements Journal {
     return this.#journal.close();
   }
 
-  /** Closes it: for `await using`. */
+  /** Closes the journal at the end of an `await using` block. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }

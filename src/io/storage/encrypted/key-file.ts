@@ -6,7 +6,8 @@ import { KEY_BYTES } from './keyring.js';
  * Reads keys from a text file: one per line, as 64 hexadecimal digits or in base64, newest first. Empty lines and lines
  * that begin with `#` are ignored.
  *
- * @throws (as rejections) InvalidOptionError naming the file and the line, never the key; what the file system throws
+ * @throws (as rejections) InvalidOptionError for invalid contents (the message names the file and the line, never the
+ * key); the error of the file system if the file cannot be read
  */
 export async function readKeyFile(path: string): Promise<Uint8Array[]> {
   const lines = (await readTextFile(path)).split(/\r\n|\r|\n/);

@@ -23,7 +23,7 @@ export interface DerivedKey {
 /**
  * The id of a key, as shown by errors and `keysInUse`: 8 hexadecimal digits that do not reveal the key.
  *
- * @throws InvalidOptionError when it is not 32 bytes long
+ * @throws InvalidOptionError if the key is not 32 bytes long
  */
 export function keyId(key: Uint8Array): string {
   return idOf(checkKey('key', key)).toString('hex');
@@ -37,7 +37,7 @@ export interface EncryptionOptions {
    * Whether to read unencrypted data too. Use it while you migrate an unencrypted journal. Anyone who can write to the
    * disk can then forge records.
    *
-   * @defaultValue `false`: such a record is an error
+   * @defaultValue `false`: reading unencrypted data is an error
    */
   readonly acceptPlain?: boolean;
 }
@@ -66,12 +66,16 @@ export class Keyring {
     return { head, key: this.find(purpose, head) };
   }
 
-  /** Whether a key of that name is here. */
+  /** Whether the keyring has the key that `head` names. */
   has(head: Uint8Array): boolean {
     return this.#keys.has(latin1(head.subarray(0, KEY_ID_BYTES)));
   }
 
-  /** The key that was derived with this head. @throws QuorateError with code `journal-key` when the user's key is not here */
+  /**
+   * Returns the derived key for the data that begins with `head`.
+   *
+   * @throws QuorateError with code `journal-key` if the keyring lacks the key that `head` names
+   */
   find(purpose: string, head: Uint8Array): Buffer {
     const name = purpose + latin1(head);
     const known = this.#derived.get(name);

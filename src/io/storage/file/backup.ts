@@ -25,7 +25,7 @@ const COPY_BYTES = 1024 * 1024;
  *
  * @param directory - the journal's directory
  * @param target - the backup's directory; must not exist or be empty, and its parent must exist
- * @returns what the backup holds
+ * @returns a summary of the contents of the backup
  * @throws (as rejections) JournalError: what {@link inspectFileJournal} throws for a damaged journal;
  * `journal-directory`, `journal-full`, `journal-permission` or `journal-failed` when the target cannot be written
  */
@@ -126,8 +126,8 @@ export interface JournalBackup extends AsyncDisposable {
 /**
  * Verifies the segments of a backup and opens it for reading.
  *
- * @throws (as rejections) what {@link inspectFileJournal} throws; JournalError `journal-directory` when it is not a
- * backup
+ * @throws (as rejections) what {@link inspectFileJournal} throws; JournalError `journal-directory` if the directory is
+ * not a backup
  */
 export async function openJournalBackup(directory: string): Promise<JournalBackup> {
   const path = checkDirectory('directory', directory);

@@ -10,11 +10,11 @@ import { reasonOf } from '../../../base/core/reason.js';
  * - `journal-mismatch`: the directory belongs to another cluster or node, or to a newer version of this library
  * - `journal-backup`: the directory is a backup, on which no member may be started
  * - `journal-directory`: the directory cannot be used (missing parent, not a directory, a path that is too long)
- * - `journal-permission`: the system does not permit it: mode bits, attributes, a read-only file system
+ * - `journal-permission`: access is denied by file permissions, file attributes or a read-only file system
  * - `journal-full`: no space or no quota is left
  * - `journal-failed`: a write or fsync failed for another reason
  * - `journal-stalled`: the disk did not answer within the time that `close` waits
- * - `journal-read`: a read failed; the journal goes on
+ * - `journal-read`: a read failed; the journal stays usable
  *
  * After a failed write, whatever its code, the journal rejects all calls until you open it again.
  */

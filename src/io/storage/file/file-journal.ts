@@ -72,10 +72,11 @@ export class FileJournal implements Journal {
    * Appends records, and resolves when they are durable. Calls made in one event loop turn, or while the disk is busy,
    * share one write and one fsync, for up to 2 MiB of records.
    *
-   * @throws (as rejections) InvalidOptionError; OverloadedError when more than `maxQueuedBytes` of a group would wait,
-   * and for the group's later appends in the same turn; JournalError: `journal-full`, `journal-permission`,
-   * `journal-missing-file` or `journal-failed` when the disk refused, `journal-stalled` when it hung and the journal
-   * was closed; with outcome `unknown` for appends in progress, and `failed` for appends not yet started
+   * @throws (as rejections) InvalidOptionError; OverloadedError if a group would have more than `maxQueuedBytes`
+   * waiting for the disk, and then also for the group's later appends in the same event loop turn; JournalError with
+   * code `journal-full`, `journal-permission`, `journal-missing-file` or `journal-failed` if the write failed, or
+   * `journal-stalled` if the journal was closed while the disk hung. The outcome of a JournalError is `unknown` for
+   * appends in progress, and `failed` for appends not yet started
    */
   append(records: readonly JournalRecord[]): Promise<void> {
     try {
@@ -144,20 +145,21 @@ export class FileJournal implements Journal {
   }
 
   /**
-   * Waits for appends in progress and unlocks the directory. Checkpoints that still wait for their source reject with
-   * ClosedError.
+   * Waits for appends in progress and unlocks the directory. Checkpoints that still wait for data from `chunks` reject
+   * with ClosedError.
    *
    * If the disk hangs, this call and the appends in progress reject after `closeTimeoutMs`. The directory then stays
    * locked until the disk answers or the process ends, because a late write could damage a journal opened there.
    *
-   * @throws (as a rejection) JournalError `journal-stalled` with outcome `unknown`
+   * @throws (as a rejection) JournalError `journal-stalled`, with outcome `unknown`, if the disk does not answer within
+   * `closeTimeoutMs`
    */
   close(): Promise<void> {
     this.#closing ??= this.#close();
     return this.#closing;
   }
 
-  /** Closes it: for `await using`. */
+  /** Closes the journal at the end of an `await using` block. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }

@@ -41,8 +41,8 @@ export interface JournalGroupReport {
  * Reads and verifies a whole journal or backup without changing it. It also works while another process has the journal
  * open, and then reports the state at one moment. O(bytes of the files).
  *
- * @throws (as rejections) JournalError: `journal-corrupt` or `journal-missing-file` when it is damaged,
- * `journal-directory` when no journal is there, and what opening a journal throws
+ * @throws (as rejections) JournalError: `journal-corrupt` or `journal-missing-file` if the journal is damaged,
+ * `journal-directory` if the directory holds no journal, or another code of `openFileJournal`
  */
 export async function inspectFileJournal(directory: string): Promise<JournalReport> {
   return withFrozenJournal(checkDirectory('directory', directory), report);

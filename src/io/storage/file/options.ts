@@ -13,32 +13,39 @@ import { MAX_DATA_BYTES } from './record-format.js';
 export interface FileJournalOptions {
   /** A directory used only by this journal. Created when missing; its parent must exist. */
   readonly directory: string;
-  /** The name of the cluster, 1 to 128 printable ASCII characters. Stored, and compared at each opening. */
+  /**
+   * The name of the cluster, 1 to 128 printable ASCII characters. The journal stores the name, and refuses to open
+   * later with a different one.
+   */
   readonly cluster: string;
-  /** The node whose journal it is. Stored, and compared at each opening. */
+  /**
+   * The id of the node that owns the journal. The journal stores the id, and refuses to open later with a different
+   * one.
+   */
   readonly node: NodeId;
   /**
    * The size in bytes at which a new segment file is started. Space is freed in whole segments: smaller ones free it
    * sooner, larger ones need fewer open files.
    *
-   * @defaultValue 16 MiB: a hundred open files for 1.6 GB, and creating one costs little beside filling it
+   * @defaultValue 16 MiB. A journal of 1.6 GB then has a hundred open files, and creating a segment costs little
+   * compared with filling it
    */
   readonly segmentBytes?: number;
   /**
    * How many bytes of records may wait for the disk, per group. Further appends are rejected with `overloaded`. A busy
    * group does not block other groups, so total memory can reach this limit times the number of groups.
    *
-   * @defaultValue 32 MiB: a tenth of a second of a fast disk, and twice what a leader of Raft or Multi-Paxos queues at
-   * most
+   * @defaultValue 32 MiB. A fast disk writes that in a tenth of a second, and a Raft or Multi-Paxos leader queues at
+   * most half as much
    */
   readonly maxQueuedBytes?: number;
   /**
    * How long `close` waits for a disk that does not answer, in milliseconds.
    *
-   * @defaultValue 10,000: enough for a slow disk, and less than a supervisor waits before it kills a process
+   * @defaultValue 10,000. That is enough for a slow disk, and less than a supervisor waits before it kills a process
    */
   readonly closeTimeoutMs?: number;
-  /** The clock for `closeTimeoutMs`. For tests. @defaultValue that of the system */
+  /** The clock for `closeTimeoutMs`. For tests. @defaultValue `systemClock` */
   readonly clock?: Clock;
   /** The file system to use. For tests. @defaultValue the file system of the machine */
   readonly fileLayer?: FileLayer;

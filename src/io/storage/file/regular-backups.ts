@@ -29,23 +29,27 @@ export interface RegularBackupsOptions extends ReportOptions {
   /**
    * How many backups to keep; older ones are removed after a new one is complete and checked.
    *
-   * @defaultValue 7: a week of daily ones
+   * @defaultValue 7, which covers a week if there is one backup a day
    */
   readonly keep?: number;
   /**
    * Checks each new backup. If it throws, the backup is removed. `checkSeed` of `quorate/raft` tests whether a new
    * cluster can start from the backup.
    *
-   * @defaultValue none: the copy was read back and compared with the journal
+   * @defaultValue none. Each backup is still read back and compared with the journal
    */
   readonly check?: (backup: JournalBackup) => Promise<unknown>;
   /** Called for each backup that is complete and checked. */
   readonly onBackup?: (report: JournalReport) => void;
-  /** Gets the error of each failed backup. If it throws, the backups end. @defaultValue `onError` or `log` gets it */
+  /**
+   * Gets the error of each failed backup. If it throws, no more backups are made.
+   *
+   * @defaultValue none: the error goes to `onError` or `log`
+   */
   readonly onFailure?: (error: unknown) => void;
-  /** Stops the backups. A backup in progress is completed. */
+  /** A signal that stops the backups. A backup in progress is completed. */
   readonly signal: AbortSignal;
-  /** @defaultValue that of the system */
+  /** @defaultValue `systemClock` */
   readonly clock?: Clock;
 }
 

@@ -19,8 +19,9 @@ interface ReplayOptions {
 }
 
 /**
- * Streams what is durable when it begins. Appends and checkpoints meanwhile do not show, and files that they supersede
- * stay readable until the end. One generator and not several nested ones: each level costs microseconds a record.
+ * Streams the data that is durable when the replay begins. Later appends and checkpoints are not included, and files
+ * that they replace stay readable until the replay ends. It is a single generator, because each nested generator would
+ * cost microseconds per record.
  */
 export async function* replay(store: Store, options: ReplayOptions = {}): AsyncGenerator<ReplayItem, void, void> {
   options.refuse?.();

@@ -18,28 +18,36 @@ export interface Destination {
 
 /** Options of {@link createTransport}. */
 export interface CustomTransportOptions extends ReportOptions {
-  /** The node at this end. */
+  /** The id of this node. */
   readonly id: NodeId;
   /**
    * Delivers a packet to `receive` on another node. It may lose, duplicate or reorder packets, but must not change
    * them. If it returns a promise, the packet counts as queued until that settles, so give it a timeout. Its errors
-   * show in `status()`. The first failure in a row also goes to `onError` or `log`, unless it is a temporary network
-   * error.
+   * show in `status()`. The first of several consecutive failures also goes to `onError` or `log`, unless it is a
+   * temporary network error.
    */
   readonly send: (packet: Uint8Array<ArrayBuffer>, to: Destination) => unknown;
   /** Where others reach this node, in any form that `send` understands. @defaultValue none: `send` finds nodes by their ids */
   readonly address?: string;
-  /** The addresses of other nodes. Cluster nodes add those of their members. @defaultValue none */
+  /**
+   * The addresses of other nodes. A cluster node that uses this transport adds its members' addresses itself.
+   *
+   * @defaultValue none
+   */
   readonly addresses?: Readonly<Record<NodeId, string>>;
-  /** Called when the transport closes, to release whatever carries the packets. @defaultValue nothing */
+  /** Called when the transport closes, to release whatever carries the packets. @defaultValue none */
   readonly close?: () => unknown;
-  /** The largest message, in bytes; a packet has up to 600 more. @defaultValue 8 MiB */
+  /** The largest message, in bytes; a packet is up to 600 bytes larger than its message. @defaultValue 8 MiB */
   readonly maxMessageBytes?: number;
-  /** How much may be queued for each peer, in bytes; a packet counts at least 4 KiB. @defaultValue 16 MiB */
+  /** How much may be queued for each peer, in bytes; each packet counts as at least 4 KiB. @defaultValue 16 MiB */
   readonly maxQueuedBytes?: number;
   /** Turns messages into bytes. @defaultValue `messagePackCodec()` */
   readonly codec?: Codec;
-  /** Codecs for individual channels, by channel name, where `codec` is too slow. @defaultValue none */
+  /**
+   * Codecs for individual channels, by channel name. Use them for channels on which `codec` is too slow.
+   *
+   * @defaultValue none
+   */
   readonly codecs?: Readonly<Record<string, Codec>>;
 }
 

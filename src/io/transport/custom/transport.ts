@@ -25,7 +25,7 @@ export interface CustomTransport extends Transport {
   /**
    * Takes a packet that has arrived, and copies it. Damaged ones, and those for other nodes, are dropped and counted in `status().refused`.
    *
-   * @throws InvalidOptionError when it is not a `Uint8Array`
+   * @throws InvalidOptionError if the packet is not a `Uint8Array`
    */
   receive(packet: Uint8Array): void;
 }

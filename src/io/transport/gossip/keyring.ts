@@ -20,10 +20,10 @@ export interface KeyStatus {
   readonly isPrimary: boolean;
 }
 
-/** A key that can be used. */
+/** A key of the keyring, ready for use. */
 export interface Key {
   readonly id: string;
-  /** 32 bytes, from which the keys of single senders are derived. */
+  /** 32 bytes, from which a separate key is derived for each sender. */
   readonly material: Uint8Array;
 }
 
@@ -40,8 +40,8 @@ export interface Keyring {
   /**
    * Accepts one more key. Adding a key twice is harmless.
    *
-   * @returns its id
-   * @throws InvalidOptionError when it is shorter than 16 bytes, OverloadedError when there are 8 keys already
+   * @returns the id of the key
+   * @throws InvalidOptionError if the key is shorter than 16 bytes; OverloadedError if there are 8 keys already
    */
   add(secret: Secret): string;
   /**
@@ -53,7 +53,7 @@ export interface Keyring {
   /**
    * Stops accepting this key. An unknown id is ignored.
    *
-   * @throws InvalidOptionError when it is the one that encrypts
+   * @throws InvalidOptionError if this node encrypts with that key
    */
   remove(id: string): void;
 }

@@ -18,9 +18,9 @@ import { SEAL_BYTES } from './seal.js';
 export interface GossipTransportOptions extends Omit<UdpTransportOptions, 'secret' | 'maxQueuedBytes'> {
   /**
    * A secret shared by all nodes: at least 16 bytes (a string counts as UTF-8); 32 random bytes are best. All traffic
-   * is then encrypted and authenticated with AES-256-GCM. In a list of up to eight, the first encrypts and all are
-   * accepted. See `Keyring` to rotate it while nodes run. A leading byte-order mark and a trailing line break are
-   * ignored.
+   * is then encrypted and authenticated with AES-256-GCM. You can pass a list of up to eight secrets: the node encrypts
+   * with the first and accepts all. See `Keyring` to rotate the secret while nodes run. A leading byte-order mark and a
+   * trailing line break are ignored.
    *
    * @defaultValue none: anyone who can reach the port can read everything and claim to be any node
    */
@@ -35,19 +35,19 @@ export interface GossipTransportOptions extends Omit<UdpTransportOptions, 'secre
    * How many connections may be open at once, counted separately for outgoing and incoming ones. At the limit, a new
    * connection replaces one with nothing pending.
    *
-   * @defaultValue 256: a member of a large group has a few at a time
+   * @defaultValue 256. A member of a large group has only a few connections at a time
    */
   readonly maxConnections?: number;
   /**
    * How long a connection may be idle before it is closed, in milliseconds.
    *
-   * @defaultValue 5000: long enough for a question and its answer
+   * @defaultValue 5000, which is long enough for a request and its answer
    */
   readonly idleTimeoutMs?: number;
   /**
-   * How long a connection may take to be made, in milliseconds.
+   * How long it may take to open a connection, in milliseconds.
    *
-   * @defaultValue 5000: TCP tries again after one second and after three
+   * @defaultValue 5000. That leaves time for TCP to retry, which it does after one second and after three seconds
    */
   readonly handshakeTimeoutMs?: number;
 }

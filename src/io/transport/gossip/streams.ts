@@ -50,7 +50,7 @@ export class Streams {
   readonly #strangers = new Set<PacketSocket>();
   #acceptedCount = 0;
 
-  /** @param server - listens already, with `allowHalfOpen` */
+  /** @param server - a server that is already listening, created with `allowHalfOpen` */
   constructor(server: Server, limits: StreamLimits, refused: Counters, user: StreamsUser) {
     this.#server = server;
     this.#limits = limits;

@@ -29,7 +29,7 @@ export interface GossipTransport extends Transport {
    * `signal`.
    *
    * @throws InvalidOptionError when the address is wrong; QuorateError with code `same-id` when another process there
-   * has the id of this node; {@link ClosedError}; the reason of the signal
+   * has the id of this node; {@link ClosedError} if the transport is closed; `signal.reason` if the signal aborts
    */
   identify(address: string, options?: { readonly signal?: AbortSignal }): Promise<NodeId>;
 }

@@ -8,8 +8,8 @@ export interface Parcel {
 }
 
 /**
- * Messages on their way from one node to another. All that wait arrive together: in the next microtask, or after the
- * latency, timed by one timer.
+ * Messages on their way from one node to another. All waiting messages arrive together: in the next microtask, or after
+ * the latency, timed by one timer.
  */
 export class Outbox {
   readonly #network: MemoryNetworkCore;
@@ -34,7 +34,7 @@ export class Outbox {
     return bytes;
   }
 
-  /** Returns false when too many are on their way. */
+  /** Queues a message. Returns false if too many messages are in flight. */
   add(parcel: Parcel): boolean {
     const { latencyMs, clock, maxQueuedMessages } = this.#network;
     if (this.#waiting.length - this.#arrived >= maxQueuedMessages) return false;
@@ -43,7 +43,7 @@ export class Outbox {
     return true;
   }
 
-  /** Loses all that is on its way. */
+  /** Drops all messages in flight. */
   clear(): void {
     this.#waiting = [];
     this.#arrived = 0;

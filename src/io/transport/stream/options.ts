@@ -26,31 +26,36 @@ export interface StreamTransportOptions extends ReportOptions {
   readonly incarnation?: string;
   /** Turns messages into bytes. Both sides must use the same. @defaultValue `messagePackCodec()` */
   readonly codec?: Codec;
-  /** Codecs for individual channels, by channel name, where `codec` is too slow. @defaultValue none */
+  /**
+   * Codecs for individual channels, by channel name. Use them for channels on which `codec` is too slow.
+   *
+   * @defaultValue none
+   */
   readonly codecs?: Readonly<Record<string, Codec>>;
   /**
-   * The largest frame accepted and sent, in bytes; a message may be one byte shorter.
+   * The largest frame accepted and sent, in bytes; the largest message is one byte smaller than this.
    *
-   * @defaultValue 8 MiB: room for large batches, little enough to gather in memory for each connection
+   * @defaultValue 8 MiB. That fits large batches, and is small enough to buffer for each connection
    */
   readonly maxFrameBytes?: number;
   /**
-   * How many bytes may wait for one peer. Beyond it messages are dropped and counted.
+   * How many bytes may wait for one peer. Further messages are dropped and counted.
    *
-   * @defaultValue 16 MiB: two frames of the largest size, about a tenth of a second of a fast network
+   * @defaultValue 16 MiB or twice `maxFrameBytes`, whichever is larger. A fast network sends 16 MiB in about a tenth of
+   * a second
    */
   readonly maxQueuedBytes?: number;
   /**
-   * How many incoming connections may be open at once. At the limit, a new one replaces the oldest that has not sent
-   * its hello yet. Outgoing connections do not count: there is one per address.
+   * How many incoming connections may be open at once. At the limit, a new one replaces the oldest connection that has
+   * not sent its first handshake message yet. Outgoing connections do not count: there is one per address.
    *
    * @defaultValue 1024: below the usual limit on open files
    */
   readonly maxConnections?: number;
   /**
-   * How long connecting and the hello may take, in milliseconds.
+   * How long connecting and the handshake may take, in milliseconds.
    *
-   * @defaultValue 2000: one lost packet is sent again after one second
+   * @defaultValue 2000. That allows for one lost packet, which TCP sends again after one second
    */
   readonly handshakeTimeoutMs?: number;
   /**
@@ -59,34 +64,34 @@ export interface StreamTransportOptions extends ReportOptions {
    * connection is tried, so that the peer is found as soon as the network recovers. A peer that was only busy keeps the
    * old connection.
    *
-   * @defaultValue 5000: longer than programs usually block
+   * @defaultValue 5000, which is longer than a program usually blocks its event loop
    */
   readonly silenceTimeoutMs?: number;
   /**
    * How often to ping the peers that this node has dialed, in milliseconds; 0 for never. Pings of a few bytes keep
    * proxies from closing idle connections, and detect lost connections so that they are reopened.
    *
-   * @defaultValue 25,000 over WebSockets: proxies usually wait for 30 s or longer. 0 over TCP, where the operating
-   * system probes (`keepAliveMs`)
+   * @defaultValue 25,000 over WebSockets, because proxies usually allow 30 s or more of idle time. 0 over TCP, where
+   * the operating system probes idle connections (see `keepAliveMs`)
    */
   readonly pingIntervalMs?: number;
   /**
    * The longest wait after the first failed dial, in milliseconds. It doubles with each failure, and jitter takes off
    * up to half.
    *
-   * @defaultValue 50: clients that fail over wait for it
+   * @defaultValue 50. It is short because clients wait this long during a failover
    */
   readonly reconnectMinMs?: number;
   /**
    * The longest wait between dials, in milliseconds. If an attempt takes longer than this, the next one starts at once.
    *
-   * @defaultValue 1000: a node that comes back is found within a second
+   * @defaultValue 1000, so that a node that comes back is found within a second
    */
   readonly reconnectMaxMs?: number;
   /**
    * How long `close` tries to send what is queued, in milliseconds.
    *
-   * @defaultValue 200: enough for a peer that reads, and a short delay if the peer does not read
+   * @defaultValue 200. That is enough if the peer is reading, and delays `close` only briefly if it is not
    */
   readonly closeGraceMs?: number;
   /**
@@ -94,9 +99,9 @@ export interface StreamTransportOptions extends ReportOptions {
    * connection prove that they have it, by HMAC over fresh nonces; the secret is never sent. A node with a secret and a
    * node without one refuse each other.
    *
-   * It does not protect messages after the handshake: use TLS against attackers who can change network traffic. In a
-   * list of up to four, the first signs and all are accepted, so you can rotate the secret node by node. A leading
-   * byte-order mark and a trailing line break are ignored.
+   * It does not protect messages after the handshake: use TLS against attackers who can change network traffic. You can
+   * pass a list of up to four secrets: the node signs with the first and accepts all, so you can rotate the secret node
+   * by node. A leading byte-order mark and a trailing line break are ignored.
    *
    * @defaultValue none: anyone who can reach the port is trusted, unless TLS checks certificates
    */
@@ -105,8 +110,8 @@ export interface StreamTransportOptions extends ReportOptions {
    * Called for refused connections and failed dials, once per reason and peer until that peer connects. Use it only for
    * logging; `status().refused` counts every refusal.
    *
-   * @defaultValue a misconfigured peer is reported to `onError` or `log`. Peers that are down, and unknown callers,
-   * show only in `log`, at the level `debug`
+   * @defaultValue none: a misconfigured peer is reported to `onError` or `log`. Peers that are down, and unknown
+   * callers, show only in `log`, at the level `debug`
    */
   readonly onConnectionProblem?: (error: QuorateError) => void;
   /** @deprecated The former name of `onConnectionProblem`. */

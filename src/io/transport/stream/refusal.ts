@@ -40,7 +40,7 @@ export class ConnectionRefusedError extends QuorateError {
   }
 
   readonly reason: RefusalReason;
-  /** What is wrong, in words. */
+  /** A description of the problem, for people to read. */
   readonly detail: string;
 
   constructor(reason: RefusalReason, remote: string, detail: string, cause?: unknown) {

@@ -10,7 +10,7 @@ export interface SecureTransport extends StreamTransport {
    * Uses new certificates for future connections. Open connections and `clientCertificates` do not change. If it
    * throws, the old certificates stay in use.
    *
-   * @throws InvalidOptionError also when the transport was opened without `tls`
+   * @throws InvalidOptionError if the new settings are invalid, or if the transport was opened without `tls`
    */
   renewTls(tls: TlsOptions): void;
 }

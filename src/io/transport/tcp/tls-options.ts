@@ -33,7 +33,7 @@ export interface TlsOptions {
    * side is authenticated, so set a `secret` or accept any caller; a client then needs no `cert` and `key`. All nodes
    * must use the same value.
    *
-   * @defaultValue true: in a cluster nobody is anonymous
+   * @defaultValue `true`: both sides of each connection are authenticated
    */
   readonly clientCertificates?: boolean;
 }

@@ -20,33 +20,38 @@ export interface UdpTransportOptions extends ReportOptions {
   readonly cluster: string;
   /**
    * Where to receive: `host` is the interface, which should be an address that others can send to, and port 0 takes a
-   * free port. The socket reaches peers of the same version of IP; only `::` reaches both. What `localhost` is depends on the
-   * machine.
+   * free port. The socket reaches peers of the same version of IP; only `::` reaches both. Whether `localhost` means
+   * IPv4 or IPv6 depends on the machine.
    */
   readonly listen: HostPort;
   /**
-   * Where others are reached, as `host:port`, an IPv6 host in brackets. An entry for this node is ignored. Names are
-   * looked up, see `resolveEveryMs`.
+   * Where others are reached, as `host:port`, an IPv6 host in brackets. An entry for this node is ignored. Host names
+   * are resolved; see `resolveEveryMs`.
    */
   readonly addresses?: Readonly<Record<NodeId, string>>;
   /**
    * A secret shared by all nodes of the cluster: at least 16 bytes (a string counts as UTF-8); 32 random bytes are
    * best. Each datagram then carries a 16-byte HMAC-SHA256 tag, which costs a few microseconds. Datagrams without a
-   * valid tag are refused. In a list of up to four, the first signs and all are accepted, so you can rotate the secret
-   * node by node. A leading byte-order mark and a trailing line break are ignored.
+   * valid tag are refused. You can pass a list of up to four secrets: the node signs with the first and accepts all, so
+   * you can rotate the secret node by node. A leading byte-order mark and a trailing line break are ignored.
    *
    * @defaultValue none: anyone who can reach the port can claim to be any node
    */
   readonly secret?: string | Uint8Array | readonly (string | Uint8Array)[];
   /** Turns messages into bytes. Both sides must use the same. @defaultValue `messagePackCodec()` */
   readonly codec?: Codec;
-  /** Codecs for individual channels, by channel name, where `codec` is too slow. @defaultValue none */
+  /**
+   * Codecs for individual channels, by channel name. Use them for channels on which `codec` is too slow.
+   *
+   * @defaultValue none
+   */
   readonly codecs?: Readonly<Record<string, Codec>>;
   /**
-   * The largest datagram sent and accepted, in bytes, names and tag included; at most 65,507. The same on all nodes.
+   * The largest datagram sent and accepted, in bytes, including the names in its header and the authentication tag; at
+   * most 65,507. Use the same value on all nodes.
    *
-   * @defaultValue 1200: fits every network path. IPv6 guarantees 1280 bytes, of which headers take 48 and tunnels some
-   * more (QUIC also starts at 1200: RFC 9000, section 14). A larger datagram may be fragmented, and is lost if any
+   * @defaultValue 1200, which fits every network path. IPv6 guarantees 1280 bytes, of which headers take 48 and tunnels
+   * some more (QUIC also starts at 1200: RFC 9000, section 14). A larger datagram may be fragmented, and is lost if any
    * fragment is lost
    */
   readonly maxDatagramBytes?: number;
@@ -54,38 +59,43 @@ export interface UdpTransportOptions extends ReportOptions {
    * How many bytes may wait to be sent, for all peers together. Further messages are dropped and counted. Messages sent
    * in one event loop turn count until the next turn.
    *
-   * @defaultValue 1 MiB: above what sockets buffer by default, so that a burst which could be sent is not dropped here
+   * @defaultValue 1 MiB. That is more than a socket's default buffer, so the transport does not drop a burst that the
+   * socket could take
    */
   readonly maxQueuedBytes?: number;
   /**
    * How many peers without a configured address are remembered by the source of their datagrams. At the limit, the peer
    * that has been silent longest is forgotten until it sends again.
    *
-   * @defaultValue 1024: some hundred KiB
+   * @defaultValue 1024. That many peers take a few hundred KiB of memory
    */
   readonly maxLearnedPeers?: number;
   /**
    * The size of the socket's receive buffer, in bytes. Datagrams that do not fit are lost without being counted. The
    * operating system may limit the size.
    *
-   * @defaultValue that of the system
+   * @defaultValue the operating system's default
    */
   readonly receiveBufferBytes?: number;
   /**
    * How long a resolved host name is cached, in milliseconds. Lookups happen when an address is set and when a message
    * is sent, one at a time per peer.
    *
-   * @defaultValue 30,000: a node that moved is found within half a minute
+   * @defaultValue 30,000, so that a node that moved is found within half a minute
    */
   readonly resolveEveryMs?: number;
   /**
    * How long after its last datagram a peer counts as connected in `status()`, in milliseconds. It affects nothing
    * else; use heartbeats to detect failures.
    *
-   * @defaultValue 10,000: ten heartbeats of a second
+   * @defaultValue 10,000, which covers ten heartbeats at one per second
    */
   readonly heardWithinMs?: number;
-  /** Gets each failed lookup of an address. @defaultValue `onError` or `log` gets the first of each series */
+  /**
+   * Gets each failed lookup of an address.
+   *
+   * @defaultValue none: the first of several consecutive failures goes to `onError` or `log`
+   */
   readonly onLookupFailed?: (error: QuorateError) => void;
 }
 

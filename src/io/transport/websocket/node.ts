@@ -5,12 +5,13 @@ import { checkWebSocketOptions, type WebSocketNodeTransportOptions } from './nod
 import { WebSocketNode, type WebSocketTransport } from './node/transport.js';
 
 /**
- * Opens a transport: listens, unless it is a client, and begins to dial the peers that have an address, a URL
- * `ws://host:port/path` or `wss://...`. Resolves as soon as it listens; see `connected` to wait for a peer.
+ * Opens a WebSocket transport. It listens, unless it is a client, and starts connecting to the peers that have an
+ * address: a URL `ws://host:port/path` or `wss://...`. Resolves as soon as it listens; see `connected` to wait for a
+ * peer.
  *
  * @throws InvalidOptionError
  * @throws QuorateError with code `missing-package` when `ws` is not installed, `address-in-use` when another program
- * listens there, `address-unavailable` when this machine cannot listen there
+ * listens on the address, `address-unavailable` when this machine cannot listen there
  */
 export async function openWebSocketTransport(options: WebSocketNodeTransportOptions): Promise<WebSocketTransport> {
   const checked = checkWebSocketOptions(options);

@@ -16,9 +16,12 @@ export interface MessagePortLike {
   addEventListener?(event: string, listener: (event: unknown) => void): void;
   /** Undoes `addEventListener`. */
   removeEventListener?(event: string, listener: (event: unknown) => void): void;
-  /** Starts delivery, for ports where adding a listener does not. */
+  /** Starts the delivery of messages. Some ports do not start it when a listener is added. */
   start?(): void;
-  /** Closes a `MessagePort`. The transport does not call it where it would end a worker. */
+  /**
+   * Closes a `MessagePort`. The transport does not call it on a worker's global scope, because that would end the
+   * worker.
+   */
   close?(): void;
 }
 

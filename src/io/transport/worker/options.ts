@@ -18,22 +18,26 @@ export interface PortTransportOptions extends ReportOptions {
   readonly ports?: Readonly<Record<NodeId, MessagePortLike>>;
   /** Turns messages into bytes. Both sides must use the same. @defaultValue `messagePackCodec()` */
   readonly codec?: Codec;
-  /** Codecs for individual channels, by channel name, where `codec` is too slow. @defaultValue none */
+  /**
+   * Codecs for individual channels, by channel name. Use them for channels on which `codec` is too slow.
+   *
+   * @defaultValue none
+   */
   readonly codecs?: Readonly<Record<string, Codec>>;
   /**
    * The largest message accepted and sent, encoded, in bytes.
    *
-   * @defaultValue 8 MiB: as over TCP, so that a protocol has the same room
+   * @defaultValue 8 MiB, as in the TCP transport
    */
   readonly maxMessageBytes?: number;
   /**
    * How many bytes may be queued for one peer, in the transport and in the port together. Further messages are dropped
    * and counted. A port by itself has no limit.
    *
-   * @defaultValue 16 MiB, or twice `maxMessageBytes`: as over TCP
+   * @defaultValue 16 MiB or twice `maxMessageBytes`, whichever is larger
    */
   readonly maxQueuedBytes?: number;
-  /** Called for each refused port. Use it only for logging. @defaultValue `onError` or `log` gets it */
+  /** Called for each refused port. Use it only for logging. @defaultValue none: the error goes to `onError` or `log` */
   readonly onConnectionProblem?: (error: QuorateError) => void;
   /** @deprecated The former name of `onConnectionProblem`. */
   readonly onRefused?: (error: QuorateError) => void;

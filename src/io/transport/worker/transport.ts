@@ -29,7 +29,7 @@ export interface PortTransport extends Transport {
   /**
    * Resolves once the peer is connected, or immediately if it already is. It also waits for a peer that has no port.
    *
-   * @throws ClosedError when the transport is closed first; the reason of the signal when that aborts first
+   * @throws ClosedError if the transport closes before the peer connects; `signal.reason` if the signal aborts first
    */
   connected(id: NodeId, options?: { readonly signal?: AbortSignal }): Promise<void>;
 }

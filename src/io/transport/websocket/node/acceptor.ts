@@ -44,7 +44,7 @@ export class Acceptor {
   /**
    * Listens on its own port, or on the user's server.
    *
-   * @throws QuorateError when the port cannot be had
+   * @throws QuorateError if it cannot listen on the port
    */
   static async open(options: CheckedWebSocketOptions, ws: Ws): Promise<Acceptor | null> {
     const where = options.listen;
@@ -55,7 +55,7 @@ export class Acceptor {
     return acceptor;
   }
 
-  /** The URL that others dial; `null` while a server that was given does not listen. */
+  /** The URL that others dial; `null` while the user's server is not listening. */
   get address(): string | null {
     const bound = this.#server.address();
     if (bound === null || typeof bound === 'string') return null;

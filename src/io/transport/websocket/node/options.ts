@@ -35,7 +35,7 @@ export interface WebSocketNodeTransportOptions extends WebSocketTransportOptions
    * `capacitor://localhost`, or `null` for pages without one. `*` stands for all. Clients other than browsers send no
    * origin and are not checked.
    *
-   * @defaultValue none: otherwise any page opened on this network could connect to this node
+   * @defaultValue none: all web pages are refused. With `*`, any page opened on this network can connect to this node
    */
   readonly origins?: readonly string[];
   /**
@@ -47,7 +47,11 @@ export interface WebSocketNodeTransportOptions extends WebSocketTransportOptions
    * authority and match the host name
    */
   readonly tls?: TlsOptions;
-  /** As for TCP: how long a connection may be silent before the system probes it, in milliseconds. @defaultValue 10,000 */
+  /**
+   * How long a connection may be idle before the operating system probes it (TCP keep-alive), in milliseconds.
+   *
+   * @defaultValue 10,000
+   */
   readonly keepAliveMs?: number;
   /**
    * The `WebSocket` class to connect with, instead of that of the package `ws`. Cannot be combined with `tls`.

@@ -17,8 +17,8 @@ export interface WebSocketTransport extends SecureTransport {
    * If the transport listens on your own server, call `server.setSecureContext({ cert, key, ca })` instead. Such a
    * transport keeps its certificates for outgoing connections until it is closed.
    *
-   * @throws InvalidOptionError also when the transport was opened without `tls`
-   * @throws QuorateError with code `server-not-owned` when it listens on a server that it was given
+   * @throws InvalidOptionError if the new settings are invalid, or if the transport was opened without `tls`
+   * @throws QuorateError with code `server-not-owned` if the transport listens on your own server
    */
   renewTls(tls: TlsOptions): void;
 }
