@@ -11,7 +11,7 @@ import type { ChangesAfter, StoreChange } from './watches.js';
 export interface WriteConditions {
   /** Writes only if the key has this revision; `0n`: only if there is no such key. */
   readonly ifRevision?: bigint | undefined;
-  /** Writes only while this lock is held. Given only to engines whose `caps` have `guards`. */
+  /** Writes only while this lock is held. The store passes it only to engines whose `caps.guards` is `true`. */
   readonly guard?: Guard | undefined;
 }
 
@@ -40,7 +40,7 @@ export interface EngineSession {
    * Returns the send time, by the engine's `clock`, of the latest renewal that has certainly taken effect. For engines
    * that apply a renewal only some time after answering it.
    *
-   * @defaultValue the last one that was answered
+   * @defaultValue none: the store uses the send time of the last renewal that was answered
    */
   countedAt?(): number;
   /** Ends the session, and deletes its keys. */
@@ -93,15 +93,19 @@ export interface StoreEngine {
    * Returns the approximate number of keys that begin with a prefix, without reading their values. The prefix ends with
    * `/`, and no key has a further `/` after the prefix.
    *
-   * @defaultValue `Tasks` lists keys to count them
+   * @defaultValue none: `Tasks` then lists the keys to count them
    */
   count?(prefix: string, signal?: AbortSignal): Promise<number>;
-  /** See `previous` of `CoordinationStore`. @defaultValue looks for it in the whole listing */
+  /**
+   * See `previous` of `CoordinationStore`.
+   *
+   * @defaultValue none: the store then lists all keys under the prefix to find the entry
+   */
   previous?(prefix: string, revision: bigint, signal?: AbortSignal): Promise<Entry | null>;
   /**
    * See `enqueue` of `CoordinationStore`. Implement it if the engine can do it in one request: that makes locks faster.
    *
-   * @defaultValue `put`, then `previous`
+   * @defaultValue none: the store then calls `put`, followed by `previous`
    */
   enqueue?(
     prefix: string,
@@ -111,8 +115,8 @@ export interface StoreEngine {
     signal?: AbortSignal,
   ): Promise<Enqueued>;
   /**
-   * Reports each change under a prefix, in order. Resolves once no change can be missed. An engine with `caps.watch` of
-   * `push` implements this method or `changesAfter`.
+   * Reports each change under a prefix, in order. Resolves once no change can be missed. An engine whose `caps.watch`
+   * is `push` implements this method or `changesAfter`.
    *
    * @param gap - call it when changes may have been missed; the store then subscribes again
    * @param options - `signal` cancels the attempt to subscribe; call `report` for an outage from which the engine
@@ -131,14 +135,14 @@ export interface StoreEngine {
    */
   changesAfter?(prefix: string, revision: bigint, signal?: AbortSignal): Promise<ChangesAfter>;
   /**
-   * Waits until a key under a prefix may have changed since a listing. An engine with `caps.watch` of `poll` implements
-   * this method.
+   * Waits until a key under a prefix may have changed since a listing. An engine whose `caps.watch` is `poll`
+   * implements this method.
    */
   changed?(prefix: string, listing: Listing, signal: AbortSignal): Promise<void>;
   /**
    * Waits until a key is gone. For engines where this is cheaper than watching the key as a prefix.
    *
-   * @defaultValue watches the key as a prefix
+   * @defaultValue none: the store then watches the key as a prefix
    */
   untilGone?(key: string, signal: AbortSignal): Promise<void>;
   /** Ends the connection, and rejects calls under way with code `closed`. Called once. */

@@ -8,7 +8,7 @@ import type { StoreEngine } from './engine.js';
 import type { CoordinationStore } from './store.js';
 import { checkEngineTls, type EngineTls, type EngineTlsOptions } from './tls.js';
 
-/** Options of every store on a server. */
+/** Options shared by the stores that connect to an external server, such as etcd or Redis. */
 export interface ServerStoreOptions extends StoreOptions {
   /** How long a call may take, in milliseconds. @defaultValue 5000: longer than a failover should take */
   readonly callTimeoutMs?: number;
@@ -17,7 +17,7 @@ export interface ServerStoreOptions extends StoreOptions {
   /**
    * Encrypts the connections. `true` trusts the platform's certificate authorities.
    *
-   * @defaultValue as the address says
+   * @defaultValue none: the server's address decides whether TLS is used
    */
   readonly tls?: boolean | EngineTlsOptions;
 }

@@ -11,8 +11,8 @@ import type { EngineSession } from './engine.js';
 import { SessionLostError } from './errors.js';
 
 /**
- * Options of `openSession`. Renewals that keep failing and the loss are reported, by default in the same way as the
- * store's errors.
+ * Options of `openSession`. `onError` or `log` receives repeated renewal failures and the loss of the session. If
+ * neither is set, these failures are reported like the store's own errors.
  */
 export interface SessionOptions extends CallOptions, ReportOptions {
   /**
@@ -36,13 +36,16 @@ export interface Session extends AsyncDisposable {
    * renewal was sent. Rely only on this time: an owner that is cut off gets no notice of the loss.
    */
   readonly validUntil: number;
-  /** Aborts with a {@link SessionLostError} when the session is lost, or with a `ClosedError` when it is closed. */
+  /**
+   * A signal that aborts with a {@link SessionLostError} when the session is lost, or with a `ClosedError` when it is
+   * closed.
+   */
   readonly signal: AbortSignal;
   /**
    * Throws unless the session is still valid. It checks the clock, so after a pause of the process it can detect the
    * loss before `signal` aborts.
    *
-   * @throws SessionLostError; ClosedError
+   * @throws SessionLostError if the session was lost; ClosedError if it was closed
    */
   requireValid(): void;
   /** Ends the session, and deletes its keys. Closing twice is harmless. */

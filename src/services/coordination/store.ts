@@ -60,11 +60,11 @@ export interface WriteOptions extends CallOptions {
   /**
    * Writes only if the key has this revision; `0n`: only if there is no such key.
    *
-   * @defaultValue none: writes in any case
+   * @defaultValue none: the revision is not checked
    */
   readonly ifRevision?: bigint;
   /**
-   * Writes only while this lock is held. Other writes ignore locks, on every engine.
+   * Writes only while this lock is held. On every engine, a write without `guard` ignores locks.
    *
    * @defaultValue none
    */
@@ -87,8 +87,8 @@ export interface ListOptions extends CallOptions {
 export type EnqueueOptions = Pick<PutOptions, 'session' | 'signal'>;
 
 /**
- * Options of {@link CoordinationStore.watch}. An outage that lasts is reported, by default in the same way as the
- * store's errors.
+ * Options of {@link CoordinationStore.watch}. `onError` or `log` receives long outages of the engine. If neither is
+ * set, they are reported like the store's own errors.
  */
 export interface WatchOptions extends CallOptions, ReportOptions {}
 
@@ -120,9 +120,10 @@ export type WatchEvent =
  * it.
  *
  * Each write of a store has a higher revision than those before, whatever the key. All calls reject with an error whose
- * `outcome` says whether a write may have happened. Codes common to all engines: `conflict` (another revision than
- * `ifRevision`), `not-held` (the lock of `guard` is lost), `session-lost`, `too-large`, `invalid-key`, `unavailable`
- * and `timeout` (no answer), `unauthorized`, `wrong-server` (the server is not of this engine), `closed`.
+ * `outcome` says whether a write may have happened. Codes common to all engines: `conflict` (the key's revision differs
+ * from `ifRevision`), `not-held` (the lock of `guard` is lost), `session-lost`, `too-large`, `invalid-key`,
+ * `unavailable` and `timeout` (no answer), `unauthorized`, `wrong-server` (the server is of another kind than the
+ * engine expects), `closed`.
  */
 export interface CoordinationStore extends AsyncDisposable {
   /** The name of the engine, such as `etcd`. */
@@ -169,6 +170,6 @@ export interface CoordinationStore extends AsyncDisposable {
    * all keys that have this key as a prefix.
    */
   untilGone(key: string, options?: CallOptions): Promise<void>;
-  /** Ends the sessions that were opened here, and all calls. Closing twice is harmless. */
+  /** Ends the sessions that were opened through this object, and all its pending calls. Closing twice is harmless. */
   close(): Promise<void>;
 }

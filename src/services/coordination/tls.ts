@@ -3,15 +3,18 @@ import { InvalidOptionError } from '../../base/core/errors.js';
 import { checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import { pemText } from '../../base/core/pem.js';
 
-/** TLS to an engine. Certificates and keys are the contents of PEM files, as text or bytes. The server's certificate is always checked. */
+/**
+ * TLS options for the connection to an engine's server. Certificates and keys are the contents of PEM files, as text or
+ * bytes. The server's certificate is always checked.
+ */
 export interface EngineTlsOptions {
-  /** The authorities whose certificates are accepted. @defaultValue those that the platform trusts */
+  /** The certificate authorities to trust. @defaultValue the authorities that the platform trusts */
   readonly ca?: string | Uint8Array;
   /** The certificate of this client, for servers that ask for one. @defaultValue none */
   readonly cert?: string | Uint8Array;
   /** The private key of `cert`, not encrypted. @defaultValue none */
   readonly key?: string | Uint8Array;
-  /** The name that the server's certificate must have. @defaultValue the host in its address */
+  /** The name that the server's certificate must have. @defaultValue the host in the server's address */
   readonly servername?: string;
 }
 

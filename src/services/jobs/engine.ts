@@ -22,11 +22,16 @@ export interface JobRate {
  * counted separately.
  */
 export interface JobLimits {
-  /** How many jobs run at once. @defaultValue any number */
+  /** The maximum number of jobs that run at once, across all workers. @defaultValue no limit */
   readonly concurrency?: number;
   /** The rate limit on job starts for the whole queue. @defaultValue none */
   readonly rate?: JobRate;
-  /** How many jobs of one key have started and not finished. They start in order. @defaultValue 1 */
+  /**
+   * The maximum number of jobs with the same key that have started and not finished. They start in the order in which
+   * they were added.
+   *
+   * @defaultValue 1
+   */
   readonly keyConcurrency?: number;
   /** The rate limit on job starts for each key. @defaultValue none */
   readonly keyRate?: JobRate;
@@ -50,12 +55,12 @@ export interface NewJob extends JobFields {
   /** The job is due after this many milliseconds, but not before `runAt`. */
   readonly delayMs: number;
   readonly runAt: number;
-  /** The most unfinished jobs that the queue may have, including this one. */
+  /** The maximum number of unfinished jobs that the queue may have, including this one. */
   readonly maxJobs: number;
   /**
-   * Child jobs, added before this job and only together with it. Their ids are new. This job has no delay of its own,
-   * and is due when every child has finished or was removed. `group` is new too: it distinguishes this job from a later
-   * one with the same id.
+   * The child jobs. They are added before this job, and only if this job is added. Their ids have never been used. This
+   * job has no delay of its own, and is due when every child has finished or was removed. `group` is also an unused id:
+   * it distinguishes this job from a later one with the same id.
    */
   readonly children: { readonly group: string; readonly jobs: readonly NewJob[] } | null;
 }
@@ -164,9 +169,9 @@ export interface ScheduleChange {
 export interface JobCapabilities {
   /** Whether `watch` reports changes by other processes. Otherwise workers poll. */
   readonly wakes: boolean;
-  /** Whether `add` takes `query`. */
+  /** Whether `add` accepts the option `query`, which adds jobs inside the caller's transaction. */
   readonly transactions: boolean;
-  /** Whether `maxJobs` holds when several processes add at once. */
+  /** Whether the limit `maxJobs` is kept exactly, even when several processes add at once. */
   readonly exactMaxJobs: boolean;
 }
 
@@ -177,9 +182,9 @@ export interface JobCapabilities {
  * - Each call is atomic and durable, and may be repeated after an error. Temporary errors have the code `unavailable`
  *   or `timeout`.
  * - Times are whole milliseconds since the Unix epoch, by the clock of the engine.
- * - Strings are opaque, well-formed and without NUL. Ids and keys have up to 255 bytes, and others up to 1 MiB.
- * - A call has up to 1,000 jobs or ids and about 4 MiB, and only `add` may have an id twice. An answer ends with the
- *   item that takes it over 2 MiB.
+ * - Strings are opaque, well-formed and without NUL. Ids and keys have up to 255 bytes, and other strings up to 1 MiB.
+ * - A call has up to 1,000 jobs or ids and about 4 MiB, and only a call of `add` may contain the same id twice. An
+ *   answer is cut off after the first item that brings its size above 2 MiB.
  */
 export interface JobEngine {
   /** The engine's name, such as `postgres`. */
@@ -189,21 +194,21 @@ export interface JobEngine {
    * Adds jobs in order, and returns for each whether it is new. A job is dropped if the queue already has its id, in
    * any state.
    *
-   * @param options - `query` is the user's transaction, which the jobs become a part of. With `givesWay`, an engine that would wait long for
-   *   an id of another transaction may throw `conflict`, and then adds none
-   * @throws QuorateError with code `queue-full`, and then adds none
+   * @param options - `query` is the user's transaction, in which the jobs are added. With `givesWay`, the engine may
+   * throw `conflict` instead of waiting for another transaction that holds the same job id. No job is added then.
+   * @throws QuorateError with code `queue-full` if there is no room for the jobs. No job is added then.
    */
   add(
     jobs: readonly NewJob[],
     options?: CallOptions & { readonly query?: DriverQuery; readonly givesWay?: boolean },
   ): Promise<readonly boolean[]>;
   /**
-   * Starts jobs, without waiting for any: first those whose lease ran out, then due ones by priority, then by how long
-   * they have been ready to start. A paused queue returns no jobs.
+   * Starts jobs that can start now, and does not wait for more. Jobs whose lease has expired come first. Due jobs
+   * follow, ordered by priority and then by how long they have been ready to start. A paused queue returns no jobs.
    *
-   * Of the jobs of a key that have not started, only the one that was added first can start, and only while fewer than
-   * `keyConcurrency` have started and not finished. So a delay or a retry holds up its key, and a dead job does not.
-   * The cost must not grow with the backlog.
+   * Among the unstarted jobs of one key, only the one that was added first can start, and only while fewer than
+   * `keyConcurrency` jobs of that key have started and not finished. So a job that is delayed or waits for a retry
+   * blocks later jobs of its key, but a dead job does not. The cost must not grow with the backlog.
    *
    * If an earlier claim postponed a job under a different rate, the job waits at most `windowMs / limit` of the current
    * rate.
@@ -232,13 +237,16 @@ export interface JobEngine {
   childOutcomes(queue: string, id: string, from: number, options?: CallOptions): Promise<readonly ChildOutcome[]>;
   /** Counts the jobs of a queue. All counts are 0 for a queue that was never used. */
   counts(queue: string, options?: CallOptions): Promise<JobCounts>;
-  /** The names of the first 1,000 queues, sorted: at least those that have jobs or schedules, or are paused. */
+  /**
+   * Returns the sorted names of the queues, up to the first 1,000. A queue may be left out only if it has no jobs and
+   * no schedules, and is not paused.
+   */
   queues(options?: CallOptions): Promise<readonly string[]>;
   /** Pauses or resumes a queue. Claims on a paused queue return no jobs. */
   setPaused(queue: string, isPaused: boolean, options?: CallOptions): Promise<void>;
   /**
-   * Requeues dead jobs with their attempts reset. They go last for their key, in the order of `ids`. Returns for each
-   * id whether the job was dead.
+   * Requeues dead jobs with their attempts reset. Each job goes behind the other jobs of its key, in the order of
+   * `ids`. Returns for each id whether the job was dead.
    */
   retry(queue: string, ids: readonly string[], options?: CallOptions): Promise<readonly boolean[]>;
   /** Removes jobs in any state, but not their children. Returns for each id whether the job existed. */
@@ -253,8 +261,8 @@ export interface JobEngine {
     options?: CallOptions,
   ): Promise<number>;
   /**
-   * Returns the engine's time and the schedule with this name, or all schedules for `null`. A queue has up to 1,000, of
-   * up to 2 KiB each.
+   * Returns the engine's time and the schedule with this name, or all schedules if the name is `null`. A queue has up
+   * to 1,000 schedules of up to 2 KiB each.
    */
   schedules(
     queue: string,
@@ -262,7 +270,7 @@ export interface JobEngine {
     options?: CallOptions,
   ): Promise<{ readonly now: number; readonly schedules: readonly StoredSchedule[] }>;
   /**
-   * Applies the change if the stored schedule is as expected, and returns whether it was.
+   * Applies the change if the stored schedule equals the change's `expected`. Returns whether the change was applied.
    *
    * @throws QuorateError with code `queue-full`
    */

@@ -10,8 +10,8 @@ import { Queue } from './queue.js';
 import { rulesOf, type QueueOptions } from './rules.js';
 
 /**
- * The queues on one engine. `openJobs` of `quorate/jobs/node`, `sqlJobs` of `quorate/jobs/sql` and `connectRedisJobs` of `quorate/jobs/redis`
- * make one. Use the constructor for an engine of your own.
+ * A set of job queues that are stored in one engine. `openJobs` of `quorate/jobs/node`, `sqlJobs` of `quorate/jobs/sql`
+ * and `connectRedisJobs` of `quorate/jobs/redis` make one. Use the constructor for an engine of your own.
  */
 export class Jobs implements AsyncDisposable {
   readonly engine: JobEngine;
@@ -51,7 +51,8 @@ export class Jobs implements AsyncDisposable {
   }
 
   /**
-   * Stops schedules, drains workers, sends the jobs that were added, and closes the engine. Closing twice is harmless.
+   * Stops schedules, drains workers, sends any added jobs that are not stored yet, and closes the engine. Closing twice
+   * is harmless.
    */
   close(): Promise<void> {
     return this.#link.close(() => this.#adder.flushed());

@@ -1,7 +1,10 @@
 import { Link as EngineLink, type LinkOptions } from '../link/link.js';
 import type { JobEngine } from './engine.js';
 
-/** Options of `Jobs`. Workers and schedules report to `onError` and `log` unless they have their own. */
+/**
+ * Options of `Jobs`. Workers and schedules report failures to this `onError` and `log`, unless their own options say
+ * otherwise.
+ */
 export type JobsOptions = LinkOptions;
 
 /** A job engine, with the state that all its queues share. */

@@ -72,7 +72,8 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
    * Adds a job, and resolves when it is stored. Jobs with the same key that are added through one `Jobs` keep the order
    * of the calls, even if you do not await them. To repeat a call whose outcome is `unknown`, give the job an `id`.
    *
-   * @throws QuorateError with code `invalid-input`, `not-encodable`, `too-large` or `queue-full`; InvalidOptionError, OverloadedError
+   * @throws QuorateError with code `invalid-input` (the schema refuses the input), `not-encodable`, `too-large` or
+   * `queue-full`; InvalidOptionError; OverloadedError if too many jobs in this process are waiting to be sent
    */
   async add(input: Input, options: JobOptions & SendOptions = {}): Promise<AddedJob> {
     checkOptionKeys('add', checkOptions('options', options), `${JOB_KEYS} signal query`);
@@ -82,10 +83,10 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
 
   /**
    * Adds jobs in order. If one is invalid, none is added. Up to 1,000 jobs or 4 MiB are stored in one step. If a later
-   * step fails, the error says how many were added, and its outcome is `unknown`. Await a call that needs several
-   * steps, or later calls may overtake it.
+   * step fails, the error says how many were added, and its outcome is `unknown`. If a call needs several steps, await
+   * it: otherwise jobs of later calls may be stored before its jobs.
    *
-   * @throws as {@link Queue.add}
+   * @throws the same errors as {@link Queue.add}
    */
   async addMany(
     jobs: Iterable<JobOptions & { readonly input: Input }>,
@@ -110,7 +111,8 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
   }
 
   /**
-   * Describes a job of this queue for the option `children` of another job, and adds nothing.
+   * Describes a job of this queue for the option `children` of another job. The child job is not added until its parent
+   * is.
    *
    * @throws QuorateError with code `not-encodable` or `too-large`; InvalidOptionError
    */
@@ -184,8 +186,9 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
   }
 
   /**
-   * Requeues dead jobs with their attempts reset, and returns how many were dead. They go last for their key, in the
-   * order of `ids`. Reverse the ids from {@link Queue.list}, which lists the newest first.
+   * Requeues dead jobs with their attempts reset, and returns how many were dead. Each job goes behind the other jobs
+   * of its key, in the order of `ids`. {@link Queue.list} returns the newest jobs first, so reverse its ids to retry
+   * the oldest first.
    */
   retry(ids: string | Iterable<string>, options?: CallOptions): Promise<number> {
     return this.#change('retry', ids, options);
@@ -200,8 +203,9 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
 
   /**
    * Stores a schedule that adds one job for each slot (each time it is due), with the id `name@<ISO time>`. Call it in
-   * every replica at every start: an identical definition changes nothing, and an outdated one causes a warning. This
-   * process helps to run the schedule, and stays alive, until you close the result or `Jobs`.
+   * every replica at every start: an identical definition changes nothing, and an outdated one is ignored with a
+   * warning. This process takes part in running the schedule, and stays alive, until you close the returned `Schedule`
+   * or `Jobs`.
    *
    * @param name - up to 64 letters, digits and `_.-`
    * @throws InvalidOptionError; QuorateError with code `invalid-input`, `not-encodable` or `too-large`

@@ -24,8 +24,8 @@ export interface QueueOptions<Schema extends StandardSchema = StandardSchema> {
   /** How many attempts a job gets before it is dead. An attempt whose worker crashed counts too. @defaultValue 5 */
   readonly maxAttempts?: number;
   /**
-   * The pause before the second attempt, in milliseconds, with jitter between 50 % and 100 %. It doubles for each
-   * further attempt.
+   * The pause before the second attempt, in milliseconds, before jitter. It doubles for each further attempt. The
+   * actual pause is a random 50 % to 100 % of that value.
    *
    * @defaultValue 1000
    */
@@ -38,14 +38,14 @@ export interface QueueOptions<Schema extends StandardSchema = StandardSchema> {
    * @defaultValue 3600000
    */
   readonly timeoutMs?: number;
-  /** Limits that apply across all workers. @defaultValue one job of a key at a time */
+  /** Limits that apply across all workers. @defaultValue none, except that jobs with the same key run one at a time */
   readonly limits?: JobLimits;
   /** How many unfinished jobs the queue may have. `add` refuses more with `queue-full`. @defaultValue 1000000 */
   readonly maxJobs?: number;
   /**
    * How long finished jobs are kept. Workers remove the jobs beyond these limits.
    *
-   * @defaultValue 10,000 done jobs for a day, and 10,000 dead ones for 30 days
+   * @defaultValue up to 10,000 done jobs for a day, and up to 10,000 dead jobs for 30 days
    */
   readonly keep?: { readonly done?: Retention; readonly dead?: Retention };
 }

@@ -23,8 +23,9 @@ export interface Job<Input = unknown> {
   /** For a scheduled job, the time for which it was scheduled, in milliseconds since the Unix epoch. */
   readonly slot: number | undefined;
   /**
-   * Aborts when the handler must stop. The `code` of its reason is `timeout`, `lease-lost` (another worker may have the job, or it was removed)
-   * or `closed` (the worker stops). From then on the attempt cannot succeed, whatever the handler returns.
+   * A signal that aborts when the handler must stop. The `code` of its reason is `timeout`, `lease-lost` (another
+   * worker may have the job, or it was removed) or `closed` (the worker stops). From then on the attempt cannot
+   * succeed, whatever the handler returns.
    */
   readonly signal: AbortSignal;
   /** The value saved by the last {@link Job.checkpoint}, in this or an earlier attempt. */
@@ -44,7 +45,7 @@ export interface Job<Input = unknown> {
    * Returns the results of the job's children, in the order in which the children were given. Children that are dead or
    * were removed are `rejected`.
    *
-   * @throws QuorateError with code `too-large` if they have over 128 MiB together
+   * @throws QuorateError with code `too-large` if the results exceed 128 MiB in total
    */
   children(): Promise<PromiseSettledResult<unknown>[]>;
 }

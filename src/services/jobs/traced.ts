@@ -11,8 +11,8 @@ export interface TracedAdd extends TracedWork {
   readonly queue: string;
   readonly ids: readonly string[];
   /**
-   * The call's W3C Trace Context, to be set by the subscriber of `start`. It is stored with the jobs and their
-   * children.
+   * The call's W3C Trace Context, which your subscriber to the channel's `start` event sets. It is stored with the jobs
+   * and their children.
    *
    * @defaultValue none
    */

@@ -44,12 +44,17 @@ export interface WorkerOptions extends LogOptions {
    * @defaultValue 15000
    */
   readonly ttlMs?: number;
-  /** How long `close` lets running jobs finish, in milliseconds. Then they are aborted and handed back. @defaultValue 8000 */
+  /**
+   * How long `close` lets running jobs finish, in milliseconds. After that time they are aborted and returned to the
+   * queue.
+   *
+   * @defaultValue 8000
+   */
   readonly drainMs?: number;
   /**
-   * Called with the job for each failed attempt, and without a job for errors of the engine.
+   * Called with the error and the job for each failed attempt. For an error of the engine, it is called without a job.
    *
-   * @defaultValue that of `Jobs`
+   * @defaultValue the `onError` option of `Jobs`, unless this worker has its own `log`
    */
   readonly onError?: ((error: unknown, job?: FailedJob) => void) | undefined;
 }
@@ -67,7 +72,7 @@ export interface WorkerStatus {
   readonly lost: number;
 }
 
-/** How long the attempts of a worker waited and ran, since it began. */
+/** Histograms of how long a worker's attempts waited and ran, since the worker started. */
 export interface WorkerDurations {
   /**
    * How long attempts waited: from when the job was due, by the engine's clock, to its start, by this process's clock.
@@ -144,8 +149,8 @@ export class Worker implements AsyncDisposable {
   }
 
   /**
-   * Takes no more jobs, and waits up to `drainMs` for those that run. The rest are aborted and handed back, which costs
-   * them no attempt. Closing twice is harmless.
+   * Takes no more jobs, and waits up to `drainMs` for those that run. Jobs that are still running then are aborted and
+   * returned to the queue. The aborted attempt does not count toward `maxAttempts`. Closing twice is harmless.
    */
   close(): Promise<void> {
     return (this.#closing ??= this.#close());

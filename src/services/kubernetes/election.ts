@@ -33,7 +33,7 @@ interface Term {
 /**
  * Elects a leader on a Lease object of Kubernetes, by the rules of client-go: programs in Go can be candidates for the
  * same Lease. A former leader may not know yet that it was replaced: send the grant's `token` with each write, and
- * check it with a `Fence` at the resource. It needs the verbs `get`, `create` and `update` on `leases`.
+ * check it with a `Fence` at the resource. It needs the RBAC verbs `get`, `create` and `update` on `leases`.
  *
  * One object is one candidate.
  */
@@ -57,13 +57,13 @@ export class LeaseElection implements AsyncDisposable {
   /**
    * Calls `work` each time this process becomes the leader, until you call {@link close} or the signal aborts.
    *
-   * `work` must return soon after the signal of its grant aborts: the Lease is released only then. If it returns earlier, this process
-   * still leads. If it throws, the error is reported and the Lease is released. After each term, `run` gives the others time to take
-   * over, and campaigns again.
+   * `work` must return soon after the signal of its grant aborts: the Lease is released only then. If `work` returns
+   * before the signal aborts, this process still leads. If `work` throws, the error is reported and the Lease is
+   * released. After each term, `run` gives the others time to take over, and campaigns again.
    *
-   * @returns resolves after `close`, when the work has stopped and the Lease is released
-   * @throws the signal's reason, also once the work has stopped and the Lease is released; KubernetesError as
-   * {@link campaign}
+   * @returns a promise that resolves after `close`, when the work has stopped and the Lease is released
+   * @throws the signal's reason if the signal aborts, but only after the work has stopped and the Lease is released;
+   * KubernetesError in the same cases as {@link campaign}
    */
   async run(work: (grant: Grant) => unknown, options?: CallOptions): Promise<void> {
     checkFunction('work', work);
@@ -86,7 +86,7 @@ export class LeaseElection implements AsyncDisposable {
    * signal aborts. Stop the work before you release the grant or resign.
    *
    * @throws TimeoutError with outcome `failed` after `timeoutMs`; ClosedError after `resign` or `close`
-   * @throws KubernetesError when waiting cannot help, such as with a missing permission or namespace
+   * @throws KubernetesError for a failure that waiting cannot fix, such as a missing permission or namespace
    */
   campaign(options: LockOptions = {}): Promise<Grant> {
     return this.#campaign(options, Promise.resolve());
@@ -97,7 +97,8 @@ export class LeaseElection implements AsyncDisposable {
    * process can lead. `run` campaigns again afterwards. Do not await this call inside the work of `run`: the call waits
    * for that work to end.
    *
-   * @throws TimeoutError if the work of `run` has not stopped after `ttlMs`; the Lease is renewed until it does
+   * @throws TimeoutError if the work of `run` has not stopped after `ttlMs`; the Lease is still renewed until the work
+   * stops
    */
   resign(): Promise<void> {
     return this.#stepDown(new ClosedError('the campaign'));
@@ -111,7 +112,7 @@ export class LeaseElection implements AsyncDisposable {
 
   /**
    * Yields the current leader, then each new one; `null` when there is no leader. It polls, so a short-lived leader may
-   * be skipped. Rejects when the signal aborts or the election closes. Needs only the verb `get`.
+   * be skipped. Rejects when the signal aborts or the election closes. Needs only the RBAC verb `get`.
    */
   async *observe(options?: CallOptions): AsyncGenerator<LeaseHolder | null, never, undefined> {
     const signals = [signalOf('observe', options), this.#closing.signal];

@@ -10,8 +10,8 @@ import { RemoteLease } from './remote-lease.js';
 
 /**
  * A lock on a Lease object of Kubernetes, which one call holds at a time. A holder that is paused or cut off loses it:
- * send `token` with each write, and check it with a `Fence` at the resource. It needs the verbs `get`, `create` and
- * `update` on `leases`.
+ * send `token` with each write, and check it with a `Fence` at the resource. It needs the RBAC verbs `get`, `create`
+ * and `update` on `leases`.
  *
  * Waiting processes poll, so a handover takes seconds and follows no order. For short or busy locks use the `Mutex` of
  * `quorate/coordination`. It is not reentrant: a holder that asks again waits for itself.
@@ -30,11 +30,11 @@ export class LeaseMutex {
   }
 
   /**
-   * Waits for the lock, even through outages of the API server. Calls on one object wait in order, and only the first
-   * polls.
+   * Waits for the lock, even through outages of the API server. Calls on the same `LeaseMutex` wait in order, and only
+   * the first of them polls the API server.
    *
    * @throws TimeoutError with outcome `failed` after `timeoutMs`
-   * @throws KubernetesError when waiting cannot help, such as with a missing permission or namespace
+   * @throws KubernetesError for a failure that waiting cannot fix, such as a missing permission or namespace
    */
   lock(options: LockOptions = {}): Promise<Grant> {
     return this.#contender.acquire('lock', options);

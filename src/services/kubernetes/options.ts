@@ -11,7 +11,7 @@ import { podName } from './node.js';
 
 /** Options of a {@link LeaseElection} or a {@link LeaseMutex}. The defaults are those of Kubernetes' own controllers. */
 export interface LeaseOptions extends ReportOptions {
-  /** The namespace of the Lease. @defaultValue that of the client */
+  /** The namespace of the Lease. @defaultValue the namespace of the Kubernetes client */
   readonly namespace?: string | undefined;
   /**
    * A label that others see for the holder, such as its address; up to 253 characters. It need not be unique.
@@ -26,13 +26,15 @@ export interface LeaseOptions extends ReportOptions {
    */
   readonly ttlMs?: number | undefined;
   /**
-   * How long a holder goes on without a renewal, in milliseconds. Its work has the rest of `ttlMs` to stop.
+   * How long a holder keeps the Lease without a successful renewal, in milliseconds. The grant's signal then aborts,
+   * and the work has the rest of `ttlMs` to stop.
    *
    * @defaultValue two thirds of `ttlMs`
    */
   readonly renewDeadlineMs?: number | undefined;
   /**
-   * How often a holder renews, in milliseconds, but at most once a second. Others read the Lease after 1 to 2.2 times this period.
+   * The interval at which the holder renews the Lease, in milliseconds. The holder renews at most once a second.
+   * Waiting processes poll the Lease at random intervals of 1 to 2.2 times this value.
    *
    * @defaultValue a fifth of `renewDeadlineMs`
    */

@@ -15,17 +15,17 @@ interface LinkedEngine {
 
 /** Options for calls to a job engine or a stream engine. */
 export interface LinkOptions extends ReportOptions {
-  /** How long a call is repeated while the engine does not answer, in milliseconds. @defaultValue 30000 */
+  /** How long a call is retried while the engine does not answer, in milliseconds. @defaultValue 30000 */
   readonly timeoutMs?: number;
   /**
    * The polling interval while waiting for the engine, in milliseconds.
    *
-   * @defaultValue 250; 5000 for an engine that sends notifications
+   * @defaultValue 250, or 5000 if the engine sends notifications of changes
    */
   readonly pollMs?: number;
   /** The clock for pauses and time limits. @defaultValue `systemClock` */
   readonly clock?: Clock;
-  /** The source of randomness for retry jitter and ids. @defaultValue the platform's */
+  /** The source of randomness for retry jitter and ids. @defaultValue the platform's random number generator */
   readonly random?: () => number;
 }
 

@@ -27,8 +27,9 @@ export type AsyncPrimaryBackupNodeOptions<Result = unknown> = Omit<
 /** The events of an {@link AsyncPrimaryBackupNode}, with the arguments of their listeners. */
 export interface AsyncPrimaryBackupEvents extends PrimaryBackupEvents {
   /**
-   * This member was the primary, and its successor lacks these entries. Right after this event, the state machine is
-   * rolled back to before them. Without a listener, the loss is reported with the code `writes-lost`.
+   * This member was the primary, and the new primary does not have the entries in the given range. Right after this
+   * event, the state machine is rolled back to its state before those entries. Without a listener, the loss is reported
+   * with the code `writes-lost`.
    */
   lost: [range: LostRange];
 }
@@ -47,9 +48,10 @@ const EVENTS = [
 ] as const;
 
 /**
- * A primary that acknowledges a command when its own disk has it, or a backup of such a primary. **A failover loses the commands that the
- * successor lacks**: usually those of the last round trip, and never more than `maxUncommittedBytes`, since only a backup that is in sync
- * takes over. So this is not a `ReplicatedLog`, and has no linearizable reads. Made by {@link AsyncPrimaryBackupNode.open}.
+ * A member of a cluster with asynchronous primary-backup replication. The primary acknowledges a command as soon as the
+ * command is on its own disk. **A failover loses the commands that the successor lacks**: usually those of the last
+ * round trip, and never more than `maxUncommittedBytes`, since only a backup that is in sync takes over. So this is not
+ * a `ReplicatedLog`, and has no linearizable reads. Made by {@link AsyncPrimaryBackupNode.open}.
  */
 export class AsyncPrimaryBackupNode<Result = unknown>
   extends Emitter<AsyncPrimaryBackupEvents>
@@ -149,7 +151,7 @@ export class AsyncPrimaryBackupNode<Result = unknown>
   /**
    * Resolves once this member knows a primary, has all entries that the primary committed, and holds no lost entries.
    *
-   * @throws `not-ready`, which says why not; `closed`
+   * @throws QuorateError with code `not-ready`, whose message says why the member is not ready, or `closed`
    */
   async ready(options: ReadyOptions = {}): Promise<void> {
     const { timeoutMs = READY_TIMEOUT_MS, signal } = checkOptions('options', options);
@@ -185,7 +187,8 @@ export class AsyncPrimaryBackupNode<Result = unknown>
   /**
    * Applies a command, and resolves with its result once it is on the local disk. Call it on the primary.
    *
-   * @throws what `propose` of a `RaftNode` throws; `overloaded` also when backups lack `maxUncommittedBytes`
+   * @throws the same errors as `propose` of a `RaftNode`. The code is also `overloaded` if the backups would fall more
+   * than `maxUncommittedBytes` behind.
    */
   async propose(command: Uint8Array, options?: CallOptions): Promise<Result> {
     return await this.#call(
@@ -218,7 +221,10 @@ export class AsyncPrimaryBackupNode<Result = unknown>
     return this.#call(options, (node) => node.changeMembers(change, options));
   }
 
-  /** Takes a snapshot. Resolves with its index once the in-sync set has the log so far, and the snapshot is durable. */
+  /**
+   * Takes a snapshot. Resolves with its index once the in-sync members have the log up to that index, and the snapshot
+   * is durable.
+   */
   async snapshot(): Promise<number> {
     return this.#call(undefined, (node) => node.snapshot());
   }
@@ -227,7 +233,7 @@ export class AsyncPrimaryBackupNode<Result = unknown>
    * This member's log positions, for session tokens: `new SessionReplica(node.positions())`. A session that saw writes
    * lost in a failover gets the error `session-lost`.
    *
-   * @param shard - names the log, where sessions use several
+   * @param shard - the name of this log in session tokens; needed if a session uses several logs
    */
   positions(shard = 'state'): SessionPositions {
     return this.#position.of(shard);

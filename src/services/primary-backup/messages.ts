@@ -75,7 +75,7 @@ export interface LostRange {
 }
 
 /**
- * Why a server does not become the primary.
+ * The reason why a server cannot become the primary.
  *
  * - `store`: the store did not answer;
  * - `noRecord`: the store has no record, though the cluster has run;
@@ -86,7 +86,7 @@ export interface LostRange {
  * - `primaryAlive`: the primary answers;
  * - `busy`: it is receiving a snapshot, its disk hangs, or another call promotes it;
  * - `notVoter`: it is a learner, or not a member;
- * - `overtaken`: another server was quicker.
+ * - `overtaken`: another server claimed a newer epoch first, or the silent primary was heard again.
  *
  * @group Machine
  */

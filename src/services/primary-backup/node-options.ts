@@ -23,7 +23,7 @@ export interface PrimaryBackupNodeOptions<Result = unknown>
   extends Omit<PrimaryBackupOptions, 'id' | 'trailingEntries'>, LeaderLogNodeOptions<Result> {
   /**
    * The store that keeps the epoch and the in-sync set. It must be linearizable, give fencing tokens, and not run on
-   * these members. You close the store yourself.
+   * this cluster's members. The node does not close the store.
    */
   readonly store: CoordinationStore;
   /**

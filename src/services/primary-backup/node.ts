@@ -35,8 +35,8 @@ export interface PrimaryBackupEvents extends LeaderLogEvents<PrimaryBackupRole> 
   /** The in-sync set in the store has changed. A backup learns of the change within an election timeout. */
   inSync: [members: readonly NodeId[]];
   /**
-   * This member has become the primary. Its epoch starts after the entry `after`. No later entry had been acknowledged,
-   * except in asynchronous mode or with `force`; such entries are lost.
+   * This member has become the primary. Its epoch starts after the entry `after`. Any later entries of former primaries
+   * are lost. None of them was acknowledged, except in asynchronous mode or with `force`.
    */
   promoted: [change: { readonly epoch: number; readonly after: { readonly epoch: number; readonly index: number } }];
 }
@@ -71,9 +71,10 @@ export interface Owner {
 }
 
 /**
- * A primary or one of its backups: ships a log on a transport, keeps it in a journal, and drives a state machine. A store says who the
- * primary is and which backups are in sync, so two members survive the loss of either. Made by {@link PrimaryBackupNode.open}. It has the
- * calls, events and errors of a `RaftNode`, and reads are linearizable.
+ * A member of a primary-backup cluster. It replicates a log over a transport, keeps the log in a journal, and applies
+ * it to a state machine. A coordination store records which member is the primary and which backups are in sync, so a
+ * cluster of two members survives the loss of either one. Made by {@link PrimaryBackupNode.open}. It has the calls,
+ * events and errors of a `RaftNode`, and reads are linearizable.
  */
 export class PrimaryBackupNode<Result = unknown> extends LeaderLogNode<Result, PrimaryBackupRole, PrimaryBackupEvents> {
   readonly #settings: Settings<Result>;
@@ -88,8 +89,9 @@ export class PrimaryBackupNode<Result = unknown> extends LeaderLogNode<Result, P
    * with a blank journal becomes a founding member if `members` says so.
    *
    * @throws InvalidOptionError naming the option, the value and what is allowed
-   * @throws QuorateError with code `no-fencing` when the store may lose writes, `journal-inconsistent` when the journal lacks entries,
-   * `journal-mismatch` when another member or protocol wrote it, `malformed` when it holds something else
+   * @throws QuorateError with code `no-fencing` when the store may lose writes, `journal-inconsistent` when the journal
+   * lacks entries, `journal-mismatch` when another member or protocol wrote the journal, `malformed` when the journal
+   * holds invalid data
    */
   static async open<Result>(options: PrimaryBackupNodeOptions<Result>): Promise<PrimaryBackupNode<Result>> {
     checkOptionKeys('PrimaryBackupNode.open', options, `${KEYS} acks forwardProposals`);
@@ -128,8 +130,9 @@ export class PrimaryBackupNode<Result = unknown> extends LeaderLogNode<Result, P
    * Makes this backup the primary after the former primary is gone. If the primary is alive, call `transferLeadership`
    * on it instead. Resolves with the epoch once this member accepts commands.
    *
-   * @throws `not-promoted`, whose message says why and what to do; its outcome is `unknown` if the store did not answer
-   * @throws What `read` throws, if the member was promoted and cannot commit
+   * @throws QuorateError with code `not-promoted`, whose message says why and what to do; its outcome is `unknown` if
+   * the store did not answer
+   * @throws the same errors as `read`, if the member was promoted but cannot commit
    */
   async promote(options: PromoteOptions = {}): Promise<number> {
     checkCallOptions('promote', options, 'signal force');
@@ -158,7 +161,8 @@ export class PrimaryBackupNode<Result = unknown> extends LeaderLogNode<Result, P
    * Changes the members, as on a `RaftNode`. Call it on the primary. Resolves once the in-sync set in the store
    * includes the new voters and excludes the removed ones. Learners receive the log but never count as copies.
    *
-   * @throws `no-live-majority` when too few voters would be left for `acks` or `minInSync`, and what a `RaftNode` throws
+   * @throws QuorateError with code `no-live-majority` if too few voters would be left for `acks` or `minInSync`; also
+   * the errors of `changeMembers` of a `RaftNode`
    */
   override async changeMembers(change: MembershipRequest, options?: ChangeMembersOptions): Promise<void> {
     const before = this.status().members;
@@ -177,7 +181,8 @@ export class PrimaryBackupNode<Result = unknown> extends LeaderLogNode<Result, P
    * Hands over to an in-sync backup, as on a `RaftNode`. If the backup answers but is not in sync yet, waits for it
    * first, for at most `maxLagMs` plus an election timeout.
    *
-   * @throws `no-successor` also when that backup has not caught up by then
+   * @throws QuorateError with code `no-successor` as on a `RaftNode`, and also if the backup does not catch up within
+   * that time
    */
   override async transferLeadership(to: NodeId | null = null, options?: CallOptions): Promise<NodeId> {
     checkCallOptions('transferLeadership', options);
@@ -232,7 +237,7 @@ export class PrimaryBackupNode<Result = unknown> extends LeaderLogNode<Result, P
   /**
    * This member's log positions, for reads from backups with session tokens: `new SessionReplica(node.positions())`.
    *
-   * @param shard - names the log, where sessions use several
+   * @param shard - the name of this log in session tokens; needed if a session uses several logs
    */
   positions(shard = 'state'): SessionPositions {
     const settle = async <Value>(call: () => Value | Promise<Value>): Promise<Value> => {

@@ -8,9 +8,11 @@ export interface PrimaryBackupOptions extends Omit<LeaderLogOptions, 'checkQuoru
   /**
    * Which backups must have a command before it is acknowledged.
    *
-   * - `'all'`: all that are in sync. One that lags is taken out of the set, and any member of the set can take over alone.
-   * - A number k: any k of the n backups. Nobody waits for a slow one, and a failover needs n - k + 1 members.
-   * - 0: none. That is `AsyncPrimaryBackupNode`.
+   * - `'all'`: all that are in sync. A backup that lags is removed from the in-sync set, and any member of the set can
+   *   take over alone.
+   * - A number k: any k of the n backups. Commands do not wait for the other backups, and a failover needs n - k + 1
+   *   members.
+   * - 0: no backup. This is the mode of `AsyncPrimaryBackupNode`.
    *
    * @defaultValue `'all'`
    */
@@ -18,18 +20,18 @@ export interface PrimaryBackupOptions extends Omit<LeaderLogOptions, 'checkQuoru
   /**
    * The minimum size of the in-sync set, including the primary. With 2, the primary stops accepting commands when its
    * last backup fails. Cannot be combined with a number in `acks`.
-   * @defaultValue 1: the primary goes on alone, and nobody can take over until a backup has caught up
+   * @defaultValue 1: the primary continues without backups, and no member can take over until a backup has caught up
    */
   readonly minInSync?: number;
   /**
    * How long a backup may lag or be silent before it is removed from the in-sync set, in milliseconds. Commands wait
-   * for the backup until then. At least four heartbeats.
+   * for the backup until then. Must be at least four heartbeat intervals.
    * @defaultValue `electionTimeoutMs`
    */
   readonly maxLagMs?: number;
   /**
-   * Whether a backup takes over by itself when the primary is silent for `electionTimeoutMs`. With `'manual'` it waits for `promote`; a
-   * primary that was restarted still goes on by itself.
+   * Whether a backup takes over by itself when the primary is silent for `electionTimeoutMs`. With `'manual'`, a backup
+   * waits for a call of `promote`. In both modes, a restarted primary can resume its role without that call.
    * @defaultValue `'automatic'`
    */
   readonly failover?: 'automatic' | 'manual';

@@ -15,11 +15,14 @@ const FORMAT = 1;
  * together have all committed entries.
  */
 export interface EpochRecord {
-  /** The last epoch that was given out. */
+  /** The latest epoch that was assigned to a primary. */
   readonly epoch: number;
-  /** The member that got this epoch. */
+  /** The primary of this epoch. */
   readonly primary: NodeId;
-  /** The members whose copies count, the primary among them; ascending. Only these can be promoted. */
+  /**
+   * The in-sync members, including the primary, in ascending order. Only their copies count toward a commit, and only
+   * they can be promoted.
+   */
   readonly inSync: readonly NodeId[];
   /** How many members of `inSync` must have an entry before the entry is committed. */
   readonly copies: number;

@@ -44,7 +44,7 @@ export interface StoreView {
   hasFailed: boolean;
   /** The pending request. Answers to other requests are ignored. */
   request: { readonly id: number; readonly isWrite: boolean } | null;
-  /** How many requests were made. */
+  /** How many requests this server has sent to the store. */
   requests: number;
   /** When to read the record next. */
   readAt: number;
@@ -63,7 +63,7 @@ export interface Promotion {
   step: 'read' | 'poll' | 'claim' | 'fence';
   /** For each member that answered the poll: whether this server's log is at least as recent as that member's log. */
   answers: Record<NodeId, boolean>;
-  /** When to resend the question to members that have not answered. */
+  /** When to resend the request to members that have not answered. */
   resendAt: number;
   /** When the attempt fails if too few members have agreed. */
   endAt: number;
@@ -78,7 +78,7 @@ export interface Office {
    * knows which one the store has.
    */
   next: EpochRecord | null;
-  /** Whether a write of `next` got no answer, so that it may still take place. */
+  /** Whether a write of `next` to the store has an unknown outcome, so that it may still be applied. */
   isUnsure: boolean;
   /**
    * After the store has lost the record: the heartbeat round that must be answered before the primary writes the record
@@ -90,12 +90,12 @@ export interface Office {
   reviewAt: number;
 }
 
-/** How far a backup is behind, in time. @group Machine */
+/** The primary's record of how long a backup has been behind. @group Machine */
 export interface Lag {
   /** The end of the primary's log at the time `since`. The backup has not yet confirmed this index. */
   index: number;
   since: number;
-  /** Whether the backup reached the previous `index` quickly. */
+  /** Whether the backup confirmed the previous `index` within half of `maxLagMs`. */
   isClose: boolean;
   /** The time until which the backup counts as gone, even if it answers. */
   goneUntil: number;
@@ -105,7 +105,8 @@ export interface Lag {
 export type Member = Server<PrimaryBackupState, ResolvedPrimaryBackupOptions>;
 
 /**
- * The state of a server that has never run. It knows no members and waits for a primary to tell it.
+ * Returns the state of a server that has never run. The server knows no members, and waits for a primary to send the
+ * list of members.
  *
  * @throws InvalidOptionError naming the option, the value and what is allowed
  * @group Machine

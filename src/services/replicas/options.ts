@@ -22,15 +22,29 @@ import { PowerOfTwoChoices } from '../../traffic/balancer/power-of-two-choices.j
  */
 export interface ReplicaRouterOptions<Name extends string = string> extends ReportOptions {
   /**
-   * The primary and its replicas in any order, at most 32. Each must lead to one server, not to a load balancer. Tokens contain the
-   * names, so use the same ones in all processes.
+   * The primary and its replicas in any order, at most 32. Each entry must connect to a single server, not to a load
+   * balancer. Session tokens contain the servers' names, so use the same names in all processes.
    */
   readonly servers: Readonly<Record<Name, Database>>;
-  /** Servers that must never count as the primary. If one of them accepts writes, it is refused. @defaultValue none */
+  /**
+   * Servers that must never count as the primary. The router refuses such a server if it accepts writes.
+   *
+   * @defaultValue none
+   */
   readonly replicaOnly?: readonly NoInfer<Name>[];
-  /** Pools for the polls, of one connection each, so that polls do not queue behind your queries. @defaultValue those in `servers` */
+  /**
+   * Separate connection pools, by server name, that the router uses to poll the servers. One connection per pool is
+   * enough. Polls then do not wait behind your queries.
+   *
+   * @defaultValue the pools in `servers`
+   */
   readonly monitors?: Readonly<Partial<Record<NoInfer<Name>, Database>>>;
-  /** Names the cluster in tokens. Routers of different clusters that share sessions need different ones. @defaultValue `'db'` */
+  /**
+   * The name of this database cluster in session tokens. If routers of different clusters share sessions, give each
+   * cluster a different prefix.
+   *
+   * @defaultValue `'db'`
+   */
   readonly prefix?: string;
   /**
    * Picks among the replicas that can serve a read. The router adds missing servers and sets which are available; you may set weights.
@@ -38,9 +52,17 @@ export interface ReplicaRouterOptions<Name extends string = string> extends Repo
    * @defaultValue `PowerOfTwoChoices`
    */
   readonly balancer?: Balancer;
-  /** The pause between polls of a server, in milliseconds. It is 4 ms while calls wait. @defaultValue 100 */
+  /**
+   * The pause between polls of a server, in milliseconds. While calls wait for a server, the pause is 4 ms instead.
+   *
+   * @defaultValue 100
+   */
   readonly pollMs?: number;
-  /** The time limit of a poll, in milliseconds. A replica that misses it is not used. @defaultValue 2000 */
+  /**
+   * The time limit of a poll, in milliseconds. A replica that does not answer in time is not used.
+   *
+   * @defaultValue 2000
+   */
   readonly pollTimeoutMs?: number;
   /**
    * The maximum lag, in milliseconds. A replica that lags more serves only reads whose `maxAgeMs` allows it.
@@ -53,11 +75,20 @@ export interface ReplicaRouterOptions<Name extends string = string> extends Repo
    * @defaultValue 20
    */
   readonly waitMs?: number;
-  /** How many reads that found no replica may run on the primary at once. Others wait. @defaultValue 5: half of a usual pool */
+  /**
+   * How many reads may run on the primary at once because no replica could serve them. Further such reads wait.
+   *
+   * @defaultValue 5: half the size of a typical connection pool
+   */
   readonly maxFallbacks?: number;
   /** How many calls may wait for a server. @defaultValue 1000 */
   readonly maxWaiting?: number;
-  /** How many milliseconds a call waits for a server. Your driver limits the statements. @defaultValue 5000 */
+  /**
+   * How many milliseconds a call waits for a server. This limit does not cover the statements: set their time limit in
+   * your database driver.
+   *
+   * @defaultValue 5000
+   */
   readonly timeoutMs?: number;
   /** The clock for polls and time limits. @defaultValue `systemClock` */
   readonly clock?: Clock;
@@ -67,19 +98,24 @@ export interface ReplicaRouterOptions<Name extends string = string> extends Repo
 
 /** Options of a write. */
 export interface RouteOptions {
-  /** The call sees everything that this session has written and read, and advances the session. @defaultValue none */
+  /**
+   * The session of the call. The call sees everything that the session has written and read. Afterwards the session
+   * also covers what this call wrote or read.
+   *
+   * @defaultValue none
+   */
   readonly session?: Session | undefined;
-  /** How many milliseconds the call waits for a server. @defaultValue that of the router */
+  /** How many milliseconds the call waits for a server. @defaultValue the router's `timeoutMs` */
   readonly timeoutMs?: number | undefined;
-  /** Ends the wait for a server. Work that has begun runs to its end. */
+  /** A signal that cancels the wait for a server. It does not stop work that has already begun. */
   readonly signal?: AbortSignal | undefined;
 }
 
-/** Options of a read. Without `session` and `maxAgeMs` it goes to the primary. */
+/** Options of a read. A read with neither `session` nor `maxAgeMs` goes to the primary. */
 export interface ReadRouteOptions extends RouteOptions {
   /**
    * The allowed staleness, in milliseconds: the read sees everything that was committed more than this long before the
-   * call. Below twice `pollMs`, reads often wait.
+   * call. If this value is less than twice `pollMs`, reads often have to wait.
    */
   readonly maxAgeMs?: number | undefined;
 }

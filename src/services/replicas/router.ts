@@ -17,12 +17,12 @@ import { describeServers, type ReplicaRouterStatus } from './status.js';
 const MAX_ATTEMPTS = 3;
 
 /**
- * Sends writes to the primary of a database, and reads that opt in to its replicas. It follows failovers, but never
- * starts one.
+ * Sends writes to the primary of a database. Sends a read to a replica if the read has `session` or `maxAgeMs`. It
+ * follows failovers, but never starts one.
  *
- * Calls reject with what their work throws, or before it runs with these codes: `no-primary`, `replica-behind` (no
- * replica can serve the read, and the primary is at `maxFallbacks`), `session-lost` (a failover may have lost what the
- * session saw), `wrong-cluster`, `malformed`, `overloaded`, `closed`.
+ * A call rejects with the error that its `work` throws. Before `work` runs, a call can reject with these codes:
+ * `no-primary`, `replica-behind` (no replica can serve the read, and the primary is at `maxFallbacks`), `session-lost`
+ * (a failover may have lost what the session saw), `wrong-cluster`, `malformed`, `overloaded`, `closed`.
  *
  * @typeParam Name - the names of the servers
  */
@@ -35,8 +35,8 @@ export interface ReplicaRouter<Name extends string = string> extends AsyncDispos
    */
   session(token?: string | null): Session;
   /**
-   * Runs `work` on one connection of a replica that satisfies the options, or else of the primary. The router adds no
-   * query. `work` runs up to three times if servers fail while it runs.
+   * Runs `work` on one connection of a replica that satisfies the options, or else of the primary. The router sends no
+   * extra query for the read. `work` runs up to three times if servers fail while it runs.
    *
    * @throws QuorateError with code `read-only` if `work` writes on a replica
    */
@@ -46,23 +46,27 @@ export interface ReplicaRouter<Name extends string = string> extends AsyncDispos
   ): Promise<Result>;
   /**
    * Runs `work` in a transaction on the primary, as `Database.transaction` does. Retries if the server fails before the
-   * commit. With a session, one shared query follows the commit. If that fails, the write still succeeds and the
-   * session still reads it.
+   * commit. With a session, the router queries the primary's log position after the commit; concurrent writes share
+   * that query. If the query fails, the write still succeeds, and later reads of the session still see it.
    */
   write<Result>(
     work: (query: Query, server: Name) => Result | Promise<Result>,
     options?: RouteOptions,
   ): Promise<Result>;
   /**
-   * As {@link read}, for an ORM: `work` gets the name of the server, and uses your client for that server. It runs
-   * once.
+   * As {@link read}, for an ORM: `work` gets the name of the server, and uses your client for that server. `work` is
+   * not retried.
    */
   readOn<Result>(work: (server: Name) => Result | PromiseLike<Result>, options?: ReadRouteOptions): Promise<Result>;
-  /** As {@link write}, for an ORM: `work` gets the name of the primary, and must have committed when it ends. It runs once. */
+  /**
+   * As {@link write}, for an ORM: `work` gets the name of the primary, and must commit before it returns. `work` is not
+   * retried.
+   */
   writeOn<Result>(work: (server: Name) => Result | PromiseLike<Result>, options?: RouteOptions): Promise<Result>;
   /**
-   * Makes a session see all that the primary has committed: call it after a write that the router did not run. It
-   * resolves even if the primary is down. Prefer {@link writeOn}, which also notices a failover during the write.
+   * Makes later reads of a session see everything that the primary has committed so far. Call it after a write that the
+   * router did not run. It resolves even if the primary is down. Prefer {@link writeOn}, which also notices a failover
+   * during the write.
    */
   noteWrite(session: Session): Promise<void>;
   /** Returns the roles and lags from the last polls. Makes no query. */
@@ -76,7 +80,8 @@ export interface ReplicaRouter<Name extends string = string> extends AsyncDispos
  * among the servers, and polls all of them until it is closed.
  *
  * @typeParam Name - the names of the servers
- * @throws QuorateError with code `no-primary` if no server takes writes, or if it cannot tell which of several is the primary
+ * @throws QuorateError with code `no-primary` if no server accepts writes, or if several do and the router cannot tell
+ * which is the primary
  * @throws QuorateError with code `wrong-server` for a server of another cluster, one without GTIDs, or a writable one in `replicaOnly`
  * @throws InvalidOptionError
  */

@@ -5,7 +5,10 @@ import type { Topology } from './topology.js';
 export interface RoutedServerStatus {
   /** The server's name in the option `servers`. */
   readonly name: string;
-  /** The server's role. `replica`: the server answers and follows the primary. `unused`: `problem` says why. */
+  /**
+   * The server's role. `replica`: the server answers and follows the primary. `unused`: the router does not use the
+   * server, and `problem` says why.
+   */
   readonly role: 'primary' | 'replica' | 'unused';
   /**
    * For a replica, an upper bound on how far it is behind the last poll of the primary, in milliseconds. Otherwise

@@ -23,14 +23,18 @@ export interface ShardClientOptions {
   /** Middleware that wraps each call, including all its attempts. The first one is outermost. @defaultValue none */
   readonly middleware?: Iterable<Middleware<OutgoingCall>>;
   /**
-   * How long a call may take, in milliseconds, including the wait for an owner. A call or its method can override it.
+   * How long a call may take, in milliseconds, including the wait for an owner. The options of a call, or the
+   * definition of a method, can override this limit.
    *
    * @defaultValue 30000: twice the default of `ttlMs`, so that a call outlasts the crash of an owner
    */
   readonly timeoutMs?: number;
 }
 
-/** A function for each method of a service, with the key first: `await rooms.say('lobby', 'hello')`. */
+/**
+ * A client of a sharded service. It has a function for each method, whose first argument is the key:
+ * `await rooms.say('lobby', 'hello')`.
+ */
 export type KeyedClient<M extends Methods> = {
   readonly [Name in keyof M]: (
     key: string,
@@ -87,7 +91,10 @@ export class ShardClient implements AsyncDisposable {
   /** Only the store says who gets a call. @internal */
   serverLeaves(): void {}
 
-  /** Ends the client, and the calls that wait for an owner. The shards stay open. Closing twice is harmless. */
+  /**
+   * Closes the client, and rejects the calls that wait for an owner. The `Shards` object stays open. Closing twice is
+   * harmless.
+   */
   async close(): Promise<void> {
     this.#closing.abort(new ClosedError('the shard client'));
     await this.#statuses.return?.();
@@ -171,9 +178,9 @@ function mayRepeat(error: unknown, isRepeatable: boolean): boolean {
 }
 
 /**
- * A client of services that were made by {@link implementSharded}. It sends each call straight to the owner of its key,
- * waits while there is none, and sends it again when a former owner refuses it. A call that is interrupted by a move or
- * a crash has the outcome `unknown`, and is repeated only if its method is `idempotent`.
+ * Creates a client for services that were made by {@link implementSharded}. It sends each call straight to the owner of
+ * its key, waits while there is none, and sends the call again if a former owner refuses it. A call that is interrupted
+ * by a move or a crash has the outcome `unknown`, and is repeated only if its method is `idempotent`.
  *
  * @throws InvalidOptionError
  */

@@ -11,9 +11,15 @@ import type { Guard } from '../coordination/store.js';
 export interface OwnedShard extends Guard {
   /** The number of the shard, from 0. */
   readonly shard: number;
-  /** Aborts when work must wind down. The next owner starts once `run` and the calls under way have ended, or after `drainMs`. */
+  /**
+   * A signal that aborts when this process begins to give up the shard: finish the current work, and start no more. The
+   * next owner starts once `run` and the calls under way have ended, or after `drainMs`.
+   */
   readonly releasing: AbortSignal;
-  /** Aborts when another process may own the shard: work must stop at once. `releasing` aborts before it. */
+  /**
+   * A signal that aborts when another process may own the shard: work must stop at once. `releasing` always aborts
+   * first.
+   */
   readonly signal: AbortSignal;
   /**
    * Throws unless this process still owns the shard. It checks the clock, so after a pause of the process it can detect

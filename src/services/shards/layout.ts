@@ -5,7 +5,7 @@ import { checkName } from '../coordination/checks.js';
 import type { Entry } from '../coordination/entry.js';
 import type { CoordinationStore, WatchEvent } from '../coordination/store.js';
 
-/** A process that takes shards. */
+/** A process that can own shards. */
 export interface ShardMember {
   readonly id: string;
   /** The address at which calls reach the process; `null` if the process gave no address. */

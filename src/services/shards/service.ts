@@ -10,7 +10,10 @@ import { Shards } from './shards.js';
 /** The shard and context of a call to a sharded service. */
 export interface KeyedCall {
   readonly key: string;
-  /** The shard of the key. It is the same object until the shard moves, so a `WeakMap` can keep state by it. */
+  /**
+   * The shard of the key. It is the same object until the shard moves, so you can use it as a `WeakMap` key for the
+   * shard's state.
+   */
   readonly shard: OwnedShard;
   /** The context of the call, as all handlers of `quorate/rpc` get it. */
   readonly context: CallContext;
@@ -28,8 +31,8 @@ export type KeyedHandlers<M extends Methods> = {
 export const KEY_FIELD = 'shard-key';
 
 /**
- * As `implement` of `quorate/rpc`, for calls of a {@link shardClient}. A handler runs only in the process that owns its key, and a
- * handover waits for it. Handlers of one key can run at the same time.
+ * As `implement` of `quorate/rpc`, for calls of a {@link shardClient}. A handler runs only in the process that owns its
+ * key, and a handover of the shard waits for running handlers. Handlers of one key can run at the same time.
  *
  * @throws InvalidOptionError
  */

@@ -22,24 +22,27 @@ export interface ShardsOptions extends ReportOptions, CallOptions {
   /** The name of the set of shards. Processes that use the same name share the shards. */
   readonly name: string;
   /**
-   * The number of shards, up to 1,024. It cannot be changed later. About ten per expected process gives an even spread.
+   * The number of shards, up to 1,024. It cannot be changed later. About ten shards per expected process give an even
+   * spread.
    */
   readonly count: number;
   /**
-   * Does the work of a shard. It should return soon after `releasing` aborts. If it returns earlier, the shard stays here. If it throws,
-   * the error is reported, and the shard is released and assigned again.
+   * Called for each shard that this process gets, to do the shard's work. It should return soon after the shard's
+   * `releasing` signal aborts. If it returns earlier, this process keeps the shard. If it throws, the error is
+   * reported, and the shard is released and assigned again.
    *
-   * @defaultValue nothing
+   * @defaultValue a function that does nothing
    */
   readonly run?: (shard: OwnedShard) => unknown;
   /** With `false` this process takes no shards and only finds their owners, as a gateway does. @defaultValue `true` */
   readonly owns?: boolean;
   /**
-   * The id of this process, which others see as the owner. For `shardClient`, the id of the transport.
+   * The id of this process, which others see as the owner. If you use `shardClient`, set it to the id of this process's
+   * transport.
    * @defaultValue a random string
    */
   readonly id?: string;
-  /** Where calls reach this process. @defaultValue none */
+  /** The address at which other processes can call this process. @defaultValue none */
   readonly address?: string;
   /** How long the shards stay with a process that died, in milliseconds. @defaultValue 15000 */
   readonly ttlMs?: number;
@@ -84,7 +87,9 @@ const REST_MS = 100;
  * one stops before the new one starts. Resolves without waiting for this process to get shards. Keeps the process alive
  * until it is closed.
  *
- * @throws QuorateError with code `layout-differs` or `no-fencing`; TimeoutError; InvalidOptionError
+ * @throws QuorateError with code `layout-differs` if `count` differs from the stored number of shards, or `no-fencing`
+ * if the store gives no fencing tokens and `unsafe` is not set; TimeoutError if the store does not answer within 30 s;
+ * InvalidOptionError
  */
 export async function openShards(store: CoordinationStore, options: ShardsOptions): Promise<Shards> {
   if (typeof (store as Partial<CoordinationStore> | undefined)?.openSession !== 'function')
@@ -123,7 +128,7 @@ export function labelOf(store: CoordinationStore): string {
 export class Shards implements AsyncDisposable {
   /** The id of this process, which others see as the owner. */
   readonly id: string;
-  /** Whether this process takes shards. */
+  /** Whether this process can own shards: the value of the option `owns`. */
   readonly owns: boolean;
   /** @internal */
   readonly clock: Clock;
@@ -162,9 +167,11 @@ export class Shards implements AsyncDisposable {
 
   /**
    * Returns the owner of a key, according to the last update from the store. Waits while the key has no owner. The
-   * shard may have moved since, so the owner must check, by {@link Shards.runOwned}.
+   * shard may have moved since, so the returned owner must check that it still has the shard, with
+   * {@link Shards.runOwned}.
    *
-   * @throws TimeoutError with outcome `failed`; OverloadedError when 10,000 calls wait; ClosedError; InvalidOptionError
+   * @throws TimeoutError with outcome `failed` if the key has no owner after `timeoutMs`; OverloadedError if 10,000
+   * calls are already waiting; ClosedError; InvalidOptionError
    */
   async ownerOf(key: string, options: OwnerOptions = {}): Promise<ShardOwner> {
     checkOptionKeys('ownerOf', checkOptions('options', options), 'signal timeoutMs');
@@ -176,10 +183,12 @@ export class Shards implements AsyncDisposable {
   }
 
   /**
-   * Does work for a key that this process owns. A handover waits for it, up to `drainMs`.
+   * Runs `work` if this process owns the shard of the key. A handover of the shard waits up to `drainMs` for `work` to
+   * end.
    *
-   * @throws RequestError with code `not-owner` if the work did not begin, or `shard-moved`, outcome `unknown`, if the shard was lost
-   * meanwhile; what the work throws; InvalidOptionError
+   * @throws RequestError with code `not-owner` if this process does not own the shard (`work` was not called), or with
+   * code `shard-moved` and outcome `unknown` if the shard was lost while `work` ran; any error that `work` throws;
+   * InvalidOptionError
    */
   async runOwned<Result>(key: string, work: (shard: OwnedShard) => Result | PromiseLike<Result>): Promise<Result> {
     checkFunction('work', work);
@@ -203,8 +212,8 @@ export class Shards implements AsyncDisposable {
   }
 
   /**
-   * Yields the current status, then the status after each change. A slow reader skips some. Ends when this object is
-   * closed.
+   * Yields the current status, then the status after each change. A slow reader may skip intermediate statuses. Ends
+   * when this object is closed.
    *
    * @throws the reason of the signal
    */
@@ -220,7 +229,10 @@ export class Shards implements AsyncDisposable {
     return feed;
   }
 
-  /** Hands all shards over, each when its work has ended or after `drainMs`. Closing twice is harmless. */
+  /**
+   * Hands all shards of this process over to other processes. Each shard is released when its work has ended, or after
+   * `drainMs`. Closing twice is harmless.
+   */
   async close(): Promise<void> {
     this.#closing.abort(new ClosedError(`the shard set ${this.#rules.name}`));
     await this.#term?.leave();

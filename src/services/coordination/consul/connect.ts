@@ -11,7 +11,7 @@ import { PROBE } from './reader.js';
 
 /** Options of {@link connectConsul}. */
 export interface ConsulOptions extends ServerStoreOptions {
-  /** The URLs of agents. One of them is used at a time. @defaultValue `'http://127.0.0.1:8500'` */
+  /** The URLs of Consul agents. The store uses one agent at a time. @defaultValue `'http://127.0.0.1:8500'` */
   readonly endpoints?: string | readonly string[];
   /** The ACL token. @defaultValue none */
   readonly token?: string;
@@ -21,12 +21,13 @@ export interface ConsulOptions extends ServerStoreOptions {
    * Whether the prefix is encoded like keys, so that `shop.example/` becomes `shop.2eexample/`. With `false` it is
    * stored unchanged, so that an ACL policy for the prefix matches. All processes of a store must use the same value.
    *
-   * @defaultValue `true`, unless the token has more rights on the unencoded prefix: then the store uses that prefix and
-   * warns
+   * @defaultValue `true`. If the ACL token has more rights on the unencoded prefix, the store uses that prefix instead
+   * and reports a warning.
    */
   readonly encodePrefix?: boolean;
   /**
-   * The smallest allowed `ttlMs`, in milliseconds. A TTL below the servers' `session_ttl_min` is raised.
+   * The smallest allowed `ttlMs`, in milliseconds. If a TTL is below the servers' `session_ttl_min`, the session gets
+   * that minimum instead.
    *
    * @defaultValue 10,000, as in Consul
    */

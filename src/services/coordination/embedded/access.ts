@@ -83,7 +83,8 @@ const STATUS_WITHIN_MS = 10_000;
 /**
  * Returns the status of an embedded store, as its leader sees it.
  *
- * @throws QuorateError with code `not-supported` for another store; the last error when no leader answers for 10 s
+ * @throws QuorateError with code `not-supported` if the store is not an embedded store; the error of the last attempt
+ * if no leader answers for 10 s
  */
 export async function storeStatus(store: CoordinationStore, options?: CallOptions): Promise<StoreStatus> {
   const signal = signalOf('storeStatus', options);

@@ -60,8 +60,8 @@ const REVOKE_WITHIN_MS = 1000;
 
 /**
  * Opens a member that keeps a replicated store, on your own transport and journal. In Node.js, `openStore` of
- * `quorate/coordination/node` also opens those for you. Closing the member ends its sessions. A leader hands over
- * leadership before it closes.
+ * `quorate/coordination/node` also opens the transport and the journal for you. Closing the member ends its sessions. A
+ * leader hands over leadership before it closes.
  *
  * @throws whatever `openReplica` throws
  */
@@ -75,7 +75,8 @@ export async function openStoreReplica(options: StoreReplicaOptions): Promise<St
  * As {@link openStoreReplica}, on any replicated log:
  * `openStoreReplicaOn({ transport, journal }, (parts) => MultiPaxosNode.open({ ...parts, members }))`.
  *
- * @param openNode - opens the node with the parts that it gets
+ * @param openNode - a function that opens the node of the log. Pass its argument on to the node's `open`, as in the
+ * example.
  */
 export async function openStoreReplicaOn<Node extends ReplicaNode>(
   options: WithoutState<LogReplicaOptions<typeof storeState>> & StoreLimits,

@@ -11,12 +11,12 @@ import { MAX_BYTES } from './write.js';
 /** The size limit of an embedded store. */
 export interface StoreLimits {
   /**
-   * How many bytes keys and values may take, counting 100 more for each key; at most 2 GiB. Beyond it, writes that add
-   * bytes reject with `store-full`. The leader's limit applies, so give all members the same value. Allow four times as
-   * much heap: a member also keeps former values for watches, and a second copy of the data while it receives a
-   * snapshot.
+   * The limit on the total size of keys and values, in bytes; at most 2 GiB. Each key counts as 100 extra bytes. Above
+   * the limit, writes that add bytes reject with `store-full`. The leader's limit applies, so give all members the same
+   * value. Allow a heap of four times this size: a member also keeps former values for watches, and a second copy of
+   * the data while it receives a snapshot.
    *
-   * @defaultValue with `openStore` a quarter of the Node.js heap space for data; otherwise 2 GiB
+   * @defaultValue 2 GiB. With `openStore`: about a quarter of the Node.js heap limit, up to 2 GiB.
    */
   readonly maxBytes?: number;
 }

@@ -33,7 +33,10 @@ export interface StoreStatus {
   readonly leases: number;
   /** The size of all keys and values, in bytes. */
   readonly bytes: number;
-  /** The limit of `bytes`: the option `maxBytes` of the member that answers. Left out by members of former versions. */
+  /**
+   * The limit of `bytes`: the option `maxBytes` of the member that answers. Absent if that member runs an older version
+   * of the library.
+   */
   readonly maxBytes?: number;
   readonly members: readonly MemberStatus[];
   /** Descriptions of the problems that keep members from working. */

@@ -32,7 +32,7 @@ export interface StoreTransaction {
   readonly if?: readonly StoreCondition[];
   /** The steps to run if all conditions hold. Each key may be written only once. */
   readonly then: readonly StoreStep[];
-  /** The steps to run if a condition fails. @defaultValue nothing */
+  /** The steps to run if a condition fails. @defaultValue no steps */
   readonly else?: readonly StoreStep[];
 }
 
@@ -50,10 +50,10 @@ export interface TransactionOutcome {
 }
 
 /**
- * Compares and writes several keys of an embedded store at one revision.
+ * Runs an atomic transaction on several keys of an embedded store. All its writes get the same revision.
  *
- * @throws QuorateError with code `not-supported` for another store, `duplicate-key` when a key is written twice, `too-large` beyond 128
- * steps; and what a `put` throws
+ * @throws QuorateError with code `not-supported` if the store is not an embedded store, `duplicate-key` if a key is
+ * written twice, or `too-large` if there are more than 128 steps; also the errors of `put`
  */
 export async function transact(
   store: CoordinationStore,
@@ -100,7 +100,8 @@ function toOperation(store: CoordinationStore, step: StoreStep): Operation {
 /**
  * Lists the entries that an embedded store had under a prefix at an earlier revision.
  *
- * @throws QuorateError with code `not-supported` for another store, `compacted` for a revision that is forgotten, `future-revision`
+ * @throws QuorateError with code `not-supported` if the store is not an embedded store, `compacted` if the revision is
+ * no longer kept, or `future-revision` if the store has not reached it yet
  */
 export async function listAt(
   store: CoordinationStore,

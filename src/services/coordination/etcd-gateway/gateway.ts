@@ -24,13 +24,14 @@ const MAX_BODY_BYTES = 2 * MAX_REQUEST_BYTES;
 const MAX_WATCH_REQUESTS = 1000;
 
 /**
- * Answers etcd's JSON gateway (`/v3/kv`, `/v3/lease`, `/v3/watch`) from an embedded store, so that programs in other
- * languages use it. It refuses cross-site requests from browsers. Without a `token` any other client has access, so
- * listen only on loopback in that case.
+ * Creates an HTTP handler that serves etcd's JSON API (`/v3/kv`, `/v3/lease`, `/v3/watch`) from an embedded store, so
+ * that programs in other languages can use the store. The handler refuses cross-site requests from browsers. Without a
+ * `token` any other client has access, so listen only on loopback in that case.
  *
- * @param store - of `openStore`, `connectStore`, `openStoreReplica` or `openStoreClient`
+ * @param store - an embedded store, from `openStore`, `connectStore`, `openStoreReplica` or `openStoreClient`
  * @throws InvalidOptionError
- * @throws QuorateError with code `not-supported` for another store, and `unknown-option` for a misspelt `token`
+ * @throws QuorateError with code `not-supported` if the store is not an embedded store, or `unknown-option` if the
+ * option name `token` is misspelt
  */
 export function etcdGateway(store: CoordinationStore, options: GatewayOptions = {}): GatewayHandler {
   checkOptionKeys('etcdGateway', checkOptions('options', options), 'hosts token');

@@ -9,7 +9,7 @@ export interface GatewayOptions {
    * The host names of this server besides `localhost`, without ports. Requests for other names are refused, so that
    * pages of other sites cannot read the data. IP addresses are always accepted.
    *
-   * @defaultValue none for browsers; other clients may use any name
+   * @defaultValue none: browsers must use `localhost` or an IP address, and other clients may use any name
    */
   readonly hosts?: Iterable<string> | undefined;
   /**

@@ -19,11 +19,11 @@ import { EtcdMember } from './member.js';
 import { etcdServices } from './services.js';
 import { StreamEnds } from './streams.js';
 
-/** Options of {@link openEtcdServer}. Clients of gRPC send the `token` as the password of any user. */
+/** Options of {@link openEtcdServer}. A gRPC client sends `token` as its password, with any user name. */
 export interface EtcdServerOptions extends GatewayOptions, ReportOptions {
   /**
-   * The address to listen on, such as `{ host: '127.0.0.1', port: 2379 }`. Any host but loopback needs `token` or
-   * `tls.ca`.
+   * The address to listen on, such as `{ host: '127.0.0.1', port: 2379 }`. A host that is not a loopback address
+   * requires the option `token` or `tls.ca`.
    */
   readonly listen: HostPort;
   /** The server's certificate and key. With `ca`, clients need a certificate too. @defaultValue none: plain text */
@@ -44,7 +44,10 @@ export interface EtcdServer extends AsyncDisposable {
   readonly address: string;
   /** Replaces the certificates for new connections. @throws InvalidOptionError */
   setTls(tls: GrpcTlsOptions): void;
-  /** Ends all streams with `UNAVAILABLE`, and gives other calls 3 s. Close the store afterwards. Closing twice is harmless. */
+  /**
+   * Ends all streams with `UNAVAILABLE`, and gives other calls 3 s to finish. Close the store afterwards. Closing twice
+   * is harmless.
+   */
   close(): Promise<void>;
 }
 
@@ -58,9 +61,10 @@ const CLOSE_MS = 3000;
  * Serves etcd's gRPC API (KV, Lease, Watch, the status and the list of members) and its JSON gateway on one port, from a member of an
  * embedded store. All other methods answer `UNIMPLEMENTED`.
  *
- * @param store - of `openStore` or `openStoreReplica`
+ * @param store - a member of an embedded store, from `openStore` or `openStoreReplica`
  * @throws InvalidOptionError
- * @throws QuorateError with code `address-in-use` or `address-unavailable`, and `unknown-option` for a misspelt `token` or `tls`
+ * @throws QuorateError with code `address-in-use` or `address-unavailable` if the server cannot listen, or
+ * `unknown-option` if the option name `token` or `tls` is misspelt
  */
 export async function openEtcdServer(store: StoreMember<ReplicaNode>, options: EtcdServerOptions): Promise<EtcdServer> {
   checkOptions('options', options, 'an object with listen');

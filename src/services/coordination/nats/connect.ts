@@ -30,14 +30,19 @@ export interface NatsOptions extends ServerStoreOptions {
   readonly pass?: string;
   /** A token, in place of username and password. @defaultValue none */
   readonly token?: string;
-  /** In place of user and password: the contents of a `.creds` file. @defaultValue none */
+  /** The contents of a `.creds` file, used instead of `username` and `password`. @defaultValue none */
   readonly credentials?: string | Uint8Array;
-  /** In place of user and password: the seed of an NKey, which begins with `SU`. @defaultValue none */
+  /** The seed of an NKey, used instead of `username` and `password`. A seed begins with `SU`. @defaultValue none */
   readonly nkey?: string | Uint8Array;
-  /** The bucket, which is created when it is missing: letters, digits, `-` and `_`. @defaultValue `'quorate'` */
+  /**
+   * The name of the bucket: letters, digits, `-` and `_`. The bucket is created if it is missing.
+   *
+   * @defaultValue `'quorate'`
+   */
   readonly bucket?: string;
   /**
-   * The number of replicas of a new bucket; 3 survive the loss of one server. An existing bucket keeps its number.
+   * The number of replicas of a new bucket. With 3, the bucket survives the loss of one server. An existing bucket is
+   * not changed.
    *
    * @defaultValue 1
    */
@@ -57,8 +62,8 @@ export const ACCESS_KEYS = 'servers username password token credentials nkey';
 /**
  * Opens a store in a bucket of NATS 2.9 or newer.
  *
- * A session's TTL is rounded up to 1, 2, 5, 10, 15, 20 or 30 seconds, and so on up to a day. Writes cannot be guarded
- * by a lock, so send the lock's token with your writes to other systems.
+ * A session's TTL is rounded up to 1, 2, 5, 10, 15, 20 or 30 seconds; 1, 2, 5, 10 or 30 minutes; or 1, 6 or 24 hours.
+ * Writes cannot be guarded by a lock, so send the lock's token with your writes to other systems.
  *
  * @throws InvalidOptionError
  * @throws QuorateError with code `unavailable`, `timeout`, `unauthorized`, `wrong-server` or `missing-package`; `not-supported` for a

@@ -44,7 +44,8 @@ export type ConnectStoreOptions = Omit<ConnectOptions<typeof storeState>, 'state
 export interface ConnectedStore extends StoreClient, BackupCall {}
 
 /**
- * Connects over TCP with the members that keep a store. Resolves at once: the first call finds the leader.
+ * Connects over TCP with the members that keep a store. Resolves without waiting for a leader: the first request finds
+ * the leader.
  *
  * @throws whatever `connect` of `quorate/state/node` throws
  */

@@ -11,17 +11,20 @@ import { PostgresEngine } from './engine.js';
 import { ownPool, queryOf } from './own-pool.js';
 import type { Pool, PostgresQuery } from './statements.js';
 
-/** Options of {@link connectPostgres}: one of `url`, `database` and `query`. */
+/** Options of {@link connectPostgres}. Give one of `url`, `database` and `query`. */
 export interface PostgresOptions extends ServerStoreOptions {
-  /** Where the database is, such as `postgres://user:password@host:5432/database`. Of several hosts, with commas between them, the primary is used. */
+  /**
+   * Where the database is, such as `postgres://user:password@host:5432/database`. If you list several hosts, separated
+   * by commas, the primary is used.
+   */
   readonly url?: string;
   /** Your own pool, wrapped by `postgresDatabase`. Changes are then detected only by polling: see `pollMs`. */
   readonly database?: Database;
   /** A function that runs statements on your own pool. Changes are then detected only by polling: see `pollMs`. */
   readonly query?: PostgresQuery;
   /**
-   * The schema of the tables, which are created when they are missing: letters, digits and `_`. Stores in different schemas have nothing in
-   * common.
+   * The name of the schema for the store's tables: letters, digits and `_`. Missing tables are created. Stores in
+   * different schemas share no data.
    *
    * @defaultValue `'quorate'`
    */
@@ -34,8 +37,8 @@ export interface PostgresOptions extends ServerStoreOptions {
    */
   readonly pollMs?: number;
   /**
-   * The most connections to open with `url`; at least 2. One listens for changes. With three or more, another one
-   * renews sessions.
+   * The maximum number of connections that the store opens to `url`; at least 2. One connection listens for changes. If
+   * the maximum is 3 or more, another connection renews sessions.
    *
    * @defaultValue 4
    */
@@ -45,9 +48,9 @@ export interface PostgresOptions extends ServerStoreOptions {
 /**
  * Opens a store in a database of PostgreSQL 13 or newer.
  *
- * Writes of all clients run one at a time, and each waits for the server's disk, whatever `synchronous_commit` is.
- * Sessions end by the server's clock. Where a standby may take over, replicate synchronously: otherwise the standby
- * would issue the revisions that it missed a second time.
+ * Writes of all clients run one at a time, and each waits for the server's disk, whatever `synchronous_commit` is. The
+ * server's clock decides when sessions expire. If a standby may take over, use synchronous replication. Otherwise the
+ * standby can miss writes, and then issue their revision numbers again.
  *
  * @throws InvalidOptionError
  * @throws QuorateError with code `unavailable`, `timeout`, `unauthorized`, `wrong-server`, `unknown-format` or `missing-package`

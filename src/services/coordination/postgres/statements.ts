@@ -8,7 +8,7 @@ import { isCollision, storeError } from './errors.js';
 /** A parameter of a statement: bytes, `null`, or a string for every other type. */
 export type PostgresValue = string | Uint8Array | null;
 
-/** A row of a result, by the names of its columns. */
+/** A row of a query result: an object whose keys are the column names. */
 export type PostgresRow = Readonly<Record<string, unknown>>;
 
 /**

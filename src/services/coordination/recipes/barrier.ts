@@ -27,7 +27,7 @@ export class Barrier {
   /**
    * @param parties - how many processes must arrive; use the same number in all processes
    * @throws InvalidOptionError
-   * @throws QuorateError with code `no-fencing` on an engine without tokens
+   * @throws QuorateError with code `no-fencing` if the store gives no fencing tokens and `unsafe` is not set
    */
   constructor(store: CoordinationStore, name: string, parties: number, options?: OwnerOptions) {
     this.#store = store;
@@ -40,7 +40,8 @@ export class Barrier {
    * Waits until all parties have arrived. A process that died or gave up stops counting once the store notices.
    *
    * @throws TimeoutError with outcome `failed` after `timeoutMs`
-   * @throws SessionLostError when this process was cut off for too long: the others may have gone on without it
+   * @throws SessionLostError when this process was cut off for too long: the other processes may have continued without
+   * it
    */
   wait(options: LockOptions = {}): Promise<void> {
     const what = `the barrier ${this.#places.prefix}`;

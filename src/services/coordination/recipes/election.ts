@@ -27,7 +27,7 @@ export class Election {
   /**
    * @param options - `owner` is what others see of the leader, such as its address
    * @throws InvalidOptionError
-   * @throws QuorateError with code `no-fencing` on an engine without tokens
+   * @throws QuorateError with code `no-fencing` if the store gives no fencing tokens and `unsafe` is not set
    */
   constructor(store: CoordinationStore, name: string, options?: OwnerOptions) {
     this.#queue = new Queue(store, `elections/${checkName(name)}/`, checkOwnerOptions('Election', options));
@@ -40,7 +40,8 @@ export class Election {
    * signal aborts.
    *
    * @throws TimeoutError with outcome `failed` after `timeoutMs`; ClosedError after `resign`
-   * @throws QuorateError when waiting cannot help: the password is wrong, or the store is full or has never answered
+   * @throws QuorateError for a failure that waiting cannot fix: the password is wrong, the store is full, or the store
+   * has never answered
    */
   async campaign({ signal: given, ...options }: LockOptions = {}): Promise<Grant> {
     const { signal: resigned } = this.#resignation;

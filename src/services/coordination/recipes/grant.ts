@@ -33,15 +33,15 @@ export interface Grant extends Guard, AsyncDisposable {
    */
   readonly validUntil: number;
   /**
-   * Aborts if the lock is lost before it is released: stop the work that needs the lock. For an `Election` it also
-   * aborts when the leader resigns.
+   * A signal that aborts if the lock is lost before it is released. When it aborts, stop the work that needs the lock.
+   * For an `Election` it also aborts when the leader resigns.
    */
   readonly signal: AbortSignal;
   /**
    * Throws unless the lock is still held. It checks the clock, so after a pause of the process it can detect the loss
    * before `signal` aborts.
    *
-   * @throws SessionLostError when it is lost; ClosedError when it was released
+   * @throws SessionLostError if the lock was lost; ClosedError if the lock was released
    */
   requireHeld(): void;
   /** Releases the lock, and resolves once others can take it. Releasing twice is harmless. */

@@ -22,11 +22,11 @@ export interface IdBlocksOptions extends LogOptions {
   /** The first number to issue. @defaultValue 1 */
   readonly first?: number;
   /**
-   * Whether numbers count from `first` on an engine that may lose acknowledged writes, such as Redis: numbers can then
-   * be issued twice.
+   * Applies only to an engine that may lose acknowledged writes, such as Redis. With `true`, numbers start at `first`,
+   * and can be issued twice after such a loss. With `false`, the constructor warns, and a new counter starts at the
+   * current time in microseconds since 1970, which makes repeated numbers rare.
    *
-   * @defaultValue `false`: on such an engine it warns and starts a new counter from the microseconds since 1970, which
-   * keeps the counter ahead of lost numbers
+   * @defaultValue `false`
    */
   readonly unsafe?: boolean;
 }
@@ -43,7 +43,8 @@ const OF_THE_CLOCK = 1e15;
 /**
  * Issues numbers that are unique across processes. Each process reserves a block at a time, so most calls of `next`
  * need no request. Numbers increase within a process, but not across processes, and there can be gaps. After an
- * embedded store is restored, numbers continue with 15 digits.
+ * embedded store is restored from a backup, the numbers jump ahead to 15-digit values, to skip those issued since the
+ * backup.
  */
 export class IdBlocks {
   readonly #store: CoordinationStore;
@@ -103,8 +104,10 @@ export class IdBlocks {
   /**
    * Reserves a whole block of numbers, and returns its range.
    *
-   * @throws QuorateError with code `unavailable` or `timeout` when the engine does not answer: call it again, no number is given twice
-   * @throws QuorateError with code `went-back` when the store has lost numbers that it gave
+   * @throws QuorateError with code `unavailable` or `timeout` if the engine does not answer. It is safe to call `take`
+   * again: no number is issued twice.
+   * @throws QuorateError with code `went-back` if the stored counter is below numbers that this process has already
+   * reserved
    * @throws OverloadedError when all numbers are used up
    */
   async take(options?: CallOptions): Promise<IdBlock> {

@@ -9,7 +9,7 @@ import type { QueueLock } from './queue-lock.js';
 export class HeldLocks implements AsyncDisposable {
   /** The grants, in the order in which the locks were passed to `lockAll`. */
   readonly grants: readonly Grant[];
-  /** Aborts when any of the locks is lost. */
+  /** A signal that aborts when any of the locks is lost. */
   readonly signal: AbortSignal;
   readonly #unlink: () => void;
 

@@ -24,8 +24,8 @@ const usedKeys = /* @__PURE__ */ new WeakMap<Membership, Set<string>>();
  * A service registry that needs no store. Each member of a `quorate/membership` group lists its services in its
  * metadata. An instance stays registered until its member leaves or is declared failed.
  *
- * Changes reach others by gossip, some time after the call has resolved, and two members may have different lists meanwhile. All instances
- * of one member share its 512 bytes of metadata. Where that is not enough, use a `Registry`.
+ * Changes reach others by gossip, some time after the call has resolved, and two members may have different lists
+ * meanwhile. All instances of one member share its 512 bytes of metadata. If you need more space, use a `Registry`.
  */
 export class MemberRegistry implements ServiceRegistry {
   readonly #membership: Membership;
@@ -44,7 +44,8 @@ export class MemberRegistry implements ServiceRegistry {
   /**
    * Registers an instance of a service, and resolves once this member lists it.
    *
-   * @throws InvalidOptionError; QuorateError with code `too-large`; ClosedError when the membership is closed
+   * @throws InvalidOptionError; QuorateError with code `too-large` if the instance does not fit into the member's
+   * metadata; ClosedError when the membership is closed
    */
   async register(
     service: string,
@@ -74,15 +75,18 @@ export class MemberRegistry implements ServiceRegistry {
     return this.#instances(prefixOf(service));
   }
 
-  /** Yields all instances of a service, and again when they have changed, until the membership is closed. A slow reader gets the newest list only. */
+  /**
+   * Yields the list of a service's instances, and a new list after changes, until the membership is closed. A slow
+   * reader gets the newest list only.
+   */
   watch(service: string, options: CallOptions = {}): AsyncIterableIterator<readonly RegisteredInstance[]> {
     const [prefix, known] = [prefixOf(service), new Instances()];
     return this.#follow(() => this.#instances(prefix, known), signalOf('watch', options));
   }
 
   /**
-   * The instances of a service as servers for balancers, `balancedFetch` and `rpcClient`. Draining instances have
-   * weight 0.
+   * Returns the instances of a service as a source of servers for balancers, `balancedFetch` and `rpcClient`. Draining
+   * instances have weight 0.
    */
   endpoints(service: string, options: CallOptions = {}): AsyncIterableIterator<readonly Endpoint[]> {
     const [prefix, known] = [prefixOf(service), new Instances()];

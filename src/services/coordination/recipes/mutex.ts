@@ -10,8 +10,8 @@ export type MutexOptions = OwnerOptions;
 
 /**
  * A lock that one process holds at a time. Processes get it in the order in which they asked, and take turns if each
- * has several waiters. An owner that dies loses the lock after `ttlMs`. So does an owner that is paused or cut off, but
- * that owner may keep running: send `token` with each write, and check it with a `Fence` at the resource.
+ * has several waiters. An owner that dies loses the lock after `ttlMs`. An owner that is paused or cut off also loses
+ * it, but may keep running: send `token` with each write, and check it with a `Fence` at the resource.
  *
  * It is not reentrant: an owner that asks again waits for itself.
  */
@@ -20,7 +20,7 @@ export class Mutex extends QueueLock {
 
   /**
    * @throws InvalidOptionError
-   * @throws QuorateError with code `no-fencing` on an engine without tokens
+   * @throws QuorateError with code `no-fencing` if the store gives no fencing tokens and `unsafe` is not set
    */
   constructor(store: CoordinationStore, name: string, options?: MutexOptions) {
     const queue = new Queue(store, `locks/${checkName(name)}/`, checkOwnerOptions('Mutex', options));

@@ -39,9 +39,10 @@ const IN_LINE = 'wait-';
 /**
  * Gives each process a small number of its own, the lowest that is free: for Snowflake ids, shards or ports.
  *
- * A process that was paused may have lost its number: call `requireHeld()` before each id. Another process may get the
- * number soon afterwards. Ids that contain a time are unique only if the clocks differ by less than the gap between the
- * two owners. After a crash, that gap is `ttlMs`.
+ * A process that was paused may have lost its number: call `requireHeld()` before you create each id. Another process
+ * may get a lost or released number soon afterwards. Ids that contain a time then stay unique only if the clocks of the
+ * two processes differ by less than the time between the old owner's last id and the new owner's first id. After a
+ * crash, that time is about `ttlMs`.
  */
 export class NodeNumbers {
   readonly #store: CoordinationStore;
@@ -53,7 +54,7 @@ export class NodeNumbers {
 
   /**
    * @throws InvalidOptionError
-   * @throws QuorateError with code `no-fencing` on an engine without tokens
+   * @throws QuorateError with code `no-fencing` if the store gives no fencing tokens and `unsafe` is not set
    */
   constructor(store: CoordinationStore, name: string, options: NodeNumbersOptions = {}) {
     const { count = 1024, ttlMs = 15_000, owner = '', unsafe = false } = checkOptions('options', options);
@@ -68,10 +69,10 @@ export class NodeNumbers {
   }
 
   /**
-   * Takes the lowest free number that no earlier process is about to take. Costs a few requests, even when many
-   * processes ask at once; one or two of these requests list the taken numbers.
+   * Takes the lowest free number, skipping those that processes which asked earlier are about to take. Costs a few
+   * requests, even when many processes ask at once; one or two of these requests list the taken numbers.
    *
-   * @throws OverloadedError when all are taken
+   * @throws OverloadedError if all numbers are taken
    * @throws QuorateError with code `unavailable` when the engine cannot be reached
    */
   async take(options?: CallOptions): Promise<NodeNumber> {

@@ -43,7 +43,8 @@ export class QueueLock {
    * Waits for the lock, even through outages of the store.
    *
    * @throws TimeoutError with outcome `failed` after `timeoutMs`
-   * @throws QuorateError when waiting cannot help: the password is wrong, or the store is full or has never answered
+   * @throws QuorateError for a failure that waiting cannot fix: the password is wrong, the store is full, or the store
+   * has never answered
    */
   lock(options: LockOptions = {}): Promise<Grant> {
     return withLockOptions(

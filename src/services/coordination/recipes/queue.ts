@@ -14,8 +14,8 @@ import { takePlace, type QueuePlace } from './queue-place.js';
 import { awaitSession, sharedSession } from './shared-session.js';
 
 /**
- * Options of locks, elections and other primitives with a queue of waiters. A lost lock is reported, by default in the
- * same way as the store's errors.
+ * Options of locks, elections and other primitives with a queue of waiters. `onError` or `log` receives the loss of a
+ * lock. If neither is set, the loss is reported like the store's own errors.
  */
 export interface OwnerOptions extends ReportOptions {
   /**
@@ -90,7 +90,7 @@ export class Queue {
 
   /**
    * @throws InvalidOptionError
-   * @throws QuorateError with code `no-fencing` on an engine without tokens
+   * @throws QuorateError with code `no-fencing` if the store gives no fencing tokens and `unsafe` is not set
    */
   constructor(store: CoordinationStore, prefix: string, options: OwnerOptions) {
     const { ttlMs = 15_000, owner = '', unsafe = false } = options;

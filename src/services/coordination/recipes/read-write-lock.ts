@@ -10,7 +10,7 @@ const WRITERS = 'writers/';
  * A lock that many readers hold together, or one writer alone. Waiters get it in the order in which they asked, so
  * later readers cannot starve a writer. When a writer releases it, all readers next in line are woken at once.
  *
- * Use a `Mutex` unless reads take long: it costs less.
+ * A `Mutex` costs less, so prefer it unless reads take a long time.
  */
 export class ReadWriteLock {
   /** The lock for reading. */
@@ -20,7 +20,7 @@ export class ReadWriteLock {
 
   /**
    * @throws InvalidOptionError
-   * @throws QuorateError with code `no-fencing` on an engine without tokens
+   * @throws QuorateError with code `no-fencing` if the store gives no fencing tokens and `unsafe` is not set
    */
   constructor(store: CoordinationStore, name: string, options?: OwnerOptions) {
     const queue = new Queue(store, `read-write-locks/${checkName(name)}/`, checkOwnerOptions('ReadWriteLock', options));

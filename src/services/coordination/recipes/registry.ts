@@ -16,8 +16,8 @@ import type { RegisteredInstance, ServiceInstance, ServiceRegistry } from './ser
 import { stoppable } from './stoppable.js';
 
 /**
- * Options of a {@link Registry}. Lost registrations, failed attempts to register again and long outages of watches are
- * reported, by default in the same way as the store's errors.
+ * Options of a {@link Registry}. `onError` or `log` receives lost registrations, failed attempts to register again and
+ * long outages of watches. If neither is set, these failures are reported like the store's own errors.
  */
 export interface RegistryOptions extends ReportOptions {
   /** How long an instance stays listed after its process died, in milliseconds. @defaultValue 15,000, as for locks */
@@ -27,10 +27,11 @@ export interface RegistryOptions extends ReportOptions {
 /** Options of {@link Registry.endpoints}. */
 export interface RegistryEndpointsOptions extends CallOptions {
   /**
-   * How long a server stays in the list after its registration ended, unless it drained or deregistered, in milliseconds. After an outage of
-   * the store all registrations may have ended, though the servers live.
+   * How long a server stays in the list after its registration ended, unless it drained or deregistered, in
+   * milliseconds. This delay covers an outage of the store, which can end all registrations although the servers are
+   * still running.
    *
-   * @defaultValue 15,000: within that time living servers have registered again
+   * @defaultValue 15,000: enough time for running servers to register again
    */
   readonly graceMs?: number;
 }
@@ -60,7 +61,7 @@ export class Registry implements ServiceRegistry {
   /**
    * Registers an instance of a service, and resolves once others can find it. Waits through outages of the store.
    *
-   * @param options - the signal ends only the attempt to register
+   * @param options - `signal` cancels only the attempt to register, and has no effect afterwards
    * @throws InvalidOptionError
    */
   async register(service: string, instance: ServiceInstance, options: CallOptions = {}): Promise<Registration> {
@@ -74,15 +75,19 @@ export class Registry implements ServiceRegistry {
     return new Instances().replace(entries).list();
   }
 
-  /** Yields all instances of a service, and again after changes. Changes that arrive together give one list. Each list costs O(instances). */
+  /**
+   * Yields the list of a service's instances, and a new list after changes. Changes that arrive together give one list.
+   * Each list costs O(instances).
+   */
   watch(service: string, options: CallOptions = {}): AsyncIterableIterator<readonly RegisteredInstance[]> {
     const prefix = prefixOf(service);
     return stoppable(signalOf('watch', options), (signal) => this.#follow(prefix, signal));
   }
 
   /**
-   * The instances of a service as a source for `followEndpoints` of `quorate/balancer/layers`. Draining instances have
-   * weight 0. The last list stays in use during an outage of the store, and live servers stay listed after the outage.
+   * Returns the instances of a service as a source of servers for `followEndpoints` of `quorate/balancer/layers`.
+   * Draining instances have weight 0. The last list stays in use during an outage of the store, and live servers stay
+   * listed after the outage.
    *
    * @throws InvalidOptionError
    */

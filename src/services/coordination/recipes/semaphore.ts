@@ -13,8 +13,8 @@ const SHARED = { isShared: true };
 /**
  * Limits how many processes hold a permit at the same time. Waiters get permits in the order in which they asked.
  *
- * Use it to limit load. Its tokens cannot fence off former owners. If one extra holder would do harm, use a `Mutex` for
- * each permit.
+ * Use it to limit load. Its tokens do not work as fencing tokens, so a resource cannot use them to refuse a former
+ * holder. If one extra holder would do harm, use a `Mutex` for each permit.
  */
 export class Semaphore {
   readonly #store: CoordinationStore;
@@ -27,7 +27,7 @@ export class Semaphore {
   /**
    * @param permits - the number of permits; use the same number in all processes
    * @throws InvalidOptionError
-   * @throws QuorateError with code `no-fencing` on an engine without tokens
+   * @throws QuorateError with code `no-fencing` if the store gives no fencing tokens and `unsafe` is not set
    */
   constructor(store: CoordinationStore, name: string, permits: number, options?: OwnerOptions) {
     const prefix = `semaphores/${checkName(name)}/`;
@@ -42,7 +42,8 @@ export class Semaphore {
    * Waits for a permit, even through outages of the store.
    *
    * @throws TimeoutError with outcome `failed` after `timeoutMs`
-   * @throws QuorateError when waiting cannot help: the password is wrong, or the store is full or has never answered
+   * @throws QuorateError for a failure that waiting cannot fix: the password is wrong, the store is full, or the store
+   * has never answered
    */
   acquire(options: LockOptions = {}): Promise<Grant> {
     const what = `a permit of ${this.#permits.prefix}`;

@@ -17,7 +17,7 @@ export interface ServiceInstance {
   readonly zone?: string;
   /** The version of the program that the instance runs. @defaultValue unknown */
   readonly version?: string;
-  /** Any other data for clients. @defaultValue nothing */
+  /** Any other data about the instance, for its clients. @defaultValue none */
   readonly metadata?: Readonly<Record<string, string>>;
 }
 
@@ -72,17 +72,19 @@ export function parseInstance(text: string): RegisteredInstance | null {
   }
 }
 
-/** What `Registry` and `MemberRegistry` have in common: for programs that work with either. */
+/** The interface that `Registry` and `MemberRegistry` share. Use it in code that should work with both. */
 export interface ServiceRegistry {
   /** Registers an instance of a service, for as long as its process lives. @throws InvalidOptionError */
   register(service: string, instance: ServiceInstance, options?: CallOptions): Promise<ServiceRegistration>;
   /** Lists the instances of a service, sorted by address. */
   list(service: string, options?: CallOptions): Promise<readonly RegisteredInstance[]>;
-  /** Yields all instances of a service, and again after changes. Changes that arrive together give one list. */
+  /**
+   * Yields the list of a service's instances, and a new list after changes. Changes that arrive together give one list.
+   */
   watch(service: string, options?: CallOptions): AsyncIterableIterator<readonly RegisteredInstance[]>;
   /**
-   * The instances of a service as servers for balancers, `balancedFetch` and `rpcClient`. Draining instances have
-   * weight 0.
+   * Returns the instances of a service as a source of servers for balancers, `balancedFetch` and `rpcClient`. Draining
+   * instances have weight 0.
    */
   endpoints(service: string, options?: CallOptions): AsyncIterableIterator<readonly Endpoint[]>;
 }

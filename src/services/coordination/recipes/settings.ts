@@ -34,17 +34,17 @@ export interface SettingsCache {
 }
 
 /**
- * Options of {@link Settings}. Settings that `check` refuses, a cache that fails and long outages of watches are
- * reported, by default in the same way as the store's errors.
+ * Options of {@link Settings}. `onError` or `log` receives the errors of `check`, failures of the cache and long
+ * outages of watches. If neither is set, these failures are reported like the store's own errors.
  */
 export interface SettingsOptions<Value> extends ReportOptions {
   /** The value to use until settings are first set. */
   readonly initial: Value;
   /**
    * Validates settings: returns them if they are valid, and throws otherwise. Runs before settings are stored and when
-   * they are received. A schema's `parse` fits here.
+   * they are received. You can pass a schema's `parse` function.
    *
-   * @defaultValue accepts any value
+   * @defaultValue none: any value is accepted
    */
   readonly check?: (value: unknown) => Value;
   /** How many former versions are kept; 0 to 1000. @defaultValue 20 */
@@ -61,7 +61,11 @@ export interface SettingsOptions<Value> extends ReportOptions {
 
 /** Options of {@link Settings.set}. */
 export interface SetOptions extends CallOptions {
-  /** Sets the settings only if this is the current version. @defaultValue sets them in any case */
+  /**
+   * Replaces the settings only if their current version has this number.
+   *
+   * @defaultValue none: the version is not checked
+   */
   readonly ifVersion?: number;
   /** The reason for the change, for people to read. @defaultValue `''` */
   readonly note?: string;
@@ -225,7 +229,8 @@ export class Settings<Value> {
    * Yields the current settings, then each change. Changes that `check` refuses are skipped, so that one mistake does
    * not stop all processes. Starts from the cache if the store is unavailable.
    *
-   * @throws what `check` throws for the first settings: the process has no earlier settings to use instead
+   * @throws the error of `check`, if `check` refuses the first settings that the watch reads. There are then no earlier
+   * settings to keep using.
    */
   watch(options: CallOptions = {}): AsyncIterableIterator<SettingsVersion<Value>> {
     return stoppable(signalOf('watch', options), (signal) => this.#follow(signal));

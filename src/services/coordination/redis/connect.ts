@@ -29,8 +29,8 @@ export interface RedisOptions extends RedisAccess, ServerStoreOptions {
  * Opens a store in Redis 7.0 or newer.
  *
  * Use it only for locks that merely avoid duplicate work. A failover loses writes that the replica has not received,
- * and a lock can then have two owners that cannot be told apart. So a `Mutex` needs `unsafe: true`. Set
- * `maxmemory-policy noeviction`, since a server that is full throws away locks otherwise.
+ * and a lock can then have two owners that cannot be told apart. For that reason a `Mutex` on this store needs
+ * `unsafe: true`. Set `maxmemory-policy noeviction`, because otherwise a full server evicts the keys of locks.
  *
  * @throws InvalidOptionError
  * @throws QuorateError with code `unavailable`, `timeout`, `unauthorized`, `wrong-server` or `missing-package`

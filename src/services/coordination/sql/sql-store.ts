@@ -11,8 +11,8 @@ import { SqlStoreEngine } from './engine.js';
 /** Options of {@link sqlStore}. */
 export interface SqlStoreOptions extends StoreOptions {
   /**
-   * What `postgresDatabase`, `mysqlDatabase` or `sqliteDatabase` returns. Its pool stays open when the store is closed.
-   * Sessions are renewed through that pool, so always leave a connection free.
+   * The database, as returned by `postgresDatabase`, `mysqlDatabase` or `sqliteDatabase`. Its pool stays open when the
+   * store is closed. Sessions are renewed through that pool, so always leave a connection free.
    */
   readonly database: Database;
   /**
@@ -38,8 +38,8 @@ export interface SqlStore extends CoordinationStore {
 }
 
 /**
- * A store in PostgreSQL 13, MariaDB 10.6, MySQL 8 or SQLite 3.35, or newer ones. Writes of all clients take turns, and
- * sessions end by the clock of the database. Creating the store sends no request.
+ * Creates a store in PostgreSQL 13, MariaDB 10.6, MySQL 8, SQLite 3.35 or a newer version. Writes of all clients run
+ * one at a time, and the database's clock decides when sessions expire. Creating the store sends no request.
  *
  * @throws InvalidOptionError
  */

@@ -13,7 +13,11 @@ export interface ZooKeeperOptions extends ServerStoreOptions {
   readonly servers?: string;
   /** The root znode for all data. It is created if it is missing. @defaultValue `'/quorate'` */
   readonly root?: string;
-  /** The user of the scheme `digest`: only this user can access the data. @defaultValue none: any client can */
+  /**
+   * The user name for ZooKeeper's `digest` authentication. Only this user can then access the data.
+   *
+   * @defaultValue none: any client can access the data
+   */
   readonly username?: string;
   readonly password?: string;
 }
@@ -22,7 +26,7 @@ export interface ZooKeeperOptions extends ServerStoreOptions {
  * Opens a store on ZooKeeper 3.4 or newer. Needs the package `node-zookeeper-client`.
  *
  * @throws InvalidOptionError
- * @throws QuorateError with code `timeout` when there is no server, `unauthorized`, `wrong-server` or `missing-package`
+ * @throws QuorateError with code `timeout` (no server answers), `unauthorized`, `wrong-server` or `missing-package`
  */
 export async function connectZooKeeper(options: ZooKeeperOptions = {}): Promise<CoordinationStore> {
   const { servers = '127.0.0.1:2181', root = '/quorate' } = checkOptions('options', options);

@@ -20,13 +20,16 @@ export type JobsReplicaOptions = WithoutState<ReplicaOptions> & JobsOptions & Jo
 /** Options of {@link openJobsClient}: the options of `Jobs`, and those of `openClient` except `state`. */
 export type JobsClientOptions = Omit<ClientOptions, 'state'> & JobsOptions;
 
-/** Queues in a process that is a member of their cluster. Closing them drains the workers, and then stops the member. */
+/**
+ * The job queues of an embedded cluster, used from one of its members. `close` drains the workers, and then stops the
+ * member.
+ */
 export interface MemberJobs extends Jobs {
   /** This process's member of the cluster, for administration, `inspect` and metrics. */
   readonly member: ClusterCalls & Pick<Replica, 'node' | 'transport' | 'journal' | 'status' | 'ready' | 'serve'>;
 }
 
-/** Queues in a process that is a client of their cluster. */
+/** The job queues of an embedded cluster, used from a client process. */
 export interface ClientJobs<Cluster = ClusterCalls> extends Jobs {
   /** Calls that inspect and change the cluster. */
   readonly cluster: Cluster;
@@ -34,7 +37,7 @@ export interface ClientJobs<Cluster = ClusterCalls> extends Jobs {
 
 /**
  * Opens a member that keeps queues, on your own transport and journal. In Node.js, `openJobs` of `quorate/jobs/node`
- * also opens those for you.
+ * also opens the transport and the journal for you.
  *
  * @throws whatever `openReplica` throws
  */

@@ -12,12 +12,12 @@ import { ENTRY_BYTES, Write } from './write.js';
 /** The size limit of an embedded job engine. */
 export interface JobsLimits {
   /**
-   * How many bytes all jobs may take, also finished ones: the length of their strings, plus about 300 per job. At most
-   * 2 GiB. Beyond it `add` rejects with `queue-full`, and workers go on. The leader's limit applies, so give all
-   * members the same value. Allow four times as much heap: a member has a second copy of the data while it receives a
-   * snapshot.
+   * The limit on the total size of all jobs, including finished ones, in bytes; at most 2 GiB. A job counts as the
+   * length of its strings plus about 300 bytes. Above the limit, `add` rejects with `queue-full`, but workers keep
+   * running. The leader's limit applies, so give all members the same value. Allow a heap of four times this size: a
+   * member has a second copy of the data while it receives a snapshot.
    *
-   * @defaultValue with `openJobs` a quarter of the Node.js heap space for data; otherwise 2 GiB
+   * @defaultValue 2 GiB. With `openJobs`: about a quarter of the Node.js heap limit, up to 2 GiB.
    */
   readonly maxBytes?: number;
 }

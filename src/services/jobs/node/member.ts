@@ -27,9 +27,9 @@ export interface ConnectJobsOptions extends Omit<ConnectOptions, 'state'>, JobsO
 }
 
 /**
- * Opens queues that need no server: this process listens on TCP, keeps a journal in files, and serves clients. It can
- * also run as the only member. A cluster of three members survives the loss of any one. With `stopOnSignals`, workers
- * drain before the member stops.
+ * Opens job queues that need no external server: this process listens on TCP, keeps a journal in files, and serves
+ * clients. It can also run as the only member. A cluster of three members survives the loss of any one. With
+ * `stopOnSignals`, workers drain before the member stops.
  *
  * @throws whatever `openMember` of `quorate/state/node` throws
  */
@@ -41,7 +41,8 @@ export async function openJobs(options: OpenJobsOptions | InStatefulSet<OpenJobs
 }
 
 /**
- * Connects over TCP with the members that keep queues, to add jobs or to work. Resolves at once: the first call finds the leader.
+ * Connects over TCP with the members that keep queues, to add jobs or to work. Resolves without waiting for a leader:
+ * the first request finds the leader.
  *
  * @throws whatever `connect` of `quorate/state/node` throws
  */

@@ -18,7 +18,11 @@ export interface RedisJobsOptions extends RedisAccess, JobsOptions {
    * @defaultValue `'quorate:'`
    */
   readonly prefix?: string;
-  /** Encrypts the connections. `true` trusts the platform's certificate authorities. @defaultValue as the url says */
+  /**
+   * Encrypts the connections. `true` trusts the platform's certificate authorities.
+   *
+   * @defaultValue none: `url` decides whether TLS is used
+   */
   readonly tls?: boolean | EngineTlsOptions;
 }
 
@@ -26,8 +30,8 @@ export interface RedisJobsOptions extends RedisAccess, JobsOptions {
  * Opens the queues in Redis 7.0 or newer: one server, Sentinel or Cluster.
  *
  * A failover loses writes that the replica has not received, so added jobs can vanish and finished ones can run again.
- * Set `appendonly yes`, `appendfsync always` and `maxmemory-policy noeviction`. It warns of a server that keeps no log
- * or evicts keys.
+ * Set `appendonly yes`, `appendfsync always` and `maxmemory-policy noeviction`. This function warns if the server has
+ * no append-only file or may evict keys.
  *
  * @throws InvalidOptionError
  * @throws QuorateError with code `unavailable`, `timeout`, `unauthorized`, `wrong-server` or `missing-package`

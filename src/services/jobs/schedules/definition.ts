@@ -26,11 +26,15 @@ export interface ScheduleRules<Input = unknown> {
    * @defaultValue `'wait'`
    */
   readonly overlap?: 'skip' | 'wait' | 'allow';
-  /** How many runs may pile up by `missed: 'all'` or `overlap: 'wait'`, up to 1,000. @defaultValue 100 */
+  /**
+   * The maximum number of runs that may accumulate because of `missed: 'all'` or `overlap: 'wait'`; at most 1,000.
+   *
+   * @defaultValue 100
+   */
   readonly maxBacklog?: number;
   /**
-   * The definition's version. It always replaces a stored definition with a lower version, and never one with a higher
-   * version.
+   * The version number of this definition. A definition always replaces a stored one whose version is lower, and never
+   * one whose version is higher.
    *
    * @defaultValue 0
    */

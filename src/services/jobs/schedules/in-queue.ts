@@ -15,7 +15,7 @@ import { MAX_REPLACED, redefine } from './plan.js';
 import type { Open, ScheduleRecord } from './record.js';
 import { isoOf } from './timing.js';
 
-/** This process's participation in a schedule. It keeps the process alive. */
+/** A handle for a schedule that this process takes part in running. It keeps the process alive until it is closed. */
 export interface Schedule extends AsyncDisposable {
   readonly name: string;
   /**

@@ -18,13 +18,19 @@ import { keyOf, putRecord, RUN_KEYS, SlotRuns, type SlotHandler, type SlotRunOpt
 /** Options of {@link openSchedule}. `signal` aborts only the opening call, not the schedule. */
 export interface StoreScheduleOptions extends SlotRunOptions, CallOptions {}
 
-/** A schedule that runs its handler itself. Made by {@link openSchedule}. */
+/**
+ * A schedule that is kept in a coordination store, and calls its handler directly, without a job queue. Made by
+ * {@link openSchedule}.
+ */
 export interface StoreSchedule<Input = unknown> extends Schedule {
   /** Returns the stored schedule, or `null` if it was removed. */
   info(options?: CallOptions): Promise<ScheduleInfo<Input> | null>;
   /** Removes the schedule for all replicas, and closes it in this process. Returns whether it existed. */
   remove(options?: CallOptions): Promise<boolean>;
-  /** Starts no more runs, and waits up to `drainMs` for those under way. The rest are aborted, and run again in another replica. */
+  /**
+   * Starts no more runs, and waits up to `drainMs` for those under way. Runs that have not finished by then are
+   * aborted, and run again in another replica.
+   */
   close(): Promise<void>;
 }
 
@@ -32,14 +38,16 @@ export interface StoreSchedule<Input = unknown> extends Schedule {
 const OPEN_MS = 30_000;
 
 /**
- * Runs a handler for each slot of a schedule, in one of the replicas that have opened it. A slot runs again only if its replica stops or
- * loses its lock before the handler returns. A handler that throws is reported and not repeated: for retries, use `Queue.schedule`.
+ * Runs a handler for each slot of a schedule, in one of the replicas that have opened it. A slot runs again only if its
+ * replica stops or loses its lock before the handler returns. If the handler throws, the error is reported and the slot
+ * is not run again: for retries, use `Queue.schedule`.
  *
  * A store has no clock, so the replica whose clock reaches a slot first starts the run. The process stays alive until
  * `close`.
  *
  * @param name - up to 64 letters, digits and `_.-`
- * @throws InvalidOptionError, TimeoutError; QuorateError with code `no-fencing`, `not-encodable` or `too-large`
+ * @throws InvalidOptionError; TimeoutError if the store does not answer within 30 s; QuorateError with code
+ * `no-fencing`, `not-encodable` or `too-large`
  */
 export async function openSchedule<Input = undefined>(
   store: CoordinationStore,

@@ -24,7 +24,10 @@ export interface SlotRun<Input = unknown> {
   readonly attempt: number;
   /** A fencing token, higher than that of every earlier run. */
   readonly token: bigint;
-  /** Aborts when the handler must stop: after `timeoutMs` or `drainMs`, or when its lock is lost. */
+  /**
+   * A signal that aborts when the handler must stop: after `timeoutMs`, `drainMs` after `close`, or when the run's lock
+   * is lost.
+   */
   readonly signal: AbortSignal;
 }
 

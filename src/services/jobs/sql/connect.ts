@@ -11,15 +11,24 @@ export interface PostgresJobsOptions extends Omit<SqlJobsOptions, 'database'> {
    * by commas, the primary is used.
    */
   readonly url: string;
-  /** Encrypts the connections. `true` trusts the platform's certificate authorities. @defaultValue as the url says */
+  /**
+   * Encrypts the connections. `true` trusts the platform's certificate authorities.
+   *
+   * @defaultValue none: `url` decides whether TLS is used
+   */
   readonly tls?: boolean | EngineTlsOptions;
-  /** How many connections run statements. One more listens while there are workers. @defaultValue 4 */
+  /**
+   * The maximum number of connections for statements. While there are workers, one extra connection listens for
+   * notifications.
+   *
+   * @defaultValue 4
+   */
   readonly maxConnections?: number;
 }
 
 /**
- * Queues of jobs in PostgreSQL 13 or newer, with their own pool from the package `postgres`. Creates the tables if they
- * are missing.
+ * Opens job queues in PostgreSQL 13 or newer, with their own connection pool from the package `postgres`. Creates the
+ * tables if they are missing.
  *
  * @throws InvalidOptionError
  * @throws QuorateError with code `unavailable`, `timeout`, `unauthorized`, `wrong-server` or `missing-package`

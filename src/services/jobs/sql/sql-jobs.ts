@@ -10,8 +10,8 @@ import { SqlEngine } from './sql-engine.js';
 /** Options of {@link sqlJobs}. */
 export interface SqlJobsOptions extends JobsOptions {
   /**
-   * What `postgresDatabase`, `mysqlDatabase` or `sqliteDatabase` returns. Its pool stays open when the jobs are closed. Leases are renewed
-   * through it, so handlers must not hold all its connections.
+   * The database, as returned by `postgresDatabase`, `mysqlDatabase` or `sqliteDatabase`. Its pool stays open when
+   * `Jobs` is closed. Leases are renewed through that pool, so handlers must not hold all its connections.
    */
   readonly database: Database;
   /**
@@ -44,8 +44,8 @@ export class SqlJobs extends Jobs {
 }
 
 /**
- * Queues of jobs in PostgreSQL 13, MariaDB 10.6, MySQL 8 or SQLite 3.35, or newer ones. A job can be added inside your
- * own transaction, with the option `query` of `add`. This call sends no request.
+ * Creates job queues in PostgreSQL 13, MariaDB 10.6, MySQL 8, SQLite 3.35 or a newer version. A job can be added inside
+ * your own transaction, with the option `query` of `add`. This call sends no request.
  *
  * @throws InvalidOptionError
  */

@@ -23,7 +23,7 @@ export interface Task<Input = unknown, Result = unknown> {
    * system can refuse late writes from a former worker.
    */
   readonly token: bigint;
-  /** Aborts when another worker may have taken the task, or when this worker must stop. */
+  /** A signal that aborts when another worker may have taken the task, or when this worker must stop. */
   readonly signal: AbortSignal;
   /**
    * The value saved by the last {@link Task.checkpoint}, in this or an earlier attempt; `undefined` if there is none.
@@ -32,7 +32,7 @@ export interface Task<Input = unknown, Result = unknown> {
   /**
    * Saves progress. If this attempt ends early, the next attempt can resume from the saved value.
    *
-   * @throws InvalidOptionError for what JSON cannot hold
+   * @throws InvalidOptionError if the value cannot be stored as JSON
    * @throws QuorateError with code `not-held` or `session-lost` when another worker may have the task; the handler must
    * stop
    */
@@ -42,7 +42,8 @@ export interface Task<Input = unknown, Result = unknown> {
    * all parts have ended, the task runs again and {@link Task.gather} returns their results. The task occupies no
    * worker meanwhile.
    *
-   * @throws QuorateError with code `already-split` the second time; `not-held` when another worker may have the task
+   * @throws QuorateError with code `already-split` if the task was split before; `not-held` when another worker may
+   * have the task
    */
   split(inputs: Iterable<Input>): Promise<void>;
   /**

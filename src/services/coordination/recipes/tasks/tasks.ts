@@ -50,7 +50,8 @@ export interface TasksOptions extends LogOptions {
   /**
    * Gets the error of each attempt that fails, with its task. Also gets the worker's store errors, without a task.
    *
-   * @defaultValue `log` gets them; without it, they are reported in the same way as the store's errors
+   * @defaultValue none: the errors go to `log`. If `log` is not set either, they are reported like the store's own
+   * errors.
    */
   readonly onError?: ((error: unknown, task?: TaskFailure) => void) | undefined;
   /**
@@ -59,7 +60,7 @@ export interface TasksOptions extends LogOptions {
    * @defaultValue `false`: such an engine is refused
    */
   readonly unsafe?: boolean;
-  /** Returns a uniform random number in [0, 1), for the jitter of pauses. @defaultValue that of the store */
+  /** Returns a uniform random number in [0, 1), for the jitter of pauses. @defaultValue the store's `random` option */
   readonly random?: () => number;
 }
 
@@ -74,10 +75,10 @@ export interface WorkOptions extends CallOptions {
   /** How many tasks run at once; 1 to 1000. @defaultValue 1 */
   readonly concurrency?: number;
   /**
-   * How long a handler may take, in milliseconds. Then the signal of its task aborts, and the attempt counts as failed, whatever the handler
-   * goes on to do.
+   * How long a handler may take, in milliseconds. After that time the task's signal aborts, and the attempt counts as
+   * failed even if the handler later succeeds.
    *
-   * @defaultValue `Infinity`: a living worker keeps its tasks
+   * @defaultValue `Infinity`: no time limit
    */
   readonly timeoutMs?: number;
 }
@@ -109,7 +110,7 @@ export class Tasks<Input = unknown, Result = unknown> {
 
   /**
    * @throws InvalidOptionError
-   * @throws QuorateError with code `no-fencing` on an engine without tokens
+   * @throws QuorateError with code `no-fencing` if the store gives no fencing tokens and `unsafe` is not set
    */
   constructor(store: CoordinationStore, name: string, options: TasksOptions = {}) {
     const { ttlMs = 15_000, maxTasks = 100_000, unsafe = false } = checkOptions('options', options);
@@ -144,7 +145,8 @@ export class Tasks<Input = unknown, Result = unknown> {
    * Adds a task, and returns whether it is new. Adding the same id again does nothing. Waits through outages of the
    * store.
    *
-   * @throws InvalidOptionError; OverloadedError beyond `maxTasks`; QuorateError with code `too-large`
+   * @throws InvalidOptionError; OverloadedError if the queue has reached `maxTasks`; QuorateError with code `too-large`
+   * if the task exceeds the store's size limit for a value
    */
   async add(id: string, input: Input, options: AddTaskOptions = {}): Promise<boolean> {
     const { runAt = this.#table.now() } = checkOptionKeys('add', checkOptions('options', options), 'runAt signal');
