@@ -17,7 +17,7 @@ import { initialState, type BroadcastCommand, type BroadcastOutput, type Broadca
 export interface CausalBroadcastOptions extends BroadcastOptions, ReportOptions {
   /** Carries the messages. Stays open when the broadcast is closed. */
   readonly transport: Pick<Transport, 'channel' | 'id'>;
-  /** The ids of all members. This one may be among them. See {@link CausalBroadcast.setMembers}. */
+  /** The ids of all members. The list may include this member. See {@link CausalBroadcast.setMembers}. */
   readonly members: Iterable<NodeId>;
   /** The channel of the transport, the same on all members. @defaultValue `'causal-broadcast'` */
   readonly channelName?: string;
@@ -32,13 +32,13 @@ export interface CausalBroadcastEvents {
   /** A value from another member. It is delivered after all values that its sender had received before sending it. */
   value: [value: unknown, sender: NodeId];
   /**
-   * `count` values from a member will never arrive: all members that had them are gone, or this one was cut off for too
-   * long. Without a listener, `onError` gets the code `values-lost`.
+   * `count` values from a member will never arrive: all members that had them are gone, or this member was disconnected
+   * for too long. Without a listener, `onError` gets the code `values-lost`.
    */
   lost: [sender: NodeId, count: number];
   /** A member restarted. Values that it sent before and that have not arrived will not be delivered. */
   resumed: [sender: NodeId];
-  /** The broadcast has stopped for good. Without a listener or `onError`, the error is uncaught. */
+  /** The broadcast has stopped permanently. Without a listener or `onError`, the error is uncaught. */
   error: [error: QuorateError];
 }
 
@@ -83,7 +83,8 @@ export class CausalBroadcast extends Emitter<CausalBroadcastEvents> {
   }
 
   /**
-   * Sends a value to all other members. It must be one that the transport's codec encodes, and must not change afterwards. Returns at once.
+   * Sends a value to all other members. The transport's codec must be able to encode the value. Do not change the value
+   * afterwards. Returns at once.
    *
    * @throws ClosedError once closed
    */
@@ -96,7 +97,7 @@ export class CausalBroadcast extends Emitter<CausalBroadcastEvents> {
    * Replaces the list of members. New members get the values sent after this call. Make the same change on all members:
    * a member that is removed only here still waits for this member's values.
    *
-   * @throws InvalidOptionError, ClosedError once closed
+   * @throws InvalidOptionError for an invalid member id; ClosedError once the broadcast is closed
    */
   setMembers(members: Iterable<NodeId>): void {
     this.#driver.requireOpen();
@@ -104,8 +105,8 @@ export class CausalBroadcast extends Emitter<CausalBroadcastEvents> {
   }
 
   /**
-   * Closes once all values have been sent. If a value is lost on the way, another member that has it passes it on.
-   * Closing twice is harmless.
+   * Closes the broadcast once all values have been sent. If a value is lost on the way, another member that has it
+   * passes it on. Closing twice is harmless.
    */
   async close(): Promise<void> {
     await this.#driver.taken();

@@ -19,13 +19,13 @@ export interface BroadcastOptions {
   /**
    * How often members exchange what they have seen and request missing values, in milliseconds. Nothing is sent while
    * no value is missing.
-   * @defaultValue 200: a lost message is there again within half a second
+   * @defaultValue 200: a lost value is resent within half a second
    */
   readonly exchangeEveryMs?: number;
   /**
-   * How long to wait for a missing value before giving it up with the event `lost`, in milliseconds. Later values are
-   * held back meanwhile.
-   * @defaultValue 10000: a member that is cut off for less misses nothing
+   * How long to wait for a missing value before skipping it and emitting `lost`, in milliseconds. Later values are held
+   * back meanwhile.
+   * @defaultValue 10000: a member that is disconnected for a shorter time misses no value
    */
   readonly giveUpAfterMs?: number;
   /**
@@ -40,7 +40,8 @@ export interface BroadcastOptions {
  * Causal broadcast as a machine (Birman, Schiper and Stephenson, 1991): each member sends values to all others, and no
  * member gets a reply before the value that it replies to. Concurrent values arrive in any order.
  *
- * Members keep a value until all have it. So what a member sent to some before it died reaches the others, too.
+ * Members keep a value until all members have it. So if a sender crashes after reaching only some members, the others
+ * still get the value.
  *
  * @group Machine
  */

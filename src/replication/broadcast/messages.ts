@@ -17,13 +17,13 @@ export interface BroadcastValue {
 /** A member reports which values it has seen. @group Machine */
 export interface BroadcastSeen {
   readonly type: 'seen';
-  /** For each sender, including this member, the number of the last value. */
+  /** For each sender, including the reporting member, the sequence number of the last value seen. */
   readonly seen: VersionVector;
   /** The number of the sender's run. It is higher after each restart. */
   readonly run: number;
   /** The receiver's run, as far as the sender knows; `null` before the first contact. */
   readonly knows: number | null;
-  /** The number of the first value from the sender that this run of the receiver should get. */
+  /** The sequence number of the first of the sender's values that the receiver should get in its current run. */
   readonly first: number;
   /** Whether the receiver should reply with what it has seen. */
   readonly asks: boolean;

@@ -63,7 +63,10 @@ export interface BroadcastState {
   run: number;
   /** The other members. */
   peers: Record<NodeId, BroadcastPeer>;
-  /** By sender, the number of the last value that was delivered, or sent by this member itself. A sender is missing before the first contact. */
+  /**
+   * For each sender, the sequence number of the last delivered value; for this member, of the last value that it sent.
+   * A sender has no entry before the first contact.
+   */
   seen: Record<NodeId, number>;
   /** For each sender, the values that arrived too early, in order. */
   early: Record<NodeId, BroadcastValue[]>;
@@ -75,11 +78,11 @@ export interface BroadcastState {
 }
 
 /**
- * The state of a member that starts.
+ * Returns the initial state of a member.
  *
  * @param run - a number above every run number and value number of this member's earlier runs, such as the time in
- * microseconds. Values are numbered from there on. 0 for a member that never ran before. If it is too low, other
- * members say so and this member picks a higher one; values sent until then are lost
+ * microseconds. Values are numbered from there on. 0 for a member that never ran before. If the number is too low,
+ * other members report that, and this member picks a higher number; values sent until then are lost
  * @group Machine
  */
 export function initialState(id: NodeId, run = 0): BroadcastState {

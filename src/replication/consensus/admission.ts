@@ -34,11 +34,14 @@ export interface Identities {
   identity: string | null;
   /** Whether this member takes part in the protocol. Persistent. */
   admitted: boolean;
-  /** For each member that answered the introduction: whether it knew no other journal of this member. */
+  /**
+   * For each member that answered the introduction: `true` if it knows this member by its current journal, `false` if
+   * by a different journal.
+   */
   introductions: Record<NodeId, boolean>;
   /**
-   * The journal identities of the other members, by id. The entry for its own id records where this member joined.
-   * Persistent.
+   * The journal identities of the other members, by id. The entry with this member's own id records where this member
+   * joined. Persistent.
    */
   acquaintances: Record<NodeId, string>;
 }

@@ -11,7 +11,7 @@ import type { Identities } from './admission.js';
  * checkpoints, and none reads that one.
  */
 
-/** A place in a log. Multi-Paxos compares only what is chosen, and has 0 for the term. */
+/** A position in a log. Multi-Paxos compares only chosen entries, and sets `term` to 0. */
 export interface Position {
   readonly term: number;
   readonly index: number;

@@ -44,13 +44,16 @@ export interface AppliedLogOptions<Command, Entry, Result> {
   /** @deprecated has no effect */
   readonly committedIndex?: () => number;
   readonly maxPendingReads: number;
-  /** The most bytes that the proposals of one event loop turn may have. */
+  /** The maximum total bytes of the proposals made in one turn of the event loop. */
   readonly maxProposedBytes: number;
   /** The largest command that fits into a message. */
   readonly maxCommandBytes: number;
   /** The size of the largest command that all members currently accept. Default: the limit of this member. */
   readonly takenByAll?: () => number;
-  /** Names the limiting message in the error for a command that is too large. Default: "a message". */
+  /**
+   * Returns the words with which the `too-large` error names the message whose size limit the command exceeds. Default:
+   * "a message".
+   */
   readonly smallestMessage?: () => string;
   /** The size in bytes of the entry for a payload. */
   readonly bytesOf: (payload: Uint8Array) => number;
@@ -115,9 +118,9 @@ export class AppliedLog<Command, Entry extends AnyEntry, Result> {
   }
 
   /**
-   * @throws InvalidOptionError when it is not a Uint8Array
-   * @throws QuorateError with code `too-large`
-   * @throws what the state machine throws for commands that it does not want
+   * @throws InvalidOptionError when the command is not a Uint8Array
+   * @throws QuorateError with code `too-large` when the command does not fit into a message or the queue of proposals
+   * @throws any error of the state machine's `checkCommand`
    */
   checkCommand(command: Uint8Array): void {
     checkBytes('command', command);

@@ -8,27 +8,28 @@ export interface LogMachineOptions {
   readonly id: NodeId;
   /**
    * How long a member waits without hearing from a leader before it starts an election, in milliseconds. Each wait is
-   * random, between this and twice this, to break ties.
-   * @defaultValue 1000: ten heartbeats, far above the round trip and the pauses of a garbage collector
+   * random, between one and two times this value, so that members rarely start elections together.
+   * @defaultValue 1000: ten heartbeat intervals, and far longer than a round trip or a garbage collection pause
    */
   readonly electionTimeoutMs?: number;
   /**
    * How often a leader sends heartbeats, in milliseconds.
-   * @defaultValue a tenth of `electionTimeoutMs`, so that a few may be lost
+   * @defaultValue a tenth of `electionTimeoutMs`, so that a few lost heartbeats do not cause an election
    */
   readonly heartbeatIntervalMs?: number;
   /**
    * Whether a leader answers reads without asking the others while it holds a lease (Ongaro's thesis, section 6.4.1).
-   * It holds the lease while a quorum has answered a heartbeat so recent that no other leader can be elected yet. This
-   * saves a round trip, but relies on clocks: they must run at the same rate on all members, within `maxClockDrift`,
-   * and keep running while a machine is suspended. Otherwise a read may be stale. This option and `electionTimeoutMs`
-   * must be the same on all members.
-   * @defaultValue `false`: a read waits for a round of heartbeats, and is right whatever the clocks do
+   * The lease lasts from a heartbeat that a quorum answered until the earliest time at which another leader could be
+   * elected. This saves a round trip, but relies on clocks: they must run at the same rate on all members, within
+   * `maxClockDrift`, and keep running while a machine is suspended. Otherwise a read may be stale. This option and
+   * `electionTimeoutMs` must be the same on all members.
+   * @defaultValue `false`: a read waits for a round of heartbeats, and does not depend on clocks
    */
   readonly leaseReads?: boolean;
   /**
    * By how much the clock of one member may run faster than that of another, as a fraction. Shortens leases.
-   * @defaultValue 0.1: far above what clocks of computers do, and a lease still outlasts many heartbeats
+   * @defaultValue 0.1: far above the real drift of computer clocks, and a lease still lasts for many heartbeat
+   * intervals
    */
   readonly maxClockDrift?: number;
   /**
@@ -56,13 +57,14 @@ export interface LogMachineOptions {
    * The most entries before a snapshot that are kept for a responding member that still needs them. Sending the
    * snapshot instead would take longer, and the member would never catch up if the log grows faster than snapshots are
    * sent.
-   * @defaultValue ten times `trailingEntries`, but at least 100000: a busy log grows by so many in seconds
+   * @defaultValue ten times `trailingEntries`, but at least 100000: a busy log grows by that many entries within
+   * seconds
    */
   readonly maxTrailingEntries?: number;
   /**
-   * How long entries may wait for a disk that completes no write before the leader steps down, in milliseconds. This
-   * lets a member with a working disk take over. A leader whose disk is slow but makes progress stays leader.
-   * @defaultValue `electionTimeoutMs`: the others wait no longer for a leader that is gone
+   * A leader with pending writes steps down if its disk completes no write for this many milliseconds. This lets a
+   * member with a working disk take over. A leader whose disk is slow but makes progress stays leader.
+   * @defaultValue `electionTimeoutMs`: the time that the other members wait for a leader that has crashed
    */
   readonly stalledWriteMs?: number;
   /**

@@ -16,8 +16,8 @@ export interface LogNodeOptions<Result = unknown> extends NodeOptions, ReportOpt
   readonly stateMachine: StateMachine<Result>;
   /**
    * The founding members, by id, with the addresses at which the others reach them (`null` when the transport knows
-   * them already). The same on each of them. Used only while the journal is empty. After that the log defines the
-   * members, and you can leave the option as it is.
+   * them already). Give each founding member the same list. Used only while the journal is empty. After that the log
+   * defines the members, and you can leave the option as it is.
    * @defaultValue none: a node with an empty journal then waits until a leader adds it
    */
   readonly members?: Readonly<Record<NodeId, string | null>>;
@@ -37,13 +37,13 @@ export interface LogNodeOptions<Result = unknown> extends NodeOptions, ReportOpt
   readonly callTimeoutMs?: number;
   /**
    * After how many applied entries a snapshot is taken and the log before it dropped; 0 for never.
-   * @defaultValue 100000: replaying so many takes a fraction of a second
+   * @defaultValue 100000: replaying that many entries takes a fraction of a second
    */
   readonly snapshotEveryEntries?: number;
   /**
    * After how many bytes of applied commands a snapshot is taken, unless `snapshotEveryEntries` is reached first; 0 for
    * never. Also limits the bytes of entries that are kept before a snapshot.
-   * @defaultValue 256 MiB: a restart reads so much in a second or two
+   * @defaultValue 256 MiB: a restart reads that much log in a second or two
    */
   readonly snapshotEveryBytes?: number;
 }

@@ -88,7 +88,7 @@ export function parseMembership(value: unknown): Membership | undefined {
 /**
  * Validates a change of members before it is stored permanently.
  *
- * @param transport - what is to reach the members
+ * @param transport - the transport that will connect to the members
  * @throws InvalidOptionError
  */
 export function checkChange(change: MembershipRequest, transport: Transport): MembershipChange {

@@ -8,18 +8,20 @@ import { rejoinRemedy, seePage } from './log-errors.js';
  * The reason why this node or another member of a replicated log does not work. One of the transport's reasons, see
  * {@link PeerProblemReason}, or one of these:
  *
- * - `never-up`: the member was never up since the cluster was founded;
+ * - `never-up`: the member has never been up since the cluster was founded;
  * - `no-address`, `invalid-address`: the member's address is unknown, or the transport cannot use it;
  * - `not-answering`: the transport reaches the member, and its node does not answer;
- * - `no-majority`: too few members are reached to decide anything;
- * - `no-leader`: enough are reached, and none of them leads (yet);
+ * - `no-majority`: too few members are reachable to decide anything;
+ * - `no-leader`: enough members are reachable, but none of them is the leader yet;
  * - `not-a-member`: this node was removed, or waits to be added;
  * - `journal-lost`: the other members remember a different journal for this node;
- * - `journal-reverted`: the member came back with less than it had confirmed to this node;
+ * - `journal-reverted`: the member came back with fewer entries than it had confirmed to this node;
  * - `disk-stalled`: the disk of this node finishes no write;
- * - `clock-differs`: its time of day is more than a second from that of this node; only members of a state compare;
- * - `state-differs`: a command had a different effect there while the log of a state held calls;
- * - `version-differs`: its program cannot use the data of a state, or a migration has failed;
+ * - `clock-differs`: the member's time of day differs from this node's by more than a second; only members of a
+ *   replicated state check this;
+ * - `state-differs`: a command of a replicated state had a different effect on that member, while the log held calls
+ *   instead of updates;
+ * - `version-differs`: the member's program cannot use the data of a replicated state, or a migration has failed;
  * - `failed`: this node has stopped for another reason.
  */
 export type MemberProblemReason =
@@ -79,9 +81,12 @@ export interface Standing {
   readonly isQuorum: (ids: readonly NodeId[]) => boolean;
   /** The members that vote. */
   readonly voters: readonly NodeId[];
-  /** Members that were asked something by the leader, or by this node as a candidate, and have not answered. */
+  /** Members that have not answered a request from the leader, or from this node as a candidate. */
   readonly silent: readonly NodeId[];
-  /** What is wrong with the whole cluster, where majorities do not decide it. */
+  /**
+   * The problems of the whole cluster, for protocols that do not work by majority. If set, they replace the result of
+   * the majority check.
+   */
   readonly clusterProblems?: readonly MemberProblem[];
   /** How long the disk has completed no write, in milliseconds, if it counts as stalled; else 0. */
   readonly diskSilentMs: number;

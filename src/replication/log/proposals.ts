@@ -23,7 +23,7 @@ interface Gathering<Result> {
 export interface ProposalsOptions {
   readonly clock: Clock;
   readonly timeoutMs: number;
-  /** The most bytes that the proposals of one turn may have. */
+  /** The maximum total bytes of the proposals made in one turn of the event loop. */
   readonly maxBytes: number;
   /** The size in bytes of the entry for a payload. */
   readonly bytesOf: (payload: Uint8Array) => number;
@@ -129,8 +129,8 @@ export class Proposals<Result> {
   /**
    * Reports that an entry was applied, and settles the proposal that waits for its index.
    *
-   * @param term - of a command; `null` for other entries
-   * @param now - on the clock; without it the time that the proposal took is not counted
+   * @param term - the term of the entry if it is a command; `null` for other entries
+   * @param now - the current time on the node's clock; if omitted, the duration of the proposal is not recorded
    */
   applied(index: number, term: number | null, result: Result | undefined, now?: number): void {
     const proposal = this.#waiting.take(index);

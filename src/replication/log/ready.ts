@@ -8,8 +8,8 @@ export const READY_TIMEOUT_MS = 30_000;
 /** Options of `ready`, which waits until a node is part of a working cluster. */
 export interface ReadyOptions extends CallOptions {
   /**
-   * How long to wait, in milliseconds; `Infinity` for as long as it takes.
-   * @defaultValue 30,000: time to start all members by hand, and for an election
+   * How long to wait, in milliseconds; `Infinity` for no limit.
+   * @defaultValue 30,000: long enough to start all members by hand and elect a leader
    */
   readonly timeoutMs?: number;
 }

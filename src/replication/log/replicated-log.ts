@@ -41,23 +41,24 @@ export interface ReplicatedLog<Result = unknown> extends AsyncDisposable {
    * Resolves when this node takes part in a working cluster: it knows a leader, and a linearizable read succeeded here.
    * Retries until then. Optional for custom logs.
    *
-   * @throws NotReadyError with code `not-ready` when the time is up or the node fails: says why nothing happens and what to do
+   * @throws NotReadyError with code `not-ready` when the wait times out or the node fails; the message gives the cause
+   * and the remedy
    * @throws ClosedError when the node is closed
    */
   ready?(options?: ReadyOptions): Promise<void>;
   /**
-   * Replicates a command, and resolves with the result of applying it on this node. Later changes to the bytes have no
-   * effect.
+   * Replicates a command, and resolves with the result of applying it on this node. You may change the command's bytes
+   * after the call.
    *
-   * @throws QuorateError whose `outcome` tells whether the command may still be applied: `failed` for no, `unknown` for
-   * perhaps. The codes are those of the protocol, such as at `RaftNode.propose`
+   * @throws QuorateError whose `outcome` tells whether the command may still be applied: `failed` if it will not be,
+   * `unknown` if it may be. The codes depend on the protocol: see `RaftNode.propose`, for example
    */
   propose(command: Uint8Array, options?: CallOptions): Promise<Result>;
   /**
-   * Resolves once the state machine here shows everything that was acknowledged anywhere before this call: reading the
-   * state machine then is a linearizable read.
+   * Resolves once this node's state machine has applied every command that any node acknowledged before this call. Read
+   * the state machine after that to get a linearizable read.
    *
-   * @throws QuorateError; it is safe to retry
+   * @throws QuorateError when the read cannot be confirmed; it is safe to retry
    */
   read(options?: CallOptions): Promise<void>;
   /**
@@ -67,7 +68,8 @@ export interface ReplicatedLog<Result = unknown> extends AsyncDisposable {
    *
    * @throws QuorateError with code `no-live-majority` when the voters that answer would not form a majority, unless
    * `force` is set
-   * @throws QuorateError with an `outcome`, as of {@link ReplicatedLog.propose}
+   * @throws QuorateError whose `outcome` tells whether the change may still happen, as for
+   * {@link ReplicatedLog.propose}
    */
   changeMembers(change: MembershipChange, options?: ChangeMembersOptions): Promise<void>;
   /** Returns the current status of this node. */
@@ -76,10 +78,10 @@ export interface ReplicatedLog<Result = unknown> extends AsyncDisposable {
    * Takes a snapshot of the state machine so that earlier log entries can be dropped. Resolves with the last index that
    * the snapshot covers, once it is durable.
    *
-   * @throws QuorateError with code `closed` or `node-failed`
+   * @throws QuorateError with code `closed` when the node is closed, or `node-failed` when it has failed
    */
   snapshot(): Promise<number>;
-  /** Stops taking part. Calls under way reject. Closing twice is harmless. */
+  /** Closes the node, which stops taking part in the cluster. Pending calls reject. Closing twice is harmless. */
   close(): Promise<void>;
 }
 
@@ -118,8 +120,8 @@ export interface ReplicatedLogStatus {
 export interface LogNodeEvents {
   /**
    * On leaders: an entry is too large to send to a member, because that member has a lower limit on message size. The
-   * leader takes a snapshot at once, and the member lags until it gets the snapshot. Without a listener, this is
-   * reported: see `onError`.
+   * leader takes a snapshot at once, and the member lags until it gets the snapshot. Without a listener, `onError` gets
+   * an error.
    */
   tooLarge: [entry: { readonly member: NodeId; readonly index: number }];
   /** A snapshot of this node is durable; the log before it may be gone. */
@@ -132,8 +134,8 @@ export interface LogNodeEvents {
   /** A snapshot of another member replaced the state machine's state. */
   installed: [index: number];
   /**
-   * The node has stopped: its journal or its state machine failed. Open it again. Without a listener `onError` gets the
-   * error, and without that it is uncaught.
+   * The node has stopped: its journal or its state machine failed. Open the node again. Without a listener, `onError`
+   * gets the error. Without either, the error is uncaught.
    */
   failed: [error: unknown];
 }
@@ -158,18 +160,21 @@ export interface LogNodeStatus extends NodeStatus, ReplicatedLogStatus {
 export interface LogNodeMetrics {
   /** How often a member began to lead, as far as this node noticed. */
   readonly leaderChanges: number;
-  /** Proposals of callers here that were rejected, for whatever reason. */
+  /** How many proposals made on this node were rejected, for any reason. */
   readonly failedProposals: number;
   /** How long successful proposals took, from the call to the answer, in seconds. */
   readonly proposalSeconds: HistogramStatus;
-  /** How long heartbeats of this node and their answers took, in seconds, by member. */
+  /** The round-trip times of this node's heartbeats to each member, in seconds. */
   readonly roundTripSeconds: Readonly<Record<NodeId, HistogramStatus>>;
 }
 
-/** Limits of the queues of a {@link LogNodeStatus}. */
+/** The limits of a node's queues, as reported in a {@link LogNodeStatus}. */
 export interface LogLimits {
   /** The maximum number of pending reads: the option `maxPendingReads`. */
   readonly reads: number;
-  /** On leaders: bytes of pending proposals. This is the option `maxUncommittedBytes`, or `maxOpenBytes` in Multi-Paxos. */
+  /**
+   * On leaders: the maximum bytes of pending proposals. This is the option `maxUncommittedBytes`, or `maxOpenBytes` in
+   * Multi-Paxos.
+   */
   readonly proposedBytes: number;
 }

@@ -19,7 +19,7 @@ export function encodeHeader(header: Uint8Array): Uint8Array {
 /**
  * The header at the beginning of a snapshot; `undefined` while it is incomplete.
  *
- * @throws MalformedError when it claims to be larger than any is
+ * @throws MalformedError when the stated length of the header exceeds `MAX_HEADER_BYTES`
  */
 export function headerOf(bytes: Uint8Array): Uint8Array | undefined {
   if (bytes.length < LENGTH_BYTES) return undefined;

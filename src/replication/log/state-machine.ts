@@ -104,21 +104,25 @@ export interface StateMachine<Result = unknown> {
    */
   apply(commands: readonly CommittedCommand[]): readonly Result[] | Promise<readonly Result[]>;
   /**
-   * Returns the whole state as of this call, in chunks of any size. Commands applied while the chunks are being read
-   * must not show in them. If it throws, the node keeps running without a new snapshot, and the log grows.
+   * Returns the whole state as of this call, in chunks of any size. The chunks must not include the effects of commands
+   * that are applied while the chunks are being read. If this method throws, the node keeps running without a new
+   * snapshot, and the log grows.
    */
   snapshot(): Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
-  /** Replaces the whole state with the data from {@link StateMachine.snapshot}. The chunk boundaries may differ. */
+  /**
+   * Replaces the whole state with the data from {@link StateMachine.snapshot}. The data may be split into different
+   * chunks than `snapshot` returned.
+   */
   restore(chunks: AsyncIterable<Uint8Array>): void | Promise<void>;
   /**
    * Returns the first command of a new log, for settings that all members must share from the start, such as a version.
-   * The first leader proposes it before all others, unless a member runs a version without this method. Applying it
-   * twice must be harmless. Optional.
+   * The first leader proposes this command before all other commands, unless a member runs a version without this
+   * method. Applying the command twice must be harmless. Optional.
    */
   firstCommand?(): Uint8Array;
   /**
-   * Throws to keep a command out of the log. Called first, on the server where the command is proposed, with the
-   * unchecked bytes from the client. Optional.
+   * Validates a command before it enters the log; throw to reject the command. Called on the server where the command
+   * is proposed, with the unchecked bytes from the client. Optional.
    */
   checkCommand?(command: Uint8Array): void;
   /**

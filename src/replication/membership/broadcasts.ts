@@ -20,7 +20,7 @@ export interface Broadcast {
 
 /** Options of `query`. */
 export interface QueryOptions {
-  /** Ends the wait. */
+  /** A signal that cancels the wait. */
   readonly signal?: AbortSignal | undefined;
   /**
    * How long to wait for all answers, in milliseconds.
@@ -28,7 +28,7 @@ export interface QueryOptions {
    */
   readonly timeoutMs?: number;
   /**
-   * Through how many other members each answer is also relayed, at most 8. For networks that lose messages.
+   * How many other members relay a copy of each answer, at most 8. Use it on networks that lose messages.
    * @defaultValue 0
    */
   readonly relays?: number;

@@ -57,9 +57,10 @@ export interface MemberChange {
    * - `suspected`: it does not answer, and may still show that it is alive;
    * - `recovered`: it was suspected or declared failed, and is alive;
    * - `failed`: it has not answered for so long that it counts as gone;
-   * - `left`: it said that it stops;
+   * - `left`: it announced that it is leaving;
    * - `restarted`: a new run replaced the old one, whose in-memory state is gone;
-   * - `updated`: it has another address or other metadata. Comes after another change if there are both.
+   * - `updated`: it has another address or other metadata. If the member also changed in another way, that change is
+   *   reported first.
    */
   readonly type: 'joined' | 'suspected' | 'recovered' | 'failed' | 'left' | 'restarted' | 'updated';
   readonly member: Member;

@@ -11,10 +11,10 @@ export interface MemberEndpointsOptions {
    * Maps a member to its endpoint; `null` leaves the member out. Members usually publish their service address in their
    * metadata: `({ metadata }) => metadata.http ?? null`.
    *
-   * @defaultValue its name
+   * @defaultValue the member's name
    */
   readonly toEndpoint?: (member: Member) => Endpoint | string | null;
-  /** Ends the iteration; a pending `next` rejects with the reason. @defaultValue none */
+  /** A signal that ends the iteration; a pending `next` rejects with the signal's reason. @defaultValue none */
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -31,7 +31,7 @@ export const CHANGES = [...VERDICTS, 'updated', 'announced'] as const;
  *
  * O(members) for each list.
  *
- * @throws InvalidOptionError, the reason of the signal
+ * @throws InvalidOptionError for an invalid option; the signal's reason when the signal aborts
  */
 export function memberEndpoints(
   membership: Membership,

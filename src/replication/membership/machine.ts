@@ -121,7 +121,7 @@ export class MembershipMachine implements Machine<
   }
 
   /**
-   * By how many intervals this member lengthens its probe interval because it seems to be slow itself; 0 when healthy.
+   * How slow this member appears to be; 0 when healthy. Its probe interval is multiplied by this number plus 1.
    */
   get slowness(): number {
     return this.#probing.slowness;

@@ -45,9 +45,12 @@ export const MEMBERSHIP_KEYS = `${PROTOCOL_KEYS} address channelName clock seed 
 
 /** Options of {@link Membership.join}. */
 export interface JoinOptions {
-  /** Ends the wait. */
+  /** A signal that cancels the wait. */
   readonly signal?: AbortSignal;
-  /** How long to wait for the first answer, in milliseconds. @defaultValue 10000: seeds that start at the same time are up by then */
+  /**
+   * How long to wait for the first answer, in milliseconds.
+   * @defaultValue 10000: long enough for seeds that start together with this member
+   */
   readonly timeoutMs?: number;
 }
 
@@ -71,7 +74,7 @@ export interface MembershipEvents {
   announced: [member: Member];
   /** A member sent a broadcast. This member also receives its own broadcasts. */
   broadcast: [broadcast: Broadcast];
-  /** A member answered a ping from this member. The rate does not depend on the size of the group. */
+  /** A member answered a ping from this member. How often this event fires does not depend on the size of the group. */
   answered: [answer: PingAnswered];
   /**
    * Another live process that started later has this member's name, and the group sees that process instead. Stop or
@@ -83,7 +86,8 @@ export interface MembershipEvents {
    * With code `overloaded`: the group exceeds `maxMembers`, and some members are ignored. With code `query-failed`: a
    * query handler threw, or a broadcast cannot be read. Without a listener, these go to `onError`.
    *
-   * With code `membership-failed`: this member has stopped for good. Without a listener or `onError`, that is uncaught.
+   * With code `membership-failed`: this member has stopped permanently. Without a listener or `onError`, that error is
+   * uncaught.
    */
   error: [error: QuorateError];
 }
@@ -94,15 +98,15 @@ export interface MembershipStatus extends MembershipCounters {
   readonly self: Member;
   /** The unexpected error that stopped this member; `null` if there is none. */
   readonly failed: QuorateError | null;
-  /** Received messages that were malformed. */
+  /** How many received messages were malformed. */
   readonly malformed: number;
   /**
-   * By how many intervals this member lengthens its probe interval because it seems to be slow itself; 0 when healthy.
+   * How slow this member appears to be; 0 when healthy. Its probe interval is multiplied by this number plus 1.
    */
   readonly slowness: number;
   /** How many updates wait to be gossiped. */
   readonly queuedNews: number;
-  /** Messages that the transport dropped here. */
+  /** How many messages this member's transport dropped. */
   readonly dropped: number;
 }
 
@@ -187,9 +191,9 @@ export class Membership extends Emitter<MembershipEvents> {
    * partitioned group heals automatically. Give all members the same seeds: a member skips itself, and the first two
    * that reach each other start the group.
    *
-   * @param seeds - the addresses of some members by name; or only names, when the transport knows where they are
-   * @throws InvalidOptionError, {@link ClosedError}, the reason of the signal
-   * @throws QuorateError with code `no-seed` when none has answered in time; the seeds are still retried
+   * @param seeds - the addresses of some members, by name; or only their names, if the transport knows the addresses
+   * @throws InvalidOptionError for invalid arguments; {@link ClosedError} once closed; the signal's reason on abort
+   * @throws QuorateError with code `no-seed` when no seed has answered in time; the seeds are still retried
    * @throws QuorateError with code `same-id` when a running member that started later has the same name
    */
   async join(seeds: Readonly<Record<NodeId, string>> | readonly NodeId[], options: JoinOptions = {}): Promise<void> {
@@ -246,7 +250,8 @@ export class Membership extends Emitter<MembershipEvents> {
    * independent parts of a program each publish metadata. Resolves when this member's own record has the change; others
    * learn of it by gossip.
    *
-   * @throws at once: InvalidOptionError when all metadata together would be too large, {@link ClosedError} once closed
+   * @throws InvalidOptionError when all metadata together would be too large; {@link ClosedError} once the membership
+   * is closed. Both are thrown synchronously
    */
   setMetadataEntry(name: string, value: string | null): Promise<void> {
     return this.#describe(this.#metadata.withEntry(name, value));
@@ -273,9 +278,9 @@ export class Membership extends Emitter<MembershipEvents> {
    * Sends a value to all members, including this one, as the event `broadcast`. It arrives once, after a few rounds of
    * gossip. Members that are cut off for longer miss it, so do not use it for data that all members must agree on.
    *
-   * @param value - at most 512 bytes with the name, as MessagePack
-   * @throws InvalidOptionError when it is too large, OverloadedError when the queue is full, QuorateError with code
-   * `not-encodable`, {@link ClosedError}
+   * @param value - the value to send; name and value together may take at most 512 bytes as MessagePack
+   * @throws InvalidOptionError when the value is too large; OverloadedError when the queue is full; QuorateError with
+   * code `not-encodable` when the value cannot be encoded; {@link ClosedError} once closed
    */
   broadcast(name: string, value: unknown = null): void {
     this.#broadcasts.broadcast(name, value);
@@ -284,7 +289,7 @@ export class Membership extends Emitter<MembershipEvents> {
   /**
    * Sends a query to all members, including this one. Resolves when all have answered or the time is up.
    *
-   * @throws as {@link Membership.broadcast}; the reason of the signal
+   * @throws the same errors as {@link Membership.broadcast}; the signal's reason when the signal aborts
    */
   query(name: string, value: unknown = null, options: QueryOptions = {}): Promise<QueryResult> {
     return this.#broadcasts.query(name, value, options);

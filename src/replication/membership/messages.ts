@@ -26,7 +26,7 @@ export interface GroupEvent {
   readonly run: string;
   /** The Lamport time of the event (Lamport 1978): later than that of all events that its origin had received. */
   readonly time: number;
-  /** For a query: through how many other members each answer is also relayed. `null` for a broadcast. */
+  /** For a query: how many other members relay a copy of each answer. `null` for a broadcast. */
   readonly relays: number | null;
 }
 
@@ -86,7 +86,7 @@ export interface Sync {
   readonly digest?: Uint8Array;
 }
 
-/** An answer to a query from `to`, relayed by other members. @group Machine */
+/** An answer to a query, which other members relay. `to` is the member that sent the query. @group Machine */
 export interface Answer {
   readonly type: 'answer';
   readonly to: NodeId;
@@ -168,8 +168,8 @@ export function packMessage(message: MembershipMessage): readonly unknown[] {
 }
 
 /**
- * Parses an untrusted value. Returns `undefined` if it is not a valid message. A run is checked to be a gpid only
- * later, if the update is new.
+ * Parses an untrusted value. Returns `undefined` if it is not a valid message. It does not check that the `run` of an
+ * update is a valid gpid: that happens later, and only for new updates.
  *
  * @group Inner
  */

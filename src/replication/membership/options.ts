@@ -4,11 +4,11 @@ import { checkBoolean, checkNumber, checkOptions } from '../../base/core/options
 import { formatGpid, type Gpid } from '../../base/id/gpid.js';
 import { checkMetadata, type MemberMetadata } from './member.js';
 
-/** Options of the protocol. Times are in milliseconds. All members should have the same ones. */
+/** Options of the protocol. Times are in milliseconds. All members should use the same values. */
 export interface MembershipProtocolOptions {
-  /** This run of this process: `localGpid()` of `quorate/id/node`. */
+  /** The global process id, which identifies this run of the process. Use `localGpid()` of `quorate/id/node`. */
   readonly gpid: Gpid;
-  /** The data that this member publishes, such as its version or zone; at most 512 bytes. @defaultValue nothing */
+  /** The data that this member publishes, such as its version or zone; at most 512 bytes. @defaultValue none */
   readonly metadata?: MemberMetadata;
   /**
    * The network between the members: one machine (`local`), a data centre (`lan`), or the internet (`wan`). Options
@@ -17,70 +17,78 @@ export interface MembershipProtocolOptions {
    * @defaultValue `'lan'`
    */
   readonly preset?: keyof typeof presets;
-  /** The interval between pings. Each ping goes to the next member in turn. @defaultValue 1000: as memberlist */
+  /**
+   * The interval between pings. Each ping goes to the next member in turn.
+   * @defaultValue 1000, as in HashiCorp's memberlist
+   */
   readonly probeIntervalMs?: number;
   /**
    * How long to wait for the answer to a ping before asking other members to ping too.
-   * @defaultValue 500: above the 99th percentile of a data centre
+   * @defaultValue 500: above the 99th percentile of round-trip times in a data centre
    */
   readonly probeTimeoutMs?: number;
   /**
    * How many others are asked to ping a member that does not answer.
-   * @defaultValue 3: one broken link between two members is not a failure
+   * @defaultValue 3, so that one broken link between two members does not count as a failure
    */
   readonly indirectProbes?: number;
   /**
    * Sets the minimum suspicion timeout, which is how long a suspected member has to show that it is alive: this many
    * probe intervals, times log10 of the group size.
    *
-   * @defaultValue 4: with a maximum of six times the minimum, twenty times fewer false alarms than plain SWIM
+   * @defaultValue 4: together with a `maxSuspicionFactor` of 6, this gives twenty times fewer false alarms than plain
+   * SWIM
    */
   readonly suspicionMultiplier?: number;
   /**
    * The maximum suspicion timeout, as a multiple of the minimum. It applies while no other member confirms the
    * suspicion.
-   * @defaultValue 6: as Lifeguard
+   * @defaultValue 6, as in the Lifeguard paper
    */
   readonly maxSuspicionFactor?: number;
   /**
    * How many other members must confirm a suspicion to reduce its timeout to the minimum. With 0 the minimum always
    * applies, as in plain SWIM.
    *
-   * @defaultValue `suspicionMultiplier` less 2: as memberlist; the paper on Lifeguard has 3
+   * @defaultValue `suspicionMultiplier` minus 2, as in HashiCorp's memberlist. The Lifeguard paper uses 3
    */
   readonly suspicionConfirmations?: number;
   /**
    * The largest factor by which a slow member lengthens its own probe interval, so that it suspects others less
    * quickly.
    *
-   * @defaultValue 8: as memberlist; the paper on Lifeguard has 9, and `stretchTimeout`
+   * @defaultValue 8, as in HashiCorp's memberlist. The Lifeguard paper uses 9, and also lengthens the probe timeout
+   * (see `stretchTimeout`)
    */
   readonly maxStretch?: number;
-  /** Whether a slow member also lengthens its probe timeout. @defaultValue false: as memberlist; the paper does */
+  /**
+   * Whether a slow member also lengthens its probe timeout.
+   * @defaultValue false, as in HashiCorp's memberlist. The Lifeguard paper lengthens the timeout
+   */
   readonly stretchTimeout?: boolean;
   /** How often pending updates are gossiped. @defaultValue 200 */
   readonly gossipIntervalMs?: number;
-  /** To how many members each round of gossip goes. @defaultValue 3 */
+  /** How many members this member sends gossip to in each round. @defaultValue 3 */
   readonly gossipFanout?: number;
   /**
    * How many times a member sends each update: this number times log10 of the group size.
-   * @defaultValue 4: as memberlist
+   * @defaultValue 4, as in HashiCorp's memberlist
    */
   readonly retransmitMultiplier?: number;
   /**
    * How often two members compare their full member lists. Above 32 members the interval grows.
    *
-   * @defaultValue 30000: it finds what gossip has missed, which is rare
+   * @defaultValue 30000: the comparison only finds updates that gossip missed, and those are rare
    */
   readonly syncIntervalMs?: number;
   /**
-   * How often a seed or a failed member is contacted, so that a partitioned group heals automatically. The more of the
-   * group is alive, the less often this happens.
+   * How often a seed or a failed member is contacted, so that a partitioned group heals automatically. The larger the
+   * share of live members, the less often this happens.
    *
-   * @defaultValue 30000: as serf
+   * @defaultValue 30000, as in HashiCorp's Serf
    */
   readonly healIntervalMs?: number;
-  /** How long members that failed or left are remembered. @defaultValue 86400000: a day, as serf */
+  /** How long members that failed or left are remembered. @defaultValue 86400000: one day, as in HashiCorp's Serf */
   readonly forgetAfterMs?: number;
   /** The maximum number of known members, including those that failed or left. @defaultValue 65536 */
   readonly maxMembers?: number;
@@ -95,13 +103,13 @@ export const PROTOCOL_KEYS = `metadata preset probeIntervalMs probeTimeoutMs ind
 export interface MembershipMachineOptions extends MembershipProtocolOptions {
   /** The id of this member. */
   readonly name: NodeId;
-  /** The address of this member. @defaultValue none: others answer it, but do not connect to it */
+  /** The address of this member. @defaultValue none: other members answer this member, but do not connect to it */
   readonly address?: string | null;
   /** The largest message that the transport takes, in bytes. @defaultValue no limit */
   readonly maxMessageBytes?: number;
   /**
    * The maximum size of a message that carries gossip, in bytes.
-   * @defaultValue 1000: fits into a datagram with what transports add
+   * @defaultValue 1000: fits into one datagram together with the transport's overhead
    */
   readonly maxPacketBytes?: number;
   /** The seed of the random number generator. */

@@ -32,7 +32,7 @@ export interface RelayedPing {
 export interface ProbingState {
   readonly sequence: number;
   /**
-   * By how many intervals this member lengthens its probe interval because it seems to be slow itself; 0 when healthy.
+   * How slow this member appears to be; 0 when healthy. Its probe interval is multiplied by this number plus 1.
    */
   readonly slowness: number;
   readonly probe: Probe | null;

@@ -24,9 +24,9 @@ export type RaftOutput = LeaderLogOutput<Role>;
 export type RaftRecord = LeaderLogRecord;
 
 /**
- * One Raft server as a `Machine`: "In Search of an Understandable Consensus Algorithm (Extended Version)" by
- * Ongaro and Ousterhout, with pre-vote, check-quorum, read index and chunked snapshots after Ongaro's thesis. Every rule
- * of figure 2 is a function of that name.
+ * One Raft server as a `Machine`: "In Search of an Understandable Consensus Algorithm (Extended Version)" by Ongaro and
+ * Ousterhout, with pre-vote, check-quorum, read index and chunked snapshots after Ongaro's thesis. Each rule in figure
+ * 2 of the paper is a function with the rule's name.
  *
  * It does no I/O. Use a `RaftNode` to run it; use the machine directly to simulate, check or embed the protocol.
  *

@@ -6,7 +6,7 @@ import { leaderLogCodec } from '../consensus/leader-log/message-codec.js';
  * too. A {@link RaftNode} uses it automatically; pass it to a custom transport that does its own encoding.
  *
  * @returns a codec whose `encode` throws `NotEncodableError` for a value that is not a message, and whose `decode`
- * throws `MalformedError`; the value is still to be parsed by `parseMessage`
+ * throws `MalformedError`; validate the decoded value with `parseMessage`
  * @group Inner
  */
 export function raftCodec(): Codec {

@@ -32,9 +32,9 @@ const Base = LeaderLogNode as unknown as new (
 
 /**
  * One server of a Raft cluster: runs a {@link RaftMachine} on a transport, a journal and a clock, and drives a state
- * machine. Made by {@link RaftNode.open}. Proposals work on the leader; elsewhere they are refused with a
- * {@link NotLeaderError} that says who leads, or forwarded with `forwardProposals`. Reads work on every member that knows of a
- * leader.
+ * machine. Made by {@link RaftNode.open}. Make proposals on the leader. Other members refuse them with a
+ * {@link NotLeaderError} that names the leader, or forward them if `forwardProposals` is set. Reads work on every
+ * member that knows of a leader.
  */
 export class RaftNode<Result = unknown> extends Base {
   /**
@@ -43,8 +43,8 @@ export class RaftNode<Result = unknown> extends Base {
    * identity. A server that returns without that journal stops with the event `failed` and the code `journal-lost`.
    *
    * @throws InvalidOptionError naming the option, the value and what is allowed
-   * @throws QuorateError with code `journal-inconsistent` when the journal lacks entries, `journal-mismatch` when another member,
-   * Zab or primary-backup wrote it, `malformed` when it holds what Raft did not write
+   * @throws QuorateError with code `journal-inconsistent` when the journal lacks entries, `journal-mismatch` when
+   * another member, Zab or primary-backup wrote it, `malformed` when it holds records that Raft did not write
    */
   static async open<Result>(options: RaftNodeOptions<Result>): Promise<RaftNode<Result>> {
     const resolved = resolveNodeOptions(options);

@@ -1,7 +1,7 @@
 import { blankState, type LeaderLogState } from '../consensus/leader-log/state.js';
 import { resolveOptions, type RaftOptions } from './options.js';
 
-/** What a server currently does (figure 4 of the paper, and the pre-candidate of section 9.6 of the thesis). */
+/** The current role of a server (figure 4 of the paper, and the pre-candidate of section 9.6 of the thesis). */
 export type Role = 'follower' | 'preCandidate' | 'candidate' | 'leader';
 
 /** Everything that a Raft server knows: plain data. @group Machine */

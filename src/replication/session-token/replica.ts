@@ -28,38 +28,38 @@ export interface SessionReplicaOptions {
    */
   readonly onChange: (listener: () => void) => () => void;
   /**
-   * Makes a call, and resolves once `positions` includes its changes. For replicas that forward writes, and get the
-   * answer before the change.
+   * Runs a call, and resolves once `positions` includes the call's changes. Set it if the replica forwards writes, and
+   * may get the answer before it has applied the change.
    *
-   * @defaultValue makes the call: right for replicas that change their own data
+   * @defaultValue a function that only runs the call, which is correct if the replica changes its own data
    */
   readonly settle?: <Value>(call: () => Value | Promise<Value>) => Promise<Value>;
   /**
-   * Resolves when everything that `positions` now includes would survive a crash. Otherwise sessions could wait for
-   * lost changes. Called after each call, including reads.
+   * Resolves when everything that `positions` now includes would survive a crash. Without this guarantee, sessions
+   * could wait for changes that a crash has lost. Called after each call, including reads.
    *
-   * @defaultValue none: right for replicas that count only what is durable, as a Raft log does
+   * @defaultValue none, which is correct if `positions` includes only durable changes, as with a Raft log
    */
   readonly flush?: () => Promise<void>;
   /**
-   * Returns the last index of an earlier epoch of a shard that is still part of the current history. Sessions that saw
-   * a later index get the error `session-lost`.
-   * @defaultValue nothing is ever lost, which holds as long as the shard is not restored from a backup
+   * Given a shard and one of its earlier epochs, returns the last index of that epoch that is still part of the shard's
+   * history. Sessions that saw a later index get the error `session-lost`.
+   * @defaultValue none: no change counts as lost, which is correct unless the shard is restored from a backup
    */
   readonly endOf?: (shard: string, epoch: number) => number | undefined;
   /**
    * Whether no replica will ever have to wait for this shard again: all replicas have its changes, or `positions`
-   * includes them under another name. Answers then tell sessions to drop the shard. A wrong `true` breaks the
-   * guarantees.
+   * includes them under another name. Answers then tell sessions to drop the shard. Returning `true` by mistake breaks
+   * the session guarantees.
    *
-   * @defaultValue no shard is retired: right if the set of shards never changes
+   * @defaultValue none: no shard is retired, which is correct if the set of shards never changes
    */
   readonly isRetired?: (shard: string) => boolean;
   /**
    * The maximum size of the token in an answer, in bytes. Set it where a longer token would be dropped silently: 4000
    * for cookies.
    *
-   * @defaultValue no limit other than 1000 shards
+   * @defaultValue no limit in bytes; a token has at most 1000 shards
    */
   readonly maxTokenBytes?: number;
   /**
@@ -67,7 +67,10 @@ export interface SessionReplicaOptions {
    * @defaultValue 1000: above the usual lag within one site, and short enough to try another replica afterwards
    */
   readonly timeoutMs?: number;
-  /** How many calls may wait. @defaultValue 1000: each change checks all waiting calls */
+  /**
+   * How many calls may wait for this replica to catch up.
+   * @defaultValue 1000, because the replica checks all waiting calls after each change
+   */
   readonly maxWaiting?: number;
   /** @defaultValue `systemClock` */
   readonly clock?: Clock;
@@ -136,8 +139,8 @@ export class SessionReplica {
    *
    * @param token - what the client sent; `undefined` or the empty string if it sent none
    * @throws ReplicaBehindError when the replica is still behind after `timeoutMs`; the call was not made
-   * @throws QuorateError with code `session-lost` when data that the session saw is lost; `token-too-large`,
-   * `overloaded`, `closed`
+   * @throws QuorateError with code `session-lost` when data that the session saw is lost; also with code
+   * `token-too-large`, `overloaded` or `closed`
    * @throws MalformedError for an invalid token
    */
   async run<Value>(
@@ -160,7 +163,7 @@ export class SessionReplica {
     return this.#format(this.#options.positions([]), 'failed');
   }
 
-  /** Rejects the calls that wait. Harmless when called twice. */
+  /** Rejects the calls that wait for this replica to catch up. Closing twice is harmless. */
   close(): void {
     if (this.#closed) return;
     this.#closed = true;
@@ -295,8 +298,8 @@ export interface AppliedLogMember {
   /** Calls the listener whenever the member has applied entries. Returns a function that removes the listener. */
   readonly onApplied: (listener: () => void) => () => void;
   /**
-   * Makes a call, and resolves once the member has applied what it changed. Without it, calls must not write through
-   * other members.
+   * Runs a call, and resolves once the member has applied the call's changes. If the member lacks this method, calls
+   * must not send their writes to other members.
    */
   readonly applied?: NonNullable<SessionReplicaOptions['settle']>;
 }

@@ -80,7 +80,7 @@ export function splitToken(
 /**
  * Formats a token as printable ASCII, for headers and cookies: `1:orders=2.50;users=1.900`.
  *
- * @throws InvalidOptionError when it is not a token, or names more than 1000 shards
+ * @throws InvalidOptionError when the argument is not a valid token, or names more than 1000 shards
  */
 export function formatToken(token: SessionToken | string): string {
   const shards = shardsOf(token).sort(([a], [b]) => (a < b ? -1 : 1));
@@ -96,7 +96,7 @@ export function formatToken(token: SessionToken | string): string {
 /**
  * Parses an untrusted string into a token. The empty string is the token of a session that has seen nothing.
  *
- * @throws MalformedError when {@link formatToken} did not write it
+ * @throws MalformedError when the string is not in the format of {@link formatToken}
  */
 export function parseToken(text: string): SessionToken {
   if (text === '') return {};
@@ -181,7 +181,7 @@ export class Session {
    * that the answer marks as retired are dropped.
    *
    * @throws MalformedError for an invalid token
-   * @throws OverloadedError when the session has then seen more than 1000 shards: begin another one
+   * @throws OverloadedError when the session would have more than 1000 shards; start a new session
    */
   receive(token: string): void {
     const seen = new Map(Object.entries(joinTokens(this.#seen, parseToken(token))));

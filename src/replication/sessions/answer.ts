@@ -8,7 +8,7 @@ import { isLimits, type SessionLimits } from './limits.js';
  *
  * - `session-expired`: the session is not open, or not any more; not applied now.
  * - `already-answered`: the client has acknowledged the result, which is no longer stored; not applied again.
- * - `overloaded`: too far ahead of the oldest command without an answer; not applied, may be repeated.
+ * - `overloaded`: the command is too far ahead of the oldest unanswered command; not applied, and may be retried.
  * - `result-not-kept`: applied once, but its result cannot be remembered: it is too large, or the codec cannot encode
  * it.
  * - `malformed`: not a session command; not applied.
@@ -91,8 +91,8 @@ export function strange({ type }: SessionAnswer): QuorateError {
  * `resultOf(await log.propose(plainCommand(payload)))`. Returns `undefined` for commands without a result, such as
  * `sessionLimits`. A `Session` does this for you.
  *
- * @throws QuorateError with the code of the refusal: `malformed` (failed) for bytes without an envelope, and (unknown) for what is not
- * an answer of a state machine with sessions
+ * @throws QuorateError with the code of the refusal: `malformed` with outcome `failed` if the command was not wrapped,
+ * such as by `plainCommand`; `malformed` with outcome `unknown` if the answer is not from a state machine with sessions
  */
 export function resultOf<Result>(answer: SessionAnswer<Result>): Result {
   const parsed = parseAnswer<Result>(answer);

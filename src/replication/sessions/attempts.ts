@@ -14,8 +14,8 @@ import { parseAnswer, refusalError, type SessionAnswer } from './answer.js';
  */
 export interface Proposer<Result = unknown> {
   /**
-   * Proposes a command, once for each call, and resolves with the answer. Errors say by their `outcome` whether the command
-   * may still be applied.
+   * Proposes a command without retrying, and resolves with the answer. The `outcome` of an error tells whether the
+   * command may still be applied.
    */
   propose(command: Uint8Array, options?: CallOptions): Promise<SessionAnswer<Result>>;
   /**
@@ -38,13 +38,18 @@ export interface RepeatOptions {
    * @defaultValue 20: several round trips
    */
   readonly minPauseMs?: number;
-  /** The longest pause, in milliseconds. @defaultValue 1000: a new leader is found that soon after an election */
+  /**
+   * The longest pause between retries, in milliseconds.
+   * @defaultValue 1000, so that a new leader is found within a second after an election
+   */
   readonly maxPauseMs?: number;
   /**
-   * The time limit of a call, including its retries and its wait for a turn, in milliseconds; 1 to 2^31 - 1. After that
-   * the call rejects with a `TimeoutError` whose `cause` is the last failure, such as a wrong address.
+   * The time limit of a call, including its retries and its time in the session's queue, in milliseconds; 1 to
+   * 2^31 - 1. After that the call rejects with a `TimeoutError` whose `cause` is the last failure, such as a wrong
+   * address.
    *
-   * @defaultValue none: calls outlast any outage, and only a signal or closing the session ends them before there is an answer
+   * @defaultValue none: a call keeps retrying through any outage, until it is answered, its signal aborts or the
+   * session closes
    */
   readonly callTimeoutMs?: number;
   /**

@@ -46,7 +46,7 @@ export interface LeaderRouteOptions {
   readonly transport: Transport;
   /** The `Requests` of the channel on which the members serve clients: see {@link serveClients}. */
   readonly requests: Requests;
-  /** At least one member that the transport has the address of. */
+  /** The ids of one or more members. The transport must know their addresses. */
   readonly members: Iterable<NodeId>;
   /**
    * Answers requests to the member of this process, without a message.
@@ -117,8 +117,8 @@ export function inBatches<Result>(route: LeaderRoute<Result>, _options: InBatche
 /**
  * Sends commands to the leader, and follows changes of leader and members. Open a session on it in a process that is
  * not a member. Each call makes one attempt, plus one more if a member names another leader; retries are left to the
- * session. While an answer is late, the route asks the other members who leads, so it leaves a frozen leader as soon as
- * a new one is elected.
+ * session. While an answer is late, the route asks the other members which member leads. So if the leader hangs, the
+ * route switches as soon as a new leader is elected.
  */
 export class LeaderRoute<Result = unknown> implements Proposer<Result> {
   readonly #options: LeaderRouteOptions;
@@ -194,7 +194,10 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
     return this.#leader;
   }
 
-  /** The member that answered the last proposal, or that a member named as leader; `null` before that, and after it fails to answer. */
+  /**
+   * The member that answered the last proposal, or that a member named as leader; `null` until there is such a member,
+   * and after that member fails to answer.
+   */
   get knownLeader(): NodeId | null {
     return this.#isLeaderKnown ? this.#leader : null;
   }
@@ -229,7 +232,8 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
   /**
    * Sends a request to the leader. After an error, the next request goes to another member or to the new leader.
    *
-   * @param timeoutMs - how long to wait for the answer, in milliseconds; default that of the requests
+   * @param timeoutMs - how long to wait for the answer, in milliseconds; by default, the timeout of the option
+   * `requests`
    * @param idempotent - as in {@link AskOptions}
    */
   ask(body: unknown, signal?: AbortSignal, timeoutMs?: number, idempotent = false): Promise<unknown> {
@@ -353,8 +357,8 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
   }
 
   /**
-   * Adds members that this process knows of from elsewhere, such as its own log. The transport must have their addresses. Beyond 256
-   * members it forgets those that it has known longest.
+   * Adds members that this process knows of from elsewhere, such as its own log. The transport must have their
+   * addresses. The route keeps at most 256 members, and forgets the oldest entries first.
    *
    * @throws InvalidOptionError
    */

@@ -8,28 +8,29 @@ export interface SessionLimits {
   /**
    * How long a session may be idle before it is forgotten, in milliseconds of log time; 1000 to 2^40.
    *
-   * @defaultValue 3,600,000, an hour, as LogCabin has it: forgetting only frees memory, and a session must outlive the longest
-   * time for which its client repeats a command
+   * @defaultValue 3,600,000: one hour, as in LogCabin. A shorter timeout only saves memory, and a session must last
+   * longer than its client retries a command
    */
   readonly sessionTimeoutMs: number;
   /**
    * How many sessions may be open; one more is refused (`too-many-sessions`). 1 to 2^20.
    *
-   * @defaultValue 1024: with the other limits a gigabyte at the very most, and usually less than one megabyte
+   * @defaultValue 1024: with the other default limits, stored results take at most a gigabyte, and usually less than
+   * one megabyte
    */
   readonly maxSessions: number;
   /**
-   * How far a client may run ahead of its oldest command without an answer, and how many results a session remembers; 1 to
-   * 2^16.
+   * How many commands a client may send, counted from its oldest unanswered command; 1 to 2^16. Also how many results a
+   * session remembers.
    *
-   * @defaultValue 64: with 2 ms for each command, 32,000 commands a second and session
+   * @defaultValue 64: if a command takes 2 ms, one session can send 32,000 commands per second
    */
   readonly maxOutstanding: number;
   /**
    * The maximum size of an encoded result, in bytes; 1 to 2^24. A larger result is not stored, and its command is
    * always answered with `result-not-kept`.
    *
-   * @defaultValue 16 KiB: commands change something and rarely answer with more; large values are read, not proposed
+   * @defaultValue 16 KiB: commands rarely return more. Fetch large values with a read instead of a command
    */
   readonly maxResultBytes: number;
 }

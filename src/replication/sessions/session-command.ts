@@ -170,10 +170,10 @@ export function plainCommand(payload: Uint8Array): Uint8Array {
 }
 
 /**
- * The command that sets the limits of sessions on all members, answered with `{ type: 'done' }`; limits that are not
- * given become the default. Applying it twice does no harm. Lowering `maxSessions` closes no session at once: sessions
- * that stay unused from then on make room for new ones. Lowering `maxOutstanding` makes clients above the new limit
- * wait.
+ * The command that sets the limits of sessions on all members, answered with `{ type: 'done' }`; omitted limits are
+ * reset to their defaults. Applying the command twice is harmless. Lowering `maxSessions` closes no session at once:
+ * sessions that stay unused from then on make room for new ones. Lowering `maxOutstanding` makes clients above the new
+ * limit wait.
  *
  * @throws InvalidOptionError
  */

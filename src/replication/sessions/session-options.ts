@@ -7,7 +7,7 @@ import { isSessionId } from './session-command.js';
 
 /** Options of `openSession`. */
 export interface SessionOptions extends RepeatOptions, ReportOptions {
-  /** Aborts opening the session. @defaultValue none */
+  /** A signal that cancels opening the session. @defaultValue none */
   readonly signal?: AbortSignal | undefined;
   /**
    * The id of the session: 1 to 128 printable ASCII characters. Never reuse it, not even in the same process after a
@@ -17,23 +17,25 @@ export interface SessionOptions extends RepeatOptions, ReportOptions {
    */
   readonly id?: string;
   /**
-   * How far commands may run ahead of the oldest one without an answer. If the log's limit is lower, that limit
-   * applies.
+   * How many commands the session may send, counted from its oldest unanswered command. If the log's limit is lower,
+   * that limit applies.
    *
-   * @defaultValue that of the log. 1 makes the log apply the commands of this session in the order of the calls
+   * @defaultValue the log's limit. Set it to 1 to apply this session's commands in the order of the calls
    */
   readonly maxOutstanding?: number;
   /**
-   * How many commands may wait for their turn; more are refused.
+   * How many commands may wait to be sent because `maxOutstanding` is reached; more are refused.
    *
-   * @defaultValue 4096: they hold memory only, and a caller that awaits its proposals stays far below
+   * @defaultValue 4096: waiting commands cost only memory, and a caller that awaits its proposals stays far below this
+   * limit
    */
   readonly maxWaiting?: number;
   /**
    * Whether an idle session is kept alive. It then sends 20 commands per session timeout: by default, one every three
    * minutes.
    *
-   * @defaultValue `false`: an idle client costs the log nothing, and finds its session expired after an hour
+   * @defaultValue `false`: an idle client sends nothing, and its session expires after the session timeout, by default
+   * one hour
    */
   readonly keepAlive?: boolean;
 }

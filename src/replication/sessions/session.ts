@@ -16,9 +16,9 @@ import { resolveOptions, type ResolvedOptions, type SessionOptions } from './ses
 
 /** The status of a {@link Session}. */
 export interface SessionStatus {
-  /** Commands that are under way. */
+  /** How many commands were sent and are not answered yet. */
   readonly outstanding: number;
-  /** Commands that wait for their turn. */
+  /** How many commands wait to be sent. */
   readonly waiting: number;
   /** Whether the log has forgotten the session, as far as is known here. */
   readonly expired: boolean;
@@ -35,16 +35,19 @@ export interface Session<Result = unknown> extends AsyncDisposable {
    * `maxOutstanding` wait for their turn. Concurrent commands may be applied in any order; see `maxOutstanding`.
    *
    * @throws SessionExpiredError when the log has forgotten the session: open another one. With outcome `unknown` when
-   * an earlier attempt at this command may have been applied. A log that follows the first rules (see `sessionRules`)
-   * may forget sessions that are in use: this session is then reopened, and only a command with an unknown outcome
-   * rejects
-   * @throws QuorateError with code `result-not-kept` when it was applied, but its result is too large or cannot be encoded
-   * @throws QuorateError with code `already-answered` (unknown) when another client uses the session, which expires then
-   * @throws OverloadedError (failed) when `maxWaiting` commands wait
-   * @throws ClosedError (failed when closed before it was proposed, else unknown)
+   * an earlier attempt at this command may have been applied. A log with the session rules of version 0.1.0 (see
+   * `sessionRules`) may forget sessions that are in use: this session is then reopened, and only a command with an
+   * unknown outcome rejects
+   * @throws QuorateError with code `result-not-kept` when the command was applied, but its result is too large or
+   * cannot be encoded
+   * @throws QuorateError with code `already-answered` and outcome `unknown` when another client uses the session; the
+   * session then expires
+   * @throws OverloadedError with outcome `failed` when `maxWaiting` commands are already waiting
+   * @throws ClosedError when the session is closed; outcome `failed` if the command was not proposed yet, otherwise
+   * `unknown`
    * @throws TimeoutError after `callTimeoutMs`, when that is set; its `cause` is the last failure
-   * @throws the reason of the signal; the command is applied once or not at all
-   * @throws whatever the log rejects with and is not worth repeating: `too-large`, `closed`
+   * @throws the signal's reason when the signal aborts; the command is applied once or not at all
+   * @throws any error of the log that is not retried, such as `too-large` or `closed`
    */
   propose(payload: Uint8Array, options?: CallOptions): Promise<Result>;
   /** Returns the current status of the session. */
@@ -69,8 +72,8 @@ const OFFSETS = 2 ** 27;
 const CLOSE_WITHIN_MS = 1000;
 
 /**
- * Opens a session with a log whose state machine is wrapped by {@link withSessions}. Opening is repeated until the log has
- * answered, as commands are.
+ * Opens a session with a log whose state machine is wrapped by {@link withSessions}. Like a command, the request to
+ * open is retried until the log answers.
  *
  * Not needed for commands that may be applied twice; see {@link plainCommand}. A session is not a lock, and does not
  * show that its client is alive.
@@ -79,8 +82,8 @@ const CLOSE_WITHIN_MS = 1000;
  * @throws QuorateError with code `session-in-use` when another client has used the id; with code `too-many-sessions`
  * when `maxSessions` is reached
  * @throws TimeoutError after `callTimeoutMs`, when that is set; its `cause` is the last failure
- * @throws the reason of the signal. If the log still opens the session, it is closed again. A session with an `id` that
- * you gave is left to expire instead, since you may open it again
+ * @throws the signal's reason when the signal aborts. If the log opens the session after that, the session is closed
+ * again. A session with an `id` that you gave is left to expire instead, since you may open it again
  */
 export async function openSession<Result>(
   proposer: Proposer<Result>,

@@ -28,8 +28,8 @@ import { acknowledge, SessionTable, type SessionState } from './table.js';
 /** Options of {@link withSessions}. */
 export interface WithSessionsOptions {
   /**
-   * Turns results into bytes and back, so that they can be remembered. The same on all members, and not to be changed while
-   * results are remembered.
+   * Turns results into bytes and back, so that they can be remembered. Use the same codec on all members, and do not
+   * change it while results are stored.
    *
    * @defaultValue MessagePack: numbers, strings, bytes, arrays and plain objects, without a schema
    */
@@ -38,9 +38,9 @@ export interface WithSessionsOptions {
 
 /** The status of a {@link SessionMachine}. */
 export interface SessionMachineStatus {
-  /** Open sessions. */
+  /** How many sessions are open. */
   readonly sessions: number;
-  /** Results that are remembered, of all sessions. */
+  /** How many results are stored, in all sessions together. */
   readonly results: number;
   /** The log's time, derived from the timestamps of its commands, in milliseconds since the Unix epoch. */
   readonly logTimeMs: number;
@@ -74,8 +74,8 @@ export interface SessionMachine<Result = unknown> extends StateMachine<SessionAn
  * Use it from the log's first command on. You do not need it if applying any command twice is harmless.
  * Either all members use it, or none.
  *
- * A command costs O(1) besides that of the state machine, and its result is encoded once. Memory: the results of commands
- * whose client has not yet said that it has the answer; see {@link SessionLimits}.
+ * The wrapper adds O(1) time to each command, and encodes each result once. It keeps a result in memory until the
+ * client acknowledges the answer; see {@link SessionLimits}.
  */
 export function withSessions<Result>(
   stateMachine: StateMachine<Result>,

@@ -25,7 +25,7 @@ import type { QueryRequest } from './service.js';
 
 /** How calls are made. */
 export interface CallSettings {
-  /** Aborts the calls. A command that was already sent may still be applied. */
+  /** A signal that aborts the calls. A command that was already sent may still be applied. */
   readonly signal?: AbortSignal | undefined;
   /**
    * How fresh queries are. `linearizable`: a query sees every write acknowledged before the call, which costs a round

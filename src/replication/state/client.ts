@@ -52,7 +52,7 @@ export type CheckedSettings = Required<Omit<ClientSettings, keyof ReportOptions>
 
 /** Options of {@link openClient}. */
 export interface ClientOptions<State extends AnyState = AnyState> extends ClientSettings<State> {
-  /** Reaches the members; stays open when the client closes. */
+  /** The transport that connects to the members. It stays open when the client closes. */
   readonly transport: Transport;
   /** The ids of some members. The transport must know their addresses. The client discovers the other members. */
   readonly members: Iterable<NodeId>;
@@ -72,13 +72,13 @@ export interface StateClient<State extends AnyState = AnyState> extends ClusterC
    * Sends a request to the leader's `onRequest` handler and resolves with its answer. Does not retry. After an error,
    * the next request goes to another member or to the new leader.
    *
-   * @throws whatever `request` of `Requests` throws
+   * @throws the same errors as `Requests.request`
    */
   ask(body: unknown, options?: AskOptions): Promise<unknown>;
   /**
-   * The members that this client knows. `knownLeader` is the last known leader, or `null`; a command or a late answer
-   * updates it, but a quick query does not. `leader` is the member that the client asks next, which is a guess while no
-   * leader is known.
+   * The members that this client knows. `knownLeader` is the last known leader, or `null`; the client updates it after
+   * a command or a late answer, but not after a query that is answered quickly. `leader` is the member that the client
+   * asks next, which is a guess while no leader is known.
    */
   status(): { readonly members: readonly NodeId[]; readonly leader: NodeId; readonly knownLeader: NodeId | null };
   /** Closes the client; pending calls reject. Closing twice is harmless. */

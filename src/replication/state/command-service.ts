@@ -35,7 +35,7 @@ const MOST_BATCH_BYTES = 65_536;
 /** For the batch of a client, which must not become part of another one. */
 const ALONE: CallOptions = {};
 
-/** Decides on a command or a batch before it gets into the log: calls `propose`, or rejects. */
+/** A function that checks a command or a batch before it enters the log. It calls `propose` to accept, or rejects. */
 export type Gate = (command: Uint8Array, propose: () => Promise<Answer>) => Promise<Answer>;
 
 /** Takes the commands of sessions into the log: as updates, and as calls while some member cannot do otherwise. */

@@ -17,7 +17,10 @@ export type QueryState<C extends Collections> = {
   readonly [Name in keyof C]: C[Name] extends CollectionKind<unknown, infer Reader> ? Reader : never;
 } & { readonly context: QueryContext };
 
-/** Anything but a promise: an async function could change the state after its command has ended. */
+/**
+ * Any type except a promise. Commands must not be async, because an async function could change the state after the
+ * command has ended.
+ */
 export type NotAsync = undefined | null | boolean | number | string | (object & { readonly then?: never });
 
 /** Functions that get the state and the arguments of the call. */
@@ -55,7 +58,7 @@ export interface VersionOptions<C extends Collections = Collections> {
   revert?(this: void, state: CommandState<C>, to: number, collection: CollectionOf): NotAsync | void;
 }
 
-/** What `defineState` returns: what members replicate, and what clients call. */
+/** The definition of a replicated state, as returned by `defineState`. Pass it to members and to clients. */
 export interface StateDefinition<
   C extends Collections = Collections,
   Commands = Functions<CommandState<C>>,
@@ -82,7 +85,10 @@ type Call<Function> = Function extends (state: never, ...args: infer Args) => in
   ? (...args: PlainArguments<Given<Args>>) => Promise<Result>
   : never;
 
-/** The functions of a state as its callers see them: without the first argument, and with a promise of the result. */
+/**
+ * The commands and queries of a state as callers use them: each omits the first argument (the state), and returns a
+ * promise of its result.
+ */
 export type Calls<State extends AnyState> = {
   readonly [Name in keyof State['commands'] | keyof State['queries']]: Call<
     (State['commands'] & State['queries'])[Name]
@@ -111,7 +117,7 @@ export type LocalQueries<State extends AnyState> = {
  * @typeParam C - the collections by name
  * @typeParam Commands - the functions that change them
  * @typeParam Queries - the functions that read them
- * @throws InvalidOptionError for names and functions that cannot be used
+ * @throws InvalidOptionError for an invalid name, collection, function or option
  */
 export function defineState<
   C extends Collections,

@@ -31,9 +31,9 @@ export interface ReplicaOptions<State extends AnyState = AnyState>
     Omit<RaftNodeOptions, 'stateMachine' | 'forwardProposals' | 'callTimeoutMs' | 'clock' | 'group'>,
     ClientSettings<State> {
   /**
-   * Called when a function throws a `TypeError` or `ReferenceError` (code `function-failed`). While the log holds
-   * calls, also called for commands that may behave differently on other members (code `not-deterministic`). To find
-   * those, the first 100 calls of each command are run twice and compared.
+   * Called when a function throws a `TypeError` or `ReferenceError` (code `function-failed`). While the log holds calls
+   * (see `replicate`), also called for commands that may behave differently on other members (code
+   * `not-deterministic`). To find such commands, the first 100 calls of each command are run twice and compared.
    *
    * @defaultValue none: nothing is checked
    */
@@ -49,8 +49,8 @@ export interface ReplicaOptions<State extends AnyState = AnyState>
   readonly replicate?: 'updates' | 'calls';
   /**
    * The older version of the state to roll back to. Once a majority of voters have this option, `revert` converts the
-   * data, and you can start the older program. Needed with one or two members, where rolling back a majority leaves no
-   * member that could run `revert`.
+   * data, and you can start the older program. A cluster of one or two members needs this option, because rolling back
+   * a majority would leave no member that can run `revert`.
    *
    * @defaultValue none: the data is migrated to the version of the program
    */
@@ -58,7 +58,7 @@ export interface ReplicaOptions<State extends AnyState = AnyState>
   /**
    * Handles the requests that members and clients send with `ask`. Use it for work outside the replicated state.
    *
-   * @defaultValue none: they are refused
+   * @defaultValue none: such requests are refused
    */
   readonly onRequest?: OnRequest;
   /** @deprecated has no effect: commands are applied at once */
@@ -70,11 +70,11 @@ export interface ReplicaNode extends ReplicatedLog<SessionAnswer<CallResult>> {
   ready(options?: ReadyOptions): Promise<void>;
   /** Adds a listener for a change of leader or of members. */
   on(event: 'leader' | 'members', listener: () => void): unknown;
-  /** Stops the node gracefully. @defaultValue as `close` */
+  /** Stops the node gracefully. @defaultValue none: the replica only calls `close` */
   stop?(): Promise<void>;
   /**
    * Transfers leadership, and resolves with the id of the new leader.
-   * @defaultValue none: operators get `not-supported`
+   * @defaultValue none: requests to transfer leadership fail with code `not-supported`
    */
   transferLeadership?(to: NodeId | null, options?: CallOptions): Promise<NodeId>;
 }
@@ -82,8 +82,8 @@ export interface ReplicaNode extends ReplicatedLog<SessionAnswer<CallResult>> {
 /** The status of a member's state. */
 export interface StateStatus {
   /**
-   * What the log holds: see `ReplicaOptions.replicate`. The value changes once this member has durably stored a
-   * snapshot of the switch.
+   * What the log holds: see `ReplicaOptions.replicate`. After a switch of format, this value changes once this member
+   * has durably stored a snapshot that includes the switch.
    */
   readonly replicates: 'updates' | 'calls';
   /** The version of this member's program. */
@@ -100,9 +100,12 @@ export interface Replica<
   Node extends ReplicaNode = RaftNode<SessionAnswer<CallResult>>,
 >
   extends ClusterCalls, AsyncDisposable {
-  /** A call for each function of the state: `await replica.state.put('a', 1)`. Works on every member, whoever leads. */
+  /**
+   * A call for each function of the state: `await replica.state.put('a', 1)`. Works on every member, not only on the
+   * leader.
+   */
   readonly state: Calls<State>;
-  /** The node, with its events, its status and changes of members. */
+  /** The node of the replicated log. Use it to listen to events, read the status and change the members. */
   readonly node: Node;
   /** The transport that the replica was opened with. */
   readonly transport: Transport;
@@ -132,7 +135,8 @@ export interface Replica<
    * follower gets the leader's answer first and the change a moment later. Costs a linearizable read on a follower, and
    * nothing on the leader.
    *
-   * @throws what the call throws; QuorateError with outcome `unknown` when the call was made, and this member cannot catch up
+   * @throws any error of the call; QuorateError with outcome `unknown` when the call was made but this member cannot
+   * catch up
    */
   applied<Value>(call: () => Value | Promise<Value>): Promise<Value>;
   /** Sends a request to the leader's `onRequest` handler, without retrying, like `ask` of a client. */
@@ -145,8 +149,8 @@ export interface Replica<
   /**
    * Resolves when this member is part of a working cluster, and any migration triggered by its start has finished.
    *
-   * @throws QuorateError with code `not-ready`, which says why not; `version-differs` or `migration-failed` when this
-   * program cannot use the data and waiting will not help
+   * @throws QuorateError with code `not-ready`, whose message gives the cause; `version-differs` or `migration-failed`
+   * when this program cannot use the data and waiting will not help
    */
   ready(options?: ReadyOptions): Promise<void>;
   /**
@@ -202,7 +206,7 @@ export interface NodeParts extends Pick<ReplicaOptions, 'transport' | 'journal'>
  * As {@link openReplica}, on any replicated log:
  * `openReplicaOn({ transport, journal, state }, (parts) => MultiPaxosNode.open({ ...parts, members }))`.
  *
- * @param openNode - opens the node with the parts that it gets
+ * @param openNode - opens the node of the log with the options that the replica passes to it
  */
 export async function openReplicaOn<State extends AnyState, Node extends ReplicaNode>(
   options: LogReplicaOptions<State>,

@@ -37,8 +37,8 @@ export class ZabNode<Result = unknown> extends LeaderLogNode<Result, ZabRole, Za
    * in `members` becomes a founding member.
    *
    * @throws InvalidOptionError naming the option, the value and what is allowed
-   * @throws QuorateError with code `journal-inconsistent` when the journal lacks entries, `journal-mismatch` when another member or
-   * protocol wrote it, `malformed` when it holds something else
+   * @throws QuorateError with code `journal-inconsistent` when the journal lacks entries, `journal-mismatch` when
+   * another member or protocol wrote it, `malformed` when it holds invalid records
    */
   static async open<Result>(options: ZabNodeOptions<Result>): Promise<ZabNode<Result>> {
     checkOptionKeys('ZabNode.open', options, KEYS);

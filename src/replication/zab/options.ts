@@ -7,8 +7,9 @@ import { ELECTION_TIMEOUT_MS } from '../log/log-options.js';
  */
 export interface ZabOptions extends Omit<LeaderLogOptions, 'electionPriority'> {
   /**
-   * How long a server waits for a better vote, once a majority agrees and others are silent. At most half of `electionTimeoutMs`.
-   * @defaultValue a fifth of `electionTimeoutMs`: 200, as in ZooKeeper
+   * How long a server waits for a vote for a better candidate, in milliseconds, once a majority agrees and the other
+   * servers have not answered. At most half of `electionTimeoutMs`.
+   * @defaultValue a fifth of `electionTimeoutMs`. By default that is 200, as in ZooKeeper
    */
   readonly finalizeWaitMs?: number;
 }

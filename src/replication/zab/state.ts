@@ -6,10 +6,10 @@ import type { Vote, Zxid } from './messages.js';
 import { resolveOptions, type ResolvedZabOptions, type ZabOptions } from './options.js';
 
 /**
- * What a server currently does.
+ * The current role of a server.
  *
  * - `looking`: it takes part in an election;
- * - `joining`: it has settled on a server, which does not lead yet;
+ * - `joining`: it has chosen a server to follow, which is not the leader yet;
  * - `elected`: it has won, and collects the epochs that a majority has promised;
  * - `prospective`: it has proposed a greater epoch, and waits for a majority to promise it;
  * - `leader`, `follower`: synchronisation and broadcast.

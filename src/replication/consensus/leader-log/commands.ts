@@ -5,7 +5,8 @@ export type { Refusal } from '../../log/log-machine.js';
 import type { Configuration, Entry, LeaderLogRecord, Member } from './entry.js';
 
 /**
- * Orders a proposal: the machine refuses the proposal unless it directly follows the previous one, in the same term.
+ * An ordering condition for a proposal: the machine refuses the proposal unless it directly follows the previous
+ * proposal in the same term.
  *
  * @group Machine
  */

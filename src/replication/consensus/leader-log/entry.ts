@@ -21,11 +21,11 @@ export interface Configuration {
 }
 
 /**
- * One entry of the replicated log. All kinds have the same fields, so that the engine sees one shape.
+ * One entry of the replicated log. All kinds have the same fields, so that the JavaScript engine sees one object shape.
  *
  * - `command`: bytes for the state machine;
  * - `noop`: what a new leader appends so that it can commit (section 8 of the paper);
- * - `configuration`: who forms the cluster from here on.
+ * - `configuration`: the members of the cluster from this entry on.
  *
  * @group Machine
  */

@@ -39,9 +39,10 @@ export interface JumpOptions {
 }
 
 /**
- * Lets the log of a restored cluster jump ahead, if this is the first start of its first member. When this rejects the journal is as before.
+ * Moves the log index of a restored cluster far ahead, at the first start of the cluster's first member. If the call
+ * rejects, the journal is unchanged.
  *
- * @throws what the journal and the state machine throw
+ * @throws any error of the journal or the state machine
  */
 export async function jump(state: LeaderLogState, options: JumpOptions): Promise<void> {
   const { journal, group, protocol, stateMachine, identity, wallMs } = options;

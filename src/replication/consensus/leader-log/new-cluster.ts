@@ -22,7 +22,7 @@ const BATCH_BYTES = 1024 * 1024;
 export interface NewClusterOptions {
   /** The id of the member that will own the target journal. */
   readonly node: NodeId;
-  /** The members of the new cluster with their addresses, `node` among them. The same for each of its journals. */
+  /** The members of the new cluster with their addresses, `node` among them. Pass the same list for each new member. */
   readonly members: Readonly<Record<NodeId, string | null>>;
 }
 
@@ -33,7 +33,7 @@ export interface SeededGroup {
   readonly lastIndex: number;
   /** The term with which the new cluster begins. */
   readonly term: number;
-  /** The protocol that wrote the log, and that must open it. Left out for Raft. */
+  /** The protocol that wrote the log. Open the log with the same protocol. Absent for Raft. */
   readonly protocol?: 'Zab' | 'primary-backup';
 }
 
@@ -44,17 +44,19 @@ export interface SeededGroup {
  *
  * The copy is the log as that one member had it. Entries that it had not received are lost, even if they were
  * acknowledged, and uncommitted entries are included. Its vote, its identity and the identities it knew are not copied.
- * Old membership entries become no-ops, so the old addresses are never dialed. The new members cannot take part in the
- * old cluster.
+ * Old membership entries become no-ops, so the new members never connect to the old addresses. The new members cannot
+ * take part in the old cluster.
  *
- * The member with the lowest id leads first, so the cluster waits for it. At its first start the indexes of a state or a store jump
- * far ahead, above all that the old cluster gave out; see `restoredFromBackup` of `StateMachine`.
+ * The member with the lowest id leads first, so the cluster waits for it. At that member's first start, the indexes of
+ * a replicated state or a store jump far above every index that the old cluster used; see `restoredFromBackup` of
+ * `StateMachine`.
  *
  * Do not use this to restore a member of a running cluster: that member needs its own journal.
  *
  * @param target - an empty journal of the new cluster; unusable if the call rejects partway
- * @throws (as rejections) InvalidOptionError; QuorateError `not-raft` when a group was not written by Raft, Zab or primary-backup, `empty` when
- *   there is no group, `journal-inconsistent` when entries are missing
+ * @throws (as rejections) InvalidOptionError when `target` is not empty or an option is invalid; QuorateError with code
+ * `not-raft` when a group in `source` was not written by Raft, Zab or primary-backup, `empty` when `source` has no
+ * group, `journal-inconsistent` when entries are missing
  */
 export async function seedNewCluster(
   source: Pick<Journal, 'replay'>,
@@ -74,7 +76,7 @@ export async function seedNewCluster(
 /**
  * Checks that {@link seedNewCluster} can start a cluster from a backup. Reads the whole backup and writes nothing.
  *
- * @throws (as rejections) what `seedNewCluster` throws
+ * @throws (as rejections) the same errors as `seedNewCluster`
  */
 export function checkSeed(source: Pick<Journal, 'replay'>): Promise<SeededGroup[]> {
   return seedNewCluster(source, forgetful, { node: 'check', members: { check: null } });

@@ -12,21 +12,25 @@ import type { LeaderLogState } from './state.js';
  * order, with no gap and no other command between them.
  */
 export interface Leadership<Result = unknown> extends Disposable {
-  /** The term in which the node leads. Later primaries have higher ones. */
+  /** The term in which the node leads. Later primaries have higher terms. */
   readonly epoch: number;
   /**
-   * Aborts when the turn ends, with the reason. Then discard everything that you computed ahead of the state machine.
+   * A signal that aborts when the node's turn as primary ends; its `reason` says why. Then discard all state that you
+   * computed from updates that the state machine has not applied.
    */
   readonly signal: AbortSignal;
   /**
-   * Replicates an update, and resolves with what the state machine here returned for it. Need not be awaited before the next one. When an
-   * update fails, for any reason, the turn is over.
+   * Replicates an update, and resolves with the result from this node's state machine. You can send the next update
+   * without awaiting this one. If an update fails for any reason, the node's turn as primary ends.
    *
    * @throws `leadership-ended`, outcome `failed`: the turn was over before this update; `cause` says why
-   * @throws What `propose` throws
+   * @throws The same errors as `propose`
    */
   send(update: Uint8Array): Promise<Result>;
-  /** Ends the turn. Updates already sent are still replicated, and the node stays leader. Closing twice is harmless. */
+  /**
+   * Ends the node's turn as primary. Updates already sent are still replicated, and the node stays leader. Closing
+   * twice is harmless.
+   */
   close(): void;
 }
 

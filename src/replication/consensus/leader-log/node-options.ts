@@ -16,8 +16,8 @@ export interface LeaderLogNodeOptions<Result = unknown> extends LogNodeOptions<R
   readonly trailingEntries?: number;
   /**
    * Whether followers forward proposals to the leader. Must be the same on all members. Without forwarding, a follower
-   * refuses at once and names the leader; with it, more proposals end with outcome `unknown`. The transport's codec
-   * must be able to encode the results.
+   * refuses a proposal at once and names the leader. With forwarding, more proposals end with outcome `unknown`. The
+   * transport's codec must be able to encode the results.
    * @defaultValue `false`: callers learn the leader and then call it directly
    */
   readonly forwardProposals?: boolean;

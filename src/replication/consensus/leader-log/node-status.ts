@@ -35,7 +35,7 @@ export interface LeaderLogQueues {
   readonly proposals: number;
   /** Pending reads made on this node. */
   readonly reads: number;
-  /** On leaders: bytes of entries that are not committed, durable and applied; see `maxUncommittedBytes`. */
+  /** On leaders: bytes of entries that still wait to be committed, stored or applied; see `maxUncommittedBytes`. */
   readonly uncommittedBytes: number;
   /** Entries that the journal has not made durable yet. */
   readonly unstoredEntries: number;
@@ -55,7 +55,8 @@ export interface FollowerStatus {
   /** How many entries the follower lacks, as far as the leader knows. */
   readonly lag: number;
   /**
-   * How the leader sends entries to the follower: one append at a time, without waiting for answers, or as a snapshot.
+   * How the leader sends entries to the follower. `probe`: one append at a time. `replicate`: without waiting for
+   * answers. `snapshot`: as a snapshot.
    */
   readonly flow: 'probe' | 'replicate' | 'snapshot';
   /** The number of appends on the way to the follower; see `maxInflightAppends`. */

@@ -46,7 +46,7 @@ export interface LeaderLogEvents<Role extends string = string> extends LogNodeEv
   members: [members: Configuration];
   /** This server was removed, and can be closed. A server that was down at the time gets the event when it returns. */
   removed: [];
-  /** The node has room again, after it refused a proposal or a read as `overloaded`. */
+  /** The node accepts calls again, after it refused a proposal or a read as `overloaded`. */
   drained: [];
 }
 

@@ -9,38 +9,41 @@ import {
 /** The options that the machines of Raft, Zab and primary-backup share. */
 export interface LeaderLogOptions extends LogMachineOptions {
   /**
-   * Whether a leader that heard from no majority for an election timeout steps down, so that its clients look for the
-   * new one (thesis, section 6.2). The leader checks once per election timeout, so stepping down may take up to two.
+   * Whether a leader steps down if it has not heard from a majority for an election timeout, so that its clients look
+   * for the new leader (thesis, section 6.2). The leader checks once per election timeout, so stepping down may take up
+   * to two.
    * @defaultValue `true`
    */
   readonly checkQuorum?: boolean;
   /**
-   * How much this server is preferred as leader, from 0 to 1: with 0 it waits an election timeout longer than with 1
-   * before it campaigns. Votes do not depend on it, so an election never waits for a preferred server that is down.
+   * How much this server is preferred as leader, from 0 to 1. With 0, the server waits one election timeout longer than
+   * with 1 before it starts an election. Votes do not depend on the priority, so an election never waits for a
+   * preferred server that is down.
    * @defaultValue 1
    */
   readonly electionPriority?: number;
   /**
    * The maximum bytes of entries in one append. A single entry may be larger.
    *
-   * @defaultValue 256 KiB: large enough to fill a network, small enough not to delay a heartbeat behind it
+   * @defaultValue 256 KiB: large enough to use the network's bandwidth, and small enough not to delay the next
+   * heartbeat
    */
   readonly maxAppendBytes?: number;
   /**
    * How many appends to one follower may be unanswered.
-   * @defaultValue 32; with `maxAppendBytes` this bounds what a slow follower can hold in buffers
+   * @defaultValue 32: this number times `maxAppendBytes` limits the bytes that are buffered for a slow follower
    */
   readonly maxInflightAppends?: number;
   /**
    * The maximum bytes of unacknowledged entries on the way to one follower. A single append may be larger.
    *
-   * @defaultValue 8 MiB: what 32 full appends have; fewer where followers or links are slow
+   * @defaultValue 8 MiB: the size of 32 full appends. Lower it if followers or links are slow
    */
   readonly maxInflightBytes?: number;
   /**
-   * The most bytes of proposals that may wait for commitment, for the leader's disk or for its state machine; more are
+   * The maximum bytes of proposals that wait to be committed, stored or applied on the leader. Further proposals are
    * refused. A single larger proposal is accepted while nothing else waits.
-   * @defaultValue 16 MiB: half of what a file journal lets wait by default
+   * @defaultValue 16 MiB: half of a file journal's default limit on pending writes
    */
   readonly maxUncommittedBytes?: number;
   /**

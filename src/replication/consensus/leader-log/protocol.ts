@@ -17,7 +17,7 @@ export const PROTOCOLS = ['Raft', 'Zab', 'primary-backup'] as const;
 /** One of {@link PROTOCOLS}. */
 export type ProtocolName = (typeof PROTOCOLS)[number];
 
-/** The rules in which the protocols with a leader's log differ. */
+/** The rules that differ between Raft, Zab and primary-backup, which share the code of the replicated log. */
 export interface Protocol<Own extends Server = Server, Message = unknown, Command = unknown> {
   /** Handles a message that is not about the log. */
   receive(server: Own, from: NodeId, message: Message): void;

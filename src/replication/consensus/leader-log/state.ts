@@ -101,9 +101,15 @@ export interface PeerState {
   inflightBytes: number[];
   /** The maximum size of the entries in one message to this follower; `Infinity` until the host sets a limit. */
   maxBytes?: number;
-  /** The last entry above `maxBytes` that was skipped in case the follower already has it; 0 for none. */
+  /**
+   * The index of the last entry larger than `maxBytes` that the leader skipped, because the follower may already have
+   * it; 0 for none.
+   */
   skipped?: number;
-  /** An entry above `maxBytes` that the follower lacks, so that it needs a snapshot; 0 for none. */
+  /**
+   * The index of an entry that the follower lacks and that is larger than `maxBytes`; 0 for none. The follower then
+   * needs a snapshot.
+   */
   lacks?: number;
   /**
    * Set while the member asks to rejoin. `identity` names its new journal. `round` is the last heartbeat round before

@@ -17,18 +17,19 @@ interface Place {
 }
 
 /**
- * Estimates the round-trip times between the members of a group, from the pings that they send anyway. Create one
- * for each `Membership`. Good enough to prefer nearby servers, but not to set timeouts: half of the estimates are wrong
- * by 5 % or more, some by far, and a member that reports false coordinates is believed.
+ * Estimates the round-trip times between the members of a group, from the pings that they send anyway. Create one for
+ * each `Membership`. Good enough to prefer nearby servers, but not to set timeouts: half of the estimates are wrong by
+ * 5 % or more, and some by much more. The coordinates that members report are not verified.
  *
- * A member is known once it has answered a ping: after as many seconds as the group has members, with the defaults.
+ * There is an estimate for a member once it has answered a ping. With the defaults, pinging all members takes one
+ * second per member.
  */
 export class Distances {
   readonly #membership: Pick<Membership, 'on' | 'off' | 'locate'>;
   readonly #position: NetworkPosition;
   readonly #known = new LinkedMap<NodeId, Place>();
 
-  /** @param random - uniform in [0, 1); by default `systemRandom` */
+  /** @param random - a source of random numbers, uniform in [0, 1); by default `systemRandom` */
   constructor(membership: Pick<Membership, 'on' | 'off' | 'locate'>, random: () => number = systemRandom) {
     this.#membership = checkOptions('membership', membership, 'a Membership');
     this.#position = new NetworkPosition(random);

@@ -10,9 +10,12 @@ import { noSeed, READY_MS, Seeds } from './seeds.js';
 
 /** Options of {@link GroupMember.ready}. */
 export interface ReadyOptions {
-  /** Ends the wait. */
+  /** A signal that cancels the wait. */
   readonly signal?: AbortSignal;
-  /** How long to wait, in milliseconds. @defaultValue 10000: seeds that start at the same time are up by then */
+  /**
+   * How long to wait, in milliseconds.
+   * @defaultValue 10000: long enough for seeds that start together with this member
+   */
   readonly timeoutMs?: number;
 }
 
@@ -45,8 +48,9 @@ export class GroupMember extends Membership {
    * Resolves when a seed has answered, so that this member knows the group. Resolves at once if this process is the
    * only seed. Seeds that do not answer are still retried, even after this call rejects.
    *
-   * @throws QuorateError with code `no-seed` when none has answered in time, `same-id` when a seed, or a running member
-   * that started later, has the same name; ClosedError; the reason of the signal
+   * @throws QuorateError with code `no-seed` when no seed has answered in time, `same-id` when a seed, or a running
+   * member that started later, has the same name; ClosedError once this member is closed; the signal's reason when the
+   * signal aborts
    */
   async ready(options: ReadyOptions = {}): Promise<void> {
     checkOptionKeys('ready', checkOptions('options', options), 'signal timeoutMs');
@@ -56,13 +60,15 @@ export class GroupMember extends Membership {
   }
 
   /**
-   * Changes the key of the whole group while it runs. Takes three queries. Members that start later need the new secret in their options.
+   * Changes the key of the whole group while it runs. It sends three queries to the group. Members that start later
+   * need the new secret in their options.
    *
    * If some members do not confirm, the old key stays valid, and the result lists those members. Members that failed
    * are not asked, and need the new secret when they come back.
    *
    * @param secret - at least 16 random bytes; a string counts as UTF-8
-   * @throws InvalidOptionError when it is too short; QuorateError with code `no-secret` when the group has none; as `query`
+   * @throws InvalidOptionError when the secret is too short; QuorateError with code `no-secret` when the group runs
+   * without a secret; the same errors as `query`
    */
   async rotateKey(secret: Secret, options?: QueryOptions): Promise<KeyRotation> {
     const { keyring } = this.transport;

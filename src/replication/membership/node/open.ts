@@ -24,7 +24,7 @@ export interface OpenMembershipOptions
    * The addresses of some members, as `host:port`. Give all members the same list; names are not needed. One seed that
    * answers is enough. Seeds are retried for as long as this member runs.
    *
-   * @defaultValue none: others join this one
+   * @defaultValue none: this member waits for other members to join it
    */
   readonly seeds?: readonly string[];
   /**
@@ -43,9 +43,10 @@ const KEYS = `name cluster seeds stopOnSignals ${MEMBERSHIP_KEYS} ${TRANSPORT_KE
  * Opens a member of a large group: listens on UDP and TCP, and joins the members at the addresses of `seeds`. Resolves as soon as it
  * listens; `ready()` waits for the group.
  *
- * @throws InvalidOptionError; QuorateError with code `unknown-option` for a misspelt `secret`
- * @throws QuorateError with code `address-in-use` when another program listens there, `address-unavailable` when this
- * machine cannot listen at that address
+ * @throws InvalidOptionError for an invalid option; QuorateError with code `unknown-option` when the option name
+ * `secret` is misspelt
+ * @throws QuorateError with code `address-in-use` when another program listens at the same address,
+ * `address-unavailable` when this machine cannot listen at that address
  */
 export async function openMembership(options: OpenMembershipOptions): Promise<GroupMember> {
   const {

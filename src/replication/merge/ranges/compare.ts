@@ -16,12 +16,12 @@ const MAX_ROUNDS = 1000;
 export interface ComparisonOptions {
   /**
    * The maximum size of a message, in bytes; at least 8192.
-   * @defaultValue 60000: it fits into a frame of each transport
+   * @defaultValue 60000: a message of this size fits into one frame of every transport
    */
   readonly maxBytes?: number;
   /**
    * The maximum number of keys in one answer. Later answers have the remaining keys.
-   * @defaultValue 1000: their values fit into a few messages
+   * @defaultValue 1000: the values of that many keys fit into a few messages
    */
   readonly maxKeys?: number;
 }
@@ -29,11 +29,11 @@ export interface ComparisonOptions {
 /** What {@link answerComparison} returns. */
 export interface ComparisonAnswer {
   /**
-   * Local keys that the other replica lacks or has in another version: send it their values. A key may be listed again
-   * later.
+   * Local keys that the other replica lacks or has in another version: send their values to that replica. A key may be
+   * listed again later.
    */
   readonly keys: readonly string[];
-  /** What to send back; `null` at the end. */
+  /** The message to send back; `null` when the comparison is complete. */
   readonly reply: Uint8Array | null;
 }
 

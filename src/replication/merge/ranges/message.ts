@@ -17,7 +17,10 @@ export type Statement =
   /** It lacks these of the other side. */
   | { readonly type: 'lacking'; readonly hashes: readonly RangeHash[] };
 
-/** A statement, and the key before which its range ends; `null` for the last range. It begins where the one before ends. */
+/**
+ * A statement about a range of keys. The range begins where the previous range ends, and ends before the key `to`. `to`
+ * is `null` for the last range.
+ */
 export type Range = Statement & { readonly to: string | null };
 
 const TYPES = ['settled', 'sum', 'list', 'lacking'] as const;

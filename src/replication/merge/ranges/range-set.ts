@@ -42,7 +42,7 @@ export class RangeSet {
    *
    * @param key - at most 512 characters
    * @param version - anything that changes whenever the value changes: a timestamp, or the encoded value
-   * @throws InvalidOptionError
+   * @throws InvalidOptionError when the key is not a string or is too long
    */
   set(key: string, version: Key): void {
     if (typeof key !== 'string' || key.length > MAX_KEY_LENGTH)
@@ -68,7 +68,7 @@ export class RangeSet {
     return true;
   }
 
-  /** The sum of the entries from the key `from` (inclusive) to the key `to` (exclusive). */
+  /** The count and hash sum of the entries from the key `from` (inclusive) to the key `to` (exclusive). */
   sum(from: string, to: string | null): RangeSum {
     return this.#sumOf(this.#seek(from), this.#end(to));
   }

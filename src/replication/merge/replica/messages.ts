@@ -49,7 +49,7 @@ export interface PartName {
   readonly number: number;
 }
 
-/** Answers `fetch`. */
+/** One part of a transfer, sent in answer to a `fetch` message. */
 export interface Part extends PartName {
   readonly isLast: boolean;
   readonly delta: Uint8Array;

@@ -21,11 +21,11 @@ export type MergePeers = Readonly<Record<NodeId, string | null>>;
 export interface MergeReplicaOptions<Shape extends MergeShape> extends Pick<NodeOptions, 'transport'>, ReportOptions {
   /** The type of each value, by name. A replica whose shape has more values can join running replicas. */
   readonly shape: Shape;
-  /** The replicas. This one may be among them. */
+  /** All replicas that share the values. The list may include this replica. */
   readonly members: MergePeers;
   /**
-   * Keeps the values when the process ends. Stays open when the replica closes.
-   * @defaultValue none: a process that restarts gets them from the others
+   * A journal that stores the values across restarts. It stays open when the replica closes.
+   * @defaultValue none: after a restart, the replica gets the values from the other replicas
    */
   readonly journal?: Journal;
   /** The channel of the transport, and the group in the journal. @defaultValue `'merge'` */
@@ -36,13 +36,13 @@ export interface MergeReplicaOptions<Shape extends MergeShape> extends Pick<Node
   readonly random?: () => number;
   /**
    * How often the replica compares its data with a peer, in milliseconds. A lost update may go unnoticed for this long.
-   * @defaultValue 2000: it costs some 300 bytes each time
+   * @defaultValue 2000: each comparison sends about 300 bytes
    */
   readonly compareEveryMs?: number;
   /**
    * The maximum bytes of incomplete transfers that the replica keeps, for all peers together. Replicas catch up through
-   * such transfers, so a new replica needs room for all values in encoded form. Above the limit it drops the largest
-   * transfer and emits `problem`.
+   * such transfers, so a new replica needs room for all values in encoded form. Above the limit, the replica drops the
+   * largest transfer and emits `problem`.
    * @defaultValue 1 GiB: a million short elements of a set take 8 to 20 MB
    */
   readonly maxIncomingBytes?: number;

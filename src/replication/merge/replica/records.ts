@@ -10,7 +10,7 @@ const FIRST = '\u0001';
 const NEXT = '\u0002';
 const LAST = '\u0003';
 
-/** The records of deltas that were merged together. */
+/** Encodes deltas that were merged together as journal records, one record for each delta. */
 export function recordsOf(deltas: readonly Delta[]): Uint8Array[] {
   if (deltas.length === 1) return [encodeDelta(deltas[0]!)];
   return deltas.map((delta, i) => encodeDelta(delta, i === 0 ? FIRST : i < deltas.length - 1 ? NEXT : LAST));

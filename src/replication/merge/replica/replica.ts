@@ -39,12 +39,15 @@ export interface MergeReplicaEvents {
   /** Another replica changed values. */
   change: [];
   /**
-   * With code `too-large`: the replica dropped a transfer at `maxIncomingBytes`, and continues without its values. With
-   * code `clock-offset`: its clock went back to before its last write to a register. Without a listener, `onError` gets
-   * the error.
+   * With code `too-large`: the replica dropped a transfer at `maxIncomingBytes`, and continues without the values in
+   * that transfer. With code `clock-offset`: the replica's clock went back to a time before its last write to a
+   * register. Without a listener, `onError` gets the error.
    */
   problem: [error: QuorateError];
-  /** The journal failed, and the replica has stopped: open a new one. Without a listener or `onError`, it is uncaught. */
+  /**
+   * The journal failed, and the replica has stopped: open a new replica. Without a listener or `onError`, the error is
+   * uncaught.
+   */
   failed: [error: unknown];
 }
 
@@ -52,9 +55,9 @@ export interface MergeReplicaEvents {
 export interface MergeReplicaStatus extends Omit<NodeStatus, 'admitted'> {
   /** The other replicas. */
   readonly peers: readonly NodeId[];
-  /** How many entries the state holds. A counter has one for each replica that added to it. */
+  /** How many entries the state holds. A counter has one entry for each replica that added to it. */
   readonly entries: number;
-  /** How many transfers from peers it dropped at `maxIncomingBytes`. */
+  /** How many transfers from peers the replica dropped because they exceeded `maxIncomingBytes`. */
   readonly droppedTransfers: number;
 }
 
@@ -156,7 +159,10 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
     return Object.fromEntries([...unknown, ...known].map(([shard, index]) => [shard, { epoch: 0, index }]));
   };
 
-  /** Whether a shard of `positions` is a run that the replicas have forgotten, so that sessions can drop it. For `SessionReplica`. */
+  /**
+   * Whether sessions can drop a shard from their tokens; used by `SessionReplica`. Each shard of `positions` stands for
+   * one run of a replica, and is retired once the replicas have forgotten that run.
+   */
   readonly isRetired = (shard: string): boolean => {
     const prefix = `${this.#options.group}/`;
     return shard.startsWith(prefix) && this.#store.isForgotten(shard.slice(prefix.length));
@@ -187,7 +193,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
   /**
    * Resolves when all earlier local changes are durable (if there is a journal) and on their way to the other replicas.
    *
-   * @throws ClosedError once it is closed, and the error of a journal that fails
+   * @throws ClosedError once the replica is closed; the journal's error if the journal fails
    */
   async flush(): Promise<void> {
     this.#driver.requireOpen();
@@ -298,7 +304,7 @@ function* piecesOf(store: MergeStore): Generator<Uint8Array, void, undefined> {
  * replica is usable at once, even if no other replica is reachable.
  *
  * @throws InvalidOptionError
- * @throws MalformedError when the journal has records that no replica wrote
+ * @throws MalformedError when the journal has records that are not in a replica's format
  */
 export async function openMergeReplica<Shape extends MergeShape>(
   options: MergeReplicaOptions<Shape>,

@@ -57,10 +57,10 @@ export class MergedCounter {
   }
 
   /**
-   * Adds an integer, by default 1. A negative amount subtracts; a growing counter refuses it.
+   * Adds an integer, by default 1. A negative amount subtracts.
    *
-   * @throws InvalidOptionError
-   * @throws QuorateError with code `overflow` when this replica has added more than 2^53 - 1 in all
+   * @throws InvalidOptionError when the amount is not an integer, or is negative for a growing counter
+   * @throws QuorateError with code `overflow` when this replica has added more than 2^53 - 1 in total
    */
   add(amount = 1): void {
     checkNumber('amount', amount, { min: this.#min });

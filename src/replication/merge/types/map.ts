@@ -15,7 +15,7 @@ export class MergedMap<K extends Key, View> {
     this.#type = type;
   }
 
-  /** The value of a key, to read and to change. @throws QuorateError with code `invalid-key` */
+  /** The value of a key, to read and to change. @throws QuorateError with code `invalid-key` for an invalid key */
   get(key: K): View {
     return this.#type.view(this.#site.at(checkKey(key)));
   }
@@ -25,14 +25,17 @@ export class MergedMap<K extends Key, View> {
     return this.#isThere(checkKey(key));
   }
 
-  /** Removes a key's value as this replica currently sees it. Returns whether the key existed. */
+  /**
+   * Removes a key's value, except for concurrent changes that this replica has not seen. Returns whether the key
+   * existed.
+   */
   delete(key: K): boolean {
     const isThere = this.has(key);
     if (isThere) this.#type.clear(this.#site.at(checkKey(key)));
     return isThere;
   }
 
-  /** The keys as of now, in no order. O(keys). */
+  /** The keys at the time of the call, in no particular order. O(keys). */
   keys(): K[] {
     return (this.#site.keys as readonly K[]).filter((key) => this.#isThere(key));
   }

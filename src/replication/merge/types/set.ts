@@ -19,7 +19,7 @@ export class MergedSet<Element extends Key> implements Iterable<Element> {
     return this.#site.size;
   }
 
-  /** Adds a string or a number. @throws QuorateError with code `invalid-key` */
+  /** Adds a string or a number. @throws QuorateError with code `invalid-key` for an invalid element */
   add(element: Element): this {
     this.#site.at(checkKey(element)).writeBytes(NOTHING_MORE);
     return this;
@@ -43,7 +43,7 @@ export class MergedSet<Element extends Key> implements Iterable<Element> {
     this.#site.clear();
   }
 
-  /** The elements as of now, in no order. */
+  /** The elements at the time of the call, in no particular order. */
   [Symbol.iterator](): Iterator<Element> {
     return (this.#site.keys as readonly Element[])[Symbol.iterator]();
   }

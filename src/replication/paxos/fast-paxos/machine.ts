@@ -12,7 +12,7 @@ export interface FastPaxosOptions extends Omit<PaxosOptions, 'quorums'> {
   /**
    * The size of a classic quorum. A larger classic quorum allows a smaller fast quorum. Must be the same on all nodes.
    *
-   * @defaultValue a majority: three of five members, which makes a fast quorum four
+   * @defaultValue a majority. With five members, a classic quorum is then three and a fast quorum is four
    */
   readonly classicQuorum?: number;
 }

@@ -18,7 +18,7 @@ import { lastIndex } from './vote-log.js';
 export interface MultiPaxosNodeStatus extends LogNodeStatus {
   /** The role of this node. A failed or closed node is a `follower` that knows no leader. */
   readonly role: MultiPaxosRole;
-  /** The ballot of the leader, or the one in which this node wants to lead. */
+  /** The ballot of the leader, or this node's own ballot while it is a candidate. */
   readonly ballot: Ballot | null;
   /** The highest ballot that this node promised. */
   readonly promised: Ballot | null;
@@ -33,7 +33,7 @@ export interface MultiPaxosQueues {
   readonly proposals: number;
   /** Pending reads made on this node. */
   readonly reads: number;
-  /** On leaders: bytes of proposals that are not chosen, durable and applied; see `maxOpenBytes`. */
+  /** On leaders: bytes of proposals that still wait to be chosen, stored or applied; see `maxOpenBytes`. */
   readonly openBytes: number;
   /** Entries that are chosen and not applied yet. */
   readonly unappliedEntries: number;

@@ -73,8 +73,8 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
    *
    * @throws InvalidOptionError naming the option, the value and what is allowed
    * @throws DisjointQuorumsError when `quorums` returns quorums that do not intersect
-   * @throws MalformedError when the journal holds what Multi-Paxos did not write
-   * @throws QuorateError with code `journal-mismatch` when another member wrote it
+   * @throws MalformedError when the journal holds records that Multi-Paxos did not write
+   * @throws QuorateError with code `journal-mismatch` when another member wrote the journal
    */
   static async open<Result>(options: MultiPaxosNodeOptions<Result>): Promise<MultiPaxosNode<Result>> {
     const resolved = resolveNodeOptions(options);
@@ -144,15 +144,15 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
   }
 
   /**
-   * Replicates a command, and resolves with the result from this node's state machine. Later changes to the bytes have
-   * no effect. Call it on the leader.
+   * Replicates a command, and resolves with the result from this node's state machine. You may change the command's
+   * bytes after the call. Call it on the leader.
    *
    * @throws With outcome `failed` (not applied): `not-leader` (its `leader` says who leads, or `null`), `overloaded`
-   * (`maxOpenBytes` wait here), `replaced` (a new leader put another command in its place), `too-large`,
-   * `invalid-option`, `closed`; and what `checkCommand` of the state machine throws
+   * (`maxOpenBytes` is reached), `replaced` (a new leader put another command in its place), `too-large`,
+   * `invalid-option`, `closed`; and any error of the state machine's `checkCommand`
    * @throws With outcome `unknown` (may be applied): `timeout` (no decision within `callTimeoutMs`), `proposal-lost`
-   * (this node cannot tell any more), `closed` and `node-failed` while the call waited
-   * @throws The reason of the signal: the command may be applied all the same
+   * (this node can no longer find out the outcome), `closed` and `node-failed` while the call waited
+   * @throws The signal's reason when the signal aborts; the command may still be applied
    */
   async propose(command: Uint8Array, options?: CallOptions): Promise<Result> {
     checkCallOptions('propose', options);
@@ -162,9 +162,9 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
   /**
    * Resolves once this node's state machine reflects every command acknowledged before the call. Works on every member.
    *
-   * @throws Safe to retry: `not-leader` (no leader is known, or it has changed), `overloaded` (`maxPendingReads` wait),
-   * `timeout`, `closed`, `node-failed`
-   * @throws The reason of the signal
+   * @throws Safe to retry: `not-leader` (no leader is known, or it has changed), `overloaded` (`maxPendingReads` is
+   * reached), `timeout`, `closed`, `node-failed`
+   * @throws The signal's reason when the signal aborts
    */
   async read(options?: CallOptions): Promise<void> {
     checkCallOptions('read', options);
@@ -180,9 +180,9 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
    * members are invalid), `invalid-option`, `closed`
    * @throws `no-live-majority`, outcome `failed`: the voters that answer within an election timeout would not form a
    * majority during or after the change. `force` skips this check
-   * @throws With outcome `unknown` (may still complete): `proposal-lost` when leadership was lost on the way, `timeout`
-   * when a new voter did not answer for `callTimeoutMs`, `closed` and `node-failed` while the call waited
-   * @throws The reason of the signal, which cancels the change if it has not begun
+   * @throws With outcome `unknown` (may still complete): `proposal-lost` when leadership was lost during the change,
+   * `timeout` when a new voter did not answer for `callTimeoutMs`, `closed` and `node-failed` while the call waited
+   * @throws The signal's reason when the signal aborts. Aborting cancels the change if it has not begun
    */
   async changeMembers(change: MembershipRequest, options?: ChangeMembersOptions): Promise<void> {
     await this.#host.changeMembers(change, options);
@@ -202,7 +202,7 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
    * Takes a snapshot of the state machine so that earlier log entries can be dropped, or waits for the snapshot in
    * progress. Resolves with the last index that the snapshot covers, once it is durable.
    *
-   * @throws `closed`, `node-failed`
+   * @throws `closed` when the node is closed, `node-failed` when it has failed
    */
   async snapshot(): Promise<number> {
     return this.#host.snapshot();

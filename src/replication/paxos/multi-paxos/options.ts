@@ -7,22 +7,23 @@ import { resolveLogMachineOptions, type LogMachineOptions } from '../../log/log-
 export interface MultiPaxosOptions extends LogMachineOptions {
   /**
    * Returns the quorums of phase 1 (promise) and phase 2 (accept) for these voters. Must be the same on all members. If
-   * it throws, the change of members is refused; `flexible` of `quorate/quorum` throws when two quorums do not
-   * intersect.
+   * this function throws, the change of members is refused; `flexible` of `quorate/quorum` throws when two quorums do
+   * not intersect.
    * @defaultValue majorities for both
    */
   readonly quorums?: (voters: readonly NodeId[]) => FlexibleSystem;
   /**
    * The maximum bytes of entries in one message. A single entry may be larger.
    *
-   * @defaultValue 256 KiB: large enough to fill a network, small enough not to delay a heartbeat behind it
+   * @defaultValue 256 KiB: large enough to use the network's bandwidth, and small enough not to delay the next
+   * heartbeat
    */
   readonly maxAcceptBytes?: number;
   /**
-   * The most bytes of open proposals: those not yet chosen, durable here and applied here. More are refused, but a
-   * single larger proposal is accepted while no other is open. This also bounds what a new leader must recover, and
-   * what a member accepts ahead of its own disk.
-   * @defaultValue 16 MiB: half of what a file journal lets wait by default
+   * The maximum bytes of open proposals: those that still wait to be chosen, stored or applied on this node. Further
+   * proposals are refused, but a single larger proposal is accepted while no other is open. This also limits how many
+   * bytes a new leader must recover, and how many a member accepts before its disk has stored them.
+   * @defaultValue 16 MiB: half of a file journal's default limit on pending writes
    */
   readonly maxOpenBytes?: number;
 }

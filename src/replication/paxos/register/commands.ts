@@ -40,11 +40,11 @@ export type RegisterCommand =
 /**
  * Why a command had no effect and will have none.
  * - `rejected`: the change function threw, or returned a value that is not plain data;
- * - `too-large`: the value would be larger than `maxValueBytes`, or than a member takes;
- * - `overloaded`: `maxPendingChanges` wait already;
- * - `full`: there are `maxRegisters` already;
+ * - `too-large`: the value would be larger than `maxValueBytes`, or too large to send to a member;
+ * - `overloaded`: `maxPendingChanges` is reached;
+ * - `full`: `maxRegisters` is reached;
  * - `timeout`: nothing was proposed in time, since too few nodes answered;
- * - `exhausted`: there is no higher ballot any more, which only a forged message can bring about.
+ * - `exhausted`: no higher ballot is left, which only a forged message can cause.
  *
  * @group Machine
  */

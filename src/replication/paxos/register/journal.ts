@@ -35,7 +35,7 @@ export function decodeRecord(data: Uint8Array): RegisterRecord {
  * Brings the state back that a group of a journal holds.
  *
  * @throws MalformedError when it holds what registers did not write
- * @throws QuorateError with code `journal-mismatch` when another member wrote it
+ * @throws QuorateError with code `journal-mismatch` when another member wrote the journal
  */
 export async function recoverRegisters(
   journal: Journal,

@@ -18,7 +18,7 @@ const RULES: TurnRules<Context, RegisterMessage, RegisterCommand> = {
 /**
  * One node of a set of registers as a {@link Machine}: "CASPaxos: Replicated State Machines without logs" by Rystsov.
  * Each register, named by a key, is agreed on independently; each node proposes and accepts. There is no leader to wait
- * for, and no log to drop.
+ * for, and no log to compact.
  *
  * It does no I/O. Use a `RegisterNode` to run it; use the machine directly to simulate, check or embed the protocol.
  *
@@ -35,8 +35,8 @@ export class RegisterMachine implements Machine<
   #stepped = false;
 
   /**
-   * @param state - from `initialRegisterState`, brought up to date by `replayRegister`; or that of another machine, which then
-   * goes on here. The machine changes it.
+   * @param state - from `initialRegisterState`, brought up to date by `replayRegister`; or from another machine that
+   * this one replaces. The machine mutates the state.
    * @throws InvalidOptionError naming the option, the value and what is allowed
    */
   constructor(options: RegisterOptions, state: RegisterState) {

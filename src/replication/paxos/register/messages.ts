@@ -12,8 +12,8 @@ export interface Accepted {
   readonly value: unknown;
   /**
    * For each proposer, the round of its last changes that are included in the value. A proposer whose request was lost
-   * or refused uses it to see whether its changes still took effect. For each `client NAME`, the sequence number of its
-   * last change, negative if that change failed.
+   * or refused uses this round to see whether its changes still took effect. Under each key `client NAME`, the sequence
+   * number of that client's last change, negative if that change failed.
    */
   readonly applied: Readonly<Record<string, number>>;
 }
@@ -100,7 +100,7 @@ export interface Registers {
   readonly after: string;
   /** If the request's ballot was too low: the higher ballot that the sender has seen. Otherwise `null`. */
   readonly refusedBy: Ballot | null;
-  /** Whether the sender takes part in the protocol. If not, it has lost its journal too, or never had one. */
+  /** Whether the sender takes part in the protocol. If not, the sender has lost its journal too, or never had one. */
   readonly admitted: boolean;
   readonly registers: readonly (Accepted & { readonly key: string })[];
   /** The key after which to continue; `null` after the last part. */

@@ -37,11 +37,11 @@ export interface RegisterNodeOptions<Changes extends ChangeFunctions = ChangeFun
    * transport knows them already). Must be the same on every node, and never change.
    */
   readonly members: Readonly<Record<NodeId, string | null>>;
-  /** The change functions, by name. A node needs only those that are called on it. */
+  /** The change functions, by name. A node needs only the functions that its own callers use. */
   readonly changes: Changes;
   /**
-   * The time limit of a change or read, in milliseconds. The outcome is then `unknown` if it was already proposed,
-   * otherwise `failed`.
+   * The time limit of a change or read, in milliseconds. After a timeout, the outcome is `unknown` if the change was
+   * already proposed, otherwise `failed`.
    * @defaultValue 10000
    */
   readonly callTimeoutMs?: number;
@@ -54,7 +54,7 @@ export interface RegisterNodeOptions<Changes extends ChangeFunctions = ChangeFun
    * After how many bytes of records the journal is replaced by a checkpoint of all registers. If the last checkpoint
    * was larger, its size is used instead. The journal thus needs at most about three times the size of the registers,
    * plus this value.
-   * @defaultValue 16 MiB: a restart reads so much in a fraction of a second
+   * @defaultValue 16 MiB: a restart reads that much in a fraction of a second
    */
   readonly checkpointEveryBytes?: number;
 }
@@ -117,7 +117,7 @@ export interface ChangeOptions extends CallOptions {
   /**
    * Makes the change safe to retry after an unknown outcome, on any node: it is applied at most once. A repeated call
    * resolves with the register's current value.
-   * @defaultValue each call is a change of its own
+   * @defaultValue none: a repeated call applies the change again
    */
   readonly once?: Once;
 }
@@ -170,7 +170,7 @@ export class RegisterNode<Changes extends ChangeFunctions = ChangeFunctions>
    *
    * @throws InvalidOptionError naming the option, the value and what is allowed
    * @throws DisjointQuorumsError when a quorum of phase 1 and one of phase 2 have no member in common
-   * @throws QuorateError with code `malformed` when the journal holds what registers did not write
+   * @throws QuorateError with code `malformed` when the journal holds records that a `RegisterNode` did not write
    */
   static async open<Changes extends ChangeFunctions>(
     options: RegisterNodeOptions<Changes>,
@@ -226,7 +226,8 @@ export class RegisterNode<Changes extends ChangeFunctions = ChangeFunctions>
    * the register, otherwise two of each.
    *
    * @throws ChangeRejectedError when the function threw, or returned a value that is not plain data
-   * @throws TimeoutError with outcome `failed`, or `unknown` when the change may have been made, or may yet
+   * @throws TimeoutError with outcome `failed`, or with outcome `unknown` when the change may have been applied or may
+   * still be applied
    * @throws QuorateError with outcome `failed`: `too-large`, `overloaded`, `too-many-registers`, `closed`; with outcome
    * `unknown`: `superseded`, `closed`, `node-failed`
    */
@@ -252,11 +253,11 @@ export class RegisterNode<Changes extends ChangeFunctions = ChangeFunctions>
   }
 
   /**
-   * The value of a register, `null` where there is none. Linearizable: it is no older than the last change that was done before
-   * the call. One round trip and no write, unless a change is under way.
+   * Reads the value of a register; `null` if the register does not exist. The read is linearizable: it sees every
+   * change that completed before the call. Costs one round trip and no disk write, unless a change is in progress.
    *
    * @throws TimeoutError when too few nodes answer
-   * @throws QuorateError `overloaded`, `closed`, `node-failed`
+   * @throws QuorateError with code `overloaded`, `closed` or `node-failed`
    */
   async read(key: string, options?: CallOptions): Promise<RegisterValue<Changes>> {
     checkCallOptions('read', options);
@@ -267,8 +268,9 @@ export class RegisterNode<Changes extends ChangeFunctions = ChangeFunctions>
    * Deletes a register: it reads as `null` from now on. The nodes forget it once all of them know of the deletion. Its
    * record of changes made with `once` is forgotten too.
    *
-   * @throws TimeoutError with outcome `failed`, or `unknown` when it may have been deleted, or may yet be
-   * @throws QuorateError as {@link RegisterNode.change}
+   * @throws TimeoutError with outcome `failed`, or with outcome `unknown` when the register may have been deleted or
+   * may still be deleted
+   * @throws QuorateError with the same codes as {@link RegisterNode.change}
    */
   async delete(key: string, options?: CallOptions): Promise<void> {
     checkCallOptions('delete', options);

@@ -27,28 +27,29 @@ export interface RegisterOptions {
   /** The quorums of phase 1 (promise) and phase 2 (accept). Must be the same on all nodes. @defaultValue majorities */
   readonly quorums?: FlexibleSystem;
   /**
-   * An unanswered request is resent after one to two times this many milliseconds.
+   * How long to wait before resending an unanswered request, in milliseconds. The actual wait is between one and two
+   * times this value.
    * @defaultValue 100: far above a round trip with two writes to disk
    */
   readonly repeatMs?: number;
   /**
    * The longest wait of a refused proposer before its first retry, in milliseconds. It doubles with each further
-   * refusal, up to 64 times this value. The actual wait is random, between half and all of it, so that competing
-   * proposers drift apart.
+   * refusal, up to 64 times this value. The actual wait is random, between half of the longest wait and all of it, so
+   * that competing proposers retry at different times.
    * @defaultValue 10: a few round trips
    */
   readonly backoffMs?: number;
   /** @deprecated Use `backoffMs`. */
   readonly backOffMs?: number;
   /**
-   * The time limit of a change or read, in milliseconds. The outcome is then `unknown` if it was already proposed,
-   * otherwise `failed`.
+   * The time limit of a change or read, in milliseconds. After a timeout, the outcome is `unknown` if the change was
+   * already proposed, otherwise `failed`.
    * @defaultValue 10000
    */
   readonly changeTimeoutMs?: number;
   /**
-   * How often the node looks for deletions that some node has missed: every one to two times this many milliseconds. A
-   * deletion that reached all nodes right away is forgotten at once.
+   * How often the node looks for deletions that another node has missed, in milliseconds. The actual interval is
+   * between one and two times this value. A deletion that reached all nodes right away is forgotten at once.
    * @defaultValue 10000
    */
   readonly collectEveryMs?: number;
@@ -56,13 +57,13 @@ export interface RegisterOptions {
   readonly maxRegisters?: number;
   /**
    * The maximum size of a value, roughly as MessagePack encodes it.
-   * @defaultValue 64 KiB: a register is sent whole at each change
+   * @defaultValue 64 KiB, because each change sends the whole value
    */
   readonly maxValueBytes?: number;
   /**
    * For how many clients a register remembers the last change made with `once`. These records are sent with each
    * change.
-   * @defaultValue 100: a few KB
+   * @defaultValue 100: the records then take a few KB
    */
   readonly maxClients?: number;
   /** How many changes and reads may be under way on this node; more are refused. @defaultValue 10000 */
@@ -70,9 +71,9 @@ export interface RegisterOptions {
   /** The maximum size of a message, unless a single value is larger. @defaultValue 256 KiB */
   readonly maxMessageBytes?: number;
   /**
-   * How many bytes may wait for this node's disk. Further requests are not accepted; their sender repeats them and
-   * meanwhile continues with the other nodes.
-   * @defaultValue 16 MiB: half of what a file journal lets wait
+   * The maximum bytes that wait to be written to this node's disk. Above the limit, the node does not accept requests;
+   * their sender resends them and meanwhile continues with the other nodes.
+   * @defaultValue 16 MiB: half of a file journal's default limit on pending writes
    */
   readonly maxUnstoredBytes?: number;
   /** The seed for the random back-off. All nodes may use the same seed. @defaultValue 0; a node picks a random seed */

@@ -12,11 +12,11 @@ import type { PaxosState } from './state.js';
 
 /**
  * One node of single-decree Paxos as a {@link Machine}: proposer, acceptor and learner of one value, after "Paxos Made
- * Simple" (Lamport 2001), section 2. The three roles are in `proposer.ts`, `acceptor.ts` and `learner.ts`; `rules.ts` is
- * where they meet. Quorums are those of Flexible Paxos.
+ * Simple" (Lamport 2001), section 2. The three roles are in `proposer.ts`, `acceptor.ts` and `learner.ts`; `rules.ts`
+ * combines them. Quorums are those of Flexible Paxos.
  *
  * It does no I/O. Use a `PaxosNode` to run it; use the machine directly to simulate, check or embed the protocol. For
- * more than one value a replicated log is the better choice: here each costs two phases.
+ * more than one value, use a replicated log: with this machine, each value costs both phases.
  *
  * @group Machine
  */

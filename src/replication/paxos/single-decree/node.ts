@@ -44,13 +44,13 @@ export interface PaxosNodeOptions extends NodeOptions, ReportOptions, Omit<Paxos
    */
   readonly newCluster?: boolean;
   /**
-   * How long a proposal may stay undecided before it is given up with outcome `unknown`.
-   * @defaultValue 10000: a hundred times `attemptMs`, time for several attempts with a member that is slow
+   * How long a proposal may stay undecided before the call rejects with outcome `unknown`, in milliseconds.
+   * @defaultValue 10000: a hundred times the default `attemptMs`, which allows several attempts even with a slow member
    */
   readonly callTimeoutMs?: number;
   /**
    * How many calls may wait for the value at once; further ones are refused as `overloaded`.
-   * @defaultValue 10000: each takes a few hundred bytes
+   * @defaultValue 10000: each waiting call takes a few hundred bytes
    */
   readonly maxPendingCalls?: number;
 }
@@ -91,7 +91,7 @@ export interface PaxosNodeEvents {
   chosen: [value: Uint8Array];
   /**
    * The member `by` knows this node with a different journal. This node neither votes nor proposes, but still learns
-   * the chosen value. Without a listener, this is reported: see `onError`.
+   * the chosen value. Without a listener, `onError` gets an error.
    */
   denied: [by: NodeId];
   /** The journal failed: open the node again. Without a listener or `onError` the error is uncaught. */
@@ -112,8 +112,8 @@ export interface PaxosNodeStatus extends NodeStatus {
 }
 
 /**
- * One node of single-decree Paxos, as proposer, acceptor and learner: its members agree on one value, once and for all.
- * Runs a {@link PaxosMachine} on a transport, a journal and a clock. Made by {@link PaxosNode.open}.
+ * One node of single-decree Paxos, as proposer, acceptor and learner: the members agree on one value, which never
+ * changes. Runs a {@link PaxosMachine} on a transport, a journal and a clock. Made by {@link PaxosNode.open}.
  *
  * Use it for a single decision, such as the first leader or whether a transaction commits. For a value that changes,
  * use registers. For a sequence of decisions, use a replicated log.
@@ -173,12 +173,14 @@ export class PaxosNode extends Emitter<PaxosNodeEvents> implements AsyncDisposab
   }
 
   /**
-   * Proposes a value, and resolves with the one that is chosen: this one, or that of another proposer. Of several values
-   * that are proposed on one node the first counts. Two round trips and two writes when nobody else proposes.
+   * Proposes a value, and resolves with the one that is chosen: the given value, or another proposer's. If several
+   * values are proposed on one node, only the first is used. Costs two round trips and two disk writes if no other node
+   * proposes.
    *
    * @throws InvalidOptionError when the value is not a Uint8Array
-   * @throws QuorateError. Its `outcome` tells whether the value may still be chosen. `failed`: `too-large`, `overloaded`,
-   * `closed`, `journal-lost`; `unknown`: `timeout`, and `closed`, `node-failed`, `journal-lost` while it was under way
+   * @throws QuorateError. Its `outcome` tells whether the value may still be chosen. `failed`: `too-large`,
+   * `overloaded`, `closed`, `journal-lost`; `unknown`: `timeout`, and `closed`, `node-failed`, `journal-lost` while the
+   * proposal was pending
    */
   async propose(value: Uint8Array, options?: CallOptions): Promise<Uint8Array> {
     checkCallOptions('propose', options);
@@ -250,7 +252,7 @@ export class PaxosNode extends Emitter<PaxosNodeEvents> implements AsyncDisposab
     }
   }
 
-  /** Stops taking part at once. Calls under way reject with outcome `unknown`. Closing twice is harmless. */
+  /** Closes the node at once. Pending calls reject with outcome `unknown`. Closing twice is harmless. */
   async close(): Promise<void> {
     this.#driver.close();
   }

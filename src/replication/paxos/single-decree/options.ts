@@ -20,7 +20,7 @@ export interface PaxosOptions {
    * each attempt, up to 64 times this value. After a refusal the proposer waits for a random part of that time, so that
    * one of two competing proposers succeeds.
    *
-   * @defaultValue 100: more than two round trips and two writes take within one site
+   * @defaultValue 100: longer than two round trips and two disk writes within one site
    */
   readonly attemptMs?: number;
   /**

@@ -30,10 +30,10 @@ export class Effects {
   }
 
   /**
-   * The name of the first command that did something else on another member. Later ones ran on different states, so they may differ
-   * though they are correct.
+   * Returns the name of the first command that had a different effect on another member. Later commands ran on
+   * different states, so their effects may differ even if they are correct.
    *
-   * @param others - comes from outside
+   * @param others - the effects that another member sent; untrusted
    */
   firstDifferingFrom(others: unknown): string | undefined {
     if (!Array.isArray(others)) return undefined;

@@ -12,15 +12,16 @@ import type { ClusterStatus } from './status.js';
 
 /**
  * Administrative calls, available on any member or client. Each call finds the leader, and rejects with code `timeout`
- * if no leader answers within `callTimeoutMs`. Clients on a transport that was given to `serve` get
- * `permission-denied`.
+ * if no leader answers within `callTimeoutMs`. Calls from clients on an extra transport (see `Replica.serve`) reject
+ * with code `permission-denied`.
  */
 export interface ClusterCalls {
   /** Returns the leader, the progress of each member, and any problems. */
   clusterStatus(this: void, options?: CallOptions): Promise<ClusterStatus>;
   /**
-   * Adds, removes or moves members, and resolves once that is done: `changeMembers({ type: 'remove', member: 'c' })`. Start a new member
-   * first, with `join`. It votes when it has caught up, which may take longer than `callTimeoutMs`.
+   * Adds, removes or moves members, and resolves once that is done: `changeMembers({ type: 'remove', member: 'c' })`.
+   * To add a member, first start it with `join: true`. The new member votes once it has caught up, which may take
+   * longer than `callTimeoutMs`.
    *
    * @throws QuorateError with code `no-live-majority` when the voters that answer would not form a majority, unless
    * `force` is set; `timeout` when a new voter does not answer. After outcome `unknown` it is safe to repeat the call
@@ -30,7 +31,8 @@ export interface ClusterCalls {
    * Transfers leadership, and resolves with the id of the new leader.
    *
    * @param to - a voter; by default, the responding voter with the longest log
-   * @throws QuorateError with code `no-successor`; `not-supported` on Multi-Paxos
+   * @throws QuorateError with code `no-successor` when `to` does not answer, or no voter can take over; `not-supported`
+   * on Multi-Paxos
    */
   transferLeadership(this: void, to?: NodeId | null, options?: CallOptions): Promise<NodeId>;
 }

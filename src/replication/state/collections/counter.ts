@@ -8,7 +8,7 @@ export interface CounterReader {
   readonly value: number;
 }
 
-/** A number as a command sees it. */
+/** A replicated integer, with the methods that commands can use. */
 export interface ReplicatedCounter extends CounterReader {
   /**
    * Adds an integer, which may be negative, and returns the new value.

@@ -23,9 +23,9 @@ export type KeyPrefix<K> = K extends readonly [infer First, ...infer Rest]
  * @typeParam Bound - what `from` and `to` are; an ordered map also takes a {@link KeyPrefix}
  */
 export interface Range<K, Bound = K> {
-  /** The lower bound, inclusive. @defaultValue the lowest */
+  /** The lower bound, inclusive. @defaultValue none: the range starts at the lowest key */
   readonly from?: Bound;
-  /** The upper bound, exclusive. @defaultValue none: it goes on to the highest */
+  /** The upper bound, exclusive. @defaultValue none: the range includes the highest key */
   readonly to?: Bound;
   /** Only the keys that begin with this string, or with these parts of a tuple. @defaultValue all keys */
   readonly prefix?: KeyPrefix<K>;

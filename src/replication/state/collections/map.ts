@@ -31,14 +31,15 @@ export interface MapReader<K extends StateKey = Key, V = unknown> extends Iterab
 /**
  * A map as a command sees it: like a `Map`, with plain data as values. You may change the map while iterating over it.
  *
- * @typeParam Input - what `set` takes; leave it out
+ * @typeParam Input - the type of the values that `set` accepts; use the default
  */
 export interface ReplicatedMap<K extends StateKey = Key, V = unknown, Input = Plain<V>> extends MapReader<K, V> {
   /**
    * Stores a copy of the value. Without `expiry` the entry never expires, even if it had an expiry before; only in a
    * migration is the old expiry kept.
    *
-   * @throws QuorateError with code `invalid-key`, `not-encodable` or `invalid-option`
+   * @throws QuorateError with code `invalid-key` for an invalid key, `not-encodable` for a value that is not plain
+   * data, or `invalid-option` for an invalid `expiry`
    */
   set(key: K, value: Input, expiry?: Expiry): void;
   /** Deletes an entry. Returns whether it existed. */

@@ -19,7 +19,7 @@ export interface OrderedMapReader<K extends StateKey = Key, V = unknown> extends
 /**
  * A map in the order of its keys, as a command sees it.
  *
- * @typeParam Input - what `set` takes; leave it out
+ * @typeParam Input - the type of the values that `set` accepts; use the default
  */
 export interface OrderedMap<K extends StateKey = Key, V = unknown, Input = Plain<V>>
   extends OrderedMapReader<K, V>, ReplicatedMap<K, V, Input> {

@@ -15,10 +15,10 @@ export interface QueueReader<V = unknown> extends Iterable<Readonly<V>> {
 /**
  * A queue as a command sees it: first in, first out.
  *
- * @typeParam Input - what `push` takes; leave it out
+ * @typeParam Input - the type of the values that `push` accepts; use the default
  */
 export interface ReplicatedQueue<V = unknown, Input = Plain<V>> extends QueueReader<V> {
-  /** Appends a copy of the value. @throws QuorateError with code `not-encodable` */
+  /** Appends a copy of the value. @throws QuorateError with code `not-encodable` when the value is not plain data */
   push(value: Input): void;
   /** Removes and returns the first value; `undefined` if the queue is empty. */
   shift(): Readonly<V> | undefined;

@@ -24,15 +24,15 @@ export interface ScheduleReader {
   timeOf(id: string): number | undefined;
 }
 
-/** A schedule as a command sees it. */
+/** A replicated schedule, with the methods that commands use to add and cancel calls that run later. */
 export interface ReplicatedSchedule extends ScheduleReader {
   /**
    * Schedules a command of this state to run once at a later time, even if the leader changes. If the command throws,
    * it changes nothing, and `onError` of the member that ran it gets the error.
    *
-   * @param args - plain data
+   * @param args - the arguments of the command, as plain data
    * @returns the id of the call
-   * @throws InvalidOptionError
+   * @throws InvalidOptionError for an unknown command, or invalid arguments or options
    */
   add<const Args extends readonly unknown[]>(command: string, args: Plain<Args>, options: ScheduleOptions): string;
   /** Cancels a call. Returns whether it was still waiting. */

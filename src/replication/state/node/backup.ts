@@ -18,15 +18,16 @@ export interface BackUpOptions extends CallOptions {
   readonly onProgress?: (bytes: number, totalBytes: number) => void;
 }
 
-/** The additional call of a client on Node.js. */
+/** The `backUp` method, which clients have only on Node.js. */
 export interface BackupCall {
   /**
    * Copies the journal of the leader to a directory of this machine, and verifies the copy. The copy has every command
    * that was acknowledged before the call. An encrypted journal stays encrypted. `quorate journal restore` starts a new
    * cluster from the copy.
    *
-   * @param directory - must not exist or be empty, and its parent must exist. Nothing is left there after a failure
-   * @throws QuorateError with code `timeout` when no leader answers; `not-found` when the leader changes meanwhile; as `backupFileJournal`
+   * @param directory - a new or empty directory, whose parent must exist. After a failure, no files are left in it
+   * @throws QuorateError with code `timeout` when no leader answers; `not-found` when the leader changes during the
+   * backup; also the errors of `backupFileJournal`
    */
   backUp(directory: string, options?: BackUpOptions): Promise<JournalReport>;
 }

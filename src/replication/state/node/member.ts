@@ -50,7 +50,8 @@ export interface MemberOptions<State extends AnyState = AnyState>
   /**
    * Called for mistakes in commands and queries: see `ReplicaOptions.onWarning`.
    *
-   * @defaultValue a warning by `log` or of the process, and nothing with `NODE_ENV=production`
+   * @defaultValue a function that writes the warning to `log`, or emits a process warning if `log` is not set; none if
+   * `NODE_ENV` is `production`
    */
   readonly onWarning?: (warning: QuorateError) => void;
   /** The id of this member. It must stay the same for as long as the member uses its directory. */
@@ -69,9 +70,10 @@ export interface MemberOptions<State extends AnyState = AnyState>
    */
   readonly encryption?: EncryptionOptions;
   /**
-   * Where to listen, if others reach this member by another address: in a container for instance.
+   * The address to listen on. Set it if other members reach this member at a different address, for example when it
+   * runs in a container.
    *
-   * @defaultValue its address in `members`
+   * @defaultValue this member's address in `members`
    */
   readonly listen?: HostPort;
   /**
@@ -122,10 +124,10 @@ export type MemberOn<State extends AnyState, Node extends ReplicaNode> = Replica
  * `statefulSet` instead of `id` and `members`.
  *
  * @throws InvalidOptionError
- * @throws QuorateError with code `unknown-option` for a misspelling of `secret`, `tls` or `encryption`; other unknown
- * options warn
- * @throws QuorateError with `rejoin`: code `timeout` when no leader answers, `member-running` while a member with this
- * id is running
+ * @throws QuorateError with code `unknown-option` when the option name `secret`, `tls` or `encryption` is misspelt;
+ * other unknown options only cause a warning
+ * @throws QuorateError if `rejoin` is set: code `timeout` when no leader answers, `member-running` while a member with
+ * this id is running
  * @throws whatever `openTcpTransport`, `openFileJournal` and `RaftNode.open` throw
  */
 export function openMember<State extends AnyState>(
@@ -138,7 +140,7 @@ export function openMember<State extends AnyState>(
  * As {@link openMember}, on any replicated log: `openMemberOn(options, (parts) => MultiPaxosNode.open(parts))`.
  *
  * @param openNode - opens the node from the given parts, which include the node's options
- * @throws as {@link openMember}, and whatever `openNode` throws
+ * @throws the same errors as {@link openMember}, and any error of `openNode`
  */
 export function openMemberOn<State extends AnyState, Node extends ReplicaNode>(
   options: MemberOptions<State> | InStatefulSet<MemberOptions<State>>,

@@ -11,15 +11,19 @@ import { addressOf, firstPods, MAX_DOMAIN_LENGTH, ordinalOf, type PodSet } from 
 export interface StatefulSetOptions {
   /** The headless Service: `serviceName` of the StatefulSet. @defaultValue the name of the StatefulSet */
   readonly service?: string;
-  /** @defaultValue the variable `POD_NAMESPACE`, or else the namespace of the pod's service account */
+  /** @defaultValue the environment variable `POD_NAMESPACE`, or else the namespace of the pod's service account */
   readonly namespace?: string;
   /** The DNS suffix after the pod name. Overrides `service` and `namespace`. @defaultValue `SERVICE.NAMESPACE.svc` */
   readonly domain?: string;
-  /** The port between members. A pod listens at the variable `POD_IP`, or else at `0.0.0.0`. @defaultValue 4100 */
+  /**
+   * The port on which members listen. A pod listens at the address in the environment variable `POD_IP`, or else at
+   * `0.0.0.0`.
+   * @defaultValue 4100
+   */
   readonly port?: number;
   /**
    * How many pods, from ordinal 0 on, are the founding members: 1 to 9. Never scale below this number, and never derive
-   * it from `replicas`. Up to `founders - 1` further pods vote; the rest are learners.
+   * it from `replicas`. Of the pods beyond the founders, up to `founders - 1` are voters and the rest are learners.
    *
    * @defaultValue 3
    */
@@ -28,10 +32,10 @@ export interface StatefulSetOptions {
    * How long a pod that is not a founder may be silent before the leader removes it, in milliseconds. If the pod
    * returns, it is added again.
    *
-   * @defaultValue 5000: until then a pod that was scaled away counts as a failed voter
+   * @defaultValue 5000: after a scale-down, a deleted pod counts as a failed voter until the leader removes it
    */
   readonly removeAfterMs?: number;
-  /** The name of this pod, such as `app-0`. @defaultValue the variable `POD_NAME`, or else the host name */
+  /** The name of this pod, such as `app-0`. @defaultValue the environment variable `POD_NAME`, or else the host name */
   readonly pod?: string;
 }
 

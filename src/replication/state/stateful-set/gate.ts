@@ -11,8 +11,8 @@ import {
 import { VOLUME_ID_LENGTH } from './volume.js';
 
 /**
- * The transport as the node of a pod sees it. No message passes until it is opened for a cluster. From then on the names of its channels
- * end with that cluster, so that the logs of two clusters with the same ids never meet.
+ * A wrapper around the transport of a pod. It blocks all messages until it is opened for a cluster. It then appends the
+ * cluster's name to each channel name, so that two clusters with the same member ids never exchange log messages.
  */
 export class Gate implements Transport {
   readonly id: NodeId;

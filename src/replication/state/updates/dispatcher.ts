@@ -28,7 +28,7 @@ export interface DispatcherOptions {
   readonly report: Report;
 }
 
-/** What members ask each other for. */
+/** The requests that members send each other. */
 export type MemberRequest =
   /** The leader asks its deputy to run commands of sessions; with none, to go on as the primary. */
   | { readonly $run: readonly Uint8Array[] }

@@ -23,7 +23,10 @@ export interface OutboxOptions {
   readonly propose: (entry: Uint8Array) => Promise<Answer>;
   /** Called when a part is committed, so there may be room for more. */
   readonly drained: () => void;
-  /** Called when the part with this sequence number may not have taken effect. If it did not, no later part does. */
+  /**
+   * Called when the part with this sequence number may not have taken effect. If that part did not take effect, no
+   * later part takes effect.
+   */
   readonly failed: (reason: unknown, sequence: number) => void;
 }
 
@@ -44,7 +47,7 @@ export class Outbox {
     return this.#waiting.length === 0 && this.#openBytes < this.#options.sizes.windowBytes;
   }
 
-  /** Takes an update, for {@link send}. Returns the sequence number of its last part. */
+  /** Queues an update for {@link send}. Returns the sequence number of its last part. */
   add(update: Uint8Array): number {
     const { epoch, sizes } = this.#options;
     sizes.windowBytes = Math.min(sizes.windowBytes + LEAST_BYTES, WINDOW_BYTES); // an overload may have passed

@@ -57,7 +57,7 @@ const MOST_UPDATE_BYTES = 256 * 1024 ** 2;
 /** The entry with which a primary begins. */
 export const BEGINNING = /* @__PURE__ */ Uint8Array.of(BEGIN);
 
-/** One entry of an update. */
+/** One part of an update. Each part is one log entry. */
 export interface Part {
   readonly epoch: number;
   readonly sequence: number;

@@ -21,11 +21,11 @@ import {
 
 /** Options of a {@link WatchQuery}. */
 export interface WatchOptions {
-  /** Aborts the watch; the loop throws the signal's reason. */
+  /** A signal that aborts the watch; the loop throws the signal's reason. */
   readonly signal?: AbortSignal | undefined;
 }
 
-/** The answers of a query, for `for await`. Leaving the loop ends it, and so do `return()` and `await using`. */
+/** The answers of a query, for `for await`. Leaving the loop ends the watch, and so do `return()` and `await using`. */
 export interface QueryWatch<Answer> extends AsyncIterableIterator<Answer, undefined>, AsyncDisposable {
   /** Ends the watch. Ending it twice is harmless. */
   return(): Promise<IteratorResult<Answer, undefined>>;
@@ -36,8 +36,9 @@ export interface QueryWatch<Answer> extends AsyncIterableIterator<Answer, undefi
  * one whenever the answer changes. Each answer is linearizable, so none is older than the one before, whichever members
  * fail. A slow reader skips answers, and nothing piles up. The watch ends when its client or member is closed.
  *
- * The loop throws what the query throws, `timeout` when there is no first answer within `callTimeoutMs`, and
- * `too-many-watches`. After the first answer the watch survives any outage, and reports outages to `onError`.
+ * The loop throws any error of the query, `timeout` when there is no first answer within `callTimeoutMs`, and
+ * `too-many-watches` when `maxWatches` is reached. After the first answer the watch survives any outage, and reports
+ * outages to `onError`.
  *
  * @throws InvalidOptionError; QuorateError with code `too-many-watches`, `too-large`, `not-encodable` or `closed`
  */
