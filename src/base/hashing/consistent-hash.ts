@@ -54,6 +54,6 @@ export function sortedNames(names: Iterable<string>): string[] {
 /** For algorithms without weights. @throws InvalidOptionError when the weight is not 1 */
 export function checkEqualWeight(node: string, weight: number, algorithm: string): void {
   if (weight === 1) return;
-  const allowed = `1: ${algorithm} gives equal shares; RendezvousHash, Maglev and HashRing take weights`;
+  const allowed = `1, since ${algorithm} has no weights; for weights use RendezvousHash, Maglev or HashRing`;
   throw new InvalidOptionError(`weight of ${node}`, weight, allowed);
 }

@@ -28,7 +28,7 @@ export function bitsOf(hash: number): number {
   const bits = hash >>> 0;
   if (bits !== 0 || typeof hash === 'number' || !Number.isNaN(Number(hash))) return bits;
   throw new InvalidOptionError(
-    'what hash returned',
+    'the result of hash',
     hash,
     'a whole number from 0 to 2^32 - 1, like the result of hashKey32',
   );

@@ -47,6 +47,7 @@ export function isQuorum(system: QuorumSystem, set: Iterable<NodeId>): boolean {
  */
 export function committedIndex(system: QuorumSystem, indexes: ArrayLike<number>): number {
   const { length } = system.members;
-  if (!(indexes.length >= length)) throw new RangeError(`${indexes.length} indexes are too few for ${length} members`);
+  if (!(indexes.length >= length))
+    throw new RangeError(`indexes has length ${indexes.length}; pass one index for each of the ${length} members`);
   return reached(system, indexes);
 }

@@ -62,7 +62,7 @@ export function disjointQuorums(first: QuorumSystem, second: QuorumSystem): [Nod
     failed.add(key);
     if (failed.size <= MAX_REMEMBERED) return false;
     const problem = 'it takes too long to check that all quorums have a common member';
-    const remedy = 'use fewer members, or nested parts that name each member once';
+    const remedy = 'use fewer members, or build each system so that each member appears only once';
     throw new QuorateError('quorums-too-complex', `${problem}; ${remedy}`);
   };
   if (!assign(0, ofFirst.start, ofSecond.start)) return null;

@@ -24,5 +24,5 @@ export function majority(members: readonly NodeId[]): QuorumSystem {
 export function checkMembers(option: string, members: Iterable<NodeId>): readonly NodeId[] {
   const list = checkList(option, members, 'members');
   if (new Set(list).size === list.length) return list;
-  throw new InvalidOptionError(option, list.join(), 'a list that names each member once');
+  throw new InvalidOptionError(option, list.join(), 'a list without duplicates');
 }

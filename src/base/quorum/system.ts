@@ -129,7 +129,7 @@ export function or(...parts: readonly Part[]): QuorumSystem {
 export function dual(system: QuorumSystem): QuorumSystem {
   const { threshold, parts, weights } = checkSystem('system', system);
   if (threshold === 0)
-    throw new InvalidOptionError('system', 'and()', 'a system with members: the dual of an empty one has no quorum');
+    throw new InvalidOptionError('system', 'and()', 'a system with at least one member: an empty system has no dual');
   const total = weights.reduce((sum, weight) => sum + weight, 0);
   const duals = parts.map((part) => (isSystem(part) ? dual(part) : part));
   return makeSystem(total - threshold + 1, duals, weights);

@@ -75,5 +75,5 @@ export function smallestMessage(channel: Channel, to: readonly NodeId[] = []): s
 
 /** @throws InvalidOptionError when an option allows more bytes than a message can carry */
 export function checkFits(option: string, bytes: number, most: number): void {
-  if (bytes > most) throw new InvalidOptionError(option, bytes, `at most ${most}, which fits into one message here`);
+  if (bytes > most) throw new InvalidOptionError(option, bytes, `at most ${most}, so that it fits into one message`);
 }

@@ -173,10 +173,7 @@ export class Access<Session> {
       await waitAtMost({ clock, signal, timeoutMs: CREATE_MS }, this.createTables());
     if (this.#hasTables) return this.#on(signal, work)(query);
     const message = `the tables of the ${this.#tables.what} are missing, and cannot be created during your transaction`;
-    throw new QuorateError(
-      'missing-table',
-      `${message}; call createTables() before it, or run the statements in schema`,
-    );
+    throw new QuorateError('missing-table', `${message}; call createTables() first, or run the statements in schema`);
   }
 
   close(): void {

@@ -23,7 +23,7 @@ export function connectionOf<Connection = unknown>(query: DriverQuery): Connecti
   const driver = statements?.lendDriver();
   if (statements === undefined || driver === undefined) {
     const allowed =
-      'the query function that a transaction passed to your callback, not a wrapper, from a Database whose connections have a driver';
+      'the query function that the transaction passed to your callback, not a wrapper; and the connections of the Database must have a driver';
     throw new InvalidOptionError('query', query, allowed);
   }
   if (!guarded.has(statements)) {
@@ -81,7 +81,7 @@ function sender(statements: Statements): Send {
     if (control === undefined) return statements.sendByDriver(text, () => call(text));
     statements.checkOpen();
     if (isNested === (control === 'begin') || !/^\s*\w+(\s+(transaction|work))?[\s;]*$/i.test(text)) {
-      const remedy = 'run transactions of the ORM one after another and without options, or leave them out';
+      const remedy = 'do not nest ORM transactions, overlap them or give them options';
       const error = new QuorateError('transaction-over', `"${text}" cannot run inside this transaction; ${remedy}`);
       statements.fail(error);
       throw error;

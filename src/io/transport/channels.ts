@@ -59,7 +59,10 @@ export class Channels<Channel extends Port> {
     }
     if (this.#listening.size >= MAX_LISTENING) {
       const remedy = 'stop listeners that are not needed';
-      throw new QuorateError('too-many-channels', `${MAX_LISTENING} channels of a transport have listeners; ${remedy}`);
+      throw new QuorateError(
+        'too-many-channels',
+        `this transport already listens on ${MAX_LISTENING} channels, which is the limit; ${remedy}`,
+      );
     }
     this.#idle.delete(name);
     this.#listening.set(name, channel);

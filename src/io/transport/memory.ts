@@ -92,7 +92,7 @@ export class MemoryNetwork {
     const { maxMessageBytes, features = FEATURES } = checkOptionKeys('transport', options, 'maxMessageBytes features');
     if (maxMessageBytes !== undefined) checkNumber('maxMessageBytes', maxMessageBytes, { min: 1 });
     if (maxMessageBytes !== undefined && this.#core.codec === null) {
-      throw new InvalidOptionError('codec', undefined, 'a Codec of the network when a node has maxMessageBytes');
+      throw new InvalidOptionError('codec', undefined, 'set on the network when a node has maxMessageBytes');
     }
     if (this.#nodes.has(id)) {
       const remedy = 'close that transport first';

@@ -28,7 +28,7 @@ export async function openWebSocketTransport(options: WebSocketTransportOptions)
   const WebSocket = options.WebSocket ?? (globalThis as Pick<WebSocketTransportOptions, 'WebSocket'>).WebSocket;
   if (typeof WebSocket !== 'function') {
     const remedy =
-      'a class, since this platform has none; on Node.js import from quorate/transport/websocket/node instead';
+      'a WebSocket class, since this platform has no built-in one; on Node.js import from quorate/transport/websocket/node instead';
     throw new InvalidOptionError('WebSocket', options.WebSocket, remedy);
   }
   return new StreamNode(checked, {

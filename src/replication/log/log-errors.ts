@@ -45,7 +45,7 @@ export function tooLargeEntryError({
   readonly member: NodeId;
   readonly index: number;
 }): QuorateError {
-  const remedy = 'it gets a snapshot instead; give all members the same maxFrameBytes';
+  const remedy = 'that member gets a snapshot instead; give all members the same maxFrameBytes';
   return new QuorateError('too-large', `entry ${index} does not fit into a message to ${member}, so ${remedy}`);
 }
 
@@ -131,7 +131,7 @@ export function applyError(cause: unknown, commands: readonly CommittedCommand[]
   const place = first === last ? `entry ${first}` : `one of the entries ${first} to ${last}`;
   const found = `the state machine threw while applying ${place}: ${cause instanceof Error ? cause.message : String(cause)}`;
   if (isQuorateError(cause)) return new QuorateError('state-machine', found, { cause }); // which has a remedy of its own
-  const remedy = 'every member will fail there: fix the state machine, then restart the servers';
+  const remedy = 'every member will fail at that entry: fix the state machine, then restart the servers';
   return new QuorateError('state-machine', `${found}; ${remedy}`, { cause });
 }
 
@@ -158,7 +158,7 @@ export function seePage(page: 'lost-disk' | 'lost-majority' | 'full-disk' | 'old
 export function divergedError(id: NodeId, leader: NodeId, index: number): QuorateError {
   const found = `${id} has committed entry ${index}, and the log of the leader ${leader} lacks it`;
   const why = 'a member has run on an old copy of its folder, and acknowledged commands may be lost';
-  const remedy = `keep a copy of the folder of ${id}, which may hold them; then ${rejoinRemedy(id, 'old-copy')}`;
+  const remedy = `keep a copy of the folder of ${id}, which may hold those commands; then ${rejoinRemedy(id, 'old-copy')}`;
   return new QuorateError('journal-diverged', `${found}: ${why}; ${remedy}`);
 }
 
@@ -167,6 +167,6 @@ export function silentError(id: NodeId, timeoutMs: number, problems: readonly Me
   const problem = problems.find(({ member }) => member === id);
   const why = problem === undefined ? '' : ` (${problem.message})`;
   const remedy = 'it stays a learner: start it and make the change again, or remove it ("quorate cluster remove ID")';
-  const message = `the change of members was given up, since ${id} did not answer for ${timeoutMs} ms${why}; ${remedy}`;
+  const message = `the change of members was abandoned, since ${id} did not answer for ${timeoutMs} ms${why}; ${remedy}`;
   return new QuorateError('timeout', message, { outcome: 'unknown' });
 }

@@ -117,6 +117,5 @@ export function checkChange(change: MembershipRequest, transport: Transport): Me
 
 function requireDistinct(option: string, members: readonly Member[]): void {
   const ids = members.map(({ id }) => id);
-  if (new Set(ids).size < ids.length)
-    throw new InvalidOptionError(option, ids.join(), 'a list that names each member once');
+  if (new Set(ids).size < ids.length) throw new InvalidOptionError(option, ids.join(), 'a list without duplicates');
 }

@@ -84,7 +84,7 @@ export async function restoreFrom(stateMachine: StateMachine, chunks: AsyncItera
     if (!(cause instanceof Error && MISTAKE.test(cause.name))) throw cause;
     const found = `the state machine threw in restore: ${cause.message}`;
     const remedy =
-      'restore must read the chunks by `for await`, and their boundaries may differ from those of snapshot';
+      'restore must read the chunks with `for await`, and they may be split differently than snapshot wrote them';
     throw new QuorateError('state-machine', `${found}; ${remedy}`, { cause });
   }
 }

@@ -90,7 +90,11 @@ export class Broadcasts {
     const body = this.#codec.encode(value);
     const bytes = utf8Length(name) + body.length;
     if (bytes > MAX_EVENT_BYTES)
-      throw new InvalidOptionError('value', value, `at most ${MAX_EVENT_BYTES} bytes with its name, not ${bytes}`);
+      throw new InvalidOptionError(
+        'value',
+        value,
+        `at most ${MAX_EVENT_BYTES} bytes including the event name, but has ${bytes}`,
+      );
     if (this.#machine.waiting.events >= MAX_EVENTS) throw new OverloadedError('the broadcast queue', MAX_EVENTS);
     this.#command({ type: 'tell', name, body, relays });
   }

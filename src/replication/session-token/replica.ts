@@ -287,7 +287,7 @@ function sessionLostError(shard: string, { epoch, index }: Position, end: number
 /** The positions of a replica do not fit into a token, and a shorter one would promise less. Code `token-too-large`. */
 function tokenTooLargeError(problem: string, outcome: Outcome): QuorateError {
   const remedy =
-    'use fewer shards; with merged values, rewrite old values, since each process run that still has values is a shard';
+    'use fewer shards; with merged values, write old values again: each process run counts as a shard while its values remain';
   return new QuorateError('token-too-large', `the session token ${problem}: ${remedy}`, { outcome });
 }
 

@@ -109,7 +109,7 @@ export class Store {
     );
     if (named === undefined) return null;
     const { name, kind } = named;
-    const remedy = `keep its kind, or raise the version and let migrate move all entries out of collection('${name}', ${kind}())`;
+    const remedy = `keep it a ${kind}, or raise the version and write a migrate function that empties the old collection, which it gets from collection('${name}', ${kind}())`;
     return new QuorateError(
       'unknown-collection',
       `${name} holds data as a ${kind}, and this program gives it another kind; ${remedy}`,

@@ -78,7 +78,7 @@ function checkGuard(store: Limits, guard: Required<WriteOptions>['guard']): Guar
 export function requireFencing({ engine, caps }: CoordinationStore, unsafe: boolean): void {
   if (caps.fencing !== 'none' || unsafe) return;
   const why = 'after a failover two processes may hold the lock, and no token tells them apart';
-  const remedy = 'use another engine, or pass unsafe: true if that does no harm';
+  const remedy = 'use another engine, or pass unsafe: true if two lock holders do no harm';
   throw new QuorateError('no-fencing', `${engine} gives no fencing tokens: ${why}; ${remedy}`);
 }
 

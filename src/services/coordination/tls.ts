@@ -42,6 +42,6 @@ function checkPem(option: string, pem: unknown, label: string): string {
   if (typeof pem !== 'string' && !isBytes(pem))
     throw new InvalidOptionError(option, pem === undefined ? pem : typeof pem, allowed);
   const text = pemText(pem);
-  if (!text.includes(`${label}-----`)) throw new InvalidOptionError(option, 'something else', allowed);
+  if (!text.includes(`${label}-----`)) throw new InvalidOptionError(option, 'text in another format', allowed);
   return text;
 }

@@ -161,7 +161,7 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
     const { after = null, limit = 100 } = options;
     if (!STATES.includes(state)) throw new InvalidOptionError('state', state, 'waiting, running, done or dead');
     if (after !== null && typeof after !== 'string')
-      throw new InvalidOptionError('after', after, 'the field next of the previous page');
+      throw new InvalidOptionError('after', after, 'the value of `next` from the previous page');
     const page = { state, after, limit: checkNumber('limit', limit, { min: 1, max: MAX_BATCH }) };
     const { engine } = this.#link;
     const { jobs, next } = await this.#link.call(options.signal, (signal) => engine.list(this.name, page, { signal }));
@@ -265,7 +265,12 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
     if (query === undefined) added = await this.#adder.add(jobs, checkAll(drafts), signal);
     else {
       checkFunction('query', query);
-      if (!engine.caps.transactions) throw new InvalidOptionError('query', query, `left out on ${engine.name}`);
+      if (!engine.caps.transactions)
+        throw new InvalidOptionError(
+          'query',
+          query,
+          `left out, since ${engine.name} cannot add jobs in your transaction`,
+        );
       await checkAll(drafts);
       added = await engine.add(jobs, { signal: checkSignal(signal), query });
     }

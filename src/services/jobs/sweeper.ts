@@ -45,7 +45,7 @@ export class Sweeper {
     await this.#remove('done');
     const count = await this.#remove('dead');
     if (count === 0) return;
-    const message = `${count} dead jobs were removed by age or count; retry or remove them sooner, or raise keep.dead`;
+    const message = `${count} dead jobs were removed, since they exceeded the age or count in keep.dead; handle dead jobs sooner, or raise keep.dead`;
     this.#report(new QuorateError('job-failed', message));
   }
 

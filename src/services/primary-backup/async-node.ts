@@ -277,5 +277,5 @@ function rewindingError(member: NodeId, timeoutMs: number): NotReadyError {
 
 function writesLostError({ epoch, from, to }: LostRange): QuorateError {
   const found = `a failover lost the entries ${from} to ${to} of epoch ${epoch}, which may have been acknowledged`;
-  return new QuorateError('writes-lost', `${found}; where that must not happen, use PrimaryBackupNode`);
+  return new QuorateError('writes-lost', `${found}; to prevent such losses, use PrimaryBackupNode`);
 }

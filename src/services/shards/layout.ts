@@ -44,7 +44,7 @@ function textOf({ count }: Layout): string {
 export function requireLayout(layout: Layout, stored: string | undefined): void {
   if (stored === undefined || stored === textOf(layout)) return;
   const problem = `the shards ${layout.name} are stored as ${stored}, not ${textOf(layout)}`;
-  const remedy = 'use the stored count or another name, or a key would have two owners';
+  const remedy = 'use the stored count or another name; otherwise a key would have two owners';
   throw new QuorateError('layout-differs', `${problem}; ${remedy}`);
 }
 

@@ -70,7 +70,7 @@ export function checkUnary<M extends Methods>(service: ServiceDefinition<M>): Se
   if (methods === undefined) throw new InvalidOptionError('service', service, 'the result of defineService');
   for (const [name, { stream }] of Object.entries(methods)) {
     if (stream !== 'none')
-      throw new InvalidOptionError(`methods.${name}.stream`, stream, 'none; for streams, connect to ownerOf(key)');
+      throw new InvalidOptionError(`methods.${name}.stream`, stream, '"none"; for streams, connect to ownerOf(key)');
   }
   return service;
 }

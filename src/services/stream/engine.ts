@@ -409,8 +409,11 @@ export function streamDeleted({ name }: StreamInfo): QuorateError {
  */
 export function trimmed({ name }: StreamInfo, partition: number, from: number, start: number): QuorateError {
   const what = `partition ${partition} of the stream ${name} begins at offset ${start}`;
-  const remedy = "go on from 'start', and raise maxBytes or maxAgeMs";
-  return new QuorateError('trimmed', `${what}, so the records from ${from} were removed unread; ${remedy}`);
+  const remedy = "continue from 'start', and raise maxBytes or maxAgeMs";
+  return new QuorateError(
+    'trimmed',
+    `${what}, so the records from offset ${from} were removed before they were read; ${remedy}`,
+  );
 }
 
 /**

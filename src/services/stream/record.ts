@@ -104,7 +104,7 @@ export function toRecord(stored: StoredRecord, partition: number, head: string):
   try {
     return { id, key, data: JSON.parse(stored.data), headers, time, version, partition, offset, position };
   } catch (cause) {
-    const message = `the data at offset ${offset} of partition ${partition} is not JSON; to skip it, go on from ${position}`;
+    const message = `the data at offset ${offset} of partition ${partition} is not JSON; to skip it, read from position ${position}`;
     throw new MalformedError(message, { cause });
   }
 }

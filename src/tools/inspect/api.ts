@@ -104,7 +104,7 @@ export class Api {
   }
 
   async #command(who: string | null, part: string, command: string, body: string): Promise<Answer> {
-    if (who === null) throw new QuorateError('read-only', 'commands are off: set the option token of the inspection');
+    if (who === null) throw new QuorateError('read-only', 'commands are disabled: set the option token to enable them');
     const [record, result] = await this.#given.commands.run(who, this.#part(part), command, parseBody(body));
     return { status: outcomes[record.outcome], json: { ...record, result } };
   }

@@ -156,7 +156,7 @@ export class Metrics {
       throw new InvalidOptionError(
         'labels',
         key,
-        `different for each collector with ${name}, such as { name: 'users' }`,
+        `different for each collector that defines ${name}, such as { name: 'users' }`,
       );
   }
 

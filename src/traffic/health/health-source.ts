@@ -35,7 +35,7 @@ export interface HealthSource {
 export function allOf(...sources: readonly HealthSource[]): HealthSource {
   for (const source of sources as readonly (Partial<HealthSource> | null | undefined)[])
     if (typeof source?.isHealthy !== 'function' || typeof source.subscribe !== 'function')
-      throw new InvalidOptionError('source', source, 'a HealthSource; pass each as an argument of its own');
+      throw new InvalidOptionError('source', source, 'a HealthSource; pass several sources as separate arguments');
   const isHealthy = (node: string): boolean => sources.every((source) => source.isHealthy(node));
   return {
     isHealthy,

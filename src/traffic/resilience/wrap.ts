@@ -103,7 +103,7 @@ function checkOrder(kinds: readonly PolicyKind[]): void {
     if (RANKS[outer] > RANKS[inner])
       throw new PolicyOrderError(`the ${nameOf(inner)} cannot be inside the ${nameOf(outer)}: ${problem}`, order);
     if (outer === 'retry' && inner === 'retry')
-      throw new PolicyOrderError('a retry inside another multiplies the attempts', [...new Set(order)]);
+      throw new PolicyOrderError('a retry inside another retry multiplies the attempts', [...new Set(order)]);
   }
 }
 

@@ -102,7 +102,9 @@ describe('JumpHash', () => {
 
   it('refuses unequal weights, and says which algorithms take them', () => {
     const hash = new JumpHash(['a']);
-    expect(() => hash.add('b', 2)).toThrow('weight of b is 2; it must be 1: JumpHash gives equal shares; Rendezvous');
+    expect(() => hash.add('b', 2)).toThrow(
+      'weight of b is 2; it must be 1, since JumpHash has no weights; for weights use Rendezvous',
+    );
     expect(() => new JumpHash([['b', 0]])).toThrow('weight of b is 0');
     expect(hash.nodes).toEqual(['a']);
     expect(

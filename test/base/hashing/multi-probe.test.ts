@@ -66,7 +66,7 @@ describe('multi-probe hashing', () => {
   });
 
   it('refuses weights and probes that are none', () => {
-    expect(() => new MultiProbe([['a', 2]])).toThrow('weight of a is 2; it must be 1: MultiProbe gives equal shares');
+    expect(() => new MultiProbe([['a', 2]])).toThrow('weight of a is 2; it must be 1, since MultiProbe has no weights');
     expect(() => new MultiProbe([], { probes: 0 })).toThrow('probes is 0; it must be a whole number from 1 to 1024');
   });
 });

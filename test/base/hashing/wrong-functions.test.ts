@@ -11,7 +11,7 @@ it.each([HashRing, Maglev, RendezvousHash, JumpHash, AnchorHash, MementoHash, Mu
   (Algorithm) => {
     for (const wrong of [undefined, 'x', Promise.resolve(1)]) {
       const place = (): unknown => new Algorithm(nodes, { capacity: 9, hash: () => wrong as never }).get('key');
-      expect(place).toThrow(/^what hash returned is .*; it must be a whole number from 0 to 2\^32 - 1/);
+      expect(place).toThrow(/^the result of hash is .*; it must be a whole number from 0 to 2\^32 - 1/);
     }
   },
 );

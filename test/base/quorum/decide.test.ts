@@ -158,7 +158,7 @@ describe('committedIndex', () => {
 
   it('refuses fewer indexes than members', () => {
     expect(() => committedIndex(majority(letters(3)), [1, 2])).toThrow(
-      new RangeError('2 indexes are too few for 3 members'),
+      new RangeError('indexes has length 2; pass one index for each of the 3 members'),
     );
   });
 

@@ -55,9 +55,7 @@ describe('majority', () => {
   });
 
   it('refuses a member that is named twice, and what is no id', () => {
-    expect(() => majority(['a', 'b', 'a'])).toThrow(
-      'members is "a,b,a"; it must be a list that names each member once',
-    );
+    expect(() => majority(['a', 'b', 'a'])).toThrow('members is "a,b,a"; it must be a list without duplicates');
     expect(() => majority(['a b'])).toThrow('member is "a b"');
     expect(() => majority([null as unknown as string])).toThrow('member is null');
   });
@@ -120,7 +118,7 @@ describe('dual', () => {
   });
 
   it('does not exist where everything is a quorum', () => {
-    expect(() => dual(and())).toThrow('a system with members');
+    expect(() => dual(and())).toThrow('a system with at least one member');
   });
 });
 
@@ -165,7 +163,7 @@ describe('grid', () => {
     expect(() => grid([])).toThrow('at least one row');
     expect(() => grid([['a'], []])).toThrow('at least one row');
     expect(() => grid([['a', 'b'], ['c']])).toThrow('rows is "[c]"; it must be rows of equal length');
-    expect(() => grid([['a'], ['a']])).toThrow('rows is "a,a"; it must be a list that names each member once');
+    expect(() => grid([['a'], ['a']])).toThrow('rows is "a,a"; it must be a list without duplicates');
   });
 });
 
@@ -216,9 +214,7 @@ describe('hierarchical', () => {
 
   it('refuses groups without weight, and a member of two', () => {
     expect(() => hierarchical([{ a: 0 }])).toThrow('at least one group with a weight above 0');
-    expect(() => hierarchical([['a'], { a: 1 }])).toThrow(
-      'groups is "a,a"; it must be a list that names each member once',
-    );
+    expect(() => hierarchical([['a'], { a: 1 }])).toThrow('groups is "a,a"; it must be a list without duplicates');
   });
 });
 

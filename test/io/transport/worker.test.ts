@@ -310,7 +310,7 @@ describe('a transport over message ports', () => {
     ['id is "with space"', { id: 'with space' }],
     ['cluster is ""', { cluster: '' }],
     ['ports.b is an object; it must be a MessagePort', { ports: { b: {} } }],
-    ['ports.a is null; it must be left out: it is this node', { ports: { a: null } }],
+    ['ports.a is null; it must be left out, since that id is this node', { ports: { a: null } }],
     ['maxMessageBytes is 63', { maxMessageBytes: 63 }],
     ['maxQueuedBytes is 355; it must be a whole number at least 356', { maxMessageBytes: 100, maxQueuedBytes: 355 }],
   ])('refuses wrong options: %s', (message, options) => {

@@ -101,7 +101,7 @@ it.each(kinds)('%s says how restore gets its chunks where that made a mistake', 
   expect(await failureOf(clock, log.snapshot())).toBe('nothing failed');
   await log.close();
   const restore = (chunks: unknown): unknown => new Uint8Array((chunks as Uint8Array[])[0]!.length);
-  const message = expect.stringMatching(/^the state machine threw in restore: .*by `for await`/) as string;
+  const message = expect.stringMatching(/^the state machine threw in restore: .*with `for await`/) as string;
   await expect(alone(kind, machine({ restore }), store)).rejects.toMatchObject({ code: 'state-machine', message });
   const own = new Error('an old format');
   await expect(alone(kind, machine({ restore: () => Promise.reject(own) }), store)).rejects.toBe(own);

@@ -5,7 +5,7 @@ import { MemoryJournal } from '../../../src/entries/storage/memory.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
 import { line, listen, Notebook, startCluster, uncaughtDuring, write } from './node-cluster.js';
 
-const REMEDY = 'every member will fail there: fix the state machine, then restart the servers';
+const REMEDY = 'every member will fail at that entry: fix the state machine, then restart the servers';
 
 describe('a broken state machine', () => {
   const broken: readonly [string, (notebook: Notebook) => void, string][] = [

@@ -132,7 +132,7 @@ it('a participant that did not do what was decided is printed if nobody listens'
   cluster.ledgers.b!.ending = 'aborted';
   await cluster.within(100, a.commit('t1', ['a', 'b']));
   expect(printed()).toContain(
-    'a commit node has a problem: t1 is committed, but aborted at b: repair the data by hand',
+    'a commit node has a problem: the decision for t1 is committed, but its outcome at b is aborted: repair the data by hand',
   );
 });
 

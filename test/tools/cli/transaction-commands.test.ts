@@ -106,9 +106,15 @@ describe.each(dialectsHere)('quorate transactions on %s', (dialect) => {
   });
 
   it('settles what was decided, and refuses to settle the rest', async () => {
-    expect(await call('settle', 't1')).toMatchObject({ code: 1, error: expect.stringContaining('is open; abort it') });
+    expect(await call('settle', 't1')).toMatchObject({
+      code: 1,
+      error: expect.stringContaining('is open, so it cannot be settled'),
+    });
     await store.update('t1', 1, { state: 'committing' });
-    expect(await call('abort', 't1')).toMatchObject({ code: 1, error: expect.stringContaining('decided to commit') });
+    expect(await call('abort', 't1')).toMatchObject({
+      code: 1,
+      error: expect.stringContaining('the decision to commit is already made'),
+    });
     expect((await call('settle', 't1')).out).toContain('done: it is committed');
     expect(await call('retry', 't1')).toMatchObject({ code: 1, error: expect.stringContaining('nothing to retry') });
   });

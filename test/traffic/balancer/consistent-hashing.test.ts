@@ -140,7 +140,7 @@ describe.each(algorithms)('ConsistentHashing on $name', ({ name, hash }) => {
     const balancer = hashing(NAMES, { hash });
     if (UNWEIGHTED.includes(name)) {
       const before = KEYS.map((key) => balancer.pick(key).node);
-      expect(() => balancer.add('a', 2)).toThrow(`weight of a is 2; it must be 1: ${name} gives equal shares`);
+      expect(() => balancer.add('a', 2)).toThrow(`weight of a is 2; it must be 1, since ${name} has no weights`);
       expect(() => balancer.add('f', 2)).toThrow(`weight of f is 2`);
       expect(() => hashing([['a', 2]], { hash })).toThrow(`weight of a is 2`);
       expect(balancer.nodes).toEqual(NAMES);

@@ -72,5 +72,5 @@ it('passes on a recovery only if all sources find the server healthy, and refuse
   for (const node of ['a', 'b']) recover!(node);
   stop();
   expect([heard, recover]).toEqual([['b'], undefined]);
-  expect(() => allOf([other] as never)).toThrow('pass each as an argument of its own');
+  expect(() => allOf([other] as never)).toThrow('pass several sources as separate arguments');
 });

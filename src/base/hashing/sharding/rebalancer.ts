@@ -191,7 +191,7 @@ function checkMoves(map: ShardMap, moves: readonly Move[]): void {
   for (const move of moves)
     for (const node of nodesOf(move)) {
       const key = `${move.shard} ${node}`;
-      if (named.has(key)) throw new InvalidOptionError('moves', key, 'moves that name each node of a shard once');
+      if (named.has(key)) throw new InvalidOptionError('moves', key, 'a list with at most one move per shard and node');
       named.add(key);
     }
 }

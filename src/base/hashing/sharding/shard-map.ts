@@ -218,7 +218,7 @@ export class ShardMap {
 
   #ranges(): RangePartition {
     if (this.#partition.by === 'range') return this.#partition;
-    throw new InvalidOptionError('by', 'hash', 'range: shards by hash cannot be split or merged');
+    throw new InvalidOptionError('by', 'hash', '"range", since hash shards cannot be split or merged');
   }
 
   #withNodes(changed: ReadonlyMap<number, readonly string[]>): ShardMap {
@@ -251,7 +251,7 @@ function checkReplicas(nodes: readonly string[]): readonly string[] {
   for (const [i, node] of nodes.entries()) {
     if (!isNodeName(node)) throw new InvalidOptionError('node', node, `a name of 1 to ${MAX_NODE_LENGTH} characters`);
     if (nodes.indexOf(node) < i)
-      throw new InvalidOptionError('node', node, 'named once: replicas must be on different nodes');
+      throw new InvalidOptionError('node', node, 'listed only once: replicas must be on different nodes');
   }
   return nodes;
 }

@@ -135,6 +135,6 @@ function measureAssignments(system: QuorumSystem, measure: Measure): Measured {
 }
 
 function tooComplex(): QuorateError {
-  const remedy = 'use fewer members, or nested parts that name each member once';
+  const remedy = 'use fewer members, or build the system so that each member appears only once';
   return new QuorateError('quorums-too-complex', `the quorum system is too complex to analyze; ${remedy}`);
 }

@@ -86,7 +86,8 @@ export class Strategy {
     this.#isPair = isPair(system);
     this.system = isPair(system) ? system : { read: system, write: system };
     checkRecord('members', members, 'an object with the capacity and latency of each member');
-    if (writes === undefined && this.#isPair) throw new InvalidOptionError('writes', writes, 'quorums with weights');
+    if (writes === undefined && this.#isPair)
+      throw new InvalidOptionError('writes', writes, 'given when the system is a read/write pair');
     this.reads = normalized('reads', this.system.read, reads);
     this.writes = writes === undefined ? this.reads : normalized('writes', this.system.write, writes);
     this.#members = members;

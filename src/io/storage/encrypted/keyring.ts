@@ -91,7 +91,7 @@ export class Keyring {
   #missing(head: Uint8Array): QuorateError {
     const id = Buffer.from(head.subarray(0, KEY_ID_BYTES)).toString('hex');
     const here = [...this.#keys.values()].map(keyId).join(', ');
-    const message = `The journal needs the key ${id}, and has ${here}: add it after the newest key, and keep it while keysInUse() lists it`;
+    const message = `The journal needs the key ${id}, but was given only ${here}: add the missing key after the newest key, and keep it while keysInUse() lists it`;
     return new QuorateError('journal-key', message);
   }
 }

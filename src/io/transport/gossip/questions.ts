@@ -59,7 +59,9 @@ export class Questions {
     const asked = this.#open.get(keyOf(answer));
     if (from !== this.#own) asked?.resolve(from);
     else
-      asked?.reject(new QuorateError('same-id', `another process there has the id ${from} as well; choose another id`));
+      asked?.reject(
+        new QuorateError('same-id', `the process at that address also has the id ${from}; choose another id`),
+      );
   }
 
   close(): void {

@@ -79,7 +79,7 @@ function checkPorts(own: NodeId, ports: Readonly<Record<NodeId, MessagePortLike>
   const checked = new Map<NodeId, MessagePortLike>();
   for (const [id, port] of checkRecord('ports', ports, 'a record of ports by the ids of nodes')) {
     if (checkNodeId('ports', id) === own)
-      throw new InvalidOptionError(`ports.${id}`, port, 'left out: it is this node');
+      throw new InvalidOptionError(`ports.${id}`, port, 'left out, since that id is this node');
     checked.set(id, checkPort(`ports.${id}`, port));
   }
   return checked;

@@ -141,10 +141,10 @@ export class Leaderships<Result> {
   /** @throws QuorateError with code `leadership-open`: a command would come between updates that were computed without it */
   requireNone(): void {
     if (this.#open === null) return;
-    const remedy = 'send it with the handle that lead() returned, or close that handle first';
+    const remedy = 'send the command through that handle, or close the handle first';
     throw new QuorateError(
       'leadership-open',
-      `the leader takes no other commands while a turn of lead() is open; ${remedy}`,
+      `the leader accepts no other commands while a handle from lead() is open; ${remedy}`,
     );
   }
 
@@ -182,7 +182,9 @@ export class Leaderships<Result> {
 
 function endedError({ epoch }: Turn, why: string, cause?: unknown): QuorateError {
   const remedy = 'discard any uncommitted state, and call lead() again';
-  return new QuorateError('leadership-ended', `the turn of epoch ${epoch} is over, since ${why}; ${remedy}`, { cause });
+  return new QuorateError('leadership-ended', `the leadership of epoch ${epoch} is over, since ${why}; ${remedy}`, {
+    cause,
+  });
 }
 
 function lateError(turn: Turn): QuorateError {

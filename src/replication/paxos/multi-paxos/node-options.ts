@@ -56,6 +56,6 @@ function checkedQuorums(quorums: Quorums): Quorums {
     const { phase1, phase2 } = flexible(quorums(voters));
     const stranger = [...phase1.members, ...phase2.members].find((id) => !voters.includes(id));
     if (stranger === undefined) return { phase1, phase2 };
-    throw new InvalidOptionError('quorums', stranger, `one of the voters: ${voters.join()}`);
+    throw new InvalidOptionError('a member in quorums', stranger, `one of the voters: ${voters.join()}`);
   };
 }

@@ -95,11 +95,11 @@ export function resolveRegisterOptions(options: RegisterOptions): ResolvedRegist
   const id = checkNodeId('id', options.id);
   const all = majority(members); // which checks them
   if (!members.includes(id) || members.length > MAX_MEMBERS) {
-    throw new InvalidOptionError('members', members.join(), `a list of at most ${MAX_MEMBERS} with ${id} in it`);
+    throw new InvalidOptionError('members', members.join(), `a list of at most ${MAX_MEMBERS} ids that includes ${id}`);
   }
   const { phase1, phase2 } = options.quorums ?? { phase1: all, phase2: all };
   const stranger = [...phase1.members, ...phase2.members].find((one) => !members.includes(one));
-  if (stranger !== undefined) throw new InvalidOptionError('quorums', stranger, 'one of the members');
+  if (stranger !== undefined) throw new InvalidOptionError('a member in quorums', stranger, 'one of the members');
   for (const [name, change] of checkRecord('changes', changes, 'an object of functions')) {
     if (typeof change !== 'function') throw new InvalidOptionError(`changes.${name}`, change, 'a function');
   }

@@ -60,6 +60,6 @@ export function resolveOptions(options: PaxosOptions): ResolvedPaxosOptions {
 
 function checkQuorums(quorums: FlexibleSystem, members: readonly NodeId[]): FlexibleSystem {
   const strangers = [...quorums.phase1.members, ...quorums.phase2.members].filter((id) => !members.includes(id));
-  if (strangers.length > 0) throw new InvalidOptionError('quorums', strangers.join(), 'made of members only');
+  if (strangers.length > 0) throw new InvalidOptionError('quorums', strangers.join(), 'built only from ids in members');
   return flexible(quorums);
 }

@@ -51,7 +51,11 @@ export async function forgetFormerRun(member: Returning, journal: FileJournal): 
   const { directory } = journal;
   const { groups } = await inspectFileJournal(directory);
   if (groups.some(({ lastIndex, checkpoint }) => lastIndex > 1 || checkpoint !== null))
-    throw new InvalidOptionError('directory', directory, 'empty for rejoin, but it has the log of another group');
+    throw new InvalidOptionError(
+      'directory',
+      directory,
+      'empty when rejoin is set, but it holds the log of another group',
+    );
   if (await isListedAsGone(member)) await member.cluster.changeMembers({ type: 'remove', member: member.id });
   await journal.close();
   // The file that says whose journal it is goes last: without it the others could not be opened.

@@ -140,6 +140,6 @@ export function checkBesideStatefulSet(options: object): void {
     throw new InvalidOptionError(
       'checkQuorum',
       false,
-      'true with statefulSet, or a new pod may follow a replaced leader',
+      'true with statefulSet; otherwise a new pod may follow a replaced leader',
     );
 }

@@ -15,7 +15,7 @@ export async function chooseKeys(client: ConsulClient, prefix: string, report: R
   if (rights === WRITE || (await rightsOn(client, literal)) <= rights) return encoded;
   const why = `the token may not write ${encoded.stored}, so the keys are under ${prefix}`;
   const remedy =
-    'pass encodePrefix: false in all processes, or a process with more rights will miss these keys and locks';
+    'pass encodePrefix: false in all processes; otherwise a process with more rights will miss these keys and locks';
   report(new QuorateError('unauthorized', `${why}; ${remedy}`));
   return literal;
 }

@@ -91,7 +91,7 @@ export class EtcdClient {
     const wentBack = revision < seen && seen <= this.#highest; // unless another answer has shown it meanwhile
     if (wentBack) {
       const lost = `etcd went back from revision ${seen} to ${revision}, so tokens and ids may repeat`;
-      this.#options.report(new QuorateError('went-back', `${lost}; make a new Fence, and check the ids in use`));
+      this.#options.report(new QuorateError('went-back', `${lost}; create a new Fence, and check for duplicate ids`));
     }
     if (wentBack || revision > this.#highest) this.#highest = revision;
     this.cluster = cluster;

@@ -123,7 +123,7 @@ export class Tables {
         WHERE set_config('lock_timeout', '${this.#statements.lockTimeoutMs}', true) IS NOT NULL`,
     );
     const lost = `PostgreSQL has lost writes up to revision ${seen}, so ids may repeat`;
-    report(new QuorateError('went-back', `${lost}; replicate synchronously, and check the ids in use`));
+    report(new QuorateError('went-back', `${lost}; use synchronous replication, and check for duplicate ids`));
   }
 
   async #warnOfRisks(send: Send): Promise<void> {

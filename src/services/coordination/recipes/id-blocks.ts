@@ -148,12 +148,12 @@ export class IdBlocks {
 
   #parse(text: string): number {
     if (/^\d{1,16}$/.test(text) && Number(text) <= Number.MAX_SAFE_INTEGER) return Number(text);
-    const remedy = 'delete it and pass a `first` above all issued ids';
+    const remedy = 'delete the key, and set the option `first` above all issued ids';
     throw new MalformedError(`the key ${this.#key} holds ${describeValue(text)}, which is not a counter; ${remedy}`);
   }
 
   #wentBack(first: number): QuorateError {
     const what = `the counter ${this.#key} in ${this.#store.engine} went back from ${this.#end} to ${first}`;
-    return new QuorateError('went-back', `${what}; pass a \`first\` above all ids issued so far`);
+    return new QuorateError('went-back', `${what}; set the option \`first\` above all ids issued so far`);
   }
 }

@@ -114,5 +114,5 @@ export function hostOf(host: string, port: string | number, asked = ''): string 
 export function withHashTag(keyPrefix: string, option = 'keyPrefix'): string {
   if (/^[^{]*\{[^}]+\}/.test(keyPrefix)) return keyPrefix;
   if (!/[{}]/.test(keyPrefix)) return `${keyPrefix}{${keyPrefix || 'quorate'}}`; // rights for the prefix still apply
-  throw new InvalidOptionError(option, keyPrefix, 'without braces, or with a hash tag such as {shop}:');
+  throw new InvalidOptionError(option, keyPrefix, 'a prefix without braces, or with a hash tag such as {shop}:');
 }

@@ -53,6 +53,6 @@ export class Endpoints {
     if (this.#urls.length === 1) return;
     const silence = this.#silences.get(url);
     this.#silences.delete(url);
-    silence?.abort(new QuorateError('unavailable', `${url} has not answered another request in time`));
+    silence?.abort(new QuorateError('unavailable', `${url} is treated as down, since another request to it timed out`));
   }
 }

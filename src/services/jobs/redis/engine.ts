@@ -159,10 +159,10 @@ function refusalOf(words: string, keys: readonly string[]): QuorateError | undef
   if (words.startsWith('OOM '))
     return new QuorateError(
       'queue-full',
-      'Redis has reached maxmemory and takes no more jobs; add workers, lower keep, or raise maxmemory',
+      'Redis has reached maxmemory and takes no more jobs; add workers, lower the option keep, or raise maxmemory',
     );
   if (words.startsWith('KEYSLOST ')) {
-    const remedy = 'set maxmemory-policy noeviction, then restore a backup or delete the others';
+    const remedy = 'set maxmemory-policy noeviction, then restore a backup or delete the remaining keys';
     return new QuorateError('wrong-server', `Redis has evicted or lost some of the keys ${keys.join(' ')}; ${remedy}`);
   }
   if (!words.startsWith('OTHERFORMAT ')) return undefined;

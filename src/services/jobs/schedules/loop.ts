@@ -143,7 +143,7 @@ export class ScheduleLoop {
     const reached = Math.max(record.since, record.last ?? 0);
     if (reached - now > GRACE_MS) {
       const remedy = 'to restart it from the current time, remove it and define it again';
-      const message = `the schedule ${name} had reached ${isoOf(reached)}, but the clock is now earlier, so it waits`;
+      const message = `the schedule ${name} had reached ${isoOf(reached)}, but the clock has gone back, so the schedule waits`;
       this.#reportOnce(new QuorateError('clock-offset', `${message}; ${remedy}`));
     }
     return record;

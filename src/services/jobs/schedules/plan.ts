@@ -41,7 +41,7 @@ export function redefine(name: string, text: string | null, definition: Definiti
       definition.version < version
         ? `the stored one has the higher version ${version}`
         : 'the given one was replaced within a day';
-    const remedy = `to go back on purpose, give it version: ${version + 1}`;
+    const remedy = `to use the given definition anyway, set version: ${version + 1}`;
     const message = `the schedule ${name} keeps its stored definition, since ${why}; ${remedy}`;
     return { warning: new QuorateError('conflict', message) };
   }

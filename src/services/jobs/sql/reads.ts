@@ -26,7 +26,7 @@ export async function list(
 ): Promise<JobPage<StoredJob>> {
   const { state, after, limit } = page;
   if (after !== null && !/^\d{1,16}-\d{1,16}$/.test(after))
-    throw new InvalidOptionError('after', after, 'the field next of the previous page');
+    throw new InvalidOptionError('after', after, 'the value of `next` from the previous page');
   const [moment, seq] = (after?.split('-').map(Number) ?? [Number.MAX_SAFE_INTEGER, 0]) as [number, number];
   const query =
     state === 'done' || state === 'dead'

@@ -176,7 +176,7 @@ export class Aggregate<State, Command, Written, Event = Written> {
     );
     const headers = checkHeaders(given);
     if (COMMAND_ID in headers)
-      throw new InvalidOptionError(`headers.${COMMAND_ID}`, headers[COMMAND_ID], 'left out; pass it as id');
+      throw new InvalidOptionError(`headers.${COMMAND_ID}`, headers[COMMAND_ID], 'left out; use the option id instead');
     const call = {
       ...{ key: checkLabel('key', key), command, id, signal: checkSignal(options.signal) },
       headers: id === undefined ? headers : { ...headers, [COMMAND_ID]: checkLabel('id', id) },

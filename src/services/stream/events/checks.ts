@@ -5,7 +5,7 @@ import type { Stream, StreamParts } from '../stream.js';
 export function checkEvolved<State>(state: State): State {
   if (state !== undefined && !(state instanceof Promise)) return state;
   if (state instanceof Promise) state.catch(() => null); // the caller gets the error below
-  throw new InvalidOptionError('the result of evolve', state, 'the next state, for each event, and not a promise');
+  throw new InvalidOptionError('the result of evolve', state, 'the next state (not a promise) for every type of event');
 }
 
 /** What a stream stands on. @throws InvalidOptionError */

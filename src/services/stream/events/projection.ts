@@ -232,7 +232,7 @@ export class Projection<Written = unknown, Event = Written> {
   #requireUsable(marks: Marks, version: number): Marks {
     if (!marks.dropped.has(version)) return marks;
     const what = `version ${version} of the projection ${this.name} was dropped`;
-    throw new QuorateError('conflict', `${what}; to build it again, give it a new number`);
+    throw new QuorateError('conflict', `${what}; to build it again, give it a new version number`);
   }
 
   /** @throws InvalidOptionError */

@@ -56,7 +56,7 @@ export function unlessKafka<Result>(kind: RegExp, request: Promise<Result>): Pro
 }
 
 export function layoutChanged({ name, partitions }: StreamInfo, now: number | 'more'): QuorateError {
-  const what = `the topic ${name} had ${partitions} partitions and has ${now}, so keys have other partitions`;
-  const remedy = 'stop the writers, and restart the consumers and then the writers with the new number';
+  const what = `the topic ${name} had ${partitions} partitions and has ${now}, so keys now map to other partitions`;
+  const remedy = 'stop the writers, then restart first the consumers and then the writers with the new partition count';
   return new QuorateError('layout-differs', `${what}; ${remedy}`);
 }

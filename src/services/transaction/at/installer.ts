@@ -240,7 +240,7 @@ function explained({ text }: TableName, cause: unknown): unknown {
     errno === 1170 ||
     (Object(cause) as { readonly code?: unknown }).code === '54011'
   ) {
-    const allowed = `a table with at most half the maximum number and size of columns, and no column prefix in its key (${reason}); split it, or use XaBranches`;
+    const allowed = `a table that uses at most half of the database's limits on column count and row size, and has no column prefix in its key (${reason}); split it, or use XaBranches`;
     return new InvalidOptionError('table', text, allowed);
   }
   return cause;

@@ -30,7 +30,7 @@ export async function describeTable(dialect: Dialect, query: Query, name: TableN
       const { label } = column;
       const length = dialect.name === 'postgres' ? new TextEncoder().encode(label).length : label.length;
       if (length > MAX_COLUMN_LENGTH) {
-        const allowed = `a table whose columns have names of at most ${MAX_COLUMN_LENGTH} characters, unlike ${label}`;
+        const allowed = `a table whose columns have names of at most ${MAX_COLUMN_LENGTH} characters; ${label} is longer`;
         throw new InvalidOptionError('table', name.text, allowed);
       }
       const named = (prefix: string): string => quoted(dialect.name, prefix + label);

@@ -241,7 +241,7 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
 }
 
 function heuristicError({ transaction, participant, decision, outcome }: HeuristicReport): QuorateError {
-  const message = `${transaction} is ${decision}, but ${outcome} at ${participant}: repair the data by hand`;
+  const message = `the decision for ${transaction} is ${decision}, but its outcome at ${participant} is ${outcome}: repair the data by hand`;
   return new QuorateError('needs-attention', message, { outcome: 'unknown' });
 }
 

@@ -82,7 +82,7 @@ export class Settlements {
   check(transaction: string, decision: CommitDecision): void {
     const before = this.#all.get(transaction);
     if (before !== undefined && before.settled !== decision)
-      throw new QuorateError('settled', `${transaction} was ${before.settled} by hand before: ${before.reason}`);
+      throw new QuorateError('settled', `${transaction} was already ${before.settled} by hand: ${before.reason}`);
     const isFull = this.#all.size >= MAX_SETTLEMENTS && this.all.every(({ decided }) => decided === null);
     if (before === undefined && isFull)
       throw new OverloadedError('the number of manually settled transactions that await a decision', MAX_SETTLEMENTS);

@@ -353,7 +353,7 @@ export class Coordinator implements AsyncDisposable {
     const found = await store.get(id).catch(() => null); // the search for work reports a store that is down
     if (found === null || found.token === token || found.output?.includes('"aborted-by-operator"') === true) return;
     const remedy = `raise leaseMs (${leaseMs}) if this process or the store can stall for so long`;
-    const message = `the claim of transaction ${id} was not renewed in time, so steps that were under way run again; ${remedy}`;
+    const message = `the lease of transaction ${id} was not renewed in time, so its unfinished steps run again; ${remedy}`;
     report.lost(id, message, new QuorateError('interrupted', message, { outcome: 'unknown' }));
   }
 

@@ -69,7 +69,7 @@ export class TransactionOperator {
       if (state === 'committing' || state === 'committed')
         throw new QuorateError(
           'decided',
-          `transaction ${id} is already decided to commit, and cannot be aborted; retry it, or settle it by hand`,
+          `transaction ${id} cannot be aborted, since the decision to commit is already made; retry it, or settle it by hand`,
         );
       return state === 'open' ? { state: 'aborting', output, attempts: 0, problem: null, dueInMs: 0 } : null;
     });
@@ -84,7 +84,11 @@ export class TransactionOperator {
    */
   async settle(id: string): Promise<void> {
     await this.#change(id, ({ state }) => {
-      if (state === 'open') throw new QuorateError('undecided', `transaction ${id} is open; abort it, or let it go on`);
+      if (state === 'open')
+        throw new QuorateError(
+          'undecided',
+          `transaction ${id} is open, so it cannot be settled; abort it, or wait for its decision`,
+        );
       if (state === 'committed' || state === 'aborted') return null;
       return { state: state === 'committing' ? 'committed' : 'aborted', problem: null };
     });

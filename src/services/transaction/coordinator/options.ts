@@ -69,7 +69,7 @@ export function checkCoordinatorOptions(options: CoordinatorOptions): Coordinato
   const definitions = checkList('transactions', transactions, 'transactions');
   const isSaga = (definition: unknown): boolean => typeof (Object(definition) as Partial<AnySaga>).run === 'function';
   if (!definitions.every(isSaga))
-    throw new InvalidOptionError('transactions', transactions, 'a list of what saga() returns');
+    throw new InvalidOptionError('transactions', transactions, 'a list of sagas, each created by saga()');
   const names = definitions.map(({ name }) => name);
   const twice = names.find((name, at) => names.indexOf(name) !== at);
   if (twice !== undefined) throw new InvalidOptionError('transactions', twice, 'a list without duplicate names');

@@ -254,7 +254,7 @@ export class Run {
   #reportKept(labels: readonly string[]): void {
     if (labels.length === 0) return;
     const { id } = this.#ledger;
-    const message = `transaction ${id} committed with ${labels.join(', ')}, which its function no longer has; if a step was renamed, its work was done twice; if it is still reserved or prepared, end it yourself`;
+    const message = `transaction ${id} committed with ${labels.join(', ')}, which its function no longer has. If a step was renamed, its work was done twice. If the old step is still reserved or prepared, end it yourself`;
     this.#settings.report.changed(id, message, new QuorateError('needs-attention', message, { outcome: 'unknown' }));
   }
 

@@ -58,7 +58,7 @@ async function commit(query: Query): Promise<void> {
     await query('COMMIT');
   } catch (error) {
     if (isQuorateError(error)) throw error; // the connection ended: the fence will tell
-    const message = `the database refused COMMIT, so the work is gone: ${reasonOf(error)}; do it by hand`;
+    const message = `the database refused COMMIT, so the changes of the branch are lost: ${reasonOf(error)}; make them again by hand`;
     throw new QuorateError('branch-lost', message, { cause: error });
   }
 }

@@ -52,7 +52,7 @@ export function resolveOptions(options: PaxosCommitOptions): ResolvedPaxosCommit
   const { retryMs = 250, prepareTimeoutMs = 5000, leaderTimeoutMs = 2000, maxTransactions = 10_000 } = options;
   const acceptors = [...new Set(checkNodeIds('acceptors', options.acceptors))];
   if (acceptors.length % 2 === 0 || acceptors.length > MAX_ACCEPTORS) {
-    const allowed = `1, 3, 5 or another odd number of nodes, at most ${MAX_ACCEPTORS}: an even number survives no more failures`;
+    const allowed = `1, 3, 5 or another odd number of nodes, at most ${MAX_ACCEPTORS}: an even number tolerates no more failures than one node fewer`;
     throw new InvalidOptionError('acceptors', acceptors.join(), allowed);
   }
   const time = { min: 1, max: 86_400_000, integer: false };

@@ -14,7 +14,7 @@ function nameOf({ coordinator, transaction, branch }: BranchId): string {
   if (name.length <= MAX_BYTES) return name;
   const room = MAX_BYTES - `quorate:${coordinator}::`.length;
   throw new InvalidOptionError(
-    'the id of the transaction with the name of the branch',
+    'the transaction id plus the branch name',
     `${transaction} ${branch}`,
     `at most ${room} bytes in PostgreSQL, where characters beyond ASCII take 6 or more`,
   );
@@ -44,7 +44,10 @@ export const postgresXa: XaEngine = {
         // In a transaction that has ended or failed, PostgreSQL answers ROLLBACK, and no error.
         const found = await query(`SELECT 1 FROM pg_prepared_xacts WHERE gid = '${name}'`);
         if (found.length > 0) return;
-        throw new QuorateError('transaction-over', 'the work ended its transaction; leave out COMMIT and ROLLBACK');
+        throw new QuorateError(
+          'transaction-over',
+          'the function of the branch ended its transaction; leave out COMMIT and ROLLBACK',
+        );
       },
       undo: (query) => query('ROLLBACK'),
     };

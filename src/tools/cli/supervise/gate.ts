@@ -52,7 +52,7 @@ export function commandGate(command: readonly string[], cwd: string): Gate {
       if (code === 0 || code === 1 || code === UNKNOWN_CODE)
         return code === 0 ? 'good' : code === 1 ? 'bad' : 'unknown';
       const how = code === null ? endedBy : `code ${code}${SHELL_CODES[code] ?? ''}`;
-      throw new Error(`${file} ended with ${how}, not with 0, 1 or ${UNKNOWN_CODE}`);
+      throw new Error(`${file} ended with ${how}; a gate must exit with 0, 1 or ${UNKNOWN_CODE}`);
     } catch (error) {
       if (child.pid !== undefined) throw error;
       // Without the error itself, which has the arguments.

@@ -313,7 +313,7 @@ export class Agent implements AsyncDisposable {
       if (state === 'failed')
         this.#fail(
           'program-failed',
-          new QuorateError('program-failed', `${name} ended too often, and will not be restarted`),
+          new QuorateError('program-failed', `${name} exited too often, and will not be restarted`),
         );
       if (name === ' rollout') this.#tell('rollout-changed', rolloutText(rollout!));
       if (name !== ' change') continue;
@@ -376,7 +376,10 @@ export class Agent implements AsyncDisposable {
       const { programs } = this.status();
       const failed = programs.find(({ state }) => state === 'failed');
       if (failed !== undefined)
-        throw new QuorateError('program-failed', `${failed.name} ended too often; its output is in ${this.#directory}`);
+        throw new QuorateError(
+          'program-failed',
+          `${failed.name} exited too often; its output is in ${this.#directory}`,
+        );
       if (programs.every(({ state }) => state === 'ready' || state === 'exited')) return;
       await pause(this.#clock, LOOK_MS / 4, signal);
     }

@@ -124,12 +124,12 @@ export function checkAgent(options: AgentOptions, given: Readonly<Record<string,
   const { strategy = 'one', waits, resetMs = 600_000, giveUp, versions, version } = options;
   const { gate, gateMs = 5000, outputBytes = 10_000_000, keepRuns = 10 } = options;
   if (!['one', 'all', 'rest'].includes(strategy))
-    throw new InvalidOptionError('strategy', strategy, 'one, all or rest');
+    throw new InvalidOptionError('strategy', strategy, "'one', 'all' or 'rest'");
   if (versions !== undefined && version === undefined)
     throw new InvalidOptionError(
       'version',
       version,
-      `the name of a folder in ${versions}, which runs until the first deploy`,
+      `the name of a folder in ${versions}: the version to run until the first deploy`,
     );
   return {
     programs: checkPrograms(options.programs ?? given),

@@ -109,7 +109,10 @@ function untouched<T>(call: () => T): T {
     return call();
   } catch (error) {
     if (!(error instanceof TypeError)) throw error;
-    throw new ConformanceError(`expected inputs to stay as they are; a frozen one led to: ${error.message}`, error);
+    throw new ConformanceError(
+      `expected the machine not to change its inputs; with a frozen input it threw: ${error.message}`,
+      error,
+    );
   }
 }
 

@@ -70,7 +70,7 @@ export function measureDetector(
   const { sentAt, arrivedAt } = checkOptions('trace', trace, 'a trace, such as exponentialTrace makes');
   const { length } = sentAt;
   if (arrivedAt.length !== length) {
-    throw new InvalidOptionError('arrivedAt', arrivedAt.length, `${length} times, one for each that was sent`);
+    throw new InvalidOptionError('arrivedAt.length', arrivedAt.length, `${length}, the length of sentAt`);
   }
   const warmUp = checkNumber('warmUpHeartbeats', options.warmUpHeartbeats ?? 1000, { min: 0, max: length - 2 });
   return new Measurement(detector, trace, warmUp).run();

@@ -179,5 +179,9 @@ function permutations(items: readonly number[]): readonly (readonly number[])[] 
 export function checkGroups(groups: readonly (readonly NodeId[])[], nodes: readonly NodeId[]): void {
   const members = groups.flat();
   if (new Set(members).size === members.length && members.every((id) => nodes.includes(id))) return;
-  throw new InvalidOptionError('symmetry.groups', members, 'groups of ids from nodes, each in one group at most');
+  throw new InvalidOptionError(
+    'symmetry.groups',
+    members,
+    'lists of ids from the option nodes, with no id listed twice',
+  );
 }

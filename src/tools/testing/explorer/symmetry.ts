@@ -85,8 +85,8 @@ function twinsOf<State>(
       orders *= (i + 1) / count;
     });
     if (orders <= MOST_ORDERS * 1.001) continue; // it may be rounded
-    const allowed = `a function that tells parts apart: a state has ${alike.length} parts with equal keys, too many to permute`;
-    throw new InvalidOptionError('symmetry.key', 'key' in symmetry ? 'too coarse' : undefined, allowed);
+    const allowed = `a function that gives different parts different keys: ${alike.length} parts of one state have the same key, too many to try in every order`;
+    throw new InvalidOptionError('symmetry.key', 'key' in symmetry ? 'not selective enough' : undefined, allowed);
   }
   return twins;
 }

@@ -117,7 +117,7 @@ function start<Message, Command, Output, Write, State, Checkpoint>(
     throw new InvalidOptionError(
       'start',
       undefined,
-      'a function; or give simulate the initialState and create of a protocol',
+      'a function, unless you pass both initialState and create to simulate',
     );
   }
   const state = protocol.initialState(id);

@@ -60,7 +60,7 @@ const budgets = /* @__PURE__ */ new WeakMap<object, RetryBudget>();
 export function budgetOf(balancer: object, clock: Clock, budget?: RetryBudget): RetryBudget {
   const found = budget ?? budgets.get(balancer) ?? new RetryBudget({ now: () => clock.now() });
   if (typeof (found as Partial<RetryBudget>).withdraw !== 'function')
-    throw new InvalidOptionError('budget', budget, 'a RetryBudget, one for all requests to the same servers');
+    throw new InvalidOptionError('budget', budget, 'a RetryBudget, shared by all requests to the same servers');
   if (budget === undefined) budgets.set(balancer, found);
   return found;
 }

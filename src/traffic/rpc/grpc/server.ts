@@ -139,7 +139,7 @@ export class GrpcServer implements AsyncDisposable {
     if (this.#listener instanceof SecureServer && !context.ca === !this.#settings.tls?.ca) {
       return this.#listener.setSecureContext(context);
     }
-    const allowed = 'of the same kind as at the start; to turn TLS or ca on or off, open a new server';
+    const allowed = 'of the same kind as when the server was opened; to turn TLS or ca on or off, open a new server';
     throw new InvalidOptionError('tls', context.ca === undefined ? 'without ca' : 'with ca', allowed);
   }
 

@@ -46,8 +46,8 @@ describe('a shard map by hash', () => {
 
   it('neither splits nor merges', () => {
     const map = ShardMap.byHash(2);
-    expect(() => map.split(0, 'm')).toThrow('by is "hash"; it must be range');
-    expect(() => map.merge(0)).toThrow('by is "hash"; it must be range');
+    expect(() => map.split(0, 'm')).toThrow('by is "hash"; it must be "range"');
+    expect(() => map.merge(0)).toThrow('by is "hash"; it must be "range"');
   });
 });
 

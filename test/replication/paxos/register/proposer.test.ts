@@ -353,9 +353,15 @@ describe('options', () => {
 
   it.each([
     { options: { id: 'x y' }, message: /^id is "x y"; it must be/ },
-    { options: { members: ['b', 'c'] }, message: /^members is "b,c"; it must be a list of at most 64 with a in it/ },
+    {
+      options: { members: ['b', 'c'] },
+      message: /^members is "b,c"; it must be a list of at most 64 ids that includes a/,
+    },
     { options: { members: ['a', 'a'] }, message: /^members is/ },
-    { options: { quorums: flexible({ phase2: choose(1, 'a', 'z') }) }, message: /^quorums is "z"; it must be/ },
+    {
+      options: { quorums: flexible({ phase2: choose(1, 'a', 'z') }) },
+      message: /^a member in quorums is "z"; it must be/,
+    },
     { options: { changes: { add: 5 as never } }, message: /^changes.add is 5; it must be a function/ },
     { options: { changes }, message: null },
     { options: { maxRegisters: 0 }, message: /^maxRegisters is 0; it must be a whole number at least 1/ },

@@ -289,10 +289,10 @@ describe('the quorums', () => {
   it.each([
     [
       { quorums: { phase1: choose(1, 'x'), phase2: choose(1, 'x') } },
-      'quorums is "x,x"; it must be made of members only',
+      'quorums is "x,x"; it must be built only from ids in members',
     ],
     [{ members: ['b', 'c'] }, 'members is "b,c"; it must be a list of at most 64 ids that includes a'],
-    [{ members: ['a', 'a'] }, 'members is "a,a"; it must be a list that names each member once'],
+    [{ members: ['a', 'a'] }, 'members is "a,a"; it must be a list without duplicates'],
     [{ attemptMs: 0 }, 'attemptMs is 0'],
     [{ inquiryMs: Infinity }, 'inquiryMs is Infinity'],
   ])('%j are refused', (options, message) => {

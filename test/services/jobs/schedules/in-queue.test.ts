@@ -332,7 +332,7 @@ describe('definitions', () => {
     expect([await define('a'), await define('b'), await define('c')]).toEqual(['a', 'b', 'c']);
     jump(DAY - 1);
     expect([await define('a'), await define('b')]).toEqual(['c', 'c']);
-    expect(warnings[0]).toContain('to go back on purpose, give it version: 1');
+    expect(warnings[0]).toContain('to use the given definition anyway, set version: 1');
     jump(1);
     expect([await define('a'), await define('c', 1)]).toEqual(['a', 'c']);
     jump(9 * DAY);

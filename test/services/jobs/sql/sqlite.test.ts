@@ -50,7 +50,7 @@ describe('jobs in SQLite', () => {
     expect(() => sqlJobs({ database: new Sqlite(':memory:') as never })).toThrow(/sqliteDatabase/);
     expect(() => sqlJobs({ database: inMemory(), prefix: 'a b' })).toThrow(/prefix/);
     const queue = sqlJobs({ database: inMemory() }).queue('q');
-    await expect(queue.list('done', { after: 'x' })).rejects.toThrow(/next of the previous page/);
+    await expect(queue.list('done', { after: 'x' })).rejects.toThrow(/`next` from the previous page/);
   });
 
   it('keeps the next job of a key behind one that has started, when the limit of the key falls', async () => {

@@ -64,7 +64,9 @@ describe('an aggregate', () => {
     const bank = bankOf(streams);
     await expect(bank.execute('', [1])).rejects.toThrow('key is ""');
     await expect(bank.execute('a', [1], { id: 7 as never })).rejects.toThrow('id is 7');
-    await expect(bank.execute('a', [1], { headers: { 'command-id': 'x' } })).rejects.toThrow('pass it as id');
+    await expect(bank.execute('a', [1], { headers: { 'command-id': 'x' } })).rejects.toThrow(
+      'use the option id instead',
+    );
     await expect(bank.execute('a', [1], { query: () => [] })).rejects.toMatchObject({ code: 'not-supported' });
   });
 

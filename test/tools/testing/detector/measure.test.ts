@@ -104,7 +104,9 @@ describe('measureDetector', () => {
     const trace = traceOf(0, 100, 200);
     const measure = (changed: Partial<HeartbeatTrace>, warmUpHeartbeats = 0): unknown =>
       measureDetector(timeout(150), { ...trace, ...changed }, { warmUpHeartbeats });
-    expect(() => measure({ arrivedAt: new Float64Array(2) })).toThrow('arrivedAt is 2; it must be 3 times');
+    expect(() => measure({ arrivedAt: new Float64Array(2) })).toThrow(
+      'arrivedAt.length is 2; it must be 3, the length of sentAt',
+    );
     expect(() => measure({}, 2)).toThrow('warmUpHeartbeats is 2; it must be a whole number from 0 to 1');
     expect(() => measureDetector(timeout(150), trace)).toThrow('warmUpHeartbeats is 1000');
     const confused: FailureDetector = Object.assign(timeout(150), { deadline: () => NaN });

@@ -197,8 +197,8 @@ describe('a symmetry that does not hold', () => {
   });
 
   it.each([
-    [[['a', 'x']], /symmetry.groups is an array; it must be groups of ids from nodes/],
-    [[['a'], ['a', 'b']], /each in one group at most/],
+    [[['a', 'x']], /symmetry.groups is an array; it must be lists of ids from the option nodes/],
+    [[['a'], ['a', 'b']], /with no id listed twice/],
   ])('is refused for groups %j', (groups, message) => {
     expect(() => exploreMachines(tokenModel({ symmetry: { groups } }))).toThrow(message);
   });

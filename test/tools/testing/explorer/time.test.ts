@@ -79,7 +79,7 @@ describe('parts that are interchangeable', () => {
   it('are refused when one state would have ten million orders', () => {
     let tried = 0;
     expect(() => explore(still(numbers(11), () => tried++))).toThrow(
-      'symmetry.key is undefined; it must be a function that tells parts apart: a state has 11 parts with equal keys',
+      'symmetry.key is undefined; it must be a function that gives different parts different keys: 11 parts of one state have the same key',
     );
     expect(tried).toBeLessThan(100);
   });

@@ -130,9 +130,13 @@ export function cookieAttributes(options: CookieSessionsOptions): string {
   if (sameSite !== undefined && !['Strict', 'Lax', 'None'].includes(sameSite))
     throw new InvalidOptionError('sameSite', sameSite, "'Strict', 'Lax' or 'None'");
   if (!secure && (sameSite === 'None' || /^__(Secure|Host|Http)-/i.test(name)))
-    throw new InvalidOptionError('secure', secure, 'true, or browsers reject a cookie with this name or sameSite');
+    throw new InvalidOptionError(
+      'secure',
+      secure,
+      'true; otherwise browsers reject a cookie with this name or sameSite',
+    );
   if (!httpOnly && /^__(Host-)?Http-/i.test(name))
-    throw new InvalidOptionError('httpOnly', httpOnly, 'true, or browsers reject a cookie with this name');
+    throw new InvalidOptionError('httpOnly', httpOnly, 'true; otherwise browsers reject a cookie with this name');
   if (/^__Host-/i.test(name) && (domain !== undefined || path !== '/'))
     throw new InvalidOptionError('name', name, 'a name without __Host- if you set domain, or a path other than /');
   const attributes = [`; Path=${path}`];

@@ -89,5 +89,5 @@ function anyToJson(any: MessageType, values: Values, path: string): unknown {
 }
 
 function refuse(path: string, problem: string): never {
-  throw new NotEncodableError(path, `${problem}, or JSON cannot hold it`);
+  throw new NotEncodableError(path, `cannot be written as JSON: it ${problem}`);
 }
