@@ -49,7 +49,7 @@ export class Keyring {
   readonly #newest: Buffer;
   readonly #derived = new Map<string, Buffer>();
 
-  /** @throws InvalidOptionError */
+  /** @throws InvalidOptionError if `keys` is empty, or holds an invalid key */
   constructor(options: EncryptionOptions) {
     const { keys, acceptPlain = false } = checkOptions('options', options);
     this.acceptPlain = checkBoolean('acceptPlain', acceptPlain);

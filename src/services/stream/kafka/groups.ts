@@ -175,5 +175,5 @@ async function seekWith(
 
 function heldElsewhere({ name }: StreamInfo, group: string): QuorateError {
   const what = `Kafka cannot seek while other processes consume in the group ${group} of the stream ${name}`;
-  return new QuorateError('conflict', `${what}; close them, seek, and start them again`);
+  return new QuorateError('conflict', `${what}; close those consumers, call seek again, then restart them`);
 }

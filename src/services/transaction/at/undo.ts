@@ -249,7 +249,7 @@ export class Undo {
   #refusal(table: TableName, seqs: readonly string[], why: string, cause?: unknown): QuorateError {
     const message =
       `${nameOf(this.#names)} is not undone: a row of ${table.text} cannot be restored: ${why}. See ${rowsOf(table, seqs)}, remove ` +
-      `the cause and try again; a trigger can detect an undo with ${this.#dialect.isUndoing}. Or, to leave the row as it is, ${skip(table, seqs)}`;
+      `the cause and try again. If a trigger is the cause, it can detect an undo with ${this.#dialect.isUndoing}. Or, to leave the row as it is, ${skip(table, seqs)}`;
     return new QuorateError('undo-refused', message, { cause });
   }
 }

@@ -143,7 +143,9 @@ export class Execution {
 
   /** Tells steps that are under way to give up, and waits for them, but not for longer than `limitMs`. */
   async endSteps(limitMs: number): Promise<void> {
-    this.#controller.abort(new QuorateError('interrupted', 'this run of the transaction was interrupted'));
+    this.#controller.abort(
+      new QuorateError('interrupted', 'the coordinator has stopped waiting for this step; stop its work'),
+    );
     await waitAtMost({ clock: this.#settings.clock, timeoutMs: limitMs }, this.rest());
   }
 

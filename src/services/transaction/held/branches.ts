@@ -9,7 +9,7 @@ import { BranchFence } from '../fence.js';
 import { endBranch, workOn, type BranchNames } from '../finish.js';
 import { HeldTransaction } from './transaction.js';
 
-/** Options of {@link HeldBranches}. `onError` is called for a branch that ends without a decision, or fails to end. */
+/** Options of {@link HeldBranches}. `onError` is called when a branch is rolled back before the coordinator has decided, and when its commit or rollback fails. */
 export interface HeldOptions extends ReportOptions {
   /** Where the coordinator keeps its decisions. */
   readonly store: DecisionStore;
