@@ -305,7 +305,7 @@ describe('a group', () => {
     const group = world.open().stream('orders').group('g');
     expect(await group.status()).toMatchObject({ members: ['first'], partitions: [{ owner: 'first', offset: 1 }] });
     await expect(group.pause()).rejects.toEqual(withCode('not-supported', /in each process/));
-    await expect(group.seek('start')).rejects.toEqual(withCode('conflict', /close them/));
+    await expect(group.seek('start')).rejects.toEqual(withCode('conflict', /close those consumers/));
     await consumer.close();
     await group.seek('start');
     expect(await group.status()).toMatchObject({ members: [], partitions: [{ owner: null, offset: 0 }] });
