@@ -3,12 +3,9 @@ import { fileURLToPath } from 'node:url';
 import { defineConfig } from 'vitest/config';
 import { entries } from './scripts/entries.js';
 import { budget } from './test/budget.js';
-import { missingEngines } from './test/engines/installed.js';
-import { filesOf, suiteOf } from './test/suites.js';
+import { suiteOfFile, suitesOf, testFiles } from './test/suites.js';
 
-const suite = suiteOf(process.env['TEST_SUITE']);
-const untested = suite === 'quick' ? null : missingEngines();
-if (untested !== null) process.once('exit', () => console.log(untested));
+const suites = suitesOf(process.env['TEST_SUITE']);
 // Node.js loads the modules itself, by test/loader. Vite takes much longer to load them, and turns each use of an import into a
 // call of a getter. But only Vite can measure coverage and watch files.
 const needsVite = !process.argv.includes('run') || process.argv.some((argument) => argument.startsWith('--coverage'));
@@ -22,10 +19,14 @@ export default defineConfig({
     })),
   },
   test: {
-    include: filesOf(suite),
-    env: { TEST_SERVERS: suite === 'quick' ? 'hidden' : 'visible' },
-    // A file may have one test for each server that is installed, and so none.
-    passWithNoTests: true,
+    projects: suites.map((suite) => ({
+      extends: true,
+      test: {
+        name: suite,
+        include: testFiles().filter((file) => suiteOfFile(file) === suite),
+        env: { TEST_SERVERS: suite === 'quick' ? 'hidden' : 'visible' },
+      },
+    })),
     experimental: { viteModuleRunner: needsVite, nodeLoader: false },
     setupFiles: [...(needsVite ? [] : ['test/loader/setup.js']), 'test/setup.ts'],
     sequence: { setupFiles: 'list' },

@@ -2,14 +2,10 @@ import fc from 'fast-check';
 import { afterEach, beforeAll, beforeEach, expect } from 'vitest';
 import { seededRandom, streamOf } from '../src/base/core/random.js';
 import { forgetWarnings } from '../src/base/core/report.js';
-import { isThorough } from './budget.js';
+import { budget, FIRST_SEED } from './budget.js';
 
-// The same cases each time: what fails can be seen again, and what passes does so for everybody.
-fc.configureGlobal({
-  seed: 1,
-  // A property whose time is up has passed the cases that it came to. On a busy machine that may be none.
-  ...(!isThorough && { interruptAfterTimeLimit: 30, markInterruptAsFailure: false, reporter: reportFailure }),
-});
+// A property runs a fixed number of cases, and the same ones for one seed.
+fc.configureGlobal({ seed: FIRST_SEED, numRuns: budget(25, 200) });
 
 // Also for code that a test gives no `random`: its pauses and choices are the same in each run, and others in each test.
 beforeEach(({ task }) => {
@@ -29,8 +25,3 @@ afterEach(() => {
   process.off('warning', noteWarning);
   expect(unknownOptions.splice(0), 'a test that expects such a warning calls catchWarnings').toEqual([]);
 });
-
-function reportFailure(details: fc.RunDetails<unknown>): void {
-  const hadNoTime = details.interrupted && details.numRuns === 0;
-  if (details.failed && !hadNoTime) throw new Error(fc.defaultReportMessage(details), { cause: details.errorInstance });
-}

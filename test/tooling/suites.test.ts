@@ -1,29 +1,31 @@
+import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { findProgram, isInstalled } from '../engines/installed.js';
-import { SLOW_FILES } from '../slow-files.js';
-import { filesOf, suiteOf } from '../suites.js';
-
-const [quick, system, all] = [filesOf('quick'), filesOf('system'), filesOf('all')];
+import { suiteOfFile, suitesOf, testFiles } from '../suites.js';
 
 describe('the suites', () => {
-  it('leave no file out', () => {
-    expect(new Set([...quick, ...system])).toEqual(new Set(all));
-    expect(quick).toContain('test/tooling/suites.test.ts');
+  it.each([
+    ['test/examples/system.test.ts', 'quick'],
+    ['test/io/tcp.system.test.ts', 'system'],
+    ['test/system/kills.long.test.ts', 'long'],
+  ])('put %s into %s', (file, suite) => {
+    expect(suiteOfFile(file)).toBe(suite);
   });
 
-  it('keep servers, examples and packaging out of npm test', () => {
-    expect(quick.filter((file) => /\.system\.test\.ts$|\/examples\/|\/tooling\/package\./.test(file))).toEqual([]);
-  });
-
-  it('run each slow file with the system tests', () => {
-    expect(system).toEqual(expect.arrayContaining(SLOW_FILES.map((file) => `test/${file}`)));
+  it('have no file with a misspelt suite in its name', () => {
+    expect(testFiles().filter((file) => !/\/[\w-]+(\.system|\.long)?\.test\.ts$/.test(file))).toEqual([]);
   });
 
   it('refuse a misspelt name, which would run other tests than were asked for', () => {
-    expect(() => suiteOf('sytem')).toThrow('choose one of: quick, system, all');
+    expect(() => suitesOf('sytem')).toThrow('choose one of: quick, system, long, all');
   });
 
-  it.runIf(suiteOf(process.env['TEST_SUITE']) === 'quick')('show npm test no program, whatever is installed', () => {
+  it('show npm test no program, whatever is installed', () => {
     expect([findProgram('sh'), isInstalled('zookeeper')]).toEqual([null, false]);
+  });
+
+  it('end no property by the clock', () => {
+    const timed = testFiles().filter((file) => /(interrupt|skipAll)AfterTimeLimit/.test(readFileSync(file, 'utf8')));
+    expect(timed).toEqual([]);
   });
 });

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
 import { isBefore, type Range } from '../../../src/replication/state/collections/keys.js';
 import { entriesOf, SortedPages } from '../../../src/replication/state/collections/sorted-pages.js';
-import { allCases, budget } from '../../budget.js';
+import { budget } from '../../budget.js';
 
 /** The same with a plain map, sorted each time. */
 class Twin {
@@ -48,7 +48,7 @@ describe('SortedPages', () => {
       }
       end(loops);
     });
-    fc.assert(property, { numRuns: 500, ...allCases });
+    fc.assert(property, { numRuns: 500 });
   });
 
   it('copies no page for a change after a loop that has ended', () => {

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { InvalidOptionError } from 'quorate/core';
 import { OutlierDetector, type OutlierDetectorOptions } from 'quorate/health';
-import { allCases, budget } from '../../budget.js';
+import { budget } from '../../budget.js';
 import { NaiveOutliers, type NaiveOptions } from './naive-outliers.js';
 
 const names = (count: number): string[] => Array.from({ length: count }, (_, i) => `n${i}`);
@@ -387,7 +387,7 @@ describe('OutlierDetector', () => {
         }
         for (const line of told) reasons.add(line.split(' ')[1]!);
       }),
-      { numRuns: budget(250, 1000), ...allCases },
+      { numRuns: budget(250, 1000) },
     );
     expect([...reasons].sort()).toEqual(['consecutive-failures', 'failure-percentage', 'returns', 'success-rate']);
   });

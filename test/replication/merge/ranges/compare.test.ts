@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { InvalidOptionError, MalformedError, seededRandom } from 'quorate/core';
 import { answerComparison, beginComparison, RangeSet, type ComparisonOptions } from 'quorate/merge/ranges';
-import { allCases, budget, isThorough } from '../../../budget.js';
+import { budget, isThorough } from '../../../budget.js';
 
 type Versions = ReadonlyMap<string, string>;
 
@@ -60,7 +60,7 @@ describe('a comparison', () => {
         expect([...new Set(found.keys[1])].sort()).toEqual(missing(b, a));
         differences += found.keys[0].length;
       }),
-      { ...allCases, numRuns: budget(8, 500) },
+      { numRuns: budget(8, 500) },
     );
     expect(differences).toBeGreaterThan(budget(100, 1000));
   });
@@ -153,7 +153,7 @@ describe('a message of a comparison', () => {
           refused++;
         }
       }),
-      { ...allCases, numRuns: budget(200, 20_000) },
+      { numRuns: budget(200, 20_000) },
     );
     expect(refused).toBeGreaterThan(100);
   });

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { always, exploreMachines, type MachineModel, type Property } from '../../../../src/entries/testing.js';
-import { allCases, budget } from '../../../budget.js';
+import { budget } from '../../../budget.js';
 import { paxosRegister } from '../../../models/paxos-register.js';
 import { pingPong } from '../../../models/ping-pong.js';
 import { raft } from '../../../models/raft.js';
@@ -67,7 +67,7 @@ describe('the naive explorer of machines', () => {
         violations += Number(expected !== null);
       },
     );
-    fc.assert(check, { numRuns: budget(30, 150), ...allCases });
+    fc.assert(check, { numRuns: budget(30, 150) });
     expect(violations).toBeGreaterThan(budget(3, 10));
   });
 

@@ -16,7 +16,7 @@ import {
   type SequentialModel,
 } from '../../../../src/entries/testing.js';
 import { isSame } from '../../../../src/tools/testing/linearizability/canonical.js';
-import { allCases, budget } from '../../../budget.js';
+import { budget } from '../../../budget.js';
 import { checkNaively, isOrder } from './naive.js';
 import { failed, ok, unknown } from './operations.js';
 
@@ -152,7 +152,7 @@ describe.each(Object.entries(kinds))('checkLinearizability of a %s', (name, [kin
         if (name === 'queue of few values') return; // to find the first culprit may take too long
         expect(history[result.culprit]!.returnedAt).toBe(history[plain.culprit]!.returnedAt);
       }),
-      { numRuns: budget(15, 300), ...allCases },
+      { numRuns: budget(15, 300) },
     );
     expect(violations).toBeGreaterThan(budget(0, 30));
   });
@@ -175,7 +175,7 @@ describe.each(Object.entries(kinds))('checkLinearizability of a %s', (name, [kin
         for (const operation of before) expect(prefix).toContain(history.indexOf(operation));
         expect(prefix).not.toContain(culprit);
       }),
-      { numRuns: budget(40, 2000), ...allCases },
+      { numRuns: budget(40, 2000) },
     );
     expect(violations).toBeGreaterThan(budget(0, 30));
   });
