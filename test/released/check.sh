@@ -48,7 +48,7 @@ check() {
 
 # What the programs use beside quorate, in the versions that the checkout pins.
 besides=$(cd "$checkout" && node -p 'process.argv.slice(1).map((name) => `${name}@${require("./package.json").devDependencies[name]}`).join(" ")' \
-  ws yalps typescript @types/node @types/ws libsql pg postgres yaml zod) || exit 1
+  ws yalps typescript @types/node @types/ws libsql pg postgres yaml zod ioredis mysql2 @nats-io/jetstream @nats-io/transport-node protobufjs) || exit 1
 # shellcheck disable=SC2086
 install next "$temp/next.tgz" $besides
 install d198248 "$here/quorate-0.1.0.tgz"

@@ -1,5 +1,4 @@
 // A dump of PostgreSQL with the tables of streams.
-import { join } from 'node:path';
 import { connectPostgresStreams } from 'quorate/stream/sql';
 import { checkStreams, makeStreams } from './support/streams.js';
 import { startPostgres } from './support/postgres.js';
@@ -7,12 +6,12 @@ import { startPostgres } from './support/postgres.js';
 export async function make(folder) {
   const { url, dump } = await startPostgres();
   const expected = await makeStreams(await connectPostgresStreams({ url }));
-  dump(join(folder, 'dump.sql'));
+  dump(folder);
   return expected;
 }
 
 export async function check(folder, expected) {
   const { url, load } = await startPostgres();
-  await load(join(folder, 'dump.sql'));
+  await load(folder);
   await checkStreams(await connectPostgresStreams({ url }), expected);
 }

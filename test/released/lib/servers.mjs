@@ -1,0 +1,36 @@
+// Private servers for parts and programs. They are those of test/engines, started by a process that removes them when this one is gone.
+import { fork } from 'node:child_process';
+import { join } from 'node:path';
+import { CHECKOUT, RELEASED } from './place.mjs';
+
+/**
+ * Starts an empty server on a loopback port. It keeps no process alive. Rejects if the server is not installed.
+ *
+ * @param {'postgres' | 'redis' | 'nats' | 'mariadb'} kind
+ * @returns {Promise<{ url: string, port: number, folder: string, program: string, restart(): Promise<void> }>} `folder` has its files,
+ *   and `program` is the path of its executable. `restart` kills it, and starts it again with those files.
+ */
+export async function startServer(kind) {
+  const keeper = fork(join(RELEASED, 'lib/server-keeper.ts'), [kind], {
+    cwd: CHECKOUT,
+    execArgv: ['--import', 'tsx'],
+    stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
+  });
+  const answer = async () => {
+    keeper.ref();
+    keeper.channel.ref();
+    const message = await new Promise((resolve, reject) => {
+      keeper.once('message', resolve).once('exit', () => reject(new Error(`${kind} did not start`)));
+    });
+    keeper.unref();
+    keeper.channel.unref();
+    return message;
+  };
+  return {
+    ...(await answer()),
+    async restart() {
+      keeper.send('restart');
+      await answer();
+    },
+  };
+}
