@@ -6,8 +6,9 @@ import { Picture } from './svg.js';
 type Cell = readonly [row: string, column: number];
 
 const COMPARISONS: readonly (readonly [what: string, section: string, ours: Cell, peer: string, theirs: Cell])[] = [
-  ['Raft puts, 256 clients', 'A Raft cluster', ['256', 1], 'etcd', ['256', 3]],
-  ['Raft puts, 1 client', 'A Raft cluster', ['1 ', 1], 'etcd', ['1 ', 3]],
+  ['Store puts, 256 clients', 'Coordination', ['256', 1], 'etcd', ['256', 3]],
+  ['Store puts, 1 client', 'Coordination', ['1 ', 1], 'etcd', ['1 ', 3]],
+  ['Store puts by an etcd client', 'gRPC', ['puts by', 1], 'etcd', ['puts by', 4]],
   ['Locks, 16 clients', 'Coordination', ['lock and unlock, 16', 1], 'etcd', ['lock and unlock, 16', 3]],
   ['Zab puts, 64 clients', 'Zab', ['64', 1], 'ZooKeeper', ['64', 2]],
   ['Typed calls, 64 at a time', 'Calls between services', ['64', 1], 'Moleculer', ['64', 3]],
