@@ -3,8 +3,9 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { freePorts } from '../process/free-ports.js';
+import { createEmptyDatabase } from './empty-database.js';
 import { findProgram } from './installed.js';
-import { asRoot, copyEmptyDatabase, createTestDatabase, filesIn } from './mariadb.js';
+import { asRoot, createTestDatabase, filesIn } from './mariadb.js';
 import { startServer, type EngineServer } from './server.js';
 
 const SMALL = [
@@ -37,7 +38,7 @@ export async function startMysql(
     ],
     stopSignal: 'SIGKILL', // to stop in good order takes seconds
     async prepare(folder) {
-      await copyEmptyDatabase('mysqld', initialize, join(folder, 'data'));
+      await createEmptyDatabase('mysqld', initialize, join(folder, 'data'));
       await rm(join(folder, 'data/auto.cnf'), { force: true }); // it has the UUID, which must differ between servers
     },
     isReady: () => createTestDatabase(port),

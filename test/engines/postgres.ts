@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import postgres from 'postgres';
 import { freePorts } from '../process/free-ports.js';
+import { createEmptyDatabase } from './empty-database.js';
 import { findProgram } from './installed.js';
 import { startServer, type EngineServer } from './server.js';
 import { until } from './until.js';
@@ -18,6 +19,8 @@ export interface PostgresSetup {
   readonly port?: number;
   /** The port of a primary: the server is its standby. */
   readonly standbyOf?: number;
+  /** Whether it needs a system identifier of its own. Otherwise it starts from a copy, which is faster. */
+  readonly isUnique?: boolean;
   /** Lines of `postgresql.conf`. */
   readonly settings?: readonly string[];
   /** Texts by their names in the folder of its data. */
@@ -60,8 +63,10 @@ export async function startPostgres(isDurable = false, setup: PostgresSetup = {}
         '--no-sync',
       ];
       const initdb = realpathSync(findProgram('initdb')!);
-      if (setup.standbyOf === undefined) await run(initdb, args, { ...as, cwd: folder });
-      else await run(join(initdb, '../pg_basebackup'), copying, { ...as, cwd: folder });
+      const initialize = () => run(initdb, args, { ...as, cwd: folder });
+      if (setup.standbyOf !== undefined) await run(join(initdb, '../pg_basebackup'), copying, { ...as, cwd: folder });
+      else if (setup.isUnique === true) await initialize();
+      else await createEmptyDatabase('postgres', initialize, `${folder}/data`);
       const settings = ['max_prepared_transactions = 64', ...(setup.settings ?? [])];
       await appendFile(join(folder, 'data/postgresql.conf'), `${settings.join('\n')}\n`);
       for (const [name, text] of Object.entries(setup.files ?? {})) {

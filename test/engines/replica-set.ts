@@ -50,7 +50,8 @@ export async function startReplicaSet(engine: ReplicatingEngine): Promise<Replic
 export async function startMember(engine: ReplicatingEngine, id: number, primary?: SetMember): Promise<SetMember> {
   if (engine === 'postgres') {
     const settings = ["wal_retrieve_retry_interval = '50ms'", "wal_keep_size = '128MB'", "shared_buffers = '16MB'"];
-    return postgresMember(await startPostgres(false, { settings, ...(primary && { standbyOf: primary.server.port }) }));
+    const origin = primary ? { standbyOf: primary.server.port } : { isUnique: true };
+    return postgresMember(await startPostgres(false, { settings, ...origin }));
   }
   const member = mysqlMember(engine, await (engine === 'mariadb' ? startLoggingMariadb(id) : startLoggingMysql(id)));
   if (primary !== undefined) await member.follow(primary);

@@ -1,12 +1,8 @@
-import { createPool, type Pool } from 'mysql2/promise';
-import pg from 'pg';
 import { expect, it } from 'vitest';
 import { QuorateError } from '../../../src/entries/core.js';
-import { BranchFence, Database, mysqlDatabase, postgresDatabase } from '../../../src/entries/transaction.js';
-import { faultOf, fullReasonOf, isPermanent, LOCKED_BY_BRANCH } from '../../../src/io/sql/errors.js';
+import { BranchFence, Database } from '../../../src/entries/transaction.js';
+import { faultOf, fullReasonOf, isPermanent } from '../../../src/io/sql/errors.js';
 import { statement } from '../../../src/io/sql/statement.js';
-import { isFinal } from '../../../src/services/transaction/coordinator/errors.js';
-import { onEachDatabase, serversHere } from '../../services/transaction/databases.js';
 
 const error = (fields: object, message = ''): Error => Object.assign(new Error(message), fields);
 
@@ -90,89 +86,18 @@ it('takes $1 for a parameter only outside of names and quotes', async () => {
   expect(rows).toEqual([{ written: text.replace('$2 AND b=$1', '? AND b=?'), values: ['two', 'one'] }]);
 });
 
-onEachDatabase('wrong statements', (here) => {
-  it('are final, whatever their values say', async () => {
-    const { database, dialect } = here;
-    await database.connection((query) => query('CREATE TABLE numbers (n integer CHECK (n < 10))'));
-    const [first, second] = dialect === 'postgres' ? ['$1', '$2'] : ['?', '?'];
-    const wrong: [string, ...unknown[]][] = [
-      [`INSERT INTO numbers VALUES (${first})`, 'connection lost'],
-      [`INSERT INTO numbers VALUES (${first})`, '1 read-only option'],
-      [`INSERT INTO numbers VALUES (${first})`, LOCKED_BY_BRANCH],
-      ['INSERT INTO numbers VALUES (1, 2)'],
-      ['SELECT n FROM numbers WHERE COUNT(*) > 1'],
-    ];
-    if (dialect !== 'sqlite')
-      wrong.push([`SELECT 1 + ${first} + ${second}`, 1], ['SELECT (SELECT 1 UNION SELECT 2) AS n']);
-    for (const [text, ...values] of wrong) {
-      const found = await database.transaction((query) => query(text, values)).catch((thrown: unknown) => thrown);
-      expect([text, faultOf(found), isPermanent(found)]).toEqual([text, 'other', true]);
-    }
-  });
-});
-
-onEachDatabase(
-  'permissions',
-  (here) => {
-    /** Connects, if nothing else is said as a user who may do next to nothing. */
-    async function asGuest(
-      name: string,
-      work: (database: Database) => Promise<unknown>,
-      user = 'guest',
-    ): Promise<unknown> {
-      const login = { host: '127.0.0.1', port: here.server!.port, user, database: name };
-      const isPostgres = here.dialect === 'postgres';
-      const pool = isPostgres ? new pg.Pool(login) : createPool(login);
-      const database = isPostgres ? postgresDatabase(pool as pg.Pool) : mysqlDatabase(pool as Pool);
-      return work(database).finally(() => pool.end());
-    }
-    /** What a call rejects with. */
-    const errorOf = (call: Promise<unknown>): Promise<unknown> =>
-      call.then(
-        () => null,
-        (found: unknown) => found,
-      );
-    const operation = { transaction: 't1', branch: 'debit', operation: 'run' };
-
-    it('says what to grant when the user may not use a table', async () => {
-      await new BranchFence(here.database).createTable();
-      await here.database.connection(async (query) => {
-        if (here.dialect === 'postgres') return query('CREATE ROLE guest LOGIN');
-        await query('CREATE TABLE notes (note integer)');
-        await query("CREATE USER guest@'%'");
-        return query("GRANT SELECT ON test.notes TO guest@'%'");
-      });
-      const main = here.dialect === 'postgres' ? 'postgres' : 'test';
-      const refused = await errorOf(asGuest(main, (database) => new BranchFence(database).run(operation, () => null)));
-      expect(refused).toMatchObject({
-        code: 'no-permission',
-        message: expect.stringMatching(/quorate_fence.*grant/) as string,
-      });
-      expect(isFinal(refused)).toBe(true);
-    });
-
-    it('says what to check when the database does not exist', async () => {
-      const refused = await errorOf(asGuest('nowhere', (database) => database.transaction(() => null)));
-      expect(refused).toMatchObject({
-        code: 'database-unavailable',
-        message: expect.stringMatching(/check host, user, password and database/) as string,
-      });
-      expect(isFinal(refused)).toBe(true);
-    });
-
-    it('says what to check when the login is refused, and repeats the step: the password may be on its way', async () => {
-      const refused = await errorOf(asGuest('test', (database) => database.transaction(() => null), 'stranger'));
-      expect(refused).toMatchObject({
-        message: expect.stringMatching(/check host, user, password and database/) as string,
-      });
-      expect(isFinal(refused)).toBe(false);
-    });
-  },
-  serversHere,
-);
-
 it('says what to check when mysql2 gives up a login for lack of the key of the server', async () => {
   const refusal = Object.assign(new Error('no key'), { code: 'PUBLIC_KEY_RETRIEVAL_NOT_ALLOWED', fatal: true });
   const database = new Database({ dialect: 'mysql', connect: () => Promise.reject(refusal) });
   await expect(database.transaction(() => null)).rejects.toThrow(/check host, user, password and database/);
+});
+
+it('closes connections to a replica of MySQL', async () => {
+  const message = 'The MySQL server is running with the --read-only option so it cannot execute this statement';
+  const released: boolean[] = [];
+  const query = () => Promise.reject(Object.assign(new Error(message), { errno: 1290 }));
+  const connect = () => ({ query, release: (isBroken: boolean) => released.push(isBroken) });
+  const writing = new Database({ dialect: 'mysql', connect }).connection((run) => run('INSERT'));
+  await expect(writing).rejects.toMatchObject({ code: 'database-unavailable' });
+  expect(released).toEqual([true]);
 });

@@ -14,50 +14,45 @@ import {
   TransactionTable,
   type Query,
 } from '../../../src/entries/transaction.js';
-import { onEachDatabase, serversHere } from '../../services/transaction/databases.js';
+import { onEachServer } from '../../services/transaction/databases.js';
 
-onEachDatabase(
-  'the privileges that the guide lists',
-  (here) => {
-    const isPostgres = here.dialect === 'postgres';
+onEachServer('the privileges that the guide lists', (here) => {
+  const isPostgres = here.dialect === 'postgres';
 
-    async function logIn(user: string, grant: string) {
-      await here.database.connection(async (query) => {
-        const name = isPostgres ? user : `${user}@'127.0.0.1'`;
-        await query(`CREATE USER ${name}`);
-        await query(`GRANT ${grant} TO ${name}`);
-      });
-      const url = here.address.replace(/\w+@/, `${user}@`);
-      const pool = isPostgres ? new pg.Pool({ connectionString: url }) : createPool(url);
-      onTestFinished(() => pool.end());
-      const database = pool instanceof pg.Pool ? postgresDatabase(pool) : mysqlDatabase(pool);
-      const store = new TransactionTable(database);
-      const [fence, outbox, inbox] = [new BranchFence(database), new Outbox(database), new Inbox(database)];
-      const create = () =>
-        Promise.all([store.createTables(), ...[fence, outbox, inbox].map((one) => one.createTable())]);
-      return { database, store, fence, outbox, inbox, create };
-    }
-
-    it('are enough to create the tables, and then to use them', async () => {
-      await (
-        await logIn('migrator', isPostgres ? 'CREATE ON SCHEMA public' : 'CREATE, ALTER, SELECT ON test.*')
-      ).create();
-      const grant = `SELECT, INSERT, UPDATE, DELETE ON ${isPostgres ? 'ALL TABLES IN SCHEMA public' : 'test.*'}`;
-      const { database, store, fence, outbox, inbox, create } = await logIn('service', grant);
-      await create();
-      const tell = (query: Query) => outbox.add(query, { key: 'a', body: 1 });
-      const kind = saga('tell', async (step) => {
-        await step('fenced', inDatabase(fence, { run: tell }));
-        await step('held', new HeldBranches(database, { store }).branch(tell));
-      });
-      await using coordinator = openCoordinator({ store, transactions: [kind] });
-      await coordinator.run(kind, 't1');
-      let handled = 0;
-      await using relay = outbox.relay(({ id }) => inbox.run({ consumer: 'c', id }, () => void handled++));
-      await relay.idle();
-      await Promise.all([fence.clean(0), inbox.clean(0)]);
-      expect(handled).toBe(2);
+  async function logIn(user: string, grant: string) {
+    await here.database.connection(async (query) => {
+      const name = isPostgres ? user : `${user}@'127.0.0.1'`;
+      await query(`CREATE USER ${name}`);
+      await query(`GRANT ${grant} TO ${name}`);
     });
-  },
-  serversHere,
-);
+    const url = here.address.replace(/\w+@/, `${user}@`);
+    const pool = isPostgres ? new pg.Pool({ connectionString: url }) : createPool(url);
+    onTestFinished(() => pool.end());
+    const database = pool instanceof pg.Pool ? postgresDatabase(pool) : mysqlDatabase(pool);
+    const store = new TransactionTable(database);
+    const [fence, outbox, inbox] = [new BranchFence(database), new Outbox(database), new Inbox(database)];
+    const create = () => Promise.all([store.createTables(), ...[fence, outbox, inbox].map((one) => one.createTable())]);
+    return { database, store, fence, outbox, inbox, create };
+  }
+
+  it('are enough to create the tables, and then to use them', async () => {
+    await (
+      await logIn('migrator', isPostgres ? 'CREATE ON SCHEMA public' : 'CREATE, ALTER, SELECT ON test.*')
+    ).create();
+    const grant = `SELECT, INSERT, UPDATE, DELETE ON ${isPostgres ? 'ALL TABLES IN SCHEMA public' : 'test.*'}`;
+    const { database, store, fence, outbox, inbox, create } = await logIn('service', grant);
+    await create();
+    const tell = (query: Query) => outbox.add(query, { key: 'a', body: 1 });
+    const kind = saga('tell', async (step) => {
+      await step('fenced', inDatabase(fence, { run: tell }));
+      await step('held', new HeldBranches(database, { store }).branch(tell));
+    });
+    await using coordinator = openCoordinator({ store, transactions: [kind] });
+    await coordinator.run(kind, 't1');
+    let handled = 0;
+    await using relay = outbox.relay(({ id }) => inbox.run({ consumer: 'c', id }, () => void handled++));
+    await relay.idle();
+    await Promise.all([fence.clean(0), inbox.clean(0)]);
+    expect(handled).toBe(2);
+  });
+});

@@ -1,7 +1,7 @@
 import type { Mutant } from '../../mutants.js';
 
-const at = 'test/services/transaction/at/branches.test.ts';
-const logic = 'test/services/transaction/at/logic.system.test.ts';
+const at = 'test/services/transaction/at/on-sqlite.test.ts';
+const logic = 'test/services/transaction/at/on-sqlite.test.ts';
 const held = 'test/services/transaction/held/branches.test.ts';
 const xa = 'test/services/transaction/xa/branches.test.ts';
 

@@ -4,14 +4,9 @@ import { join } from 'node:path';
 import Sqlite from 'libsql';
 import { createPool } from 'mysql2/promise';
 import pg from 'pg';
-import { afterAll, beforeAll, describe } from 'vitest';
-import {
-  mysqlDatabase,
-  postgresDatabase,
-  sqliteDatabase,
-  type Database,
-  type SqlDialect,
-} from '../../../src/entries/transaction.js';
+import { beforeAll, describe } from 'vitest';
+import { mysqlDatabase, postgresDatabase, sqliteDatabase, type Database, type SqlDialect } from '../../../src/entries/transaction.js';
+import { budget } from '../../budget.js';
 import { isInstalled } from '../../engines/installed.js';
 import { startMariadb } from '../../engines/mariadb.js';
 import { startMysql } from '../../engines/mysql.js';
@@ -41,7 +36,7 @@ export interface DatabaseHost {
   stop(): Promise<void>;
 }
 
-/** What the tests of {@link onEachDatabase} get: `name` and `dialect` at once, the rest before the first of them. */
+/** What the tests of {@link onDatabases} get: `name` and `dialect` at once, the rest before the first of them. */
 export type DatabasesHere = DatabaseHost & { readonly database: Database };
 
 function sqliteHost(isDurable: boolean): DatabaseHost {
@@ -55,7 +50,7 @@ function sqliteHost(isDurable: boolean): DatabaseHost {
     open(by = drivers) {
       const handle = new Sqlite(join(folder, 'test.db'));
       handle.exec('PRAGMA journal_mode = WAL');
-      if (isDurable) handle.exec('PRAGMA synchronous = FULL');
+      handle.exec(`PRAGMA synchronous = ${isDurable ? 'FULL' : 'OFF'}`);
       handles.push(handle);
       return by.sqliteDatabase(handle);
     },
@@ -125,7 +120,7 @@ const dialectOf = (name: DatabaseName): SqlDialect => (name === 'mariadb' ? 'mys
 /** The dialects that tests can have on this machine: SQLite always, servers where they are installed. */
 export const dialectsHere: readonly SqlDialect[] = [...new Set(databasesHere.map(dialectOf))];
 
-/** Starts a database for a test or a program; for `mysql` MariaDB, if it is there. Commits of a server wait for the disk only with `isDurable`. */
+/** Starts a database for a test or a program; for `mysql` MariaDB, if it is there. Commits wait for the disk only with `isDurable`. */
 export async function startDatabase(dialect: SqlDialect, { isDurable = false } = {}): Promise<DatabaseHost> {
   return hosts[databasesHere.find((name) => dialectOf(name) === dialect) ?? dialect](isDurable);
 }
@@ -133,15 +128,44 @@ export async function startDatabase(dialect: SqlDialect, { isDurable = false } =
 /** Those of them that are servers. */
 export const serversHere = dialectsHere.filter((dialect) => dialect !== 'sqlite');
 
-/** Runs the same tests on each database that this machine has; one server for the tests of the file. */
-export function onEachDatabase(title: string, tests: (here: DatabasesHere) => void, dialects = dialectsHere): void {
-  describe.each(databasesHere.filter((name) => dialects.includes(dialectOf(name))))(`${title} on %s`, (name) => {
-    const here = { name, dialect: dialectOf(name) } as DatabasesHere;
-    beforeAll(async () => {
-      const host = await hosts[name](false);
-      Object.assign(here, host, { database: host.open() });
+/** For tests of what differs between MySQL and MariaDB. */
+export const ALL_SERVERS: readonly DatabaseName[] = ['postgres', 'mariadb', 'mysql'];
+
+/** MySQL is slow to start and gets the same statements as MariaDB, so most tests use it only in the long run. */
+const USUAL_SERVERS = budget<readonly DatabaseName[]>(['postgres', 'mariadb'], ALL_SERVERS);
+
+/** The first start of a server also creates its files, which takes MySQL a minute on a busy machine. */
+const FIRST_START_MS = 240_000;
+
+type Tests = (here: DatabasesHere) => void;
+
+/** Runs the same tests on a new database of each name, if this machine has it. */
+export function onDatabases(names: readonly DatabaseName[], title: string, tests: Tests): void {
+  for (const name of names) {
+    describe.runIf(databasesHere.includes(name))(`${title} on ${name}`, () => {
+      const here = { name, dialect: dialectOf(name) } as DatabasesHere;
+      beforeAll(async () => {
+        const host = await hosts[name](false);
+        Object.assign(here, host, { database: host.open() });
+        return () => host.stop();
+      }, FIRST_START_MS);
+      tests(here);
     });
-    afterAll(() => here.stop());
-    tests(here);
-  });
+  }
+}
+
+/** For a quick file. Cases that hold on servers too are in a file `*-cases.ts`, which a system file also runs. */
+export function onSqlite(title: string, tests: Tests): void {
+  onDatabases(['sqlite'], title, tests);
+}
+
+/** For a system file. */
+export function onEachServer(title: string, tests: Tests): void {
+  onDatabases(USUAL_SERVERS, title, tests);
+}
+
+/** For a system file whose tests start processes or wait, also on SQLite. */
+export function onEachDatabase(title: string, tests: Tests, dialects = dialectsHere): void {
+  const names = ['sqlite' as const, ...USUAL_SERVERS].filter((name) => dialects.includes(dialectOf(name)));
+  onDatabases(names, title, tests);
 }

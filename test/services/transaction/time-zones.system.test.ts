@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { Database, Inbox, TransactionTable, type Query } from '../../../src/entries/transaction.js';
-import { onEachDatabase, serversHere } from './databases.js';
+import { onEachServer } from './databases.js';
 
 /** When clocks of `Test/Berlin` are set forward from 2:00 to 3:00, and back from 3:00 to 2:00, in seconds since 1970. */
 const [FORWARD, BACK] = [1_711_846_800, 1_729_990_800];
@@ -13,43 +13,39 @@ const ZONE = [
   `INSERT INTO mysql.time_zone_transition VALUES (1, 0, 1), (1, ${FORWARD}, 0), (1, ${BACK}, 1)`,
 ];
 
-onEachDatabase(
-  'time',
-  (here) => {
-    it('keeps what is new, whatever time zones connections have', async () => {
-      const inbox = new Inbox(here.database);
-      await inbox.createTable();
-      const setZone = here.dialect === 'postgres' ? "SET TIME ZONE 'Etc/GMT+8'" : "SET time_zone = '-08:00'";
-      await here.database.connection(async (query, discard) => {
-        discard();
-        await query(setZone);
-        await inbox.enter(query, { consumer: 'stock', id: 'order-7' });
-      });
-      expect(await inbox.clean(3_600_000)).toBe(0);
-      expect(await inbox.clean(0)).toBe(1);
+onEachServer('time', (here) => {
+  it('keeps what is new, whatever time zones connections have', async () => {
+    const inbox = new Inbox(here.database);
+    await inbox.createTable();
+    const setZone = here.dialect === 'postgres' ? "SET TIME ZONE 'Etc/GMT+8'" : "SET time_zone = '-08:00'";
+    await here.database.connection(async (query, discard) => {
+      discard();
+      await query(setZone);
+      await inbox.enter(query, { consumer: 'stock', id: 'order-7' });
     });
+    expect(await inbox.clean(3_600_000)).toBe(0);
+    expect(await inbox.clean(0)).toBe(1);
+  });
 
-    it('passes evenly when local clocks are set forward or back', async () => {
-      if (here.dialect !== 'mysql') return; // PostgreSQL reckons in UTC
-      await here.database.connection(async (query: Query, discard) => {
-        discard();
-        for (const text of [...ZONE, "SET time_zone = 'Test/Berlin'"]) await query(text);
-        const there = new Database({ dialect: 'mysql', connect: () => ({ query, release: () => {} }) });
-        const [store, inbox] = [new TransactionTable(there), new Inbox(there, { table: 'local_inbox' })];
-        await store.createTables();
-        await inbox.createTable();
-        for (const change of [FORWARD, BACK]) {
-          const id = String(change);
-          await query(`SET timestamp = ${change - 600}`);
-          await store.create({ id, name: 'transfer', input: '', dueInMs: 0 });
-          await query(`SET timestamp = ${change + 600}`);
-          expect((await store.get(id))!.ageMs).toBe(1_200_000);
-          await inbox.run({ consumer: 'stock', id }, () => null);
-          await query(`SET timestamp = ${change + 1200}`);
-          expect(await inbox.clean(1_800_000)).toBe(change === FORWARD ? 0 : 1); // the one of half a year ago
-        }
-      });
+  it('passes evenly when local clocks are set forward or back', async () => {
+    if (here.dialect !== 'mysql') return; // PostgreSQL reckons in UTC
+    await here.database.connection(async (query: Query, discard) => {
+      discard();
+      for (const text of [...ZONE, "SET time_zone = 'Test/Berlin'"]) await query(text);
+      const there = new Database({ dialect: 'mysql', connect: () => ({ query, release: () => {} }) });
+      const [store, inbox] = [new TransactionTable(there), new Inbox(there, { table: 'local_inbox' })];
+      await store.createTables();
+      await inbox.createTable();
+      for (const change of [FORWARD, BACK]) {
+        const id = String(change);
+        await query(`SET timestamp = ${change - 600}`);
+        await store.create({ id, name: 'transfer', input: '', dueInMs: 0 });
+        await query(`SET timestamp = ${change + 600}`);
+        expect((await store.get(id))!.ageMs).toBe(1_200_000);
+        await inbox.run({ consumer: 'stock', id }, () => null);
+        await query(`SET timestamp = ${change + 1200}`);
+        expect(await inbox.clean(1_800_000)).toBe(change === FORWARD ? 0 : 1); // the one of half a year ago
+      }
     });
-  },
-  serversHere,
-);
+  });
+});

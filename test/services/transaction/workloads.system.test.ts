@@ -3,139 +3,135 @@ import { AtBranches, HeldBranches, XaBranches, type Database } from '../../../sr
 import { budget } from '../../budget.js';
 import { Bank, type MakeBranch } from './bank.js';
 import { cutConnection } from './cut.js';
-import { onEachDatabase, serversHere } from './databases.js';
+import { onEachServer } from './databases.js';
 import { TestCoordinator } from './test-coordinator.js';
 
 const [CLIENTS, TRANSFERS, RESTARTS] = [budget(3, 4), budget(6, 25), budget(1, 4)];
 
-onEachDatabase(
-  'transfers',
-  (here) => {
-    const coordinator = new TestCoordinator();
-    const { id, store, problems } = coordinator;
-    let bank: Bank;
+onEachServer('transfers', (here) => {
+  const coordinator = new TestCoordinator();
+  const { id, store, problems } = coordinator;
+  let bank: Bank;
 
-    const byXa = (database: Database): MakeBranch => {
-      const branches = new XaBranches(database, { coordinator: id, lockTimeoutMs: 200, formatId: 1 });
-      return (work) => branches.branch(work);
-    };
-    const byUndo = (database: Database): MakeBranch => {
-      const branches = new AtBranches(database);
-      return (work) => branches.branch(work);
-    };
-    const byHolding = (database: Database): MakeBranch => {
-      const branches = new HeldBranches(database, { store, lockTimeoutMs: 200 });
-      return (work) => branches.branch(work);
-    };
-    const recover = () => new XaBranches(here.database, { coordinator: id }).recover({ store, olderThanMs: 0 });
+  const byXa = (database: Database): MakeBranch => {
+    const branches = new XaBranches(database, { coordinator: id, lockTimeoutMs: 200, formatId: 1 });
+    return (work) => branches.branch(work);
+  };
+  const byUndo = (database: Database): MakeBranch => {
+    const branches = new AtBranches(database);
+    return (work) => branches.branch(work);
+  };
+  const byHolding = (database: Database): MakeBranch => {
+    const branches = new HeldBranches(database, { store, lockTimeoutMs: 200 });
+    return (work) => branches.branch(work);
+  };
+  const recover = () => new XaBranches(here.database, { coordinator: id }).recover({ store, olderThanMs: 0 });
 
-    beforeAll(async () => {
-      await new AtBranches(here.database).createTables();
-      bank = new Bank(here.database, 1);
-      await bank.create();
+  beforeAll(async () => {
+    await new AtBranches(here.database).createTables();
+    bank = new Bank(here.database, 1);
+    await bank.create();
+  });
+  beforeEach(async () => {
+    problems.length = 0;
+    await bank.open();
+  });
+
+  /** Does a transfer for each statement of one, with a connection that ends there. Resolves with the number of statements. */
+  const cutEverywhere = async (
+    make: (database: Database) => MakeBranch,
+    check: () => Promise<void>,
+  ): Promise<number> => {
+    for (let at = 0; ; at++) {
+      for (const when of ['before', 'after'] as const) {
+        const cut = cutConnection(here.database, at, when);
+        await coordinator.run(bank.transfer(make(cut.database)));
+        await check();
+        if (cut.statements <= at) return at;
+      }
+    }
+  };
+
+  /** Several clients transfer at the same time, one reads, and the server crashes now and then. Resolves with what was read. */
+  const crashEverywhere = async (make: MakeBranch, lock: string): Promise<number[]> => {
+    const sums: number[] = [];
+    let isOver = false;
+    const read = async (): Promise<void> => {
+      while (!isOver)
+        await bank.sum(lock).then(
+          (sum) => sums.push(sum),
+          () => {},
+        ); // the server may be down
+    };
+    const client = async (): Promise<void> => {
+      for (let i = 0; i < TRANSFERS; i++) await coordinator.run(bank.transfer(make));
+    };
+    const crash = async (): Promise<void> => {
+      for (let i = 0; i < RESTARTS; i++) await here.server!.restart();
+    };
+    const reading = read();
+    await Promise.all([crash(), ...Array.from({ length: CLIENTS }, client)]);
+    isOver = true;
+    await reading;
+    return sums;
+  };
+
+  describe('by XA', () => {
+    const lock = 'SELECT id FROM accounts ORDER BY id FOR UPDATE';
+
+    it('keep the sum, whichever statement a connection ends at', async () => {
+      const statements = await cutEverywhere(byXa, async () => expect(await bank.sum(lock)).toBe(Bank.total));
+      expect([statements > 8, problems, await recover()]).toEqual([true, [], []]);
     });
-    beforeEach(async () => {
-      problems.length = 0;
+
+    it('keep the sum while the server crashes', async () => {
+      const sums = await crashEverywhere(byXa(here.database), lock);
+      await recover();
+      expect([new Set([...sums, await bank.sum(lock)]), problems]).toEqual([new Set([Bank.total]), []]);
+    });
+
+    it.each(['before the decision', 'after the decision', 'between two branches'] as const)(
+      'keep the sum when the coordinator stops %s',
+      async (stopAt) => {
+        await coordinator.run(bank.transfer(byXa(here.database)), stopAt);
+        await coordinator.abortOpen();
+        await recover();
+        expect([await bank.sum(lock), await recover()]).toEqual([Bank.total, []]);
+      },
+    );
+
+    it('show half a transfer to readers that lock no rows', async () => {
+      await coordinator.run(bank.transfer(byXa(here.database)), 'between two branches');
+      expect(await bank.sum()).not.toBe(Bank.total);
+      const reading = bank.sum(lock);
+      await recover();
+      expect(await reading).toBe(Bank.total);
+    });
+  });
+
+  describe('that undo themselves', () => {
+    const lock = 'UPDATE accounts SET id = id';
+
+    beforeAll(() => new AtBranches(here.database).install('accounts'));
+
+    it('keep the sum, whichever statement a connection ends at', async () => {
+      const statements = await cutEverywhere(byUndo, async () => expect(await bank.sum(lock)).toBe(Bank.total));
+      expect([statements > 8, problems]).toEqual([true, []]);
+    });
+
+    it('keep the sum while the server crashes', async () => {
+      const sums = await crashEverywhere(byUndo(here.database), lock);
+      expect([new Set([...sums, await bank.sum(lock)]), problems]).toEqual([new Set([Bank.total]), []]);
+    });
+  });
+
+  it('that hold a transaction keep the sum, or report a branch that is lost', async () => {
+    let reported = 0;
+    await cutEverywhere(byHolding, async () => {
+      expect((await bank.sum()) !== Bank.total).toBe(problems.length > 0);
+      reported += problems.splice(0).length;
       await bank.open();
     });
-
-    /** Does a transfer for each statement of one, with a connection that ends there. Resolves with the number of statements. */
-    const cutEverywhere = async (
-      make: (database: Database) => MakeBranch,
-      check: () => Promise<void>,
-    ): Promise<number> => {
-      for (let at = 0; ; at++) {
-        for (const when of ['before', 'after'] as const) {
-          const cut = cutConnection(here.database, at, when);
-          await coordinator.run(bank.transfer(make(cut.database)));
-          await check();
-          if (cut.statements <= at) return at;
-        }
-      }
-    };
-
-    /** Several clients transfer at the same time, one reads, and the server crashes now and then. Resolves with what was read. */
-    const crashEverywhere = async (make: MakeBranch, lock: string): Promise<number[]> => {
-      const sums: number[] = [];
-      let isOver = false;
-      const read = async (): Promise<void> => {
-        while (!isOver)
-          await bank.sum(lock).then(
-            (sum) => sums.push(sum),
-            () => {},
-          ); // the server may be down
-      };
-      const client = async (): Promise<void> => {
-        for (let i = 0; i < TRANSFERS; i++) await coordinator.run(bank.transfer(make));
-      };
-      const crash = async (): Promise<void> => {
-        for (let i = 0; i < RESTARTS; i++) await here.server!.restart();
-      };
-      const reading = read();
-      await Promise.all([crash(), ...Array.from({ length: CLIENTS }, client)]);
-      isOver = true;
-      await reading;
-      return sums;
-    };
-
-    describe('by XA', () => {
-      const lock = 'SELECT id FROM accounts ORDER BY id FOR UPDATE';
-
-      it('keep the sum, whichever statement a connection ends at', async () => {
-        const statements = await cutEverywhere(byXa, async () => expect(await bank.sum(lock)).toBe(Bank.total));
-        expect([statements > 8, problems, await recover()]).toEqual([true, [], []]);
-      });
-
-      it('keep the sum while the server crashes', async () => {
-        const sums = await crashEverywhere(byXa(here.database), lock);
-        await recover();
-        expect([new Set([...sums, await bank.sum(lock)]), problems]).toEqual([new Set([Bank.total]), []]);
-      });
-
-      it.each(['before the decision', 'after the decision', 'between two branches'] as const)(
-        'keep the sum when the coordinator stops %s',
-        async (stopAt) => {
-          await coordinator.run(bank.transfer(byXa(here.database)), stopAt);
-          await coordinator.abortOpen();
-          await recover();
-          expect([await bank.sum(lock), await recover()]).toEqual([Bank.total, []]);
-        },
-      );
-
-      it('show half a transfer to readers that lock no rows', async () => {
-        await coordinator.run(bank.transfer(byXa(here.database)), 'between two branches');
-        expect(await bank.sum()).not.toBe(Bank.total);
-        const reading = bank.sum(lock);
-        await recover();
-        expect(await reading).toBe(Bank.total);
-      });
-    });
-
-    describe('that undo themselves', () => {
-      const lock = 'UPDATE accounts SET id = id';
-
-      beforeAll(() => new AtBranches(here.database).install('accounts'));
-
-      it('keep the sum, whichever statement a connection ends at', async () => {
-        const statements = await cutEverywhere(byUndo, async () => expect(await bank.sum(lock)).toBe(Bank.total));
-        expect([statements > 8, problems]).toEqual([true, []]);
-      });
-
-      it('keep the sum while the server crashes', async () => {
-        const sums = await crashEverywhere(byUndo(here.database), lock);
-        expect([new Set([...sums, await bank.sum(lock)]), problems]).toEqual([new Set([Bank.total]), []]);
-      });
-    });
-
-    it('that hold a transaction keep the sum, or report a branch that is lost', async () => {
-      let reported = 0;
-      await cutEverywhere(byHolding, async () => {
-        expect((await bank.sum()) !== Bank.total).toBe(problems.length > 0);
-        reported += problems.splice(0).length;
-        await bank.open();
-      });
-      expect(reported).toBeGreaterThan(0);
-    });
-  },
-  serversHere,
-);
+    expect(reported).toBeGreaterThan(0);
+  });
+});

@@ -2,7 +2,7 @@ import pg from 'pg';
 import { expect, it, onTestFinished } from 'vitest';
 import type { NewJob } from '../../../../src/entries/jobs.js';
 import { postgresDatabase, type Database } from '../../../../src/entries/sql.js';
-import { onEachDatabase, serversHere } from '../../transaction/databases.js';
+import { onEachServer } from '../../transaction/databases.js';
 import { benchOn } from './bench.js';
 
 /** PostgreSQL reads a small table whole if that is cheaper. */
@@ -30,33 +30,29 @@ function rowsRead(database: Database): Promise<number> {
   });
 }
 
-onEachDatabase(
-  'a backlog',
-  (here) => {
-    it.each(Object.keys(SHAPES))('is not read by claims and settlements: %s', async (shape) => {
-      const pool = new pg.Pool({ connectionString: here.address, max: 1 }); // each connection has its own statistics
-      onTestFinished(() => pool.end());
-      const database = here.dialect === 'postgres' ? postgresDatabase(pool) : here.database;
-      const bench = await benchOn(database, database, `${shape}_jobs`);
-      const analyze = () =>
-        database.connection((query) => query(`ANALYZE ${here.dialect === 'mysql' ? 'TABLE' : ''} ${shape}_jobs_jobs`));
-      await bench.beside('-other').add('a');
-      await analyze();
-      for (let from = 0; from < BACKLOGS[here.dialect === 'postgres' ? 0 : 1]!; from += 1000)
-        await bench.add(...Array.from({ length: 1000 }, (_, at) => ({ id: `${from + at}`, ...SHAPES[shape]!(at) })));
-      for (const statistics of ['stale', 'fresh']) {
-        const before = await rowsRead(database);
-        for (const [at, limits] of [{}, {}, { concurrency: 9, keyConcurrency: 2 }].entries()) {
-          const id = `${statistics}${at}`;
-          await bench.add({ id, priority: 1, key: at === 0 ? null : id }, { id: `${id}-due`, delayMs: at });
-          const { jobs } = await bench.claim({ maxJobs: 3, limits });
-          expect(jobs[0]!.id).toBe(id);
-          for (const job of jobs) await bench.settle(job, { type: 'done' });
-        }
-        expect((await rowsRead(database)) - before, statistics).toBeLessThan(2000);
-        await analyze();
+onEachServer('a backlog', (here) => {
+  it.each(Object.keys(SHAPES))('is not read by claims and settlements: %s', async (shape) => {
+    const pool = new pg.Pool({ connectionString: here.address, max: 1 }); // each connection has its own statistics
+    onTestFinished(() => pool.end());
+    const database = here.dialect === 'postgres' ? postgresDatabase(pool) : here.database;
+    const bench = await benchOn(database, database, `${shape}_jobs`);
+    const analyze = () =>
+      database.connection((query) => query(`ANALYZE ${here.dialect === 'mysql' ? 'TABLE' : ''} ${shape}_jobs_jobs`));
+    await bench.beside('-other').add('a');
+    await analyze();
+    for (let from = 0; from < BACKLOGS[here.dialect === 'postgres' ? 0 : 1]!; from += 1000)
+      await bench.add(...Array.from({ length: 1000 }, (_, at) => ({ id: `${from + at}`, ...SHAPES[shape]!(at) })));
+    for (const statistics of ['stale', 'fresh']) {
+      const before = await rowsRead(database);
+      for (const [at, limits] of [{}, {}, { concurrency: 9, keyConcurrency: 2 }].entries()) {
+        const id = `${statistics}${at}`;
+        await bench.add({ id, priority: 1, key: at === 0 ? null : id }, { id: `${id}-due`, delayMs: at });
+        const { jobs } = await bench.claim({ maxJobs: 3, limits });
+        expect(jobs[0]!.id).toBe(id);
+        for (const job of jobs) await bench.settle(job, { type: 'done' });
       }
-    });
-  },
-  serversHere,
-);
+      expect((await rowsRead(database)) - before, statistics).toBeLessThan(2000);
+      await analyze();
+    }
+  });
+});

@@ -4,9 +4,9 @@ import { jobEngineCases } from '../../../../src/entries/testing.js';
 import { isInstalled } from '../../../engines/installed.js';
 import { postgresUrl, startPgbouncer, startPostgres, type PostgresServer } from '../../../engines/postgres.js';
 import { runCases } from '../../../tools/testing/conformance/run-cases.js';
-import { onEachDatabase } from '../../transaction/databases.js';
+import { onEachServer } from '../../transaction/databases.js';
 
-onEachDatabase('the engine of jobs', (here) => {
+onEachServer('the engine of jobs', (here) => {
   const open = () => sqlJobs({ database: here.database }).engine;
   runCases(jobEngineCases({ place: () => ({ open }) }));
 });

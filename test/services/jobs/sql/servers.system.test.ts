@@ -2,138 +2,134 @@ import { expect, it, onTestFinished } from 'vitest';
 import { deferred } from '../../../../src/base/waiting/index.js';
 import { sqlJobs } from '../../../../src/entries/jobs/sql.js';
 import { until } from '../../../engines/until.js';
-import { onEachDatabase, serversHere } from '../../transaction/databases.js';
+import { onEachServer } from '../../transaction/databases.js';
 import { begin, benchOn, intercepted } from './bench.js';
 
-onEachDatabase(
-  'jobs',
-  (here) => {
-    const keyed = (...ids: string[]) => ids.map((id) => ({ id, key: 'k' }));
+onEachServer('jobs', (here) => {
+  const keyed = (...ids: string[]) => ids.map((id) => ({ id, key: 'k' }));
 
-    it('creates the tables beside the first transaction, which may roll back', async () => {
-      const jobs = sqlJobs({ database: here.database, prefix: 'beside' });
-      onTestFinished(() => jobs.close());
-      const open = await begin(here.database);
-      await jobs.queue('q').add(1, { query: open.query });
-      await open.rollBack();
-      expect(await jobs.queue('q').counts()).toMatchObject({ waiting: 0 });
-    });
+  it('creates the tables beside the first transaction, which may roll back', async () => {
+    const jobs = sqlJobs({ database: here.database, prefix: 'beside' });
+    onTestFinished(() => jobs.close());
+    const open = await begin(here.database);
+    await jobs.queue('q').add(1, { query: open.query });
+    await open.rollBack();
+    expect(await jobs.queue('q').counts()).toMatchObject({ waiting: 0 });
+  });
 
-    it('lets everything go on while a transaction with jobs is open', async () => {
-      const bench = await benchOn(here.database, here.database, 'small');
-      const { engine, queue } = bench;
-      await bench.add(...keyed('a'), 'known');
-      const open = await begin(here.database);
-      const family = { id: 'parent', children: { group: 'g', jobs: bench.jobs('child') } };
-      const added = await engine.add(bench.jobs(...keyed('late'), 'known', family), { query: open.query });
-      expect(added).toEqual([true, false, true]);
-      await bench.add(...keyed('b'), { ...family, id: 'other', children: { group: 'h', jobs: bench.jobs('its') } });
-      const limits = { concurrency: 9, keyRate: { limit: 9, windowMs: 1 } };
-      for (const job of await bench.only(['a', 'known', 'its'], limits)) await bench.settle(job, { type: 'done' });
-      for (const job of await bench.only(['b', 'other'])) await bench.settle(job, { type: 'dead' });
-      expect(await engine.retry(queue, ['b'])).toEqual([true]);
-      expect(await engine.remove(queue, ['b', 'other', 'late'])).toEqual([true, true, false]);
-      expect(await engine.sweep(queue, { state: 'done', maxAgeMs: 0, maxCount: 0 })).toBe(3);
-      expect(await bench.add('known')).toEqual([true]); // next to an id of the transaction
-      await open.commit();
-      await bench.only(['late', 'child', 'known']);
-    });
+  it('lets everything go on while a transaction with jobs is open', async () => {
+    const bench = await benchOn(here.database, here.database, 'small');
+    const { engine, queue } = bench;
+    await bench.add(...keyed('a'), 'known');
+    const open = await begin(here.database);
+    const family = { id: 'parent', children: { group: 'g', jobs: bench.jobs('child') } };
+    const added = await engine.add(bench.jobs(...keyed('late'), 'known', family), { query: open.query });
+    expect(added).toEqual([true, false, true]);
+    await bench.add(...keyed('b'), { ...family, id: 'other', children: { group: 'h', jobs: bench.jobs('its') } });
+    const limits = { concurrency: 9, keyRate: { limit: 9, windowMs: 1 } };
+    for (const job of await bench.only(['a', 'known', 'its'], limits)) await bench.settle(job, { type: 'done' });
+    for (const job of await bench.only(['b', 'other'])) await bench.settle(job, { type: 'dead' });
+    expect(await engine.retry(queue, ['b'])).toEqual([true]);
+    expect(await engine.remove(queue, ['b', 'other', 'late'])).toEqual([true, true, false]);
+    expect(await engine.sweep(queue, { state: 'done', maxAgeMs: 0, maxCount: 0 })).toBe(3);
+    expect(await bench.add('known')).toEqual([true]); // next to an id of the transaction
+    await open.commit();
+    await bench.only(['late', 'child', 'known']);
+  });
 
-    it.each(['before it starts', 'while it runs', 'after it ended'])(
-      'runs an earlier job of a key that commits later than another, %s',
-      async (when) => {
-        const bench = await benchOn(here.database);
-        const open = await begin(here.database);
-        await bench.engine.add(bench.jobs(...keyed('a', 'b')), { query: open.query });
-        await bench.add(...keyed('c'));
-        await bench.engine.counts(bench.queue); // makes it the next of its key
-        if (when === 'before it starts') await open.commit();
-        const [job] = await bench.only(['c']);
-        if (when === 'while it runs') await open.commit().then(() => bench.none());
-        await bench.settle(job!, { type: 'done' });
-        if (when === 'after it ended') await bench.none().then(open.commit);
-        for (const id of ['a', 'b']) await bench.settle((await bench.only([id]))[0]!, { type: 'done' });
-      },
-    );
-
-    it('lets only the later adds of its key wait behind an id of an open transaction', async () => {
-      const jobs = sqlJobs({ database: here.database, prefix: 'aside' });
-      onTestFinished(() => jobs.close());
-      await jobs.createTables();
-      const [queue, open] = [jobs.queue('q'), await begin(here.database)];
-      await queue.add(1, { id: 'same', query: open.query });
-      const waiting = [queue.add(2, { id: 'same', key: 'k' })];
-      await queue.counts(); // so that the next are in another request
-      waiting.push(queue.add(3, { key: 'k' }));
-      await queue.add(4, { key: 'other' }).finally(open.rollBack);
-      await Promise.all(waiting);
-      const { jobs: all } = await queue.list('waiting');
-      expect(all.filter(({ key }) => key === 'k')).toMatchObject([{ input: 2 }, { input: 3 }]);
-    });
-
-    it.each(['commit', 'rollBack'] as const)('lets an add of the same id wait for the %s', async (end) => {
+  it.each(['before it starts', 'while it runs', 'after it ended'])(
+    'runs an earlier job of a key that commits later than another, %s',
+    async (when) => {
       const bench = await benchOn(here.database);
       const open = await begin(here.database);
-      await bench.engine.add(bench.jobs('same'), { query: open.query });
-      const adding = bench.add('before', { id: 'same', children: { group: bench.queue, jobs: bench.jobs('child') } });
-      const waits =
-        here.dialect === 'postgres'
-          ? 'pg_locks WHERE NOT granted'
-          : "information_schema.processlist WHERE info LIKE 'INSERT%'";
-      await until(async () => (await here.database.connection((query) => query(`SELECT 1 FROM ${waits}`))).length > 0);
-      await open[end]();
-      expect(await adding).toEqual([true, end === 'rollBack']);
-      await bench.only(['before', end === 'commit' ? 'same' : 'child']);
-    });
+      await bench.engine.add(bench.jobs(...keyed('a', 'b')), { query: open.query });
+      await bench.add(...keyed('c'));
+      await bench.engine.counts(bench.queue); // makes it the next of its key
+      if (when === 'before it starts') await open.commit();
+      const [job] = await bench.only(['c']);
+      if (when === 'while it runs') await open.commit().then(() => bench.none());
+      await bench.settle(job!, { type: 'done' });
+      if (when === 'after it ended') await bench.none().then(open.commit);
+      for (const id of ['a', 'b']) await bench.settle((await bench.only([id]))[0]!, { type: 'done' });
+    },
+  );
 
-    it('goes on when a process freezes with the lock of a queue', async () => {
-      const [frozen, thawed] = [deferred(), deferred()];
-      let isArmed = false;
-      const freezing = intercepted(here.database, async (text, send) => {
-        if (isArmed && text.startsWith('UPDATE')) await (frozen.resolve(), thawed.promise);
-        return send();
-      });
-      const bench = await benchOn(here.database, freezing);
-      const limits = { concurrency: 5 };
-      await bench.add('a', 'b');
-      await bench.other.queues();
-      isArmed = true;
-      const claiming = bench.claim({ limits, maxJobs: 1 }, bench.other);
-      await frozen.promise;
-      await bench.next('b');
-      await bench.next('a', { limits });
-      thawed.resolve();
-      await expect(claiming).rejects.toMatchObject({ code: 'unavailable' });
-    });
+  it('lets only the later adds of its key wait behind an id of an open transaction', async () => {
+    const jobs = sqlJobs({ database: here.database, prefix: 'aside' });
+    onTestFinished(() => jobs.close());
+    await jobs.createTables();
+    const [queue, open] = [jobs.queue('q'), await begin(here.database)];
+    await queue.add(1, { id: 'same', query: open.query });
+    const waiting = [queue.add(2, { id: 'same', key: 'k' })];
+    await queue.counts(); // so that the next are in another request
+    waiting.push(queue.add(3, { key: 'k' }));
+    await queue.add(4, { key: 'other' }).finally(open.rollBack);
+    await Promise.all(waiting);
+    const { jobs: all } = await queue.list('waiting');
+    expect(all.filter(({ key }) => key === 'k')).toMatchObject([{ input: 2 }, { input: 3 }]);
+  });
 
-    it('keeps each key in order among several engines and transactions, across a crash of the server', async () => {
-      const databases = [here.open(), here.open(), here.open()];
-      const all = databases.map((database) => sqlJobs({ database, onError: () => {} }));
-      onTestFinished(async () => void (await Promise.all(all.map((jobs) => jobs.close()))));
-      const queues = all.map((jobs) => jobs.queue<number>('ordered'));
-      const seen: number[][] = [[], [], []];
-      for (const queue of queues)
-        queue.work(({ key, input }) => void seen[Number(key)]!.push(input), { concurrency: 2, ttlMs: 2000 });
-      const inputs = Array.from({ length: 20 }, (_, input) => input);
-      const addAll = (part: number[]) =>
-        Promise.all(
-          queues.map(async (queue, key) => {
-            for (const input of part) {
-              const options = { key: `${key}`, id: `${key}-${input}` };
-              if (input % 2 === 0) await queue.add(input, options);
-              else
-                await until(() =>
-                  databases[key]!.transaction((query) => queue.add(input, { ...options, query })).then(() => true),
-                );
-            }
-          }),
-        );
-      await addAll(inputs.slice(0, 10));
-      await here.server!.restart();
-      await addAll(inputs.slice(10));
-      await until(async () => (await queues[0]!.counts()).done === 60);
-      for (const list of seen) expect(list.filter((input, at) => input !== list[at - 1])).toEqual(inputs);
+  it.each(['commit', 'rollBack'] as const)('lets an add of the same id wait for the %s', async (end) => {
+    const bench = await benchOn(here.database);
+    const open = await begin(here.database);
+    await bench.engine.add(bench.jobs('same'), { query: open.query });
+    const adding = bench.add('before', { id: 'same', children: { group: bench.queue, jobs: bench.jobs('child') } });
+    const waits =
+      here.dialect === 'postgres'
+        ? 'pg_locks WHERE NOT granted'
+        : "information_schema.processlist WHERE info LIKE 'INSERT%'";
+    await until(async () => (await here.database.connection((query) => query(`SELECT 1 FROM ${waits}`))).length > 0);
+    await open[end]();
+    expect(await adding).toEqual([true, end === 'rollBack']);
+    await bench.only(['before', end === 'commit' ? 'same' : 'child']);
+  });
+
+  it('goes on when a process freezes with the lock of a queue', async () => {
+    const [frozen, thawed] = [deferred(), deferred()];
+    let isArmed = false;
+    const freezing = intercepted(here.database, async (text, send) => {
+      if (isArmed && text.startsWith('UPDATE')) await (frozen.resolve(), thawed.promise);
+      return send();
     });
-  },
-  serversHere,
-);
+    const bench = await benchOn(here.database, freezing);
+    const limits = { concurrency: 5 };
+    await bench.add('a', 'b');
+    await bench.other.queues();
+    isArmed = true;
+    const claiming = bench.claim({ limits, maxJobs: 1 }, bench.other);
+    await frozen.promise;
+    await bench.next('b');
+    await bench.next('a', { limits });
+    thawed.resolve();
+    await expect(claiming).rejects.toMatchObject({ code: 'unavailable' });
+  });
+
+  it('keeps each key in order among several engines and transactions, across a crash of the server', async () => {
+    const databases = [here.open(), here.open(), here.open()];
+    const all = databases.map((database) => sqlJobs({ database, onError: () => {} }));
+    onTestFinished(async () => void (await Promise.all(all.map((jobs) => jobs.close()))));
+    const queues = all.map((jobs) => jobs.queue<number>('ordered'));
+    const seen: number[][] = [[], [], []];
+    for (const queue of queues)
+      queue.work(({ key, input }) => void seen[Number(key)]!.push(input), { concurrency: 2, ttlMs: 2000 });
+    const inputs = Array.from({ length: 20 }, (_, input) => input);
+    const addAll = (part: number[]) =>
+      Promise.all(
+        queues.map(async (queue, key) => {
+          for (const input of part) {
+            const options = { key: `${key}`, id: `${key}-${input}` };
+            if (input % 2 === 0) await queue.add(input, options);
+            else
+              await until(() =>
+                databases[key]!.transaction((query) => queue.add(input, { ...options, query })).then(() => true),
+              );
+          }
+        }),
+      );
+    await addAll(inputs.slice(0, 10));
+    await here.server!.restart();
+    await addAll(inputs.slice(10));
+    await until(async () => (await queues[0]!.counts()).done === 60);
+    for (const list of seen) expect(list.filter((input, at) => input !== list[at - 1])).toEqual(inputs);
+  });
+});

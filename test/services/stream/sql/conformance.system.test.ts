@@ -4,9 +4,9 @@ import { streamEngineCases } from '../../../../src/entries/testing.js';
 import { isInstalled } from '../../../engines/installed.js';
 import { postgresUrl, startPgbouncer, startPostgres, type PostgresServer } from '../../../engines/postgres.js';
 import { runCases } from '../../../tools/testing/conformance/run-cases.js';
-import { onEachDatabase } from '../../transaction/databases.js';
+import { onEachServer } from '../../transaction/databases.js';
 
-onEachDatabase('the engine of streams', (here) => {
+onEachServer('the engine of streams', (here) => {
   const open = () => sqlStreams({ database: here.database }).engine;
   runCases(streamEngineCases({ place: () => ({ open }) }));
 });

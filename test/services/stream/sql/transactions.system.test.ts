@@ -1,195 +1,138 @@
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it } from 'vitest';
 import { deferred } from '../../../../src/base/waiting/index.js';
-import { sqlStreams } from '../../../../src/entries/stream/sql.js';
-import { onEachDatabase, serversHere } from '../../transaction/databases.js';
+import { onEachServer } from '../../transaction/databases.js';
 import { begin, dataOf, intercepted, newName, streamOn } from './bench.js';
 
 const versioned = { versioned: true };
 const REPEATABLE_READ = 'SET TRANSACTION ISOLATION LEVEL REPEATABLE READ';
 
-onEachDatabase(
-  'streams and open transactions',
-  (here) => {
-    /** A transaction that has its snapshot. MySQL has that isolation by default. */
-    async function withSnapshot() {
-      const transaction = await begin(here.database);
-      if (here.dialect === 'postgres') await transaction.query(REPEATABLE_READ);
-      await transaction.query('SELECT count(*) FROM quorate_stream_streams');
-      return transaction;
-    }
+onEachServer('streams and open transactions', (here) => {
+  /** A transaction that has its snapshot. MySQL has that isolation by default. */
+  async function withSnapshot() {
+    const transaction = await begin(here.database);
+    if (here.dialect === 'postgres') await transaction.query(REPEATABLE_READ);
+    await transaction.query('SELECT count(*) FROM quorate_stream_streams');
+    return transaction;
+  }
 
-    it.each([false, true])('skips nothing when commits come out of order (versioned: %s)', async (versioned) => {
-      const stream = await streamOn(here.database, newName(), { versioned });
-      const [first, second, undone] = [
-        await begin(here.database),
-        await begin(here.database),
-        await begin(here.database),
-      ];
-      // The first of them creates the stream, and that holds nobody up either.
-      for (const [data, { query }] of Object.entries({ first, second, undone }))
-        await stream.append({ key: data, data }, { query });
-      const reader = stream.read({ follow: true });
-      await stream.append({ key: 'direct', data: 'direct' });
-      expect((await reader.next()).value).toMatchObject({ data: 'direct', offset: 0 });
-      await Promise.all([second.commit(), undone.rollBack()]);
-      expect((await reader.next()).value).toMatchObject({ data: 'second', offset: 1 });
-      await first.commit();
-      expect((await reader.next()).value).toMatchObject({ data: 'first', offset: 2 });
-      await reader.return!();
-      expect(await dataOf(stream)).toEqual(['direct', 'second', 'first']);
-    });
+  it.each([false, true])('skips nothing when commits come out of order (versioned: %s)', async (versioned) => {
+    const stream = await streamOn(here.database, newName(), { versioned });
+    const [first, second, undone] = [
+      await begin(here.database),
+      await begin(here.database),
+      await begin(here.database),
+    ];
+    // The first of them creates the stream, and that holds nobody up either.
+    for (const [data, { query }] of Object.entries({ first, second, undone }))
+      await stream.append({ key: data, data }, { query });
+    const reader = stream.read({ follow: true });
+    await stream.append({ key: 'direct', data: 'direct' });
+    expect((await reader.next()).value).toMatchObject({ data: 'direct', offset: 0 });
+    await Promise.all([second.commit(), undone.rollBack()]);
+    expect((await reader.next()).value).toMatchObject({ data: 'second', offset: 1 });
+    await first.commit();
+    expect((await reader.next()).value).toMatchObject({ data: 'first', offset: 2 });
+    await reader.return!();
+    expect(await dataOf(stream)).toEqual(['direct', 'second', 'first']);
+  });
 
-    it('keeps one record of an id that overlapping transactions append', async () => {
-      const stream = await streamOn(here.database);
-      const both = [await begin(here.database), await begin(here.database)];
-      for (const { query } of both)
-        await stream.append(
-          [
-            { id: 'a', data: 'a' },
-            { id: 'b', data: 'b' },
-          ],
-          { query },
-        );
-      await stream.append({ id: 'b', data: 'b' });
-      for (const { commit } of both) await commit();
-      expect(await dataOf(stream)).toEqual(['b', 'a']);
-    });
-
-    it('refuses only the append whose key stays with an open transaction, unless it is a repeat', async () => {
-      const stream = await streamOn(here.database, newName(), versioned);
-      await stream.append({ id: 'old', key: 'held', data: 'old' });
-      const { query, commit } = await begin(here.database);
+  it('keeps one record of an id that overlapping transactions append', async () => {
+    const stream = await streamOn(here.database);
+    const both = [await begin(here.database), await begin(here.database)];
+    for (const { query } of both)
       await stream.append(
         [
-          { key: 'held', data: 'inside' },
-          { key: 'new', data: 'new' },
+          { id: 'a', data: 'a' },
+          { id: 'b', data: 'b' },
         ],
         { query },
       );
-      const drafts = [{ key: 'held' }, { key: 'free' }, { key: 'new' }, { key: 'held', id: 'old' }];
-      const results = await Promise.allSettled(drafts.map((draft) => stream.append({ ...draft, data: draft.key })));
-      const refused = { reason: { code: 'conflict', outcome: 'failed' } };
-      expect(results).toMatchObject([refused, { value: { version: 1 } }, refused, { value: { added: 0, version: 1 } }]);
-      await commit();
-      expect(await stream.append({ key: 'held', data: 'after' })).toMatchObject({ version: 3 });
-      expect(await dataOf(stream)).toEqual(['old', 'free', 'inside', 'new', 'after']);
-    });
+    await stream.append({ id: 'b', data: 'b' });
+    for (const { commit } of both) await commit();
+    expect(await dataOf(stream)).toEqual(['b', 'a']);
+  });
 
-    it('gives one version to one of many transactions and direct appends, and keeps their order', async () => {
-      const name = newName();
-      const write = async (isDirect: boolean): Promise<void> => {
-        const stream = await streamOn(here.database, name, versioned);
-        for (let expected = 0; expected < 12; expected++) {
-          const draft = { key: 'k', data: `${expected}` };
-          const append = isDirect
-            ? stream.append(draft, { expected })
-            : here.database.transaction((query) => stream.append(draft, { expected, query }));
-          await append.catch((error: Error) => {
-            expect(error).toMatchObject({ code: 'conflict' });
-            if (error.message.includes('open transaction')) expected--;
-          });
-        }
-      };
-      await Promise.all([true, true, false, false].map(write));
-      expect(await dataOf(await streamOn(here.database, name))).toEqual(Array.from({ length: 12 }, (_, at) => `${at}`));
-    });
-
-    it('never decides by an old snapshot', async () => {
-      const stream = await streamOn(here.database, newName(), versioned);
-      await stream.status();
-      const { query, commit, rollBack } = await withSnapshot();
-      await stream.append({ id: 'a', key: 'k', data: 'a' });
-      const repeat = stream.append({ id: 'a', key: 'k', data: 'a' }, { query });
-      if (here.dialect === 'postgres') await expect(repeat.finally(rollBack)).rejects.toMatchObject({ code: '40001' });
-      else {
-        expect(await repeat).toMatchObject({ added: 0, version: 1 });
-        await expect(stream.append({ key: 'k', data: 'b' }, { query, expected: 0 })).rejects.toMatchObject({
-          code: 'conflict',
-        });
-        await commit();
-      }
-      expect(await dataOf(stream)).toEqual(['a']);
-    });
-
-    it('does not take a stream for deleted that is newer than the snapshot', async () => {
-      const stream = await streamOn(here.database);
-      const { query, commit, rollBack } = await withSnapshot();
-      await stream.append({ data: 'a' });
-      const append = stream.append({ data: 'b' }, { query });
-      if (here.dialect === 'postgres') return expect(append.finally(rollBack)).rejects.toMatchObject({ code: '40001' });
-      await append.finally(commit);
-      expect(await dataOf(stream)).toEqual(['a', 'b']);
-    });
-
-    it('goes on when a process freezes with the lock of a partition', async () => {
-      const [name, frozen, thawed] = [newName(), deferred(), deferred()];
-      let isArmed = false;
-      const freezing = intercepted(here.open(), async (text, send) => {
-        if (isArmed && text === 'COMMIT') await ((isArmed = false), frozen.resolve(), thawed.promise);
-        return send();
-      });
-      const [stream, other] = [await streamOn(freezing, name, versioned), await streamOn(here.database, name)];
-      await stream.status();
-      isArmed = true;
-      const late = stream.append({ key: 'k', data: 'late' });
-      await frozen.promise;
-      await other.append({ key: 'k', data: 'other' });
-      thawed.resolve();
-      expect(await late).toMatchObject({ version: 2 });
-      expect(await dataOf(other)).toEqual(['other', 'late']);
-    });
-  },
-  serversHere,
-);
-
-onEachDatabase('appends in a transaction', (here) => {
-  it('leave it usable after a conflict and a repeated id, and show it its own records', async () => {
+  it('refuses only the append whose key stays with an open transaction, unless it is a repeat', async () => {
     const stream = await streamOn(here.database, newName(), versioned);
+    await stream.append({ id: 'old', key: 'held', data: 'old' });
+    const { query, commit } = await begin(here.database);
+    await stream.append(
+      [
+        { key: 'held', data: 'inside' },
+        { key: 'new', data: 'new' },
+      ],
+      { query },
+    );
+    const drafts = [{ key: 'held' }, { key: 'free' }, { key: 'new' }, { key: 'held', id: 'old' }];
+    const results = await Promise.allSettled(drafts.map((draft) => stream.append({ ...draft, data: draft.key })));
+    const refused = { reason: { code: 'conflict', outcome: 'failed' } };
+    expect(results).toMatchObject([refused, { value: { version: 1 } }, refused, { value: { added: 0, version: 1 } }]);
+    await commit();
+    expect(await stream.append({ key: 'held', data: 'after' })).toMatchObject({ version: 3 });
+    expect(await dataOf(stream)).toEqual(['old', 'free', 'inside', 'new', 'after']);
+  });
+
+  it('gives one version to one of many transactions and direct appends, and keeps their order', async () => {
+    const name = newName();
+    const write = async (isDirect: boolean): Promise<void> => {
+      const stream = await streamOn(here.database, name, versioned);
+      for (let expected = 0; expected < 12; expected++) {
+        const draft = { key: 'k', data: `${expected}` };
+        const append = isDirect
+          ? stream.append(draft, { expected })
+          : here.database.transaction((query) => stream.append(draft, { expected, query }));
+        await append.catch((error: Error) => {
+          expect(error).toMatchObject({ code: 'conflict' });
+          if (error.message.includes('open transaction')) expected--;
+        });
+      }
+    };
+    await Promise.all([true, true, false, false].map(write));
+    expect(await dataOf(await streamOn(here.database, name))).toEqual(Array.from({ length: 12 }, (_, at) => `${at}`));
+  });
+
+  it('never decides by an old snapshot', async () => {
+    const stream = await streamOn(here.database, newName(), versioned);
+    await stream.status();
+    const { query, commit, rollBack } = await withSnapshot();
     await stream.append({ id: 'a', key: 'k', data: 'a' });
-    const engine = sqlStreams({ database: here.database }).engine;
-    onTestFinished(() => engine.close());
-    const info = (await engine.list()).find(({ name }) => name === stream.name)!;
-    await here.database.transaction(async (query) => {
-      await expect(stream.append({ key: 'k', data: 'x' }, { query, expected: 0 })).rejects.toMatchObject({
+    const repeat = stream.append({ id: 'a', key: 'k', data: 'a' }, { query });
+    if (here.dialect === 'postgres') await expect(repeat.finally(rollBack)).rejects.toMatchObject({ code: '40001' });
+    else {
+      expect(await repeat).toMatchObject({ added: 0, version: 1 });
+      await expect(stream.append({ key: 'k', data: 'b' }, { query, expected: 0 })).rejects.toMatchObject({
         code: 'conflict',
       });
-      expect(await stream.append({ id: 'a', key: 'k', data: 'x' }, { query })).toMatchObject({ added: 0 });
-      for (const key of ['k', 'K', 'k ']) await stream.append({ key, data: key }, { query });
-      const own = await engine.readKey(info, { partition: 0, key: 'k', afterVersion: 0 }, { query });
-      expect(own).toMatchObject({ records: [{ data: '"a"' }, { data: '"k"' }], version: 2 });
-    });
-    expect(await dataOf(stream)).toEqual(['a', 'k', 'K', 'k ']);
+      await commit();
+    }
+    expect(await dataOf(stream)).toEqual(['a']);
   });
 
-  it('are erased and deleted also before anybody has read them', async () => {
-    const stream = await streamOn(here.database, newName(), versioned);
-    const append = (key: string) =>
-      here.database.transaction((query) => stream.append({ key, data: 'secret' }, { query }));
-    const left = () =>
-      here.database.connection((query) =>
-        query(
-          ['records', 'pending']
-            .map((table) => `SELECT 1 FROM quorate_stream_${table} WHERE data = '"secret"'`)
-            .join(' UNION ALL '),
-        ),
-      );
-    await append('a');
-    await stream.erase('a');
-    expect(await left()).toHaveLength(0);
-    await append('b');
-    await stream.status();
-    await append('c');
-    expect(await left()).toHaveLength(2);
-    await stream.delete();
-    expect(await left()).toHaveLength(0);
-  });
-
-  it('gives no emptied rows to a reader that a trim overtakes', async () => {
+  it('does not take a stream for deleted that is newer than the snapshot', async () => {
     const stream = await streamOn(here.database);
+    const { query, commit, rollBack } = await withSnapshot();
     await stream.append({ data: 'a' });
-    const overtaken = intercepted(here.open(), (text, send) =>
-      text.includes('AND place <= ') ? stream.trim('end').then(send) : send(),
-    );
-    await expect(dataOf(await streamOn(overtaken, stream.name))).rejects.toMatchObject({ code: 'trimmed' });
+    const append = stream.append({ data: 'b' }, { query });
+    if (here.dialect === 'postgres') return expect(append.finally(rollBack)).rejects.toMatchObject({ code: '40001' });
+    await append.finally(commit);
+    expect(await dataOf(stream)).toEqual(['a', 'b']);
+  });
+
+  it('goes on when a process freezes with the lock of a partition', async () => {
+    const [name, frozen, thawed] = [newName(), deferred(), deferred()];
+    let isArmed = false;
+    const freezing = intercepted(here.open(), async (text, send) => {
+      if (isArmed && text === 'COMMIT') await ((isArmed = false), frozen.resolve(), thawed.promise);
+      return send();
+    });
+    const [stream, other] = [await streamOn(freezing, name, versioned), await streamOn(here.database, name)];
+    await stream.status();
+    isArmed = true;
+    const late = stream.append({ key: 'k', data: 'late' });
+    await frozen.promise;
+    await other.append({ key: 'k', data: 'other' });
+    thawed.resolve();
+    expect(await late).toMatchObject({ version: 2 });
+    expect(await dataOf(other)).toEqual(['other', 'late']);
   });
 });

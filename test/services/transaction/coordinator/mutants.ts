@@ -4,7 +4,7 @@ const [saga, coordinator, crashes] = ['saga', 'coordinator', 'crashes'].map(
   (name) => `test/services/transaction/coordinator/${name}.test.ts`,
 ) as [string, string, string];
 
-const sharedWrites = 'test/services/transaction/store/shared-writes.test.ts';
+const sharedWrites = 'test/services/transaction/store/on-sqlite.test.ts';
 
 /** Bugs that coordinators of sagas and TCC have had. */
 export const coordinatorMutants: readonly Mutant[] = [
@@ -157,7 +157,7 @@ export const coordinatorMutants: readonly Mutant[] = [
   },
   {
     name: 'writes whose shared commit had no answer are repeated, and then count as refused',
-    suite: 'test/services/transaction/store/shared-writes.test.ts',
+    suite: 'test/services/transaction/store/on-sqlite.test.ts',
     file: 'services/transaction/store/shared-writes.ts',
     find: 'if (isQuorateError(error)) for',
     replace: "if (isQuorateError(error) && error.outcome === 'failed') for",

@@ -1,7 +1,7 @@
 import type { Mutant } from '../../../mutants.js';
 
 const folder = 'services/transaction/messages';
-const outbox = 'test/services/transaction/messages/outbox.test.ts';
+const outbox = 'test/services/transaction/messages/on-sqlite.test.ts';
 
 /** Bugs that outboxes, half messages and notifications of others have had. */
 export const messagesMutants: readonly Mutant[] = [
@@ -65,42 +65,42 @@ export const messagesMutants: readonly Mutant[] = [
   },
   {
     name: 'a half message is removed when COMMIT works and reports an error',
-    suite: 'test/services/transaction/messages/half-messages.test.ts',
+    suite: 'test/services/transaction/messages/on-sqlite.test.ts',
     file: `${folder}/half-messages.ts`,
     find: '(hasFailed ? this.#table.unshare(id) : this.#settle(half))',
     replace: 'this.discard(id)',
   },
   {
     name: 'a call that fails removes the half message of another call',
-    suite: 'test/services/transaction/messages/half-messages.test.ts',
+    suite: 'test/services/transaction/messages/on-sqlite.test.ts',
     file: `${folder}/half-messages.ts`,
     find: 'this.#table.unshare(id)',
     replace: 'this.discard(id)',
   },
   {
     name: 'half messages are released in the order in which they were stored',
-    suite: 'test/services/transaction/messages/half-messages.test.ts',
+    suite: 'test/services/transaction/messages/on-sqlite.test.ts',
     file: `${folder}/commit-order.ts`,
     find: 'a.stamp! - b.stamp!',
     replace: '0',
   },
   {
     name: 'a transaction begins after its half message was given up',
-    suite: 'test/services/transaction/messages/half-messages.test.ts',
+    suite: 'test/services/transaction/messages/on-sqlite.test.ts',
     file: `${folder}/half-messages.ts`,
     find: "if (answer.verdict === 'late') {",
     replace: "if (answer.verdict === 'empty') {",
   },
   {
     name: 'a notice whose last attempt failed is given up without a word',
-    suite: 'test/services/transaction/messages/notifications.test.ts',
+    suite: 'test/services/transaction/messages/on-sqlite.test.ts',
     file: `${folder}/notifications.ts`,
     find: 'if (pauseMs === null) tell(() => onAlarm(failed));',
     replace: 'void failed;',
   },
   {
     name: 'a repeated transaction discards the message that was never submitted',
-    suite: 'test/services/transaction/messages/half-messages.test.ts',
+    suite: 'test/services/transaction/messages/on-sqlite.test.ts',
     file: 'services/transaction/messages/half-messages.ts',
     find: "answer.verdict === 'repeated' && isNew",
     replace: "answer.verdict === 'repeated'",
@@ -121,21 +121,21 @@ export const messagesMutants: readonly Mutant[] = [
   },
   {
     name: 'notices that were given up are never deleted',
-    suite: 'test/services/transaction/messages/notifications.test.ts',
+    suite: 'test/services/transaction/messages/on-sqlite.test.ts',
     file: 'services/transaction/messages/message-table.ts',
     find: '`(due = 0 OR due = ${NEVER})`',
     replace: "'(due = 0)'",
   },
   {
     name: 'a notice that is retried has no attempts left',
-    suite: 'test/services/transaction/messages/notifications.test.ts',
+    suite: 'test/services/transaction/messages/on-sqlite.test.ts',
     file: 'services/transaction/messages/message-table.ts',
     find: 'SET due = 1, attempts = 0',
     replace: 'SET due = 1',
   },
   {
     name: 'an operation without a result repeats that of the one before',
-    suite: 'test/services/transaction/messages/inbox.test.ts',
+    suite: 'test/services/transaction/messages/on-sqlite.test.ts',
     file: 'services/transaction/fence.ts',
     find: 'if (text !== likely) await',
     replace: 'if (text !== null && text !== likely) await',

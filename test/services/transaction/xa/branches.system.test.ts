@@ -1,256 +1,252 @@
 import pg from 'pg';
 import { beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { postgresDatabase, XaBranches, type Branch, type Query } from '../../../../src/entries/transaction.js';
-import { onEachDatabase, serversHere } from '../databases.js';
+import { ALL_SERVERS, onDatabases } from '../databases.js';
 import { TestCoordinator } from '../test-coordinator.js';
 
-onEachDatabase(
-  'a branch by XA',
-  (here) => {
-    const coordinator = new TestCoordinator();
-    let xa: XaBranches;
-    let credit: Required<Branch<unknown>>;
+onDatabases(ALL_SERVERS, 'a branch by XA', (here) => {
+  const coordinator = new TestCoordinator();
+  let xa: XaBranches;
+  let credit: Required<Branch<unknown>>;
 
-    const balance = async (): Promise<number> => {
-      const [row] = await here.database.connection((query) => query('SELECT balance FROM accounts WHERE id = 1'));
-      return Number(row!['balance']);
-    };
-    const add = (query: Query) => query('UPDATE accounts SET balance = balance + 10 WHERE id = 1');
-    const withFormat1 = () => new XaBranches(here.database, { coordinator: coordinator.id, formatId: 1 });
-    const start = async () => coordinator.context(await coordinator.begin(), 'credit');
+  const balance = async (): Promise<number> => {
+    const [row] = await here.database.connection((query) => query('SELECT balance FROM accounts WHERE id = 1'));
+    return Number(row!['balance']);
+  };
+  const add = (query: Query) => query('UPDATE accounts SET balance = balance + 10 WHERE id = 1');
+  const withFormat1 = () => new XaBranches(here.database, { coordinator: coordinator.id, formatId: 1 });
+  const start = async () => coordinator.context(await coordinator.begin(), 'credit');
 
-    beforeAll(async () => {
-      xa = new XaBranches(here.database, { coordinator: coordinator.id });
-      await xa.createTable();
-      await here.database.connection((query) => query('CREATE TABLE accounts (id int PRIMARY KEY, balance int)'));
-      credit = xa.branch(add);
+  beforeAll(async () => {
+    xa = new XaBranches(here.database, { coordinator: coordinator.id });
+    await xa.createTable();
+    await here.database.connection((query) => query('CREATE TABLE accounts (id int PRIMARY KEY, balance int)'));
+    credit = xa.branch(add);
+  });
+  beforeEach(async () => {
+    await here.database.transaction(async (query) => {
+      await query('DELETE FROM accounts');
+      await query('INSERT INTO accounts VALUES (1, 100)');
     });
-    beforeEach(async () => {
-      await here.database.transaction(async (query) => {
-        await query('DELETE FROM accounts');
-        await query('INSERT INTO accounts VALUES (1, 100)');
-      });
+  });
+
+  it('takes effect when it is confirmed', async () => {
+    const context = await start();
+    const branch = xa.branch(async (query) => {
+      await add(query);
+      return 'receipt';
+    });
+    expect(await branch.run(context)).toBe('receipt');
+    expect(await balance()).toBe(100);
+    await branch.confirm(context);
+    expect(await balance()).toBe(110);
+  });
+
+  it('leaves nothing when it is cancelled', async () => {
+    const context = await start();
+    await credit.run(context);
+    await credit.cancel(context);
+    expect(await balance()).toBe(100);
+    expect(await xa.prepared()).toEqual([]);
+  });
+
+  it('is confirmed and cancelled once, however often it is called', async () => {
+    const [done, undone] = [await start(), await start()];
+    await credit.run(done);
+    await Promise.all([credit.confirm(done), credit.confirm(done), credit.confirm(done)]);
+    await credit.run(undone);
+    await Promise.all([credit.cancel(undone), credit.cancel(undone), credit.cancel(undone)]);
+    await credit.confirm(done);
+    await credit.cancel(undone);
+    expect(await balance()).toBe(110);
+  });
+
+  it('does its work no second time', async () => {
+    const context = await start();
+    await credit.run(context);
+    await expect(credit.run(context)).rejects.toMatchObject({ code: 'branch-prepared' });
+    await credit.confirm(context);
+    await expect(credit.run(context)).rejects.toMatchObject({ code: 'branch-ended' });
+    expect(await balance()).toBe(110);
+  });
+
+  it('is prepared no more when its work fails', async () => {
+    const context = await start();
+    const failure = new Error('no such account');
+    const failing = xa.branch(async (query) => {
+      await add(query);
+      throw failure;
+    });
+    await expect(failing.run(context)).rejects.toBe(failure);
+    expect(await xa.prepared()).toEqual([]);
+    await credit.run(context); // the id is free
+    await credit.cancel(context);
+  });
+
+  it('survives two crashes of the server', async () => {
+    // Its log has branches of the other format.
+    if (here.name === 'mysql') await here.database.connection((query) => query('FLUSH BINARY LOGS'));
+    const [done, undone] = [await start(), await start()];
+    await withFormat1().branch(add).run(done);
+    const insert = withFormat1().branch((query) => query('INSERT INTO accounts VALUES (2, 5)'));
+    await insert.run(undone);
+    await here.server!.restart();
+    await credit.cancel(await start()); // a write just before the crash
+    await here.server!.restart();
+    expect(await xa.prepared()).toHaveLength(2);
+    await credit.confirm(done);
+    await insert.cancel(undone);
+    expect(await balance()).toBe(110);
+    expect(await xa.prepared()).toEqual([]);
+  });
+
+  it('is listed and confirmed after formatId was set', async () => {
+    const context = await start();
+    await new XaBranches(here.database, { coordinator: coordinator.id, maxKept: 0 }).branch(add).run(context);
+    expect(await withFormat1().prepared()).toMatchObject([{ transaction: context.transaction }]);
+    await withFormat1().branch(add).confirm(context);
+    expect(await balance()).toBe(110);
+  });
+
+  it('takes a branch that is gone for cancelled, and asks the fence whether it was committed', async () => {
+    const never = await start();
+    await credit.cancel(never);
+    await expect(credit.confirm(never)).rejects.toMatchObject({ code: 'branch-lost' });
+    const done = await start();
+    await credit.run(done);
+    await credit.confirm(done);
+    await expect(credit.cancel(done)).rejects.toMatchObject({ code: 'branch-committed' });
+    await credit.confirm(done);
+    expect(await balance()).toBe(110);
+  });
+
+  it('is ended by hand with a record, and the coordinator that decided otherwise hears of it', async () => {
+    const context = await start();
+    await credit.run(context);
+    const other = new XaBranches(here.database, { coordinator: 'an-operator-of-the-bank' });
+    const [found] = await other.prepared();
+    await other.settle(found!, 'abort', 'ann: the coordinator is lost');
+    expect([await balance(), await xa.prepared()]).toEqual([100, []]);
+    const { transaction, branch } = context;
+    const record = { transaction, branch, decision: 'abort', reason: 'ann: the coordinator is lost' };
+    expect(await xa.settled()).toMatchObject([record]);
+    await expect(credit.confirm(context)).rejects.toMatchObject({ code: 'branch-lost' });
+    await expect(other.settle(found!, 'abort', 'again')).rejects.toMatchObject({ code: 'not-prepared' });
+    await expect(other.settle(found!, 'abort', '')).rejects.toMatchObject({ code: 'invalid-option' });
+  });
+
+  it('does no work after it was cancelled', async () => {
+    const context = await start();
+    await credit.cancel(context);
+    await expect(credit.run(context)).rejects.toMatchObject({ code: 'branch-ended' });
+  });
+
+  it('waits with an early cancel for work that still runs', async () => {
+    const context = await start();
+    let cancelling: unknown;
+    const slow = xa.branch(async (query) => {
+      await add(query);
+      cancelling = credit.cancel(context);
+      const first = await Promise.race([cancelling, query('SELECT 1')]);
+      expect(first).toHaveLength(1);
+    });
+    await slow.run(context);
+    await cancelling;
+    expect(await xa.prepared()).toEqual([]);
+    expect(await balance()).toBe(100);
+  });
+
+  it('fails when an error was swallowed that ended the transaction', async () => {
+    const context = await start();
+    const careless = xa.branch(async (query) => {
+      await add(query);
+      await query('SELECT nonsense').catch(() => {});
+    });
+    if (here.dialect === 'postgres') await expect(careless.run(context)).rejects.toThrow(/nonsense/);
+    else await careless.run(context); // the transaction of MariaDB lives on
+    await credit.cancel(context);
+    expect(await balance()).toBe(100);
+  });
+
+  it('fails when the work ended the transaction itself', async () => {
+    const context = await start();
+    const wrong = xa.branch((query) => query('ROLLBACK'));
+    await expect(wrong.run(context)).rejects.toThrow(
+      here.dialect === 'postgres' ? /leave out BEGIN, COMMIT and ROLLBACK/ : /XA/,
+    );
+    await credit.cancel(context);
+    expect(await xa.prepared()).toEqual([]);
+  });
+
+  it.runIf(here.dialect === 'postgres')('fails when its transaction was rolled back through the driver', async () => {
+    let client: pg.PoolClient;
+    const pool = new pg.Pool({ connectionString: here.address }).on('acquire', (taken) => (client = taken));
+    onTestFinished(() => pool.end());
+    const own = new XaBranches(postgresDatabase(pool), { coordinator: coordinator.id });
+    const wrong = own.branch(async () => void (await client.query('ROLLBACK')));
+    await expect(wrong.run(await start())).rejects.toMatchObject({ code: 'transaction-over' });
+  });
+
+  it('takes names with any characters, and says when they are too long', async () => {
+    const context = { ...(await start()), branch: "d'é:%" };
+    await credit.run(context);
+    expect(await xa.prepared()).toMatchObject([{ transaction: context.transaction, branch: context.branch }]);
+    await credit.cancel(context);
+    const long = { ...(await start()), branch: 'x'.repeat(128) };
+    await expect(credit.run(long)).rejects.toThrow(/it must be at most \d+ bytes/);
+    await credit.cancel(long);
+  });
+
+  describe('recovery', () => {
+    const recover = (options = {}) =>
+      xa.recover({ store: coordinator.store, olderThanMs: 0, orphanAfterMs: 0, ...options });
+
+    it('ends branches as the coordinator decided', async () => {
+      const branches = { credit, insert: xa.branch((query) => query('INSERT INTO accounts VALUES (2, 5)')) };
+      await coordinator.run(branches, 'between two branches');
+      expect(await recover()).toMatchObject([{ branch: 'credit', state: 'committed' }]);
+      const failing = xa.branch(() => Promise.reject(new Error('no room')));
+      await coordinator.run({ credit, failing }, 'after the decision');
+      expect(await recover()).toMatchObject([{ state: 'rolled-back' }]);
+      expect([await balance(), await recover()]).toEqual([110, []]);
     });
 
-    it('takes effect when it is confirmed', async () => {
-      const context = await start();
-      const branch = xa.branch(async (query) => {
-        await add(query);
-        return 'receipt';
-      });
-      expect(await branch.run(context)).toBe('receipt');
-      expect(await balance()).toBe(100);
-      await branch.confirm(context);
+    it('leaves branches alone that are young or undecided', async () => {
+      const [unknown, undecided] = [coordinator.context('unknown', 'credit'), await start()];
+      await credit.run(unknown);
+      expect(await recover({ olderThanMs: 60_000 })).toEqual([]);
+      await credit.confirm(unknown);
+      await credit.run(undecided);
+      expect(await recover()).toMatchObject([{ state: 'open' }]);
+      await credit.confirm(undecided);
+      expect(await balance()).toBe(120);
+    });
+
+    it('reports branches of other coordinators, and what they lock', async () => {
+      const other = new TestCoordinator();
+      const theirs = new XaBranches(here.open(), { coordinator: other.id });
+      await other.run({ credit: theirs.branch(add) }, 'after the decision');
+      const [orphan, ...more] = await recover();
+      const tables = here.dialect === 'postgres' ? ['accounts', 'quorate_fence'] : null;
+      expect([orphan, more]).toMatchObject([{ coordinator: other.id, state: 'orphan', tables }, []]);
+      expect(orphan!.ageMs).toBeLessThan(10_000);
+      expect(await recover({ orphanAfterMs: 600_000 })).toEqual([]);
+      await theirs.recover({ store: other.store, olderThanMs: 0 });
       expect(await balance()).toBe(110);
     });
+  });
 
-    it('leaves nothing when it is cancelled', async () => {
-      const context = await start();
-      await credit.run(context);
-      await credit.cancel(context);
-      expect(await balance()).toBe(100);
-      expect(await xa.prepared()).toEqual([]);
+  it('says how to allow prepared transactions', async () => {
+    if (here.dialect !== 'postgres') return; // MariaDB always allows them
+    await here.database.connection((query) => query('ALTER SYSTEM SET max_prepared_transactions = 0'));
+    await here.database.connection((query) => query('CHECKPOINT')); // or it would not start: its log still has some
+    await here.server!.restart();
+    const context = await start();
+    await expect(credit.run(context)).rejects.toMatchObject({
+      code: 'prepare-disabled',
+      message: expect.stringContaining('set max_prepared_transactions') as string,
     });
-
-    it('is confirmed and cancelled once, however often it is called', async () => {
-      const [done, undone] = [await start(), await start()];
-      await credit.run(done);
-      await Promise.all([credit.confirm(done), credit.confirm(done), credit.confirm(done)]);
-      await credit.run(undone);
-      await Promise.all([credit.cancel(undone), credit.cancel(undone), credit.cancel(undone)]);
-      await credit.confirm(done);
-      await credit.cancel(undone);
-      expect(await balance()).toBe(110);
-    });
-
-    it('does its work no second time', async () => {
-      const context = await start();
-      await credit.run(context);
-      await expect(credit.run(context)).rejects.toMatchObject({ code: 'branch-prepared' });
-      await credit.confirm(context);
-      await expect(credit.run(context)).rejects.toMatchObject({ code: 'branch-ended' });
-      expect(await balance()).toBe(110);
-    });
-
-    it('is prepared no more when its work fails', async () => {
-      const context = await start();
-      const failure = new Error('no such account');
-      const failing = xa.branch(async (query) => {
-        await add(query);
-        throw failure;
-      });
-      await expect(failing.run(context)).rejects.toBe(failure);
-      expect(await xa.prepared()).toEqual([]);
-      await credit.run(context); // the id is free
-      await credit.cancel(context);
-    });
-
-    it('survives two crashes of the server', async () => {
-      // Its log has branches of the other format.
-      if (here.name === 'mysql') await here.database.connection((query) => query('FLUSH BINARY LOGS'));
-      const [done, undone] = [await start(), await start()];
-      await withFormat1().branch(add).run(done);
-      const insert = withFormat1().branch((query) => query('INSERT INTO accounts VALUES (2, 5)'));
-      await insert.run(undone);
-      await here.server!.restart();
-      await credit.cancel(await start()); // a write just before the crash
-      await here.server!.restart();
-      expect(await xa.prepared()).toHaveLength(2);
-      await credit.confirm(done);
-      await insert.cancel(undone);
-      expect(await balance()).toBe(110);
-      expect(await xa.prepared()).toEqual([]);
-    });
-
-    it('is listed and confirmed after formatId was set', async () => {
-      const context = await start();
-      await new XaBranches(here.database, { coordinator: coordinator.id, maxKept: 0 }).branch(add).run(context);
-      expect(await withFormat1().prepared()).toMatchObject([{ transaction: context.transaction }]);
-      await withFormat1().branch(add).confirm(context);
-      expect(await balance()).toBe(110);
-    });
-
-    it('takes a branch that is gone for cancelled, and asks the fence whether it was committed', async () => {
-      const never = await start();
-      await credit.cancel(never);
-      await expect(credit.confirm(never)).rejects.toMatchObject({ code: 'branch-lost' });
-      const done = await start();
-      await credit.run(done);
-      await credit.confirm(done);
-      await expect(credit.cancel(done)).rejects.toMatchObject({ code: 'branch-committed' });
-      await credit.confirm(done);
-      expect(await balance()).toBe(110);
-    });
-
-    it('is ended by hand with a record, and the coordinator that decided otherwise hears of it', async () => {
-      const context = await start();
-      await credit.run(context);
-      const other = new XaBranches(here.database, { coordinator: 'an-operator-of-the-bank' });
-      const [found] = await other.prepared();
-      await other.settle(found!, 'abort', 'ann: the coordinator is lost');
-      expect([await balance(), await xa.prepared()]).toEqual([100, []]);
-      const { transaction, branch } = context;
-      const record = { transaction, branch, decision: 'abort', reason: 'ann: the coordinator is lost' };
-      expect(await xa.settled()).toMatchObject([record]);
-      await expect(credit.confirm(context)).rejects.toMatchObject({ code: 'branch-lost' });
-      await expect(other.settle(found!, 'abort', 'again')).rejects.toMatchObject({ code: 'not-prepared' });
-      await expect(other.settle(found!, 'abort', '')).rejects.toMatchObject({ code: 'invalid-option' });
-    });
-
-    it('does no work after it was cancelled', async () => {
-      const context = await start();
-      await credit.cancel(context);
-      await expect(credit.run(context)).rejects.toMatchObject({ code: 'branch-ended' });
-    });
-
-    it('waits with an early cancel for work that still runs', async () => {
-      const context = await start();
-      let cancelling: unknown;
-      const slow = xa.branch(async (query) => {
-        await add(query);
-        cancelling = credit.cancel(context);
-        const first = await Promise.race([cancelling, query('SELECT 1')]);
-        expect(first).toHaveLength(1);
-      });
-      await slow.run(context);
-      await cancelling;
-      expect(await xa.prepared()).toEqual([]);
-      expect(await balance()).toBe(100);
-    });
-
-    it('fails when an error was swallowed that ended the transaction', async () => {
-      const context = await start();
-      const careless = xa.branch(async (query) => {
-        await add(query);
-        await query('SELECT nonsense').catch(() => {});
-      });
-      if (here.dialect === 'postgres') await expect(careless.run(context)).rejects.toThrow(/nonsense/);
-      else await careless.run(context); // the transaction of MariaDB lives on
-      await credit.cancel(context);
-      expect(await balance()).toBe(100);
-    });
-
-    it('fails when the work ended the transaction itself', async () => {
-      const context = await start();
-      const wrong = xa.branch((query) => query('ROLLBACK'));
-      await expect(wrong.run(context)).rejects.toThrow(
-        here.dialect === 'postgres' ? /leave out BEGIN, COMMIT and ROLLBACK/ : /XA/,
-      );
-      await credit.cancel(context);
-      expect(await xa.prepared()).toEqual([]);
-    });
-
-    it.runIf(here.dialect === 'postgres')('fails when its transaction was rolled back through the driver', async () => {
-      let client: pg.PoolClient;
-      const pool = new pg.Pool({ connectionString: here.address }).on('acquire', (taken) => (client = taken));
-      onTestFinished(() => pool.end());
-      const own = new XaBranches(postgresDatabase(pool), { coordinator: coordinator.id });
-      const wrong = own.branch(async () => void (await client.query('ROLLBACK')));
-      await expect(wrong.run(await start())).rejects.toMatchObject({ code: 'transaction-over' });
-    });
-
-    it('takes names with any characters, and says when they are too long', async () => {
-      const context = { ...(await start()), branch: "d'é:%" };
-      await credit.run(context);
-      expect(await xa.prepared()).toMatchObject([{ transaction: context.transaction, branch: context.branch }]);
-      await credit.cancel(context);
-      const long = { ...(await start()), branch: 'x'.repeat(128) };
-      await expect(credit.run(long)).rejects.toThrow(/it must be at most \d+ bytes/);
-      await credit.cancel(long);
-    });
-
-    describe('recovery', () => {
-      const recover = (options = {}) =>
-        xa.recover({ store: coordinator.store, olderThanMs: 0, orphanAfterMs: 0, ...options });
-
-      it('ends branches as the coordinator decided', async () => {
-        const branches = { credit, insert: xa.branch((query) => query('INSERT INTO accounts VALUES (2, 5)')) };
-        await coordinator.run(branches, 'between two branches');
-        expect(await recover()).toMatchObject([{ branch: 'credit', state: 'committed' }]);
-        const failing = xa.branch(() => Promise.reject(new Error('no room')));
-        await coordinator.run({ credit, failing }, 'after the decision');
-        expect(await recover()).toMatchObject([{ state: 'rolled-back' }]);
-        expect([await balance(), await recover()]).toEqual([110, []]);
-      });
-
-      it('leaves branches alone that are young or undecided', async () => {
-        const [unknown, undecided] = [coordinator.context('unknown', 'credit'), await start()];
-        await credit.run(unknown);
-        expect(await recover({ olderThanMs: 60_000 })).toEqual([]);
-        await credit.confirm(unknown);
-        await credit.run(undecided);
-        expect(await recover()).toMatchObject([{ state: 'open' }]);
-        await credit.confirm(undecided);
-        expect(await balance()).toBe(120);
-      });
-
-      it('reports branches of other coordinators, and what they lock', async () => {
-        const other = new TestCoordinator();
-        const theirs = new XaBranches(here.open(), { coordinator: other.id });
-        await other.run({ credit: theirs.branch(add) }, 'after the decision');
-        const [orphan, ...more] = await recover();
-        const tables = here.dialect === 'postgres' ? ['accounts', 'quorate_fence'] : null;
-        expect([orphan, more]).toMatchObject([{ coordinator: other.id, state: 'orphan', tables }, []]);
-        expect(orphan!.ageMs).toBeLessThan(10_000);
-        expect(await recover({ orphanAfterMs: 600_000 })).toEqual([]);
-        await theirs.recover({ store: other.store, olderThanMs: 0 });
-        expect(await balance()).toBe(110);
-      });
-    });
-
-    it('says how to allow prepared transactions', async () => {
-      if (here.dialect !== 'postgres') return; // MariaDB always allows them
-      await here.database.connection((query) => query('ALTER SYSTEM SET max_prepared_transactions = 0'));
-      await here.database.connection((query) => query('CHECKPOINT')); // or it would not start: its log still has some
-      await here.server!.restart();
-      const context = await start();
-      await expect(credit.run(context)).rejects.toMatchObject({
-        code: 'prepare-disabled',
-        message: expect.stringContaining('set max_prepared_transactions') as string,
-      });
-      await here.database.connection((query) => query('ALTER SYSTEM RESET max_prepared_transactions'));
-      await here.server!.restart();
-    });
-  },
-  serversHere,
-);
+    await here.database.connection((query) => query('ALTER SYSTEM RESET max_prepared_transactions'));
+    await here.server!.restart();
+  });
+});

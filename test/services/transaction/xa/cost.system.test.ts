@@ -1,52 +1,48 @@
 import { beforeAll, expect, it } from 'vitest';
 import { VirtualClock } from '../../../../src/entries/testing.js';
 import { openCoordinator, saga, TransactionTable, XaBranches, type Step } from '../../../../src/entries/transaction.js';
-import { onEachDatabase, serversHere } from '../databases.js';
+import { onEachServer } from '../databases.js';
 import { intercept } from '../intercept.js';
 import { Moment } from '../moment.js';
 
 const coordinator = 'the-coordinator-of-costs';
 
-onEachDatabase(
-  'two branches by XA',
-  (here) => {
-    let statements: string[] = [];
-    beforeAll(async () => {
-      await new XaBranches(here.database, { coordinator }).createTable();
-      await new TransactionTable(here.database).createTables();
-      const isAtRest = new Moment();
-      const note = async (text: string, run: () => Promise<unknown>): Promise<unknown> => {
-        statements.push(text);
-        const result = await run();
-        // The last thing that a coordinator looks for when it is opened. In MariaDB a COMMIT ends each read.
-        const hasCounted = statements.some((sent) => sent.includes('GROUP BY name'));
-        if (hasCounted && text.includes(here.dialect === 'postgres' ? 'GROUP BY name' : 'COMMIT')) isAtRest.come();
-        return result;
-      };
-      const database = intercept(here.database, note, new VirtualClock());
-      const branch = new XaBranches(database, { coordinator }).branch((query) => query('SELECT 1'));
-      const kind = saga('transfer', async (step: Step) => {
-        await step('debit', branch);
-        await step('credit', branch);
-      });
-      const quiet = { leaseMs: 3_600_000, pollMs: 3_600_000 };
-      await using opened = openCoordinator({ store: new TransactionTable(database), transactions: [kind], ...quiet });
-      await isAtRest.comes;
-      statements = [];
-      await opened.run(kind, 't1');
+onEachServer('two branches by XA', (here) => {
+  let statements: string[] = [];
+  beforeAll(async () => {
+    await new XaBranches(here.database, { coordinator }).createTable();
+    await new TransactionTable(here.database).createTables();
+    const isAtRest = new Moment();
+    const note = async (text: string, run: () => Promise<unknown>): Promise<unknown> => {
+      statements.push(text);
+      const result = await run();
+      // The last thing that a coordinator looks for when it is opened. In MariaDB a COMMIT ends each read.
+      const hasCounted = statements.some((sent) => sent.includes('GROUP BY name'));
+      if (hasCounted && text.includes(here.dialect === 'postgres' ? 'GROUP BY name' : 'COMMIT')) isAtRest.come();
+      return result;
+    };
+    const database = intercept(here.database, note, new VirtualClock());
+    const branch = new XaBranches(database, { coordinator }).branch((query) => query('SELECT 1'));
+    const kind = saga('transfer', async (step: Step) => {
+      await step('debit', branch);
+      await step('credit', branch);
     });
+    const quiet = { leaseMs: 3_600_000, pollMs: 3_600_000 };
+    await using opened = openCoordinator({ store: new TransactionTable(database), transactions: [kind], ...quiet });
+    await isAtRest.comes;
+    statements = [];
+    await opened.run(kind, 't1');
+  });
 
-    it('take 17 statements in PostgreSQL, and 24 in MariaDB', () => {
-      expect(statements).toHaveLength(here.dialect === 'postgres' ? 17 : 24);
-    });
+  it('take 17 statements in PostgreSQL, and 24 in MariaDB', () => {
+    expect(statements).toHaveLength(here.dialect === 'postgres' ? 17 : 24);
+  });
 
-    it('leave later commits of their connections forced', async () => {
-      if (here.dialect !== 'postgres') return; // MariaDB forces all
-      expect(statements.at(-1)).toContain('synchronous_commit');
-      const show = () => here.database.connection((query) => query('SHOW synchronous_commit'));
-      const settings = await Promise.all(Array.from({ length: 8 }, show));
-      expect(settings.flat()).toEqual(Array(8).fill({ synchronous_commit: 'on' }));
-    });
-  },
-  serversHere,
-);
+  it('leave later commits of their connections forced', async () => {
+    if (here.dialect !== 'postgres') return; // MariaDB forces all
+    expect(statements.at(-1)).toContain('synchronous_commit');
+    const show = () => here.database.connection((query) => query('SHOW synchronous_commit'));
+    const settings = await Promise.all(Array.from({ length: 8 }, show));
+    expect(settings.flat()).toEqual(Array(8).fill({ synchronous_commit: 'on' }));
+  });
+});

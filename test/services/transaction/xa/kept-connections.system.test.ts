@@ -2,132 +2,128 @@ import { beforeAll, expect, it } from 'vitest';
 import { VirtualClock } from '../../../../src/entries/testing.js';
 import { XaBranches, type Database, type Query, type XaOptions } from '../../../../src/entries/transaction.js';
 import { CLOSING_MS, KEEP_MS, REST_MS } from '../../../../src/services/transaction/xa/kept-connections.js';
-import { onEachDatabase, serversHere } from '../databases.js';
+import { onDatabases } from '../databases.js';
 import { cut, intercept, withClock } from '../intercept.js';
 import { TestCoordinator } from '../test-coordinator.js';
 
-onEachDatabase(
-  'the connection of a prepared branch',
-  (here) => {
-    const coordinator = new TestCoordinator();
-    const open = (database: Database, options: Partial<XaOptions> = {}) =>
-      new XaBranches(database, { coordinator: coordinator.id, ...options });
-    const start = async () => coordinator.context(await coordinator.begin(), 'note');
-    const select = async (query: Query, what: string) => Number((await query(`SELECT ${what} AS it`))[0]!['it']);
-    const read = (what: string, database = here.database) => database.connection((query) => select(query, what));
-    const isOpen = async (id: number) =>
-      (await read(`(SELECT COUNT(*) FROM information_schema.processlist WHERE id = ${id})`)) === 1;
-    const isCommitted = async ({ transaction }: { readonly transaction: string }) =>
-      (await read(
-        `(SELECT COUNT(*) FROM quorate_fence WHERE transaction_id = '${transaction}' AND operation = 'run')`,
-      )) === 1;
-    const idOfConnection = (query: Query) => select(query, 'CONNECTION_ID()');
+onDatabases(['mariadb', 'mysql'], 'the connection of a prepared branch', (here) => {
+  const coordinator = new TestCoordinator();
+  const open = (database: Database, options: Partial<XaOptions> = {}) =>
+    new XaBranches(database, { coordinator: coordinator.id, ...options });
+  const start = async () => coordinator.context(await coordinator.begin(), 'note');
+  const select = async (query: Query, what: string) => Number((await query(`SELECT ${what} AS it`))[0]!['it']);
+  const read = (what: string, database = here.database) => database.connection((query) => select(query, what));
+  const isOpen = async (id: number) =>
+    (await read(`(SELECT COUNT(*) FROM information_schema.processlist WHERE id = ${id})`)) === 1;
+  const isCommitted = async ({ transaction }: { readonly transaction: string }) =>
+    (await read(
+      `(SELECT COUNT(*) FROM quorate_fence WHERE transaction_id = '${transaction}' AND operation = 'run')`,
+    )) === 1;
+  const idOfConnection = (query: Query) => select(query, 'CONNECTION_ID()');
 
-    /** Lets time pass until a branch has ended. */
-    const finish = async (clock: VirtualClock, ending: unknown): Promise<void> => {
-      let isOver = false;
-      const over = Promise.resolve(ending).finally(() => (isOver = true));
-      while (!isOver) await Promise.all([clock.run(CLOSING_MS), read('1')]);
-      await over;
-    };
+  /** Lets time pass until a branch has ended. */
+  const finish = async (clock: VirtualClock, ending: unknown): Promise<void> => {
+    let isOver = false;
+    const over = Promise.resolve(ending).finally(() => (isOver = true));
+    while (!isOver) await Promise.all([clock.run(CLOSING_MS), read('1')]);
+    await over;
+  };
 
-    beforeAll(() => open(here.database).createTable());
+  beforeAll(() => open(here.database).createTable());
 
-    it.each(['confirm', 'cancel'] as const)('is used again after %s, with the settings that it had', async (end) => {
-      const pool = here.open();
-      const before = await read('@@innodb_lock_wait_timeout', pool);
-      const database = withClock(pool, new VirtualClock());
-      const [branch, context] = [open(database).branch(idOfConnection), await start()];
-      const id = await branch.run(context);
-      await branch[end](context);
-      const timeoutOfIt = `IF(CONNECTION_ID() = ${id}, @@innodb_lock_wait_timeout, 0)`;
-      const ofAll = () => Promise.all(Array.from({ length: 8 }, () => read(timeoutOfIt, pool)));
-      await expect.poll(ofAll).toContain(before);
-    });
+  it.each(['confirm', 'cancel'] as const)('is used again after %s, with the settings that it had', async (end) => {
+    const pool = here.open();
+    const before = await read('@@innodb_lock_wait_timeout', pool);
+    const database = withClock(pool, new VirtualClock());
+    const [branch, context] = [open(database).branch(idOfConnection), await start()];
+    const id = await branch.run(context);
+    await branch[end](context);
+    const timeoutOfIt = `IF(CONNECTION_ID() = ${id}, @@innodb_lock_wait_timeout, 0)`;
+    const ofAll = () => Promise.all(Array.from({ length: 8 }, () => read(timeoutOfIt, pool)));
+    await expect.poll(ofAll).toContain(before);
+  });
 
-    it('is closed when the decision takes long', async () => {
-      const clock = new VirtualClock();
-      const [branch, context] = [open(withClock(here.database, clock)).branch(idOfConnection), await start()];
-      const id = await branch.run(context);
-      await clock.run(KEEP_MS - 1);
-      expect(await isOpen(id)).toBe(true);
-      await clock.run(1);
-      await expect.poll(() => isOpen(id)).toBe(false);
-      await finish(clock, branch.confirm(context));
-      expect(await isCommitted(context)).toBe(true);
-    });
+  it('is closed when the decision takes long', async () => {
+    const clock = new VirtualClock();
+    const [branch, context] = [open(withClock(here.database, clock)).branch(idOfConnection), await start()];
+    const id = await branch.run(context);
+    await clock.run(KEEP_MS - 1);
+    expect(await isOpen(id)).toBe(true);
+    await clock.run(1);
+    await expect.poll(() => isOpen(id)).toBe(false);
+    await finish(clock, branch.confirm(context));
+    expect(await isCommitted(context)).toBe(true);
+  });
 
-    it('is closed at once when maxKept others of its database are kept', async () => {
-      const clock = new VirtualClock();
-      const database = withClock(here.database, clock);
-      const branch = () => open(database, { maxKept: 1 }).branch(idOfConnection);
-      const [first, second] = [await start(), await start()];
-      const ids = [await branch().run(first), await branch().run(second)];
-      await expect.poll(() => Promise.all(ids.map(isOpen))).toEqual([true, false]);
-      await finish(clock, Promise.all([branch().confirm(first), branch().confirm(second)]));
-    });
+  it('is closed at once when maxKept others of its database are kept', async () => {
+    const clock = new VirtualClock();
+    const database = withClock(here.database, clock);
+    const branch = () => open(database, { maxKept: 1 }).branch(idOfConnection);
+    const [first, second] = [await start(), await start()];
+    const ids = [await branch().run(first), await branch().run(second)];
+    await expect.poll(() => Promise.all(ids.map(isOpen))).toEqual([true, false]);
+    await finish(clock, Promise.all([branch().confirm(first), branch().confirm(second)]));
+  });
 
-    it('is closed at once for a while after another one has waited in vain', async () => {
-      const clock = new VirtualClock();
-      const branch = open(withClock(here.database, clock)).branch(idOfConnection);
-      const [slow, soon, later] = [await start(), await start(), await start()];
-      await branch.run(slow);
-      await clock.run(KEEP_MS);
-      const closed = await branch.run(soon);
-      await expect.poll(() => isOpen(closed)).toBe(false);
-      await clock.run(REST_MS);
-      const kept = await branch.run(later);
-      await finish(clock, Promise.all([slow, soon, later].map((context) => branch.confirm(context))));
-      expect(await isOpen(kept)).toBe(true);
-    });
+  it('is closed at once for a while after another one has waited in vain', async () => {
+    const clock = new VirtualClock();
+    const branch = open(withClock(here.database, clock)).branch(idOfConnection);
+    const [slow, soon, later] = [await start(), await start(), await start()];
+    await branch.run(slow);
+    await clock.run(KEEP_MS);
+    const closed = await branch.run(soon);
+    await expect.poll(() => isOpen(closed)).toBe(false);
+    await clock.run(REST_MS);
+    const kept = await branch.run(later);
+    await finish(clock, Promise.all([slow, soon, later].map((context) => branch.confirm(context))));
+    expect(await isOpen(kept)).toBe(true);
+  });
 
-    it('has time to go before another one ends the branch', async () => {
-      const clock = new VirtualClock();
-      const times: number[] = [];
-      const note = (text: string) => text.startsWith('XA COMMIT') && times.push(clock.now());
-      const database = intercept(here.database, (text, run) => (note(text), run()), clock);
-      const [branch, context] = [open(database, { maxKept: 0 }).branch(idOfConnection), await start()];
-      const id = await branch.run(context);
-      const closedAt = clock.now();
-      const confirming = branch.confirm(context);
-      await expect.poll(() => isOpen(id)).toBe(false);
-      await finish(clock, confirming);
-      expect(times[0]).toBeGreaterThanOrEqual(closedAt + CLOSING_MS);
-    });
+  it('has time to go before another one ends the branch', async () => {
+    const clock = new VirtualClock();
+    const times: number[] = [];
+    const note = (text: string) => text.startsWith('XA COMMIT') && times.push(clock.now());
+    const database = intercept(here.database, (text, run) => (note(text), run()), clock);
+    const [branch, context] = [open(database, { maxKept: 0 }).branch(idOfConnection), await start()];
+    const id = await branch.run(context);
+    const closedAt = clock.now();
+    const confirming = branch.confirm(context);
+    await expect.poll(() => isOpen(id)).toBe(false);
+    await finish(clock, confirming);
+    expect(times[0]).toBeGreaterThanOrEqual(closedAt + CLOSING_MS);
+  });
 
-    it('is replaced by another one when it was cut', async () => {
+  it('is replaced by another one when it was cut', async () => {
+    let commits = 0;
+    const database = intercept(here.database, (text, run) =>
+      text.startsWith('XA COMMIT') && commits++ === 0 ? Promise.reject(cut()) : run(),
+    );
+    const [branch, context] = [open(database).branch(idOfConnection), await start()];
+    await branch.run(context);
+    await branch.confirm(context);
+    expect(await isCommitted(context)).toBe(true);
+  });
+
+  it.each(['confirm', 'recover', 'settle'] as const)(
+    'may be gone: then %s does not trust a yes to XA COMMIT that has committed nothing',
+    async (way) => {
       let commits = 0;
       const database = intercept(here.database, (text, run) =>
-        text.startsWith('XA COMMIT') && commits++ === 0 ? Promise.reject(cut()) : run(),
+        text.startsWith('XA COMMIT') && commits++ === 0 ? Promise.resolve([]) : run(),
       );
-      const [branch, context] = [open(database).branch(idOfConnection), await start()];
+      const [xa, context] = [open(database, { maxKept: 0 }), await start()];
+      const branch = xa.branch(idOfConnection);
       await branch.run(context);
-      await branch.confirm(context);
+      await coordinator.decide(context.transaction, 'commit');
+      if (way === 'confirm') await branch.confirm(context);
+      if (way === 'recover') await xa.recover({ store: coordinator.store, olderThanMs: 0 });
+      if (way === 'settle')
+        await xa.settle({ ...context, coordinator: coordinator.id }, 'commit', 'ann: it cannot wait');
       expect(await isCommitted(context)).toBe(true);
-    });
+    },
+  );
 
-    it.each(['confirm', 'recover', 'settle'] as const)(
-      'may be gone: then %s does not trust a yes to XA COMMIT that has committed nothing',
-      async (way) => {
-        let commits = 0;
-        const database = intercept(here.database, (text, run) =>
-          text.startsWith('XA COMMIT') && commits++ === 0 ? Promise.resolve([]) : run(),
-        );
-        const [xa, context] = [open(database, { maxKept: 0 }), await start()];
-        const branch = xa.branch(idOfConnection);
-        await branch.run(context);
-        await coordinator.decide(context.transaction, 'commit');
-        if (way === 'confirm') await branch.confirm(context);
-        if (way === 'recover') await xa.recover({ store: coordinator.store, olderThanMs: 0 });
-        if (way === 'settle')
-          await xa.settle({ ...context, coordinator: coordinator.id }, 'commit', 'ann: it cannot wait');
-        expect(await isCommitted(context)).toBe(true);
-      },
-    );
-
-    it('has a limit that is a whole number', () => {
-      expect(() => open(here.database, { maxKept: -1 })).toThrow(/maxKept is -1/);
-    });
-  },
-  serversHere.filter((dialect) => dialect === 'mysql'),
-);
+  it('has a limit that is a whole number', () => {
+    expect(() => open(here.database, { maxKept: -1 })).toThrow(/maxKept is -1/);
+  });
+});

@@ -1,10 +1,10 @@
 import { beforeAll, expect, it } from 'vitest';
 import { TransactionTable } from '../../../../src/entries/transaction.js';
 import { cutConnection } from '../cut.js';
-import { onEachDatabase } from '../databases.js';
+import type { DatabasesHere } from '../databases.js';
 import { storeConformance } from './conformance.js';
 
-onEachDatabase('a table of transactions', (here) => {
+export function tableCases(here: DatabasesHere): void {
   let store: TransactionTable;
   beforeAll(async () => {
     store = new TransactionTable(here.database);
@@ -29,4 +29,4 @@ onEachDatabase('a table of transactions', (here) => {
     }
   });
   storeConformance('as a store', () => ({ store, pass }));
-});
+}

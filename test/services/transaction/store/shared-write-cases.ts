@@ -1,7 +1,6 @@
 import { beforeAll, expect, it } from 'vitest';
 import { seededRandom } from '../../../../src/entries/core.js';
 import {
-  Database,
   MemoryTransactionStore,
   TransactionTable,
   type TransactionChange,
@@ -10,14 +9,14 @@ import {
 } from '../../../../src/entries/transaction.js';
 import { MAX_BULK_LENGTH, MAX_BULK_STEPS } from '../../../../src/services/transaction/store/bulk-writes.js';
 import { BATCH_SIZE } from '../../../../src/services/transaction/store/shared-writes.js';
-import { onEachDatabase, serversHere } from '../databases.js';
+import type { DatabasesHere } from '../databases.js';
 import { cut, intercept } from '../intercept.js';
 
-const HOUR_MS = 3_600_000;
+export const HOUR_MS = 3_600_000;
 
 let count = 0;
-const newIds = (length: number): string[] => Array.from({ length }, () => `t${++count}`);
-const create = (store: TransactionStore, id: string, input = '') =>
+export const newIds = (length: number): string[] => Array.from({ length }, () => `t${++count}`);
+export const create = (store: TransactionStore, id: string, input = '') =>
   store.create({ id, name: 'test', input, owner: 'a', dueInMs: 9 * HOUR_MS });
 
 function randomChange(random: () => number): TransactionChange {
@@ -41,7 +40,7 @@ function lasting(history: TransactionHistory | null): unknown {
   return { ...history, ageMs: 0, dueInMs: dueInMs && Math.round(dueInMs / HOUR_MS), steps: results };
 }
 
-onEachDatabase('writes to a table of transactions that come at once', (here) => {
+export function sharedWriteCases(here: DatabasesHere): void {
   let store: TransactionTable;
   let statements: string[] = [];
   beforeAll(async () => {
@@ -135,63 +134,4 @@ onEachDatabase('writes to a table of transactions that come at once', (here) => 
     );
     expect(ends.map(({ status }) => status === 'fulfilled')).toEqual([true, true, false, true, true]);
   });
-});
-
-onEachDatabase(
-  'writes to a table of transactions on a server',
-  (here) => {
-    beforeAll(() => new TransactionTable(here.database).createTables());
-
-    it('keep a claim away between the check of their tokens and their commit', async () => {
-      const other = new TransactionTable(here.database);
-      const ids = newIds(4);
-      for (const id of ids) await other.create({ id, name: 'due', input: '', dueInMs: 0 });
-      let claimed: readonly TransactionHistory[] = [];
-      const store = new TransactionTable(
-        intercept(here.database, async (text, run) => {
-          const rows = await run();
-          if (text.startsWith('SELECT id, token'))
-            claimed = await other.claim({ owner: 'b', names: ['due'], leaseMs: HOUR_MS, limit: 9 });
-          return rows;
-        }),
-      );
-      const allowed = await Promise.all(ids.map((id) => store.update(id, 1, { state: 'committing' })));
-      expect([allowed, claimed.filter(({ state }) => state === 'open')]).toEqual([[true, true, true, true], []]);
-    });
-
-    it('are repeated after a deadlock', async () => {
-      let attempts = 0;
-      const deadlock = Object.assign(new Error('deadlock'), { code: '40P01', errno: 1213 });
-      const database = intercept(here.database, (text, run) =>
-        text.startsWith('INSERT') && attempts++ === 0 ? Promise.reject(deadlock) : run(),
-      );
-      expect([await create(new TransactionTable(database), newIds(1)[0]!), attempts]).toEqual([null, 2]);
-    });
-  },
-  serversHere,
-);
-
-onEachDatabase(
-  'a single write to a table of transactions',
-  (here) => {
-    beforeAll(() => new TransactionTable(here.database).createTables());
-
-    it.each([
-      ['tells of open transactions', (rows: readonly unknown[]) => rows],
-      ['does not', (rows: readonly unknown[]) => [...rows]],
-    ])('is committed though autocommit is off, by a driver that %s', async (_, passOn) => {
-      const [id] = newIds(1) as [string];
-      await here.database.connection(async (query, discard) => {
-        discard();
-        await query('SET autocommit = 0');
-        const connection = {
-          query: (text: string, values: unknown[]) => query(text, values).then(passOn),
-          release() {},
-        };
-        await create(new TransactionTable(new Database({ dialect: 'mysql', connect: () => connection })), id);
-        expect(await new TransactionTable(here.database).get(id)).toMatchObject({ id });
-      });
-    });
-  },
-  serversHere.filter((dialect) => dialect === 'mysql'),
-);
+}

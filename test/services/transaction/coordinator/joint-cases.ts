@@ -14,11 +14,11 @@ import {
 } from '../../../../src/entries/transaction.js';
 import { budget } from '../../../budget.js';
 import { cutConnection } from '../cut.js';
-import { onEachDatabase, serversHere } from '../databases.js';
+import type { DatabasesHere } from '../databases.js';
 import { intercept, type Interceptor } from '../intercept.js';
 
 /** Sagas whose store is in the database that their steps change. */
-onEachDatabase('sagas with their store beside them', (here) => {
+export function jointCases(here: DatabasesHere): void {
   let count = 0;
   let id: string;
   beforeAll(async () => {
@@ -153,25 +153,4 @@ onEachDatabase('sagas with their store beside them', (here) => {
       }
     }
   });
-});
-
-onEachDatabase(
-  'a saga with its store beside it',
-  (here) => {
-    it('is seen by operators while its first step takes long', async () => {
-      const [fence, store] = [new BranchFence(here.database), new TransactionTable(here.database)];
-      await fence.createTable();
-      await store.createTables();
-      let end = (): void => {};
-      const isOver = new Promise<void>((resolve) => (end = resolve));
-      const kind = saga('slow', (step: Step) => step('slow', inDatabase(fence, { run: () => isOver.then(() => 5) })));
-      await using coordinator = openCoordinator({ store, transactions: [kind], leaseMs: 100 });
-      const call = coordinator.run(kind, 's1');
-      await expect.poll(() => coordinator.operator.list()).toMatchObject([{ id: 's1', state: 'open' }]);
-      end();
-      expect(await call).toBe(5);
-      expect(await store.get('s1')).toMatchObject({ state: 'committed', token: 1 });
-    });
-  },
-  serversHere,
-);
+}

@@ -1,65 +1,18 @@
-import { execFile } from 'node:child_process';
-import { mkdir, mkdtemp, rm } from 'node:fs/promises';
-import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
-import { promisify } from 'node:util';
 import { createPool } from 'mysql2/promise';
 import pg from 'pg';
-import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
+import { beforeAll, expect, it, onTestFinished } from 'vitest';
 import { seededRandom } from '../../../../src/base/core/random.js';
-import * as current from '../../../../src/entries/transaction.js';
+import { AtBranches, mysqlDatabase, postgresDatabase, type Database } from '../../../../src/entries/transaction.js';
 import { budget } from '../../../budget.js';
-import { dialectsHere, onEachDatabase, type DatabasesHere } from '../databases.js';
+import type { DatabasesHere } from '../databases.js';
+import { tablesOf } from './tables.js';
 
-const { AtBranches } = current;
-type At = InstanceType<typeof AtBranches>;
-
-let folder: string;
-let released: typeof current;
-
-beforeAll(async () => {
-  const cache = fileURLToPath(new URL('../../../../node_modules/.cache', import.meta.url));
-  await mkdir(cache, { recursive: true });
-  folder = await mkdtemp(join(cache, 'released-'));
-  const tarball = fileURLToPath(new URL('../../../released/quorate-8ede0d96.tgz', import.meta.url));
-  await promisify(execFile)('tar', ['xzf', tarball, '-C', folder]);
-  released = (await import(join(folder, 'package/dist/transaction/index.js'))) as typeof current;
-});
-afterAll(() => rm(folder, { recursive: true }));
-
-for (const dialect of dialectsHere)
-  onEachDatabase('an undo of tables with logic', (here) => tests(here, dialect), [dialect]);
-
-function tests(here: DatabasesHere, dialect: current.SqlDialect): void {
-  let at: At;
-  let count = 0;
+export function logicCases(here: DatabasesHere): void {
+  const { dialect } = here;
+  let at: AtBranches;
+  const { run, dump, open } = tablesOf(here, () => at);
   const warnings: string[] = [];
 
-  const run = (...texts: string[]) =>
-    here.database.connection(async (query) => {
-      let rows: readonly current.Row[] = [];
-      for (const text of texts) rows = await query(text);
-      return rows;
-    });
-  const dump = async (...tables: string[]): Promise<string[][]> => {
-    const all: string[][] = [];
-    for (const table of tables)
-      all.push((await run(`SELECT * FROM ${table}`)).map((row) => JSON.stringify(row)).sort());
-    return all;
-  };
-  /** Runs a branch, and leaves it open. */
-  const open = async (texts: readonly string[], by = at) => {
-    const context = { transaction: `t${++count}`, branch: 'b', signal: new AbortController().signal };
-    await by
-      .branch(async (query) => {
-        for (const text of texts) await query(text);
-      })
-      .run(context);
-    return {
-      cancel: async (other = by) => other.branch(() => {}).cancel(context),
-      confirm: async (other = by) => other.branch(() => {}).confirm(context),
-    };
-  };
   const expectUndone = async (tables: string[], texts: string[], by = at): Promise<void> => {
     const before = await dump(...tables);
     const branch = await open(texts, by);
@@ -289,33 +242,6 @@ function tests(here: DatabasesHere, dialect: current.SqlDialect): void {
     else await expectUndone(['quotas', 'drafts'], ['INSERT INTO drafts VALUES (1)']);
   });
 
-  it('ends branches side by side with the release 8ede0d96, before and after it installs again', async () => {
-    const old = new released.AtBranches(here.open(released));
-    await run(
-      'CREATE TABLE stock (id int PRIMARY KEY, name varchar(9))',
-      "INSERT INTO stock VALUES (1, 'a'), (2, 'b'), (3, 'c')",
-    );
-    await old.install('stock');
-    const before = await dump('stock');
-    const change = (id: number, by: At) =>
-      open([`UPDATE stock SET name = 'x' WHERE id = ${id}`, `DELETE FROM stock WHERE id = ${id}`], by);
-    const crosswise = async (): Promise<void> => {
-      await (await change(1, old)).cancel(at);
-      await (await change(1, at)).cancel(old);
-    };
-    const [second, third] = [await change(2, old), await change(3, old)];
-    await crosswise();
-    await at.install('stock');
-    await crosswise();
-    await second.cancel(at);
-    await third.cancel(old);
-    await old.install('stock');
-    await crosswise();
-    expect(await dump('stock', 'quorate_lock_stock')).toEqual([...before, []]);
-    await old.uninstall('stock');
-    await run("UPDATE stock SET name = 'y'", "INSERT INTO stock VALUES (4, 'd')");
-  });
-
   if (dialect === 'sqlite') return;
 
   it('does not wait for an open transaction that has written to another row', async () => {
@@ -335,13 +261,13 @@ function tests(here: DatabasesHere, dialect: current.SqlDialect): void {
 
   it('needs only the privileges that the guide lists', async () => {
     const place = { host: '127.0.0.1', port: here.server!.port };
-    const as = (user: string): current.Database => {
+    const as = (user: string): Database => {
       const pool =
         dialect === 'mysql'
           ? createPool({ ...place, user, database: 'test' })
           : new pg.Pool({ ...place, user, database: 'postgres' });
       onTestFinished(() => pool.end());
-      return pool instanceof pg.Pool ? current.postgresDatabase(pool) : current.mysqlDatabase(pool);
+      return pool instanceof pg.Pool ? postgresDatabase(pool) : mysqlDatabase(pool);
     };
     await at.createTables();
     const rows = 'SELECT, INSERT, UPDATE, DELETE';
@@ -400,7 +326,7 @@ function tests(here: DatabasesHere, dialect: current.SqlDialect): void {
     await run('CREATE USER tenant; GRANT ALL ON ALL TABLES IN SCHEMA public TO tenant');
     const pool = new pg.Pool({ host: '127.0.0.1', port: here.server!.port, user: 'tenant', database: 'postgres' });
     onTestFinished(() => pool.end());
-    const limited = new AtBranches(current.postgresDatabase(pool), { log() {} });
+    const limited = new AtBranches(postgresDatabase(pool), { log() {} });
     const branch = await open(["SET LOCAL shop.tenant = 'ann'", 'INSERT INTO secrets VALUES (1)'], limited);
     await expect(branch.cancel()).rejects.toThrow(/row security hides it/);
     await run("CREATE POLICY undo ON secrets USING (current_setting('quorate.undoing', true) <> '')");

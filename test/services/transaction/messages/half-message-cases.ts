@@ -7,11 +7,11 @@ import {
   type Database,
   type FailingMessage,
 } from '../../../../src/entries/transaction.js';
-import { onEachDatabase } from '../databases.js';
+import type { DatabasesHere } from '../databases.js';
 import { cut, intercept, withClock, type Interceptor } from '../intercept.js';
 import { Moment } from '../moment.js';
 
-onEachDatabase('half messages', (here) => {
+export function halfMessageCases(here: DatabasesHere): void {
   let clock: VirtualClock;
   let local: Database;
   let outbox: Outbox;
@@ -200,4 +200,4 @@ onEachDatabase('half messages', (here) => {
     const options = { outbox, fence: new BranchFence(local) };
     expect(() => new HalfMessages({ ...options } as never)).toThrow('producer is undefined');
   });
-});
+}

@@ -1,8 +1,8 @@
 import { beforeAll, expect, it } from 'vitest';
 import { Inbox } from '../../../../src/entries/transaction.js';
-import { onEachDatabase } from '../databases.js';
+import type { DatabasesHere } from '../databases.js';
 
-onEachDatabase('an inbox', (here) => {
+export function inboxCases(here: DatabasesHere): void {
   let inbox: Inbox;
   beforeAll(async () => {
     inbox = new Inbox(here.database);
@@ -41,4 +41,4 @@ onEachDatabase('an inbox', (here) => {
     await receive();
     expect(await receive()).toEqual({ isRepeated: true, result: undefined });
   });
-});
+}

@@ -8,12 +8,12 @@ import {
   type FailingMessage,
   type Notice,
 } from '../../../../src/entries/transaction.js';
-import { onEachDatabase } from '../databases.js';
+import type { DatabasesHere } from '../databases.js';
 import { withClock } from '../intercept.js';
 
 const DAY = 86_400_000;
 
-onEachDatabase('notifications', (here) => {
+export function notificationCases(here: DatabasesHere): void {
   let clock: VirtualClock;
   let database: Database;
   let notifications: Notifications;
@@ -148,4 +148,4 @@ onEachDatabase('notifications', (here) => {
     await relay.idle();
     expect(await notifications.clean(0)).toBe(1);
   });
-});
+}

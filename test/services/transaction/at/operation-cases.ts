@@ -3,9 +3,9 @@ import pg from 'pg';
 import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { systemClock } from '../../../../src/base/core/system.js';
 import { AtBranches, mysqlDatabase, postgresDatabase, type Database } from '../../../../src/entries/transaction.js';
-import { onEachDatabase } from '../databases.js';
+import type { DatabasesHere } from '../databases.js';
 
-onEachDatabase('AT under migrations and settings', (here) => {
+export function operationCases(here: DatabasesHere): void {
   const { dialect } = here;
   let count = 0;
   let skippedMs = 0;
@@ -228,4 +228,4 @@ onEachDatabase('AT under migrations and settings', (here) => {
       expect(warned).toHaveBeenCalledWith(expect.stringMatching(/typeCast/), expect.anything());
     });
   }
-});
+}

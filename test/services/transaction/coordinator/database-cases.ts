@@ -11,9 +11,9 @@ import {
   type Step,
   type TransactionStore,
 } from '../../../../src/entries/transaction.js';
-import { onEachDatabase } from '../databases.js';
+import type { DatabasesHere } from '../databases.js';
 
-onEachDatabase('sagas', (here) => {
+export function sagaCases(here: DatabasesHere): void {
   let fence: BranchFence;
   let store: TransactionTable;
   let count = 0;
@@ -208,4 +208,4 @@ onEachDatabase('sagas', (here) => {
     await inDatabase(fence, work).cancel!({ ...context, branch: 'other' });
     expect(cancelled).toEqual(['outside']);
   });
-});
+}

@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
 import { sqlStreams } from '../../../../src/entries/stream/sql.js';
 import { range } from '../../jobs/world.js';
-import { onEachDatabase } from '../../transaction/databases.js';
+import type { DatabasesHere } from '../../transaction/databases.js';
 import { bankOf } from './accounts.js';
 
-onEachDatabase('an aggregate in transactions', (here) => {
+export function transactionCases(here: DatabasesHere): void {
   it('sees its earlier commands, and keeps nothing of a rollback', async () => {
     await using streams = sqlStreams({ database: here.database });
     const bank = bankOf(streams);
@@ -40,4 +40,4 @@ onEachDatabase('an aggregate in transactions', (here) => {
     expect((await Promise.all(range(8).map(take))).filter(Boolean)).toHaveLength(5);
     expect(await bank.load('b')).toMatchObject({ state: { balance: 0 }, version: 6 });
   });
-});
+}

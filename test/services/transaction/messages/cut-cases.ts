@@ -9,7 +9,7 @@ import {
   type Message,
 } from '../../../../src/entries/transaction.js';
 import { budget } from '../../../budget.js';
-import { onEachDatabase } from '../databases.js';
+import type { DatabasesHere } from '../databases.js';
 import { cut, intercept } from '../intercept.js';
 
 /** Where a connection is cut: at which statement from now on, and whether the database runs it. */
@@ -63,7 +63,7 @@ async function atEachStatement(faults: Faults, attempt: (name: string) => Promis
   }
 }
 
-onEachDatabase('a connection is cut at any statement', (here) => {
+export function cutCases(here: DatabasesHere): void {
   beforeAll(async () => {
     for (const table of [new BranchFence(here.database), new Inbox(here.database), new Outbox(here.database)])
       await table.createTable();
@@ -122,4 +122,4 @@ onEachDatabase('a connection is cut at any statement', (here) => {
     });
     expect(sent.size).toBeGreaterThan(0);
   });
-});
+}

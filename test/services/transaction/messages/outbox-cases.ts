@@ -2,11 +2,11 @@ import pg from 'pg';
 import { beforeEach, describe, expect, it, vi } from 'vitest';
 import { VirtualClock } from '../../../../src/entries/testing.js';
 import { Outbox, type Database, type FailingMessage, type Message } from '../../../../src/entries/transaction.js';
-import { onEachDatabase } from '../databases.js';
+import type { DatabasesHere } from '../databases.js';
 import { cut, intercept, withClock, type Interceptor } from '../intercept.js';
 import { Moment } from '../moment.js';
 
-onEachDatabase('an outbox', (here) => {
+export function outboxCases(here: DatabasesHere): void {
   let clock: VirtualClock;
   let database: Database;
   let table: string;
@@ -342,4 +342,4 @@ onEachDatabase('an outbox', (here) => {
     await relay.idle();
     expect(sent).toEqual(['b1', 'a1']);
   });
-});
+}

@@ -1,9 +1,9 @@
 import { beforeAll, expect, it } from 'vitest';
 import { BranchFence, type FencedOperation, type Query } from '../../../src/entries/transaction.js';
-import { onEachDatabase } from './databases.js';
+import type { DatabasesHere } from './databases.js';
 import { cut, intercept } from './intercept.js';
 
-onEachDatabase('a fence', (here) => {
+export function fenceCases(here: DatabasesHere): void {
   let fence: BranchFence;
   let transactions = 0;
   const tried = (): FencedOperation => ({ transaction: `t${++transactions}`, branch: 'debit', operation: 'try' });
@@ -137,4 +137,4 @@ onEachDatabase('a fence', (here) => {
       message: expect.stringMatching(/nowhere.*createTable\(\)/s) as string,
     });
   });
-});
+}

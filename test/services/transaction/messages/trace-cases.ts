@@ -1,9 +1,9 @@
 import { beforeEach, expect, it } from 'vitest';
 import { Inbox, Outbox, type Message } from '../../../../src/entries/transaction.js';
 import { Traces } from '../../../tools/metrics/real-opentelemetry.js';
-import { onEachDatabase } from '../databases.js';
+import type { DatabasesHere } from '../databases.js';
 
-onEachDatabase('the trace of a message', (here) => {
+export function traceCases(here: DatabasesHere): void {
   let table: string;
   let tables = 0;
   beforeEach(() => void (table = `traced_${++tables}`));
@@ -66,4 +66,4 @@ onEachDatabase('the trace of a message', (here) => {
       /the option traces needs a column.*call createTable\(\) once/,
     );
   });
-});
+}

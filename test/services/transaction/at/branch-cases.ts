@@ -9,12 +9,12 @@ import {
   type Query,
   type Step,
 } from '../../../../src/entries/transaction.js';
-import { onEachDatabase } from '../databases.js';
+import type { DatabasesHere } from '../databases.js';
 import { withClock } from '../intercept.js';
 import { Moment } from '../moment.js';
 import { TestCoordinator } from '../test-coordinator.js';
 
-onEachDatabase('a branch that undoes itself', (here) => {
+export function branchCases(here: DatabasesHere): void {
   const coordinator = new TestCoordinator();
   let at: AtBranches;
   let tables: string[] = [];
@@ -369,4 +369,4 @@ onEachDatabase('a branch that undoes itself', (here) => {
     await undone("UPDATE names SET name = 'ANN'");
     expect(await rowsOf('names')).toEqual([[1, 'Ann']]);
   });
-});
+}

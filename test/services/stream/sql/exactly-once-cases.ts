@@ -3,10 +3,10 @@ import { deferred } from '../../../../src/base/waiting/index.js';
 import type { Database, Query } from '../../../../src/entries/sql.js';
 import { PositionTable } from '../../../../src/services/stream/groups/position-table.js';
 import { until } from '../../../engines/until.js';
-import { onEachDatabase } from '../../transaction/databases.js';
+import type { DatabasesHere } from '../../transaction/databases.js';
 import { intercepted, newName, streamOn } from './bench.js';
 
-onEachDatabase('exactly once', (here) => {
+export function exactlyOnceCases(here: DatabasesHere): void {
   /** A stream with three records, and a table for what handlers do. */
   async function setUp() {
     const name = newName();
@@ -176,4 +176,4 @@ onEachDatabase('exactly once', (here) => {
     thawed.resolve();
     expect(await done()).toBe('abc');
   });
-});
+}

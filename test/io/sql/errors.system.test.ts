@@ -1,0 +1,62 @@
+import { createPool, type Pool } from 'mysql2/promise';
+import pg from 'pg';
+import { expect, it } from 'vitest';
+import { BranchFence, Database, mysqlDatabase, postgresDatabase } from '../../../src/entries/transaction.js';
+import { isFinal } from '../../../src/services/transaction/coordinator/errors.js';
+import { ALL_SERVERS, onDatabases } from '../../services/transaction/databases.js';
+
+onDatabases(ALL_SERVERS, 'permissions', (here) => {
+  /** Connects, if nothing else is said as a user who may do next to nothing. */
+  async function asGuest(
+    name: string,
+    work: (database: Database) => Promise<unknown>,
+    user = 'guest',
+  ): Promise<unknown> {
+    const login = { host: '127.0.0.1', port: here.server!.port, user, database: name };
+    const isPostgres = here.dialect === 'postgres';
+    const pool = isPostgres ? new pg.Pool(login) : createPool(login);
+    const database = isPostgres ? postgresDatabase(pool as pg.Pool) : mysqlDatabase(pool as Pool);
+    return work(database).finally(() => pool.end());
+  }
+  /** What a call rejects with. */
+  const errorOf = (call: Promise<unknown>): Promise<unknown> =>
+    call.then(
+      () => null,
+      (found: unknown) => found,
+    );
+  const operation = { transaction: 't1', branch: 'debit', operation: 'run' };
+
+  it('says what to grant when the user may not use a table', async () => {
+    await new BranchFence(here.database).createTable();
+    await here.database.connection(async (query) => {
+      if (here.dialect === 'postgres') return query('CREATE ROLE guest LOGIN');
+      await query('CREATE TABLE notes (note integer)');
+      await query("CREATE USER guest@'%'");
+      return query("GRANT SELECT ON test.notes TO guest@'%'");
+    });
+    const main = here.dialect === 'postgres' ? 'postgres' : 'test';
+    const refused = await errorOf(asGuest(main, (database) => new BranchFence(database).run(operation, () => null)));
+    expect(refused).toMatchObject({
+      code: 'no-permission',
+      message: expect.stringMatching(/quorate_fence.*grant/) as string,
+    });
+    expect(isFinal(refused)).toBe(true);
+  });
+
+  it('says what to check when the database does not exist', async () => {
+    const refused = await errorOf(asGuest('nowhere', (database) => database.transaction(() => null)));
+    expect(refused).toMatchObject({
+      code: 'database-unavailable',
+      message: expect.stringMatching(/check host, user, password and database/) as string,
+    });
+    expect(isFinal(refused)).toBe(true);
+  });
+
+  it('says what to check when the login is refused, and repeats the step: the password may be on its way', async () => {
+    const refused = await errorOf(asGuest('test', (database) => database.transaction(() => null), 'stranger'));
+    expect(refused).toMatchObject({
+      message: expect.stringMatching(/check host, user, password and database/) as string,
+    });
+    expect(isFinal(refused)).toBe(false);
+  });
+});

@@ -1,0 +1,8 @@
+import { onEachServer } from '../../services/transaction/databases.js';
+import { creationCases } from './create-cases.js';
+import { errorCases } from './error-cases.js';
+import { statementCases } from './statement-cases.js';
+
+onEachServer('creating tables', creationCases);
+onEachServer('wrong statements', errorCases);
+onEachServer('the statements of a transaction', statementCases);

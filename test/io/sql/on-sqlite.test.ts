@@ -1,0 +1,8 @@
+import { onSqlite } from '../../services/transaction/databases.js';
+import { creationCases } from './create-cases.js';
+import { errorCases } from './error-cases.js';
+import { statementCases } from './statement-cases.js';
+
+onSqlite('creating tables', creationCases);
+onSqlite('wrong statements', errorCases);
+onSqlite('the statements of a transaction', statementCases);

@@ -1,0 +1,6 @@
+import { onEachServer } from '../../transaction/databases.js';
+import { appendCases } from './append-cases.js';
+import { exactlyOnceCases } from './exactly-once-cases.js';
+
+onEachServer('exactly once', exactlyOnceCases);
+onEachServer('appends in a transaction', appendCases);

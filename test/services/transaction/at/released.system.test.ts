@@ -1,0 +1,55 @@
+import { execFile } from 'node:child_process';
+import { mkdir, mkdtemp, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import * as current from '../../../../src/entries/transaction.js';
+import { onEachDatabase } from '../databases.js';
+import { tablesOf } from './tables.js';
+
+let folder: string;
+let released: typeof current;
+
+beforeAll(async () => {
+  const cache = fileURLToPath(new URL('../../../../node_modules/.cache', import.meta.url));
+  await mkdir(cache, { recursive: true });
+  folder = await mkdtemp(join(cache, 'released-'));
+  const tarball = fileURLToPath(new URL('../../../released/quorate-8ede0d96.tgz', import.meta.url));
+  await promisify(execFile)('tar', ['xzf', tarball, '-C', folder]);
+  released = (await import(join(folder, 'package/dist/transaction/index.js'))) as typeof current;
+});
+afterAll(() => rm(folder, { recursive: true }));
+
+onEachDatabase('AT', (here) => {
+  let at: current.AtBranches;
+  const { run, dump, open } = tablesOf(here, () => at);
+  beforeAll(() => void (at = new current.AtBranches(here.database)));
+
+  it('ends branches side by side with the release 8ede0d96, before and after it installs again', async () => {
+    const old = new released.AtBranches(here.open(released));
+    await run(
+      'CREATE TABLE stock (id int PRIMARY KEY, name varchar(9))',
+      "INSERT INTO stock VALUES (1, 'a'), (2, 'b'), (3, 'c')",
+    );
+    await old.install('stock');
+    const before = await dump('stock');
+    const change = (id: number, by: current.AtBranches) =>
+      open([`UPDATE stock SET name = 'x' WHERE id = ${id}`, `DELETE FROM stock WHERE id = ${id}`], by);
+    const crosswise = async (): Promise<void> => {
+      await (await change(1, old)).cancel(at);
+      await (await change(1, at)).cancel(old);
+    };
+    const [second, third] = [await change(2, old), await change(3, old)];
+    await crosswise();
+    await at.install('stock');
+    await crosswise();
+    await second.cancel(at);
+    await third.cancel(old);
+    await old.install('stock');
+    await crosswise();
+    expect(await dump('stock', 'quorate_lock_stock')).toEqual([...before, []]);
+    await old.uninstall('stock');
+    await run("UPDATE stock SET name = 'y'", "INSERT INTO stock VALUES (4, 'd')");
+  });
+});

@@ -1,0 +1,33 @@
+import type { AtBranches, Row } from '../../../../src/entries/transaction.js';
+import type { DatabasesHere } from '../databases.js';
+
+/** Runs statements, dumps tables and opens branches. @param usual - gives the branches that are used by default */
+export function tablesOf(here: DatabasesHere, usual: () => AtBranches) {
+  let count = 0;
+  const run = (...texts: string[]) =>
+    here.database.connection(async (query) => {
+      let rows: readonly Row[] = [];
+      for (const text of texts) rows = await query(text);
+      return rows;
+    });
+  const dump = async (...tables: string[]): Promise<string[][]> => {
+    const all: string[][] = [];
+    for (const table of tables)
+      all.push((await run(`SELECT * FROM ${table}`)).map((row) => JSON.stringify(row)).sort());
+    return all;
+  };
+  /** Runs a branch, and leaves it open. */
+  const open = async (texts: readonly string[], by = usual()) => {
+    const context = { transaction: `t${++count}`, branch: 'b', signal: new AbortController().signal };
+    await by
+      .branch(async (query) => {
+        for (const text of texts) await query(text);
+      })
+      .run(context);
+    return {
+      cancel: async (other = by) => other.branch(() => {}).cancel(context),
+      confirm: async (other = by) => other.branch(() => {}).confirm(context),
+    };
+  };
+  return { run, dump, open };
+}

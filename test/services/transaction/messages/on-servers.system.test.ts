@@ -1,0 +1,14 @@
+import { onEachServer } from '../databases.js';
+import { cutCases } from './cut-cases.js';
+import { halfMessageCases } from './half-message-cases.js';
+import { inboxCases } from './inbox-cases.js';
+import { notificationCases } from './notification-cases.js';
+import { outboxCases } from './outbox-cases.js';
+import { traceCases } from './trace-cases.js';
+
+onEachServer('a connection is cut at any statement', cutCases);
+onEachServer('half messages', halfMessageCases);
+onEachServer('an inbox', inboxCases);
+onEachServer('notifications', notificationCases);
+onEachServer('an outbox', outboxCases);
+onEachServer('the trace of a message', traceCases);

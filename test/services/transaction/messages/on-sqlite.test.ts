@@ -1,0 +1,14 @@
+import { onSqlite } from '../databases.js';
+import { cutCases } from './cut-cases.js';
+import { halfMessageCases } from './half-message-cases.js';
+import { inboxCases } from './inbox-cases.js';
+import { notificationCases } from './notification-cases.js';
+import { outboxCases } from './outbox-cases.js';
+import { traceCases } from './trace-cases.js';
+
+onSqlite('a connection is cut at any statement', cutCases);
+onSqlite('half messages', halfMessageCases);
+onSqlite('an inbox', inboxCases);
+onSqlite('notifications', notificationCases);
+onSqlite('an outbox', outboxCases);
+onSqlite('the trace of a message', traceCases);

@@ -1,0 +1,56 @@
+import { beforeAll, expect, it } from 'vitest';
+import { Database, TransactionTable, type TransactionHistory } from '../../../../src/entries/transaction.js';
+import { onDatabases, onEachServer } from '../databases.js';
+import { intercept } from '../intercept.js';
+import { create, HOUR_MS, newIds } from './shared-write-cases.js';
+
+onEachServer('writes to a table of transactions on a server', (here) => {
+  beforeAll(() => new TransactionTable(here.database).createTables());
+
+  it('keep a claim away between the check of their tokens and their commit', async () => {
+    const other = new TransactionTable(here.database);
+    const ids = newIds(4);
+    for (const id of ids) await other.create({ id, name: 'due', input: '', dueInMs: 0 });
+    let claimed: readonly TransactionHistory[] = [];
+    const store = new TransactionTable(
+      intercept(here.database, async (text, run) => {
+        const rows = await run();
+        if (text.startsWith('SELECT id, token'))
+          claimed = await other.claim({ owner: 'b', names: ['due'], leaseMs: HOUR_MS, limit: 9 });
+        return rows;
+      }),
+    );
+    const allowed = await Promise.all(ids.map((id) => store.update(id, 1, { state: 'committing' })));
+    expect([allowed, claimed.filter(({ state }) => state === 'open')]).toEqual([[true, true, true, true], []]);
+  });
+
+  it('are repeated after a deadlock', async () => {
+    let attempts = 0;
+    const deadlock = Object.assign(new Error('deadlock'), { code: '40P01', errno: 1213 });
+    const database = intercept(here.database, (text, run) =>
+      text.startsWith('INSERT') && attempts++ === 0 ? Promise.reject(deadlock) : run(),
+    );
+    expect([await create(new TransactionTable(database), newIds(1)[0]!), attempts]).toEqual([null, 2]);
+  });
+});
+
+onDatabases(['mariadb', 'mysql'], 'a single write to a table of transactions', (here) => {
+  beforeAll(() => new TransactionTable(here.database).createTables());
+
+  it.each([
+    ['tells of open transactions', (rows: readonly unknown[]) => rows],
+    ['does not', (rows: readonly unknown[]) => [...rows]],
+  ])('is committed though autocommit is off, by a driver that %s', async (_, passOn) => {
+    const [id] = newIds(1) as [string];
+    await here.database.connection(async (query, discard) => {
+      discard();
+      await query('SET autocommit = 0');
+      const connection = {
+        query: (text: string, values: unknown[]) => query(text, values).then(passOn),
+        release() {},
+      };
+      await create(new TransactionTable(new Database({ dialect: 'mysql', connect: () => connection })), id);
+      expect(await new TransactionTable(here.database).get(id)).toMatchObject({ id });
+    });
+  });
+});

@@ -1,0 +1,134 @@
+import { beforeAll, beforeEach, expect, it } from 'vitest';
+import { isQuorateError } from '../../../src/entries/core.js';
+import { TransactionTable } from '../../../src/entries/transaction.js';
+import { runCommand } from '../../../src/tools/cli/run.js';
+import { drivers, openByFirst } from '../../../src/tools/cli/transactions/load.js';
+import type { DatabasesHere } from '../../services/transaction/databases.js';
+
+export async function quorate(...args: readonly string[]): Promise<{ code: number; out: string; error: string }> {
+  let [out, error] = ['', ''];
+  const streams = { out: (text: string) => void (out += text), error: (text: string) => void (error += text) };
+  return { code: await runCommand(['transactions', ...args], streams), out, error };
+}
+
+export const linesOf = (out: string): unknown[] =>
+  out
+    .trim()
+    .split('\n')
+    .map((line) => JSON.parse(line) as unknown);
+
+export function transactionCommandCases(here: DatabasesHere): void {
+  let store: TransactionTable;
+  let address: string;
+  const call = (...args: readonly string[]): ReturnType<typeof quorate> => quorate('--database', address, ...args);
+
+  beforeAll(async () => {
+    address = here.address;
+    store = new TransactionTable(here.database);
+    await store.createTables();
+  });
+  beforeEach(async () => {
+    await store.database.connection((query) => query('DELETE FROM quorate_transactions'));
+    await store.create({ id: 't1', name: 'transfer', input: '{"value":5}', dueInMs: 3_600_000 });
+    await store.create({ id: 't2', name: 'transfer', input: '{"value":6}', dueInMs: 3_600_000 });
+    const steps = [{ name: 'debit', value: '{"value":1}' }];
+    await store.update('t2', 1, { attempts: 7, problem: 'credit fails:\nno \u001b[31manswer', steps });
+  });
+
+  it('lists what is open, the stuck ones first, and counts them', async () => {
+    const { code, out, error } = await call();
+    expect({ code, error }).toEqual({ code: 0, error: '' });
+    const rows = out.split('\n').map((line) => line.split(/ {2,}/));
+    expect(rows[1]).toEqual(['transfer', 't2', 'open', '0 s', '7', 'credit fails: no [31manswer']);
+    expect(rows[2]!.slice(0, 3)).toEqual(['transfer', 't1', 'open']);
+    expect(rows[5]!.slice(0, 3)).toEqual(['transfer', '2', '1']);
+  });
+
+  it('lists only those that are stuck, as JSON', async () => {
+    const { out } = await call('--stuck', '--json');
+    expect(linesOf(out)).toMatchObject([
+      { type: 'transaction', id: 't2', attempts: 7 },
+      { type: 'total', name: 'transfer', open: 2, stuck: 1 },
+    ]);
+  });
+
+  it('lists no more than the limit, though the stuck one is not the oldest', async () => {
+    const { out } = await call('--limit', '1', '--json');
+    expect(linesOf(out)).toMatchObject([{ id: 't2' }, { type: 'total' }]);
+  });
+
+  it('shows a transaction with its steps', async () => {
+    const { out } = await call('show', 't2');
+    expect(out).toMatch(/^input +\{"value":6\}$/m);
+    expect(out).toMatch(/^debit +\{"value":1\}$/m);
+    expect(JSON.parse((await call('show', 't2', '--json')).out)).toMatchObject({
+      id: 't2',
+      steps: [{ name: 'debit' }],
+    });
+  });
+
+  it('lets a transaction go on at once', async () => {
+    const { code, out } = await call('retry', 't2');
+    expect(code).toBe(0);
+    expect(out).toMatch(/^retry transfer t2, open, 0 s old: it is retried now.*\ndone: /);
+    const { attempts, dueInMs } = (await store.get('t2'))!;
+    expect(attempts).toBe(0);
+    expect(dueInMs).toBeLessThanOrEqual(0);
+  });
+
+  it('says that a retry changes nothing while a coordinator has the transaction', async () => {
+    await store.create({ id: 't3', name: 'transfer', input: '{}', dueInMs: 3_600_000, owner: 'coordinator' });
+    expect(JSON.parse((await call('retry', 't3', '--json')).out)).toMatchObject({ changed: false });
+  });
+
+  it('aborts a transaction with a reason, and says when nothing changes', async () => {
+    expect((await call('abort', 't1', '--reason', 'it was a test')).out).toContain('done: it is aborting');
+    expect(await store.get('t1')).toMatchObject({ state: 'aborting' });
+    expect((await store.get('t1'))!.output).toContain('it was a test');
+    const again = await call('abort', 't1', '--json');
+    expect(JSON.parse(again.out)).toEqual({ id: 't1', name: 'transfer', state: 'aborting', changed: false });
+  });
+
+  it('settles what was decided, and refuses to settle the rest', async () => {
+    expect(await call('settle', 't1')).toMatchObject({
+      code: 1,
+      error: expect.stringContaining('is open, so it cannot be settled'),
+    });
+    await store.update('t1', 1, { state: 'committing' });
+    expect(await call('abort', 't1')).toMatchObject({
+      code: 1,
+      error: expect.stringContaining('the decision to commit is already made'),
+    });
+    expect((await call('settle', 't1')).out).toContain('done: it is committed');
+    expect(await call('retry', 't1')).toMatchObject({ code: 1, error: expect.stringContaining('nothing to retry') });
+  });
+
+  it('says when there is no such transaction', async () => {
+    expect(await call('show', 't3')).toMatchObject({ code: 1, error: expect.stringContaining('no transaction t3') });
+  });
+
+  it('works with each driver that is installed', async () => {
+    const scheme = address.slice(0, address.indexOf(':') + 1);
+    const missing: string[] = [];
+    for (const [name, open] of Object.entries(drivers[scheme]!)) {
+      try {
+        const { database, close } = await openByFirst({ [name]: open }, address);
+        expect(await new TransactionTable(database).list()).toHaveLength(2);
+        await close();
+      } catch (error) {
+        if (!isQuorateError(error, 'missing-package')) throw error;
+        missing.push(name);
+      }
+    }
+    expect(['node:sqlite', 'better-sqlite3']).toEqual(expect.arrayContaining(missing));
+  });
+
+  it('creates no table, and says what to do', async () => {
+    const { code, error } = await call('--table', 'others');
+    expect(code).toBe(1);
+    expect(error).toMatch(/the database has no table others; give the table of your coordinators with --table/);
+    await expect(new TransactionTable(store.database, { table: 'others' }).count()).rejects.toMatchObject({
+      code: 'missing-table',
+    });
+  });
+}
