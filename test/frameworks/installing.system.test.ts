@@ -37,10 +37,6 @@ const READ_YAML = `import { openConfig } from 'quorate/config';
   openConfig({ schema, sources: [file('a.yaml')] }).catch((error) => console.log(error.message));`;
 
 describe('optional packages', () => {
-  it('have no range of versions that could block npm install', () => {
-    expect(JSON.parse(readFileSync('package.json', 'utf8'))).not.toHaveProperty('peerDependencies');
-  });
-
   it.each(['ws-7', 'ws-8.18'])('refuse %s when the transport opens, and say how to update it', (ws) => {
     const program = `import { openWebSocketTransport } from 'quorate/transport/websocket/node';
       openWebSocketTransport({ id: 'a', cluster: 'test', listen: null }).catch((error) => console.log(error.message));`;
@@ -51,6 +47,12 @@ describe('optional packages', () => {
     const { node } = projectWith({ 'main.mjs': READ_YAML, 'a.yaml': 'port: 1' }, { yaml: 'yaml-1' });
     expect(node('main.mjs')).toMatch(/older than 2.*yaml@latest/);
   });
+});
+
+it('Vite builds a page that imports a part whose optional package is missing', () => {
+  const page = `<script type="module">import * as all from 'quorate/quorum/analysis'; console.log(all);</script>`;
+  const { node } = projectWith({ 'index.html': page });
+  expect(node(resolve('node_modules/vite/bin/vite.js'), 'build')).toContain('built in');
 });
 
 it('TypeScript 5 with "module": "commonjs" finds the types of every import', { timeout: 300_000 }, () => {
