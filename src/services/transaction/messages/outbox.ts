@@ -119,7 +119,7 @@ export class Outbox {
    * goes to one relay, so all relays of an outbox must send to the same place.
    *
    * @throws InvalidOptionError; QuorateError with code `relay-conflict` if this process already has a relay for this
-   * outbox with a different send function or `target`
+   * outbox with a different `target`
    */
   relay<Body = unknown>(send: SendMessage<Body>, options: OutboxRelayOptions = {}): Relay {
     checkFunction('send', send, 'a function that sends a message');

@@ -59,11 +59,10 @@ const REMEDY =
   'each message goes to one relay only. For several receivers, relay to a stream with a group for each. ' +
   'If both send to the same place, give both the same option target';
 
-function conflict(table: string, mine: Target, other: Target): QuorateError {
-  const [to, otherTo] = [mine, other].map(({ name, code }) => (name === undefined ? `function ${code}` : `"${name}"`));
+function conflict(table: string, mine: string, other: string): QuorateError {
   return new QuorateError(
     'relay-conflict',
-    `${table} has a relay to ${otherTo}, but this relay sends to ${to}: ${REMEDY}`,
+    `${table} has a relay to "${other}", but this relay sends to "${mine}": ${REMEDY}`,
   );
 }
 
@@ -81,7 +80,7 @@ export interface LocalRelay {
 const localRelays = /* @__PURE__ */ new WeakMap<Database, Set<LocalRelay>>();
 
 /**
- * Compares a new relay with those of this process. Closures of one source text may well send to one place, so they only get a warning.
+ * Compares a new relay with those of this process. Different functions may send to one place, so only names can conflict.
  *
  * @returns the relays of the database: keep the new one there while it runs
  * @throws QuorateError with code `relay-conflict`
@@ -89,13 +88,14 @@ const localRelays = /* @__PURE__ */ new WeakMap<Database, Set<LocalRelay>>();
 export function checkLocalRelays(database: Database, relay: LocalRelay, options: LogOptions): Set<LocalRelay> {
   const relays = localRelays.get(database) ?? new Set();
   localRelays.set(database, relays);
-  const { name, code } = relay.target;
+  const { name } = relay.target;
   for (const { table, send, target } of relays) {
     if (table !== relay.table) continue;
-    if (target.name !== name || (name === undefined && target.code !== code))
-      throw conflict(table, relay.target, target);
-    if (name === undefined && send !== relay.send)
-      warnOfSplit(options, `two relays of ${table} in this process have different closures of one function`);
+    if (name !== undefined && target.name !== undefined) {
+      if (target.name !== name) throw conflict(table, name, target.name);
+    } else if (send !== relay.send) {
+      warnOfSplit(options, `two relays of ${table} in this process have different functions or closures`);
+    }
   }
   return relays;
 }
@@ -128,12 +128,12 @@ export class Rivals {
   objection(relays: readonly string[], hasJoined: boolean): Error | undefined {
     const mine = this.#target.name;
     const others = relays.flatMap((relay) => {
-      const [suffix, name, code = ''] = / (?:to (.+)|by (\w+))$/.exec(relay) ?? [];
-      return suffix === undefined || suffix === this.suffix ? [] : [{ name, code }];
+      const [suffix, name] = / (?:to (.+)|by \w+)$/.exec(relay) ?? [];
+      return suffix === undefined || suffix === this.suffix ? [] : [name];
     });
-    const rival = others.find(({ name }) => name !== undefined && mine !== undefined && (!hasJoined || name < mine));
-    if (rival !== undefined) return conflict(this.#table, this.#target, rival);
-    if (!this.#hasWarned && others.some(({ name }) => name === undefined || mine === undefined)) {
+    const rival = others.find((name) => name !== undefined && mine !== undefined && (!hasJoined || name < mine));
+    if (rival !== undefined) return conflict(this.#table, mine!, rival);
+    if (!this.#hasWarned && others.some((name) => name === undefined || mine === undefined)) {
       this.#hasWarned = true;
       warnOfSplit(this.#options, `another relay of ${this.#table} has a different function, as during a deploy`);
     }

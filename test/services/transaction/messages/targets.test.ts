@@ -31,29 +31,32 @@ describe('relays of one process', () => {
     await outbox.createTable();
   });
 
-  it('must not have different functions, also by two objects for one table', async () => {
-    await using first = outbox.relay(mail);
-    expect(() => outbox.relay(bill)).toThrow(conflict);
-    expect(() => new Outbox(outbox.database).relay(bill)).toThrow(/relay to a stream.*option target/);
+  it.each([{}, { target: 'mail' }])('share the messages with another function and %j, and warn', async (options) => {
+    const log = vi.fn();
+    await using first = outbox.relay(mail, { log() {} });
+    await using second = new Outbox(outbox.database).relay((message) => mail(message), { ...options, log });
+    expect(log).toHaveBeenCalledExactlyOnceWith('warn', expect.stringContaining('option target'), {
+      code: 'relay-split',
+    });
     await addAll(outbox);
-    await first.idle();
-    expect([mailed, billed]).toEqual([keys, []]);
+    await Promise.all([first.idle(), second.idle()]);
+    expect(mailed.toSorted()).toEqual(keys);
   });
 
   it('are told apart by their targets, where they have some', async () => {
     await using _ = outbox.relay(mail, { target: 'mail' });
     expect(() => outbox.relay(mail, { target: 'bills' })).toThrow('a relay to "mail", but this relay sends to "bills"');
-    expect(() => outbox.relay(mail)).toThrow(conflict);
+    expect(() => new Outbox(outbox.database).relay(bill, { target: 'bills' })).toThrow(conflict);
     await outbox.relay(bill, { target: 'mail' }).close();
   });
 
   it('may differ on two tables, and after one has begun to close or has failed to start', async () => {
     const other = new Outbox(outbox.database, { table: 'other' });
     await other.createTable();
-    expect(() => outbox.relay(bill, { pollMs: -1 })).toThrow('pollMs');
-    const first = outbox.relay(mail);
-    await using _ = other.relay(bill);
-    await Promise.all([first.close(), outbox.relay(bill, { log() {} }).close()]);
+    expect(() => outbox.relay(bill, { target: 'bills', pollMs: -1 })).toThrow('pollMs');
+    const first = outbox.relay(mail, { target: 'mail' });
+    await using _ = other.relay(bill, { target: 'bills' });
+    await Promise.all([first.close(), outbox.relay(bill, { target: 'bills', log() {} }).close()]);
   });
 
   it('warn of two closures of one function, and not of the same one', async () => {
