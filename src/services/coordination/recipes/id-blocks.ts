@@ -19,12 +19,17 @@ export interface IdBlocksOptions extends LogOptions {
    * @defaultValue 1000
    */
   readonly size?: number;
-  /** The first number to issue. @defaultValue 1 */
+  /**
+   * The first number to issue, unless the stored counter is higher. If you give it, the numbers do not jump ahead on
+   * Redis or after a restore. So after the store has lost data, raise it above all issued numbers.
+   *
+   * @defaultValue 1
+   */
   readonly first?: number;
   /**
    * Applies only to an engine that may lose acknowledged writes, such as Redis. With `true`, numbers start at `first`,
-   * and can be issued twice after such a loss. With `false`, the constructor warns, and a new counter starts at the
-   * current time in microseconds since 1970, which makes repeated numbers rare.
+   * and can be issued twice after such a loss. With `false`, the constructor warns, and a new counter without `first`
+   * starts at the current time in microseconds since 1970, which makes repeated numbers rare.
    *
    * @defaultValue `false`
    */
@@ -40,17 +45,22 @@ export interface IdBlock {
 /** A counter above this follows the clock: the microseconds of the year 2001. */
 const OF_THE_CLOCK = 1e15;
 
+/** So many revisions since a counter was written suggest a restore in between. */
+const RESTORE_GAP = 1e7;
+
 /**
  * Issues numbers that are unique across processes. Each process reserves a block at a time, so most calls of `next`
  * need no request. Numbers increase within a process, but not across processes, and there can be gaps. After an
  * embedded store is restored from a backup, the numbers jump ahead to 15-digit values, to skip those issued since the
- * backup.
+ * backup, unless you give `first`.
  */
 export class IdBlocks {
   readonly #store: CoordinationStore;
   readonly #key: string;
   readonly #size: number;
   readonly #first: number;
+  readonly #hasFirst: boolean;
+  readonly #logging: LogOptions;
   readonly #mayLose: boolean;
   /** The end of the last block that this process took. */
   #end = 0;
@@ -65,15 +75,14 @@ export class IdBlocks {
     this.#key = `ids/${checkName(name)}`;
     this.#size = checkNumber('size', size, { min: 1, max: 1_000_000_000 });
     this.#first = checkNumber('first', first, { min: 0 });
+    this.#hasFirst = options.first !== undefined;
+    this.#logging = { log: options.log };
     this.#mayLose = store.caps.fencing === 'none' && !unsafe;
     if (!this.#mayLose) return;
     const what = `${store.engine} may lose writes, so the ids of ${JSON.stringify(name)} can repeat after a failover or a restart`;
     const remedy = 'use another engine, or pass unsafe: true to count from `first` without this warning';
-    warn(
-      options,
-      'no-fencing',
-      `${what}. To make that rare, a new counter starts from the clock (16 digits); ${remedy}`,
-    );
+    const start = this.#hasFirst ? '' : '. To make that rare, a new counter starts from the clock (16 digits)';
+    warn(options, 'no-fencing', `${what}${start}; ${remedy}`);
   }
 
   /**
@@ -118,13 +127,16 @@ export class IdBlocks {
     for (;;) {
       const known = this.#end; // a block that is taken during the read may be missing in it
       const { entry, skipped } = await this.#read(options);
-      const first = this.#firstFree(entry === null ? null : this.#parse(entry.text)) + skipped;
+      const stored = entry === null ? null : this.#parse(entry.text);
+      const jumps = this.#mayJump(stored, RESTORED_FROM);
+      const first = this.#firstFree(stored) + (jumps ? skipped : 0);
       if (first < known) throw this.#wentBack(first);
       const end = first + this.#size;
       if (end > Number.MAX_SAFE_INTEGER) throw new OverloadedError(this.#key, Number.MAX_SAFE_INTEGER);
       const put = this.#store.put(this.#key, `${end}`, { ...options, ifRevision: entry?.revision ?? 0n });
       if ((await unlessRefused('conflict', put)) === null) continue; // another process was faster
       this.#end = Math.max(this.#end, end);
+      if (!jumps && skipped >= RESTORE_GAP) this.#warnOfRestore(first);
       return { first, last: end - 1 };
     }
   }
@@ -142,8 +154,20 @@ export class IdBlocks {
 
   /** A counter that has begun low stays low: its numbers may have to fit 32 bits. */
   #firstFree(stored: number | null): number {
-    const followsClock = this.#mayLose && (stored === null || stored >= OF_THE_CLOCK);
+    const followsClock =
+      this.#mayLose && (stored === null || stored >= OF_THE_CLOCK) && this.#mayJump(stored, OF_THE_CLOCK);
     return Math.max(this.#first, stored ?? 0, followsClock ? Math.floor(1000 * this.#store.clock.wall()) : 0);
+  }
+
+  /** A given `first` rules out a jump to numbers of this size, unless the series has made one before. */
+  #mayJump(stored: number | null, size: number): boolean {
+    return !this.#hasFirst || (this.#first < size && Math.max(stored ?? 0, this.#end) >= size);
+  }
+
+  #warnOfRestore(first: number): void {
+    const what = `the store was restored from a backup, and the counter ${this.#key} goes on at ${first}`;
+    const remedy = 'if ids were issued after the backup, set the option `first` above them, or they will repeat';
+    warn(this.#logging, 'went-back', `${what}; ${remedy}`);
   }
 
   #parse(text: string): number {

@@ -1,15 +1,11 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { Fence, IdBlocks, Mutex, type CoordinationStore } from '../../../../src/entries/coordination.js';
 import { ids, StoreCluster } from './store-cluster.js';
 
 /** One of each kind of number that must grow. */
 async function numbersOf(store: CoordinationStore, fence: Fence): Promise<readonly number[]> {
   const token = await new Mutex(store, 'report').run((grant) => (fence.check(grant), grant.token));
-  const blocks = [
-    new IdBlocks(store, 'early'),
-    new IdBlocks(store, 'late'),
-    new IdBlocks(store, 'high', { first: 1e15 }),
-  ];
+  const blocks = [new IdBlocks(store, 'early'), new IdBlocks(store, 'late'), new IdBlocks(store, 'small', { size: 3 })];
   const taken = await Promise.all(blocks.map((one) => one.take()));
   return [token, await store.put('key', ''), ...taken.map(({ first }) => first)].map(Number);
 }
@@ -74,4 +70,32 @@ it('ids of a store that was never restored count from the first, without gaps', 
   await cluster.settled(store.put('ids/earlybird', '7'));
   expect(await cluster.settled(new IdBlocks(store, 'early').take())).toEqual({ first: 1001, last: 2000 });
   expect(await cluster.settled(new IdBlocks(store, 'earl').take())).toEqual({ first: 1, last: 1000 });
+});
+
+it.each([
+  ['early', 50_000, 50_000],
+  ['early', 7, 1001],
+  ['new', 300, 300],
+  ['new', 1e15, 1e15],
+])('after a restore, the series %s with first: %d goes on at %d, and warns once', async (name, first, expected) => {
+  const { cluster, backup } = await backedUp();
+  await cluster.restore(backup);
+  const { store } = cluster.client();
+  const log = vi.fn();
+  for (let block = 0; block < 3; block++) {
+    expect(await cluster.settled(new IdBlocks(store, name, { first, log }).next())).toBe(expected + 1000 * block);
+    await cluster.settled(store.put('other', ''));
+  }
+  expect(log).toHaveBeenCalledExactlyOnceWith('warn', expect.stringContaining('restored'), { code: 'went-back' });
+});
+
+it('a series that has jumped far beyond its first jumps again at the next restore', async () => {
+  const { cluster, backup } = await backedUp();
+  const take = (options = {}) => cluster.settled(new IdBlocks(cluster.client().store, 'early', options).take());
+  await cluster.restore(backup);
+  await take();
+  const second = await cluster.backUp(cluster.leader!);
+  const lost = await take({ first: 1000 });
+  await cluster.restore(second);
+  expect((await take({ first: 1000 })).first).toBeGreaterThan(lost.last);
 });

@@ -109,6 +109,21 @@ describe('id blocks on an engine that may lose writes', () => {
     expect(await new IdBlocks((await inOurTime()).store, 'orders', { unsafe: true }).next()).toBe(1);
   });
 
+  it.each([0, 1, 1000, 1e15])('count from a given first of %d, block after block', async (first) => {
+    const ids = new IdBlocks((await inOurTime()).store, 'orders', { first, size: 1, log });
+    expect([await ids.next(), await ids.next(), await ids.next()]).toEqual([first, first + 1, first + 2]);
+  });
+
+  it('stay with the clock in spite of first, once the counter follows it', async () => {
+    const { owners, store } = await inOurTime();
+    await new IdBlocks(store, 'orders', { log }).take();
+    const ids = new IdBlocks(store, 'orders', { first: 1000, log });
+    const lost = await ids.take();
+    await store.delete('ids/orders');
+    await owners.run(10);
+    expect((await ids.take()).first).toBeGreaterThan(lost.last);
+  });
+
   it('go on with a counter that is there', async () => {
     const { store } = await inOurTime();
     await store.put('ids/orders', '5001');
