@@ -105,7 +105,7 @@ export interface StoredError {
   readonly message: string;
   readonly outcome: Outcome;
   readonly details?: unknown;
-  /** The error of a step as the function gets it. Older coordinators do not store it. */
+  /** The error of a step as a resumed function gets it. Older coordinators do not store it. */
   readonly thrown?: Thrown;
 }
 

@@ -40,6 +40,9 @@ export type Interruption =
 /** How the function ended, with the result as it is stored, or why it did not. */
 export type ExecutionEnd = { readonly type: 'returned'; readonly output: string } | Interruption;
 
+/** What the function gets from a step. */
+type Given = { readonly value: unknown } | { readonly thrown: unknown };
+
 /** How long a function may take to find again what it did. */
 const REPLAY_MS = 5000;
 
@@ -71,8 +74,8 @@ export class Execution {
   /** Stores the failure that the function got last. That waits until it goes on: after a pivot, a step that makes it throw is tried again. */
   #storeFailure: () => void = ignore;
   #cancelStoring: Cancel = ignore;
-  /** A class of a stored error that this process does not know. */
-  #missingClass: string | undefined;
+  /** Why a stored error that the function got may have sent it another way. */
+  #doubt: string | undefined;
   #isParallel = false;
   #isRewinding = false;
   #isOverdue = false;
@@ -270,12 +273,10 @@ export class Execution {
       );
   }
 
-  /** An error of an unknown class may have sent the function another way. @returns whether there is no sign of that */
+  /** The stored copy of an error may have sent the function another way. @returns whether there is no sign of that */
   #requireSameWay(): boolean {
-    if (this.#missingClass === undefined || this.unseen.length === 0) return true;
-    this.#needsAttention(
-      `a step failed with a ${this.#missingClass} in another process, and the function now takes a different path; add that class to the option errors of the saga`,
-    );
+    if (this.#doubt === undefined || this.unseen.length === 0) return true;
+    this.#needsAttention(this.#doubt);
     return false;
   }
 
@@ -319,12 +320,15 @@ export class Execution {
   }
 
   #replay(step: ExecutedStep, outcome: Outcome): void {
-    const thrown = outcome.error?.thrown;
+    const { value, error } = outcome;
     step.hasOutcome = true;
-    step.result = outcome.value;
+    step.result = value;
     this.#turns.add(outcome.order ?? 0, () => {
-      this.#missingClass ??= thrown && ErrorClasses.of(this.#definition).missingIn(thrown);
-      this.#give(step, outcome);
+      if (error === undefined) return this.#give(step, { value });
+      if (error.thrown === undefined) return this.#give(step, { thrown: restoredError(error) });
+      const classes = ErrorClasses.of(this.#definition);
+      this.#doubt ??= classes.doubtOf(error.thrown);
+      this.#give(step, { thrown: classes.restore(error.thrown) });
     });
   }
 
@@ -338,7 +342,7 @@ export class Execution {
       ledger.add(step.label, { ...result, order, ...this.#traceOf(step) });
       if (isPivot(step)) ledger.passPivot();
     }
-    this.#turns.add(order, () => this.#giveNew(step, result));
+    this.#turns.add(order, () => this.#giveNew(step, { value: result.value }));
   }
 
   #failed(step: ExecutedStep, cause: unknown): void {
@@ -347,20 +351,26 @@ export class Execution {
     noteStep(cause, label);
     const error = { ...storedError(cause), step: label, thrown: ErrorClasses.of(this.#definition).store(cause) };
     const order = ++this.#order;
-    const outcome: Outcome = { error, hadEffect: effect !== 'none', effect, order, ...this.#traceOf(step) };
+    const text = JSON.stringify({
+      error,
+      hadEffect: effect !== 'none',
+      effect,
+      order,
+      ...this.#traceOf(step),
+    } satisfies Outcome);
+    const outcome = JSON.parse(text) as Outcome; // the function may change the error before it is stored
     const store = (): void => {
       if (!step.hasOutcome) ledger.add(label, outcome);
       step.hasOutcome = true;
     };
     this.#turns.add(order, () => {
-      const stack = cause instanceof Error ? cause.stack : undefined;
-      if (this.#giveNew(step, JSON.parse(JSON.stringify(outcome)) as Outcome, stack)) this.#storeFailure = store;
+      if (this.#giveNew(step, { thrown: cause })) this.#storeFailure = store;
       else if (ledger.state !== 'committing' && !this.isAtPivot) store();
     });
   }
 
   /** The outcome is stored with the next step or the decision, if the function comes to that at once. @returns whether the function got it */
-  #giveNew(step: ExecutedStep, result: StoredResult, stack?: string): boolean {
+  #giveNew(step: ExecutedStep, given: Given): boolean {
     if (this.#interruption !== null || this.#hasEnded) return false;
     this.#storeFailure();
     this.#cancelStoring();
@@ -368,19 +378,17 @@ export class Execution {
       this.#storeFailure();
       this.#ledger.flush().catch((error: unknown) => this.#stopFor(error));
     });
-    this.#give(step, result, stack);
+    this.#give(step, given);
     return true;
   }
 
-  #give(step: ExecutedStep, { value, error }: StoredResult, stack?: string): void {
+  #give(step: ExecutedStep, given: Given): void {
     const waiting = this.#awaited.get(step)!;
     this.#awaited.delete(step);
     this.#lastGiven = step;
-    if (error === undefined) return waiting.resolve(value);
-    const copy = error.thrown ? ErrorClasses.of(this.#definition).restore(error.thrown) : restoredError(error);
-    if (stack !== undefined) (copy as Error).stack = stack;
-    noteStep(copy, step.label);
-    waiting.reject(copy);
+    if ('value' in given) return waiting.resolve(given.value);
+    noteStep(given.thrown, step.label);
+    waiting.reject(given.thrown);
   }
 }
 

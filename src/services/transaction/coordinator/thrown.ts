@@ -22,6 +22,8 @@ export interface Thrown {
   readonly data?: unknown;
   readonly cause?: Thrown;
   readonly errors?: readonly Thrown[];
+  /** Whether some fields were left out or cut. */
+  readonly isPartial?: boolean;
 }
 
 /** How much of an error is kept: levels of causes and of data, fields of each, characters of each text and in all. */
@@ -30,8 +32,14 @@ const [MAX_DEPTH, MAX_FIELDS, MAX_TEXT_LENGTH, MAX_LENGTH] = [4, 50, 10_000, 100
 /** How many classes a saga remembers. */
 const MAX_CLASSES = 1000;
 
-/** Clients put their requests into errors, with the credentials. */
-const PRIVATE = /^(_.*|config|options|request|req)$|auth|cookie|header|password|secret|token|api.?key/i;
+/** Fields that may hold credentials. Clients also put their whole requests into errors. */
+const PRIVATE = /^(_.*|config|options|request|req)$|auth(?!or(?!i[sz]))|cookie|header|password|secret|token|api.?key/i;
+
+/** Of those, the fields whose text or number only describes something, such as `tokenType` and `_tag`. */
+const DESCRIPTIVE = /^_(id|code|_typename)$|(^|_)(tag|type|kind|status|reason|scheme|method|count|at)$/;
+
+/** A number in such a field is an amount. */
+const AMOUNT = /tokens|(^|_)(attempts|length|limit|left|remaining|in|ms|seconds)$/;
 
 const known = new WeakMap<AnySaga, ErrorClasses>();
 
@@ -64,18 +72,15 @@ export class ErrorClasses {
   store(error: unknown): Thrown {
     const thrown = this.#store(error, MAX_DEPTH);
     const text = JSON.stringify(thrown);
-    return text.length <= MAX_LENGTH ? (JSON.parse(text) as Thrown) : this.#store(error, 0);
+    const kept = text.length <= MAX_LENGTH ? (JSON.parse(text) as Thrown) : this.#store(error, 0);
+    return isWhole(this.restore(kept), error) ? kept : { ...kept, isPartial: true };
   }
 
   #store(error: unknown, depth: number): Thrown {
     if (!isError(error)) return { data: plain(error, Math.max(depth, 1)) };
     const { name, message, cause, errors, details } = error as AggregateError & { readonly details?: unknown };
     const prototype = Object.getPrototypeOf(error) as object;
-    const getters = prototypesFrom(prototype).flatMap((one) =>
-      Object.getOwnPropertyNames(one).filter((key) => Object.getOwnPropertyDescriptor(one, key)!.get !== undefined),
-    );
-    const keys = [...Object.keys(error), ...getters].filter((key) => key !== 'cause' && key !== 'stack');
-    const fields = fieldsOf(error, keys, depth);
+    const fields = fieldsOf(error, keysOf(error), depth);
     const hasErrors = depth > 0 && Array.isArray(errors) && errors.every(isError);
     return {
       classes: this.#learn(prototype),
@@ -104,10 +109,20 @@ export class ErrorClasses {
     return error;
   }
 
+  /** Why the stored error may send the function another way than the original did, and what to do then. */
+  doubtOf(thrown: Thrown): string | undefined {
+    const missing = this.#missingIn(thrown);
+    const differs = 'and the function now takes a different path';
+    if (missing !== undefined)
+      return `a step failed with a ${missing} in another process, ${differs}; add that class to the option errors of the saga`;
+    if (thrown.isPartial !== true) return undefined;
+    return `the error of a step was stored without some fields, ${differs}; let it decide by the class, message, code or details`;
+  }
+
   /** A class of the error or its causes that this process does not know. */
-  missingIn({ classes, cause }: Thrown): string | undefined {
+  #missingIn({ classes, cause }: Thrown): string | undefined {
     if (classes !== undefined && !this.#prototypes.has(classes.join())) return classes[0];
-    return cause && this.missingIn(cause);
+    return cause && this.#missingIn(cause);
   }
 }
 
@@ -115,6 +130,23 @@ export class ErrorClasses {
 function prototypesFrom(prototype: object | null): object[] {
   if (prototype === null || prototype === Error.prototype) return [];
   return [prototype, ...prototypesFrom(Object.getPrototypeOf(prototype) as object | null)];
+}
+
+/** The fields of an error and the getters of its classes, without its cause and stack. */
+function keysOf(error: Error): string[] {
+  const getters = prototypesFrom(Object.getPrototypeOf(error) as object).flatMap((one) =>
+    Object.getOwnPropertyNames(one).filter((key) => Object.getOwnPropertyDescriptor(one, key)!.get !== undefined),
+  );
+  return [...Object.keys(error), ...getters].filter((key) => key !== 'cause' && key !== 'stack');
+}
+
+/** Whether a copy, which has no cycles, has all the data of the original. */
+function isWhole(copy: unknown, original: unknown): boolean {
+  if (copy === original) return true;
+  if (typeof copy !== 'object' || copy === null || typeof original !== 'object' || original === null) return false;
+  if (!isError(original) && !Array.isArray(original) && !isPlain(original)) return false;
+  const keys = [...Object.getOwnPropertyNames(original), ...(isError(original) ? keysOf(original) : [])];
+  return keys.every((key) => key === 'stack' || key === '__proto__' || isWhole(read(copy, key), read(original, key)));
 }
 
 function isJson(value: unknown): boolean {
@@ -136,13 +168,21 @@ function plain(value: unknown, depth: number): unknown {
 }
 
 function fieldsOf(value: object, keys: readonly string[], depth: number): Record<string, unknown> {
-  const read = (key: string): unknown => {
-    try {
-      return plain(Reflect.get(value, key), depth);
-    } catch {
-      return undefined; // a getter that throws
-    }
-  };
-  const kept = keys.filter((key) => !PRIVATE.test(key)).slice(0, MAX_FIELDS);
-  return Object.fromEntries(kept.map((key) => [key, read(key)]));
+  const kept = keys.filter((key) => !mayBeSecret(key, read(value, key))).slice(0, MAX_FIELDS);
+  return Object.fromEntries(kept.map((key) => [key, plain(read(value, key), depth)]));
+}
+
+function read(value: object, key: string): unknown {
+  try {
+    return Reflect.get(value, key);
+  } catch {
+    return undefined; // a getter that throws
+  }
+}
+
+function mayBeSecret(key: string, value: unknown): boolean {
+  if (!PRIVATE.test(key) || typeof value === 'boolean' || value === null) return false;
+  if (typeof value === 'object') return true;
+  const words = key.replace(/(?<=[a-z])(?=[A-Z])/g, '_').toLowerCase();
+  return !DESCRIPTIVE.test(words) && !(typeof value === 'number' && AMOUNT.test(words));
 }

@@ -1,0 +1,72 @@
+import { expect, it } from 'vitest';
+import { FinalError, saga, type Step } from '../../../../src/entries/transaction.js';
+import { ErrorClasses } from '../../../../src/services/transaction/coordinator/thrown.js';
+import { dyingStore, Scene } from './scene.js';
+
+const declined = (fields: object) => Object.assign(new FinalError('declined'), fields);
+const classes = ErrorClasses.of(saga('any', () => null));
+
+it('the function gets the very error of a step, and the store gets none of its credentials', async () => {
+  const scene = new Scene();
+  const error = declined({ until: new Date(5), headers: { authorization: 'hidden' }, bank: 'visible' });
+  const order = saga('order', (step: Step) =>
+    step('card', () => Promise.reject(error)).catch((caught) => caught === error),
+  );
+  expect(await scene.settle(scene.open([order]).run(order, 't1'))).toBe(true);
+  const stored = JSON.stringify(await scene.store.get('t1'), (_, value: unknown) =>
+    value instanceof Map ? [...(value as Map<string, string>)] : value,
+  );
+  expect(stored).toContain('visible');
+  expect(stored).not.toContain('hidden');
+});
+
+it.each([
+  { needsAuth: true },
+  { hasPassword: false },
+  { token: null },
+  { _tag: 'Declined' },
+  { author: 'ann' },
+  { tokenType: 'card' },
+  { usage: { max_tokens: 7, authAttempts: 3 } },
+])('the stored error keeps %j', (fields) => {
+  const stored = classes.store(declined(fields));
+  expect(classes.restore(stored)).toMatchObject(fields);
+  expect(classes.doubtOf(stored)).toBeUndefined();
+});
+
+it.each([
+  { authorization: '4711' },
+  { authCode: '4711' },
+  { _header: '4711' },
+  { password: 4711 },
+  { tokens: '4711' },
+  { secretForChat: '4711' },
+  { authMethod: { key: '4711' } },
+  { config: { pin: 4711 } },
+  { answer: [{ API_KEY: '4711' }] },
+  { cause: declined({ accessToken: '4711' }) },
+])('the stored error lacks %j, and says so', (fields) => {
+  const stored = classes.store(declined(fields));
+  expect(JSON.stringify(stored)).not.toContain('4711');
+  expect(stored.isPartial).toBe(true);
+});
+
+it.each([
+  ['needsAuth', 'invoice'],
+  ['token', 'needs-attention'],
+])('a resumed function that decides by the field %s ends with %s', async (field, end) => {
+  const scene = new Scene();
+  const orderWith = (ship: () => unknown) =>
+    saga('order', async (step: Step) => {
+      const paid = await step('card', () => Promise.reject(declined({ needsAuth: true, token: 'x' }))).catch(
+        (error: Record<string, unknown>) => (error[field] ? step('invoice', () => 'invoice') : 'unpaid'),
+      );
+      await step('ship', ship);
+      return paid;
+    });
+  const before = orderWith(() => new Promise(() => {}));
+  await scene.open([before], { store: dyingStore(scene.store, 4, true) }).start(before, 't1');
+  await scene.clock.run(3000);
+  const result = scene.open([orderWith(() => null)]).result('t1');
+  expect(await scene.settle(result).catch((error: FinalError) => error.code)).toBe(end);
+});
