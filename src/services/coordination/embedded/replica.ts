@@ -19,8 +19,9 @@ import {
 import type { CoordinationStore } from '../store.js';
 import { createEmbeddedStore, granting, type StoreAccess } from './access.js';
 import { skipToRevision } from './restored.js';
-import { checkMaxBytes, shareOf, type StoreLimits } from './room.js';
+import { checkMaxBytes, type StoreLimits } from './room.js';
 import { StoreService, type StoreContents, type StoreStatus } from './service.js';
+import { shareOf, SizeLimit, type HeapRoom } from './size-limit.js';
 import { storeState } from './state.js';
 
 /** A replica of a store. Its functions are internal to this package. */
@@ -103,14 +104,15 @@ export interface StoreSettings {
   readonly onRequest: (body: unknown, signal?: AbortSignal) => unknown;
 }
 
-/** Opens a member whose replica is opened by a function. */
+/** Opens a member whose replica is opened by a function. @param heapRoom - given if `maxBytes` is only a default */
 export async function openMemberBy<Node extends ReplicaNode>(
   options: Pick<StoreReplicaOptions, 'clock' | 'random' | 'group' | 'maxBytes'> & ReportOptions,
   open: (settings: StoreSettings) => Promise<StoreReplica<Node>>,
+  heapRoom?: HeapRoom,
 ): Promise<StoreMember<Node>> {
   const { random, group = GROUP } = options;
   const clock = checkClock(options.clock);
-  const maxBytes = checkMaxBytes(options);
+  const limit = new SizeLimit(checkMaxBytes(options), options, heapRoom);
   const report = reporter(options, 'the leader of the store failed to expire leases or to compact its history');
   let service: StoreService | null = null;
   const onRequest = (body: unknown, signal?: AbortSignal): unknown => {
@@ -118,7 +120,7 @@ export async function openMemberBy<Node extends ReplicaNode>(
     return service.answer(body, signal);
   };
   const replica = await open({ state: { ...storeState, restoredFromBackup: skipToRevision }, group, onRequest });
-  const opened = (service = new StoreService(replica, { clock, random, report, maxBytes }));
+  const opened = (service = new StoreService(replica, { clock, random, report, limit }));
   const access: StoreAccess = {
     clock,
     news: (replica as WithNews).news,

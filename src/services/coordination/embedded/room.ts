@@ -4,6 +4,7 @@ import type { Answer } from '../../../replication/state/call-result.js';
 import type { StateCall } from '../../../replication/state/command.js';
 import type { LocalQueries } from '../../../replication/state/define.js';
 import { ROW_BYTES } from './history.js';
+import type { SizeLimit } from './size-limit.js';
 import type { storeState } from './state.js';
 import type { Operation, Transaction } from './transaction.js';
 import { MAX_BYTES } from './write.js';
@@ -16,7 +17,8 @@ export interface StoreLimits {
    * value. Allow a heap of four times this size: a member also keeps former values for watches, and a second copy of
    * the data while it receives a snapshot.
    *
-   * @defaultValue 2 GiB. With `openStore`: about a quarter of the Node.js heap limit, up to 2 GiB.
+   * @defaultValue 2 GiB. With `openStore`: about a quarter of the Node.js heap limit at first. Beyond that, the member
+   * warns, and raises the limit while the process uses less than three quarters of its heap, up to 2 GiB.
    */
   readonly maxBytes?: number;
 }
@@ -26,21 +28,13 @@ export function checkMaxBytes({ maxBytes = MAX_BYTES }: StoreLimits): number {
   return checkNumber('maxBytes', maxBytes, { min: 1, max: MAX_BYTES });
 }
 
-/** What each of these may take beside keys and values: former values, leases, and commands that are under way. */
-export function shareOf(maxBytes: number): number {
-  return Math.max(Math.floor(maxBytes / 4), 1024 ** 2);
-}
-
-/** What a lease takes on its leader. */
-const LEASE_BYTES = 400;
-
 /** No command adds more than this for each of its own bytes: the shortest `put` has 20. */
 const MOST_GROWTH = 6;
 
 /** What a {@link Room} needs. */
 export interface RoomOptions {
   readonly local: LocalQueries<typeof storeState>;
-  readonly maxBytes: number;
+  readonly limit: SizeLimit;
   /** Whether this member leads. */
   readonly leads: () => boolean;
   /** The calls in a command or a batch that have not been applied before. */
@@ -53,7 +47,6 @@ export interface RoomOptions {
  */
 export class Room {
   readonly #options: RoomOptions;
-  readonly #share: number;
   /** The bytes of the commands that were let in, and have no answer yet. */
   #pending = 0;
   /** `null` when something was applied since the last look. */
@@ -61,7 +54,6 @@ export class Room {
 
   constructor(options: RoomOptions) {
     this.#options = options;
-    this.#share = shareOf(options.maxBytes);
   }
 
   /** To be called each time that the member has applied something. */
@@ -82,18 +74,19 @@ export class Room {
   }
 
   #refusalOf(command: Uint8Array): QuorateError | null {
-    const { local, maxBytes, callsIn } = this.#options;
+    const { local, limit, callsIn } = this.#options;
     const { bytes, leases } = (this.#size ??= local.size());
-    const mostLeases = Math.floor(this.#share / LEASE_BYTES);
-    const isBusy = this.#pending >= this.#share;
+    const allowsLease = limit.allowsLease(leases);
+    const isBusy = this.#pending >= limit.share;
     const promised = bytes + MOST_GROWTH * this.#pending;
-    if (!isBusy && leases < mostLeases && promised + MOST_GROWTH * command.length <= maxBytes) return null; // as most are
+    if (!isBusy && allowsLease && promised + MOST_GROWTH * command.length <= limit.maxBytes(bytes)) return null; // as most are
     const calls = callsIn(command);
-    if (leases >= mostLeases && calls.some(({ name }) => name === 'grant')) {
+    if (!allowsLease && calls.some(({ name }) => name === 'grant')) {
       const remedy = 'close sessions, or raise maxBytes and the heap of the members';
       return new QuorateError('store-full', `the store has ${leases} leases, the most that maxBytes allows; ${remedy}`);
     }
     const growth = calls.reduce((sum, call) => sum + Math.max(growthOf(local, call), 0), 0);
+    const maxBytes = limit.maxBytes(bytes, promised - bytes + growth);
     if (growth > 0 && bytes + growth > maxBytes) {
       const found = `the store holds ${bytes} bytes, and ${growth} more exceed its limit of ${maxBytes}`;
       return new QuorateError('store-full', `${found}; delete keys, or raise maxBytes and the heap of the members`);

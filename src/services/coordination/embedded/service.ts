@@ -10,7 +10,8 @@ import type { Replica, ReplicaNode } from '../../../replication/state/replica.js
 import { unlessRefused } from '../errors.js';
 import { LeaseKeeper, type LeaseKeeperOptions } from './lease-keeper.js';
 import { pageOfChanges } from './pages.js';
-import { Room, shareOf } from './room.js';
+import { Room } from './room.js';
+import type { SizeLimit } from './size-limit.js';
 import type { storeState } from './state.js';
 import { upkeepCalls, type UpkeepCalls } from './upkeep.js';
 import { WatchHub, type WatchAnswer, type WatchRequest } from './watch-hub.js';
@@ -55,7 +56,7 @@ export interface StoreContents extends Pick<StoreStatus, 'revision' | 'keys' | '
 
 /** What a {@link StoreService} needs besides its replica. */
 export interface StoreServiceOptions extends Pick<LeaseKeeperOptions, 'clock' | 'random' | 'report'> {
-  readonly maxBytes: number;
+  readonly limit: SizeLimit;
 }
 
 /** What a member does for a store besides its state: watches, leases and its limit. */
@@ -63,7 +64,7 @@ export class StoreService {
   readonly #replica: Replica<typeof storeState, ReplicaNode>;
   readonly #hub: WatchHub;
   readonly #keeper: LeaseKeeper;
-  readonly #maxBytes: number;
+  readonly #limit: SizeLimit;
   readonly #upkeep: UpkeepCalls;
   readonly #report: Report;
   readonly #unsubscribe: () => void;
@@ -71,16 +72,16 @@ export class StoreService {
   #isCompacting = false;
 
   constructor(replica: Replica<typeof storeState, ReplicaNode>, options: StoreServiceOptions) {
-    const { maxBytes } = options;
+    const { limit } = options;
     this.#replica = replica;
-    this.#maxBytes = maxBytes;
+    this.#limit = limit;
     this.#report = options.report;
     this.#upkeep = upkeepCalls(replica.node);
     this.#hub = new WatchHub(replica.local, options.clock);
     this.#keeper = new LeaseKeeper({ ...options, replica, upkeep: this.#upkeep });
     const inside = replica as LogReplica<typeof storeState, ReplicaNode>;
     const callsIn = inside.newCallsIn.bind(inside);
-    const room = new Room({ local: replica.local, maxBytes, leads: () => this.#leads, callsIn });
+    const room = new Room({ local: replica.local, limit, leads: () => this.#leads, callsIn });
     inside.guard((command, propose) => room.admit(command, propose));
     this.#unsubscribe = replica.onApplied(() => {
       room.applied();
@@ -112,8 +113,11 @@ export class StoreService {
 
   /** The state forgets former values only beyond 64 MiB. In a small store the leader has all members forget them sooner. */
   #compact(): void {
-    const revision = this.#isCompacting ? null : this.#replica.local.excess(shareOf(this.#maxBytes));
-    if (revision === null || !this.#leads) return;
+    const { local } = this.#replica;
+    const { share } = this.#limit;
+    if (this.#isCompacting || local.historyBytes() <= share || !this.#leads || this.#limit.allowsMoreHistory()) return;
+    const revision = local.excess(share);
+    if (revision === null) return;
     this.#isCompacting = true;
     const compacting = Promise.resolve().then(() => unlessRefused('compacted', this.#upkeep.compact(revision)));
     compacting.then(
@@ -134,13 +138,18 @@ export class StoreService {
     this.#requireLeading();
     const { leader, members, problems } = clusterStatusOf(this.#replica.status());
     const texts = problems.map(({ member, message, remedy }) => `${member}: ${message}; ${remedy}`);
-    return { leader, ...this.#replica.local.size(), maxBytes: this.#maxBytes, members, problems: texts };
+    return { leader, ...this.#size(), members, problems: texts };
+  }
+
+  #size(): Omit<StoreContents, 'leasedKeys' | 'watches'> {
+    const size = this.#replica.local.size();
+    return { ...size, maxBytes: this.#limit.maxBytes(size.bytes) };
   }
 
   /** What this member has now. */
   contents(): StoreContents {
     const { local } = this.#replica;
-    return { ...local.size(), maxBytes: this.#maxBytes, leasedKeys: local.leased(), watches: this.#hub.waiting };
+    return { ...this.#size(), leasedKeys: local.leased(), watches: this.#hub.waiting };
   }
 
   /** Waits for changes that this member applies. */

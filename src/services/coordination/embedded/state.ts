@@ -85,6 +85,8 @@ export const storeState = defineState(
     },
     /** The revision up to which changes must be forgotten for the history to take half of so many bytes; `null` while it has no more than those. */
     excess: (state, mostBytes: number): number | null => excessOf(state, mostBytes),
+    /** What the former values take. */
+    historyBytes: ({ historyBytes }): number => historyBytes.value,
     /** How many keys end with their lease. */
     leased: ({ leased }): number => leased.size,
     get: ({ rows }, key: string): Row | null => rows.get(key) ?? null,

@@ -13,7 +13,7 @@ import { storeOf, type StoreClient } from '../embedded/client.js';
 import { GROUP, logLimits, openMemberBy, type StoreMember, type WithoutState } from '../embedded/replica.js';
 import type { StoreLimits } from '../embedded/room.js';
 import { storeState } from '../embedded/state.js';
-import { defaultMaxBytes } from './heap.js';
+import { defaultMaxBytes, heapRoom } from './heap.js';
 
 /** Options of {@link openStore}: the options of `openMember`, except `state`. */
 export type OpenStoreOptions = WithoutState<MemberOptions<typeof storeState>> & StoreLimits;
@@ -28,8 +28,10 @@ export async function openStore(options: OpenStoreOptions | InStatefulSet<OpenSt
   checkOptionKeys('openStore', options, `${MEMBER_KEYS} maxBytes`);
   const limited = { ...options, maxBytes: options.maxBytes ?? defaultMaxBytes() };
   const { stopOnSignals: stops, ...others } = pickMemberOptions(options);
-  const store = await openMemberBy(limited, (settings) =>
-    openMember({ ...others, ...logLimits(limited), ...settings }),
+  const store = await openMemberBy(
+    limited,
+    (settings) => openMember({ ...others, ...logLimits(limited), ...settings }),
+    limited.maxBytes === options.maxBytes ? undefined : heapRoom(),
   );
   if (stops !== true) return store;
   const release = stopOnSignals(() => store.close(), pickOptions(options, 'onError log'));
