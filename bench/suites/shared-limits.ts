@@ -31,7 +31,7 @@ async function onRedis(): Promise<Engine> {
   const server = await startRedis();
   const redis = new Redis(server.port, '127.0.0.1');
   return {
-    ours: new RedisRateLimiter({ ...OURS, redis }),
+    ours: new RedisRateLimiter({ ...OURS, redis, name: 'bench' }),
     theirs: new RateLimiterRedis({ ...THEIRS, storeClient: redis }),
     stop: () => redis.quit().then(() => server.stop()),
   };

@@ -265,7 +265,7 @@ export const resilienceMutants: readonly Mutant[] = [
   {
     name: 'a key in Redis has no expiry',
     suite: 'test/traffic/resilience/fleet/engines.system.test.ts',
-    file: 'traffic/resilience/fleet/redis-rate-limiter.ts',
+    file: 'traffic/resilience/fleet/redis-store.ts',
     find: ", 'PX', math.floor(after / 1000) + 1)",
     replace: ')',
   },

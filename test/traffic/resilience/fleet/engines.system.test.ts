@@ -136,6 +136,41 @@ function sharesLimits(make: Make): void {
   });
 }
 
+/** What holds for the default keys on Redis, which differ between versions. */
+function sharesDefaultKeys(connect: () => Redis | Cluster): void {
+  const make = (more = {}) => new RedisRateLimiter({ ...RULE, redis: connect(), ...more });
+
+  // Each of these writes the keys and values of that version.
+  it.each([
+    ['0.1', { keyPrefix: 'quorate:' }, 'limit:'],
+    ['0.2', { name: 'default' }, ''],
+  ])('shares a count with version %s, in turns', async (version, options, start) => {
+    const earlier = make(options);
+    const current = make();
+    for (const remaining of [8, 5, 2]) {
+      expect(await earlier.consume(start + version, 2)).toMatchObject({ remaining });
+      expect(await current.consume(version)).toMatchObject({ remaining: remaining - 1 });
+    }
+    await current.reset(version);
+    expect(await earlier.look(start + version)).toMatchObject({ remaining: 10 });
+  });
+
+  it.each([0, 1, 2])(
+    'keeps three rules apart, one with the default as its keyPrefix, if number %d begins',
+    async (first) => {
+      const limiters = [make({ keyPrefix: 'quorate:limit:' }), make({ limit: 4 }), make({ limit: 7 })];
+      const counts = [0, 0, 0];
+      for (let call = first; call < 36; call++)
+        if (await limiters[call % 3]!.allow(`rules ${first}`)) counts[call % 3]!++;
+      expect(counts).toEqual([10, 4, 7]);
+    },
+  );
+
+  it('is exact for members without a name that call at once', async () => {
+    expect(await passed(times(15, () => make().allow('at once')))).toBe(10);
+  });
+}
+
 describe.runIf(isInstalled('redis'))('a limit on Redis', () => {
   let server: RedisServer;
   const clients: Redis[] = [];
@@ -147,6 +182,7 @@ describe.runIf(isInstalled('redis'))('a limit on Redis', () => {
   });
 
   sharesLimits((more) => new RedisRateLimiter({ ...RULE, redis: open(), ...more }));
+  sharesDefaultKeys(open);
 
   it('keeps the time at which a key is full under keyPrefix and key, as all releases do, with an expiry', async () => {
     const redis = open();
@@ -179,6 +215,7 @@ describe.runIf(isInstalled('redis'))('a limit on Redis Cluster', () => {
   });
 
   sharesLimits((more) => new RedisRateLimiter({ ...RULE, redis, ...more }));
+  sharesDefaultKeys(() => redis);
 });
 
 onEachDatabase('a limit', (here) => {

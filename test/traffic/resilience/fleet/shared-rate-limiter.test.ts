@@ -123,7 +123,7 @@ describe('a shared limiter', () => {
 
   it('joins the calls of a key that differ in their cost', async () => {
     const fake = new Fake();
-    const limiter = fake.make();
+    const limiter = fake.make({ name: 'api' });
     await Promise.all([1, 2, 3].map((calls) => limiter.allow('a', calls)));
     expect(fake.asked).toBe(1);
   });

@@ -1,0 +1,166 @@
+import { crc32 } from '../../../base/core/crc32.js';
+import { InvalidOptionError } from '../../../base/core/errors.js';
+import { checkNumber } from '../../../base/core/options.js';
+import { reasonOf } from '../../../base/core/reason.js';
+import { warn } from '../../../base/core/report.js';
+import type { RateRule } from '../limits/algorithm.js';
+import { escaped, prefixOf, type Charge, type LimitStore } from './limit-store.js';
+import type { RedisRateLimiterOptions } from './redis-rate-limiter.js';
+
+/*
+ * With default options, version 0.1 counts under a short key, `quorate:limit:ann`, and version 0.2 under a long one that
+ * has the rule. To share counts with both, a limiter counts under the long key, and keeps a copy under the short one. If
+ * a limiter without copies wrote the short key last, its debt is the least that the long key has.
+ *
+ * Limiters of different rules meet at a short key, and must stay apart. So its value ends with a mark: `.00`, the role,
+ * and a checksum of the rule. Earlier versions read that as a fraction of a microsecond, and write no mark.
+ */
+const DEFAULT_PREFIX = 'quorate:limit:';
+
+/** The roles of a key: a count that needs no mark, a count under a short key, and a copy. */
+const UNMARKED = '0';
+const COUNT = '1';
+const COPY = '2';
+
+/** A caller's key whose short key would be a long key of another limiter. */
+const LIKE_LONG_KEY = /^[\w./-]{1,64}:[\d.]+\/[\d.]+\/[\d.]+:/;
+
+/**
+ * {@link LimitStore.charge}. Value and expiry of a key are always set together. The arguments are the capacity, the
+ * checksum of the rule and the least debt of the first key, then cost, times and role of each key. A copy comes right
+ * before its count. If it comes alone, the answer is the least debt of that count.
+ */
+const SCRIPT = `local time = redis.call('TIME')
+local now = time[1] * 1000000 + time[2]
+local capacity, rule, least, debts = tonumber(ARGV[1]), ARGV[2], tonumber(ARGV[3]), {}
+local function read(key)
+  local text = key and redis.call('GET', key) or ''
+  return math.max(0, (tonumber(text) or 0) - now), string.match(text, '%.00(%d)(%d+)$')
+end
+for i, key in ipairs(KEYS) do
+  local cost, times, role = tonumber(ARGV[3 * i + 1]), tonumber(ARGV[3 * i + 2]), ARGV[3 * i + 3]
+  local stored, storedRole, storedRule = read(key)
+  local hasOtherRule = storedRule and storedRule ~= rule
+  local function charge(atLeast)
+    local debt = math.min(math.max(stored, atLeast), math.floor(capacity))
+    if cost > 0 then times = math.min(times, math.floor((capacity - debt) / cost)) end
+    local after = math.max(0, math.floor(debt + cost * times))
+    local value = string.format('%.0f', now + after) .. (role == '${UNMARKED}' and '' or '.00' .. role .. rule)
+    if after ~= stored then redis.call('SET', key, value, 'PX', math.floor(after / 1000) + 1) end
+    return debt
+  end
+  if role ~= '${COPY}' then
+    if hasOtherRule and storedRole == '${COPY}' then stored = 0 end
+    debts[#debts + 1] = charge(least)
+    least = 0
+  elseif not hasOtherRule and stored <= capacity then
+    charge(read(KEYS[i + 1]))
+    if storedRole ~= '${COPY}' then least = stored end
+  end
+end
+return #debts > 0 and debts or least`;
+
+/** A charge of one key in Redis. */
+interface KeyCharge extends Charge {
+  readonly role: typeof UNMARKED | typeof COUNT | typeof COPY;
+}
+
+/** The counts of a `RedisRateLimiter`. */
+export class RedisStore implements LimitStore {
+  readonly name = 'Redis';
+  readonly timeoutMs = 1000;
+  readonly isPooled = false;
+  readonly prefix: string;
+  batchSize: number;
+  readonly #redis: RedisRateLimiterOptions['redis'];
+  readonly #checksum: number;
+  /** Whether keys are stored as they come, as servers of all releases do under a `keyPrefix`. */
+  readonly #isVerbatim: boolean;
+  readonly #keepsCopies: boolean;
+  /** Whether each key needs a script of its own, since keys may be on different servers or have different permissions. */
+  #isSplit: boolean;
+
+  constructor(options: RedisRateLimiterOptions, rule: RateRule) {
+    // Programs of version 0.1 have no name. They may be behind a proxy that shards, which cannot be detected.
+    const { redis, name, keyPrefix = DEFAULT_PREFIX, batchSize = name === undefined ? 1 : 32 } = options;
+    if (typeof (redis as Partial<typeof redis> | undefined)?.eval !== 'function')
+      throw new InvalidOptionError('redis', redis, 'a Redis client with eval, such as an ioredis client');
+    if (typeof keyPrefix !== 'string') throw new InvalidOptionError('keyPrefix', keyPrefix, 'a string');
+    this.#redis = redis;
+    this.#checksum = crc32(new TextEncoder().encode(prefixOf(rule)));
+    this.#isVerbatim = options.keyPrefix !== undefined && name === undefined;
+    this.#keepsCopies = options.keyPrefix === undefined && name === undefined;
+    this.#isSplit = options.batchSize === 1;
+    this.prefix = this.#isVerbatim ? keyPrefix : keyPrefix + prefixOf(rule, name);
+    this.batchSize = checkNumber('batchSize', batchSize, { min: 1, max: 1000 });
+    if (this.#isVerbatim) warnOfOtherRule(options, keyPrefix, rule);
+  }
+
+  async charge(charges: readonly Charge[], capacity: number): Promise<readonly number[]> {
+    const groups = charges.map((charge) => this.#keysOf(charge));
+    if (!this.#isSplit) {
+      try {
+        const answers = await this.#run(groups.flat(), capacity, 0);
+        return charges.map((_, at) => debtOf(answers[at]));
+      } catch (error) {
+        const isCluster = /CROSSSLOT|same (hash )?slot/i.test(reasonOf(error));
+        if (!isCluster && !(this.#keepsCopies && isKeyForbidden(error))) throw error;
+        this.#isSplit = true; // Redis has run nothing of the script
+        this.batchSize = 1;
+      }
+    }
+    return Promise.all(groups.map((keys) => this.#runInTurn(keys, capacity)));
+  }
+
+  #keysOf({ key, cost, times }: Charge): readonly KeyCharge[] {
+    const role = this.prefix === DEFAULT_PREFIX ? COUNT : UNMARKED;
+    const count: KeyCharge = { key: this.prefix + (this.#isVerbatim ? key : escaped(key)), cost, times, role };
+    if (!this.#keepsCopies || LIKE_LONG_KEY.test(key)) return [count];
+    return [{ key: DEFAULT_PREFIX + key, cost, times, role: COPY }, count];
+  }
+
+  async #runInTurn(keys: readonly KeyCharge[], capacity: number): Promise<number> {
+    let debt = 0;
+    for (const key of keys) {
+      try {
+        debt = debtOf((await this.#run([key], capacity, debt))[0]);
+      } catch (error) {
+        if (key.role !== COPY || !isKeyForbidden(error)) throw error;
+      }
+    }
+    return debt;
+  }
+
+  async #run(charges: readonly KeyCharge[], capacity: number, leastDebt: number): Promise<readonly unknown[]> {
+    const redis = this.#redis;
+    const keys = charges.map(({ key }) => key);
+    const values = [capacity, this.#checksum, leastDebt].map(String);
+    for (const { cost, times, role } of charges) values.push(String(cost), String(times), role);
+    const answer = await ('evalSha' in redis
+      ? redis.eval(SCRIPT, { keys, arguments: values })
+      : redis.eval(SCRIPT, keys.length, ...keys, ...values));
+    return [answer].flat();
+  }
+}
+
+function debtOf(answer: unknown): number {
+  return checkNumber('the answer of Redis', Number(answer), { min: 0, max: 2 ** 63, integer: false });
+}
+
+function isKeyForbidden(error: unknown): boolean {
+  return /NOPERM.*\bkeys?\b/.test(reasonOf(error));
+}
+
+/** The rule that each `keyPrefix` of this process was last used with. */
+const rules = new Map<string, string>();
+const MAX_RULES = 1000;
+
+function warnOfOtherRule(options: RedisRateLimiterOptions, keyPrefix: string, rule: RateRule): void {
+  const own = `${rule.limit} calls in ${rule.windowMs} ms with a burst of ${rule.burst}`;
+  const other = rules.get(keyPrefix) ?? own;
+  if (rules.size === MAX_RULES) rules.clear();
+  rules.set(keyPrefix, own);
+  if (other === own) return;
+  const problem = `two limiters with the keyPrefix "${keyPrefix}" share their counts but have different limits: ${other}, and ${own}`;
+  warn(options, 'invalid-option', `${problem}; give each a name`);
+}

@@ -1,0 +1,49 @@
+import { expect, it } from 'vitest';
+import { RedisRateLimiter } from 'quorate/resilience';
+
+const SHORT = 'quorate:limit:ann';
+const LONG = 'quorate:limit:default:3/900/3:ann';
+
+/** The keys of each script that Redis ran for calls in one turn. */
+async function scriptsFor(calls: string[], options = {}, refusalOf = (_: unknown[]): string | false => false) {
+  const scripts: unknown[][] = [];
+  const redis = {
+    async eval(_: string, count: number, ...values: unknown[]) {
+      const keys = values.slice(0, count);
+      const refusal = refusalOf(keys);
+      if (refusal) throw new Error(refusal);
+      scripts.push(keys);
+      return keys.map(() => 0);
+    },
+  };
+  const limiter = new RedisRateLimiter({ redis, limit: 3, windowMs: 900, whenAway: 'refuse', ...options });
+  await Promise.all(calls.map((key) => limiter.allow(key)));
+  return scripts;
+}
+
+it.each([
+  [{}, [[SHORT, LONG]]],
+  [{ batchSize: 1 }, [[SHORT], [LONG]]],
+  [{ name: 'default' }, [[LONG]]],
+  [{ keyPrefix: 'keys:' }, [['keys:ann']]],
+])('a limiter with %j charges %j', async (options, scripts) => {
+  expect(await scriptsFor(['ann'], options)).toEqual(scripts);
+});
+
+it('without a name, each key has its own script, which a proxy can route', async () => {
+  expect(await scriptsFor(['a', 'b', 'c'], { keyPrefix: 'keys:' })).toEqual([['keys:a'], ['keys:b'], ['keys:c']]);
+});
+
+it('on a cluster, the copy and the count are charged in turn', async () => {
+  expect(await scriptsFor(['ann'], {}, (keys) => keys.length > 1 && 'CROSSSLOT')).toEqual([[SHORT], [LONG]]);
+});
+
+it('a user who may not write the copy still counts', async () => {
+  expect(await scriptsFor(['ann'], {}, (keys) => keys.includes(SHORT) && 'NOPERM no access to a key')).toEqual([
+    [LONG],
+  ]);
+});
+
+it('no copy is written over the count of another limiter', async () => {
+  expect(await scriptsFor(['logins:5/60/5:ann'])).toEqual([['quorate:limit:default:3/900/3:logins:5/60/5:ann']]);
+});
