@@ -56,7 +56,27 @@ export class Installer {
       this.refuseOrWarn(name, doubts);
       return family;
     });
-    for (const table of tables.reverse()) await this.update(table);
+    for (const table of tables.reverse()) {
+      await this.update(table).catch(async (error: unknown) => {
+        if (this.#options.strict || !isQuorateError(error, 'no-permission')) throw error;
+        if (table !== name) this.doubt(name, `its changes cascade to ${table.text}, but ${error.message}`);
+        else if (/\bALTER command denied/.test(error.message)) await this.#replace(name);
+        else throw error;
+      });
+    }
+  }
+
+  /** Installs a table from scratch, for a user of MariaDB or MySQL who may create and drop tables, but not alter them. */
+  async #replace(name: TableName): Promise<void> {
+    // These change nothing, but fail without the privileges, before the triggers are gone.
+    const probes = [
+      `CREATE TABLE IF NOT EXISTS ${name.undo} (seq bigint PRIMARY KEY)`,
+      `DROP TABLE IF EXISTS ${name.prefix}quorate_none_${name.suffix}`,
+    ];
+    await this.#migrate(name, (query) => runAll(query, probes));
+    await this.uninstall(name);
+    await this.update(name);
+    this.doubt(name, 'it had no triggers for a moment during install; grant ALTER to avoid that');
   }
 
   /** Warns of each doubt. @throws InvalidOptionError instead, with `strict` */

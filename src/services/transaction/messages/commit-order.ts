@@ -1,4 +1,5 @@
 import type { SqlDialect } from '../../../io/sql/database.js';
+import { faultOf } from '../../../io/sql/errors.js';
 import type { Query } from '../../../io/sql/query.js';
 import { statement, type Statement } from '../../../io/sql/statement.js';
 import type { BranchFence, FencedOperation } from '../fence.js';
@@ -30,25 +31,29 @@ export interface Committed {
  */
 export class CommitOrder {
   readonly #fence: BranchFence;
-  readonly #stamp: Statement;
+  readonly #insert: Statement;
+  readonly #update: Statement;
 
   constructor(fence: BranchFence) {
     const { dialect } = fence.database;
     const stamp = stampIn(dialect, fence.table);
     const columns = 'transaction_id, branch, operation, inserted_by, result';
-    // `clean` may have left the stamp of an earlier use of the id.
-    const orUpdate =
-      dialect === 'mysql'
-        ? `ON DUPLICATE KEY UPDATE result = ${stamp}`
-        : 'ON CONFLICT (transaction_id, branch, operation) DO UPDATE SET result = excluded.result';
+    const unlessThere = dialect === 'mysql' ? '' : ' ON CONFLICT DO NOTHING RETURNING 1 AS inserted';
+    const isStamp = `transaction_id = $1 AND branch = '${BRANCH}' AND operation = 'stamp'`;
     const values = `$1, '${BRANCH}', 'stamp', 'stamp', ${stamp}`;
     this.#fence = fence;
-    this.#stamp = statement(dialect, `INSERT INTO ${fence.table} (${columns}) VALUES (${values}) ${orUpdate}`);
+    this.#insert = statement(dialect, `INSERT INTO ${fence.table} (${columns}) VALUES (${values})${unlessThere}`);
+    this.#update = statement(dialect, `UPDATE ${fence.table} SET result = ${stamp} WHERE ${isStamp}`);
   }
 
   /** Call it last in the local transaction. */
   async stamp(query: Query, id: string): Promise<void> {
-    await this.#stamp(query, id);
+    const isNew = await this.#insert(query, id).then(
+      (rows) => this.#fence.database.dialect === 'mysql' || rows.length > 0,
+      (error: unknown) => (faultOf(error) === 'duplicate' ? false : Promise.reject(error)),
+    );
+    // `clean` may have left the stamp of an earlier use of the id. An upsert would always need the UPDATE privilege.
+    if (!isNew) await this.#update(query, id);
   }
 
   /** Those of some messages whose transactions have committed, in the order given. Waits for none. */

@@ -262,9 +262,10 @@ export class TaskTable {
     return reminders.sort((a, b) => a.due - b.due || a.rank - b.rank || Number(a.revision - b.revision));
   }
 
-  /** About how many tasks there are; it may stop counting at the limit. */
+  /** About how many tasks there are; it may stop counting at the limit. A user who may not count keys lists them. */
   async count(limit: number): Promise<number> {
-    return (await countKeys(this.store, `${this.#prefix}tasks/`)) ?? (await this.reminders(limit)).length;
+    const counted = await unlessRefused('unauthorized', countKeys(this.store, `${this.#prefix}tasks/`));
+    return counted ?? (await this.reminders(limit)).length;
   }
 
   /** Deletes a task with its reminder; says whether it was still the same. */
