@@ -13,6 +13,7 @@ import {
   type CausalContext,
 } from 'quorate/clock';
 import { MalformedError } from 'quorate/core';
+import { budget } from '../../budget.js';
 
 const MAX = 12;
 const nodes = ['a', 'b'];
@@ -48,7 +49,7 @@ describe('a causal context', () => {
   it('has the events that were added, in whatever order', () => {
     fc.assert(
       fc.property(runs, (added) => expectDots(contextOf(added), dotsOf(added))),
-      { numRuns: 500 },
+      { numRuns: budget(120, 500) },
     );
   });
 
@@ -60,7 +61,7 @@ describe('a causal context', () => {
         expectDots(context, dotsOf([...one, ...two]));
         expect(other).toEqual(contextOf(two));
       }),
-      { numRuns: 500 },
+      { numRuns: budget(120, 500) },
     );
   });
 

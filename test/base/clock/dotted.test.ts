@@ -9,6 +9,7 @@ import {
   type DottedVersions,
 } from 'quorate/clock';
 import { InvalidOptionError } from 'quorate/core';
+import { budget } from '../../budget.js';
 
 type Versions = DottedVersions<string>;
 
@@ -48,7 +49,7 @@ describe('dotted versions', () => {
           expect(dottedValues(servers[server]).sort()).toEqual(twins[server]!.values());
         }
       }),
-      { numRuns: 500 },
+      { numRuns: budget(150, 500) },
     );
   });
 

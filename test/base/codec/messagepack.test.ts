@@ -34,7 +34,7 @@ describe('messagePackCodec', () => {
       fc.property(value, (sent) => {
         expect(codec.decode(codec.encode(sent))).toEqual(sent);
       }),
-      { numRuns: 500 },
+      { numRuns: budget(100, 500) },
     );
   });
 
@@ -45,7 +45,7 @@ describe('messagePackCodec', () => {
         expect(codec.encode(sent)).toEqual(bytes);
         expect(codec.decode(bytes)).toEqual(libraryDecode(bytes));
       }),
-      { numRuns: 300 },
+      { numRuns: budget(60, 300) },
     );
   });
 
@@ -75,7 +75,7 @@ describe('messagePackCodec', () => {
     const property = fc.property(fc.string({ unit, maxLength: 60, size: 'max' }), (text) => {
       expect(codec.encode(text)).toEqual(libraryEncode(text));
     });
-    fc.assert(property, { numRuns: 500 });
+    fc.assert(property, { numRuns: budget(60, 500) });
   });
 
   it('agrees with the library wherever its memory has to grow', () => {
@@ -105,7 +105,7 @@ describe('messagePackCodec', () => {
           expect(isQuorateError(error, 'malformed')).toBe(true);
         }
       }),
-      { numRuns: 5000 },
+      { numRuns: budget(1000, 5000) },
     );
   });
 

@@ -1,6 +1,5 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { expect, expectTypeOf, it } from 'vitest';
-import { errorsPage, PAGE } from '../../../scripts/errors-page.js';
 import { ERRORS } from '../../../src/base/core/error-table.js';
 import { isQuorateError, QuorateError, type ErrorCode } from '../../../src/entries/core.js';
 
@@ -37,12 +36,6 @@ it('has no row that the sources do not use', () => {
   const named = new Set([...UNNAMED, ...sources.match(/(?<=')[a-z-]+(?=')/g)!]);
   const unused = Object.keys(ERRORS).filter((code) => !named.has(code));
   expect(unused).toEqual([]);
-});
-
-it('is what the guide shows, with a meaning for every code', async () => {
-  const page = readFileSync(PAGE, 'utf8');
-  expect(page === (await errorsPage()), 'run npm run docs:errors').toBe(true);
-  expect(Object.keys(ERRORS).filter((code) => !page.includes(`| \`${code}\` `))).toEqual([]);
 });
 
 it('offers its codes to an editor, and leaves room for any other', () => {

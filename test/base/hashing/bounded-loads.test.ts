@@ -12,6 +12,7 @@ import {
   type Nodes,
   RendezvousHash,
 } from 'quorate/hashing';
+import { budget } from '../../budget.js';
 import { names } from './moved.js';
 
 const placements = [
@@ -50,7 +51,7 @@ describe.each(placements)('bounded loads on $name', ({ placement }) => {
           expect(bounded.loads).toEqual(loads);
         }
       }),
-      { numRuns: 40 },
+      { numRuns: budget(12, 40) },
     );
   });
 

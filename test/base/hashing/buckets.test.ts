@@ -4,6 +4,7 @@ import { isQuorateError } from 'quorate/core';
 import { AnchorHash, hashKey32, JumpHash, MementoHash } from 'quorate/hashing';
 import { jumpOfHash } from '../../../src/base/hashing/jump.js';
 import { derive32, mix32 } from '../../../src/base/hashing/mix.js';
+import { budget } from '../../budget.js';
 import { consistentHashSuite } from './consistent-hash-suite.js';
 import { moved, names } from './moved.js';
 
@@ -124,7 +125,7 @@ describe.each(algorithms)('$name hashing', ({ name, make, from }) => {
           expect(keys.map((key) => hash.get(key))).toEqual(keys.map((key) => naive.get(key)));
         }
       }),
-      { numRuns: 150 },
+      { numRuns: budget(25, 150) },
     );
   });
 
@@ -142,7 +143,7 @@ describe.each(algorithms)('$name hashing', ({ name, make, from }) => {
           before = after;
         }
       }),
-      { numRuns: 100 },
+      { numRuns: budget(12, 100) },
     );
     const hash = make(all);
     for (let i = 0; i < 24; i += 2) hash.remove(all[i]!);
@@ -186,7 +187,7 @@ describe.each(algorithms)('$name hashing', ({ name, make, from }) => {
         const places = (one: typeof hash): unknown => someKeys.map((key) => one.getN(key, 3));
         expect(places(copy)).toEqual(places(hash));
       }),
-      { numRuns: 100 },
+      { numRuns: budget(12, 100) },
     );
   });
 

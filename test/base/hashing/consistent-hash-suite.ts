@@ -20,7 +20,7 @@ export interface Promises {
 }
 
 const names = (count: number): string[] => Array.from({ length: count }, (_, i) => `10.0.0.${i}:7000`);
-const keys = Array.from({ length: 2000 }, (_, i) => `user:${i}`);
+const keys = Array.from({ length: budget(500, 2000) }, (_, i) => `user:${i}`);
 const placed = (hash: ConsistentHash): (string | undefined)[] => keys.map((key) => hash.get(key));
 
 /** What everything that places keys must do. */
@@ -57,7 +57,7 @@ export function consistentHashSuite(name: string, promises: Promises): void {
           for (const node of nodes) grown.add(node);
           expect(placed(grown)).toEqual(expected);
         }),
-        { numRuns: 20 },
+        { numRuns: budget(3, 20) },
       );
     });
 
@@ -78,7 +78,7 @@ export function consistentHashSuite(name: string, promises: Promises): void {
 
     it('has as preferences different nodes, beginning with that of get', () => {
       const hash = make(names(6));
-      for (const key of keys.slice(0, 200)) {
+      for (const key of keys.slice(0, budget(40, 200))) {
         const preferred = hash.getN(key, 4);
         expect(preferred[0]).toBe(hash.get(key));
         expect(new Set(preferred).size).toBe(4);
@@ -123,7 +123,7 @@ export function consistentHashSuite(name: string, promises: Promises): void {
           withHash(names(8), hash),
         ) as [ConsistentHash, ConsistentHash];
         expect(placed(signed)).toEqual(placed(unsigned));
-        for (const key of keys.slice(0, 200)) expect(signed.getN(key, 8)).toEqual(unsigned.getN(key, 8));
+        for (const key of keys.slice(0, budget(40, 200))) expect(signed.getN(key, 8)).toEqual(unsigned.getN(key, 8));
         for (const hash of [unsigned, signed]) hash.remove(names(8)[2]!);
         expect(placed(signed)).toEqual(placed(unsigned));
       });
@@ -141,13 +141,13 @@ function minimalSuite({ make }: Promises): void {
         const hash = make(names(count));
         const before = placed(hash);
         hash.add('10.0.0.99:7000');
-        placed(hash).forEach((node, i) => node !== before[i] && expect(node).toBe('10.0.0.99:7000'));
+        expect(placed(hash).filter((node, i) => node !== before[i] && node !== '10.0.0.99:7000')).toEqual([]);
         hash.remove('10.0.0.99:7000');
         const gone = names(count)[which % count]!;
         hash.remove(gone);
-        placed(hash).forEach((node, i) => node !== before[i] && expect(before[i]).toBe(gone));
+        expect(placed(hash).filter((node, i) => node !== before[i] && before[i] !== gone)).toEqual([]);
       }),
-      { numRuns: 30 },
+      { numRuns: budget(5, 30) },
     );
   });
 }
@@ -157,7 +157,7 @@ function weightSuite({ make, peakOfTen }: Promises): void {
     const hash = make([...names(10).slice(0, 9), ['heavy', 3], ['idle', 0]]);
     const nodes = Array.from({ length: 60_000 }, (_, i) => hash.get(`key-${i}`));
     const heavy = nodes.filter((node) => node === 'heavy').length;
-    expect(nodes).not.toContain('idle');
+    expect(nodes.includes('idle')).toBe(false);
     expect(heavy / 60_000 / (3 / 12)).toBeGreaterThan(2 - peakOfTen);
     expect(heavy / 60_000 / (3 / 12)).toBeLessThan(peakOfTen);
   });

@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { isQuorateError } from 'quorate/core';
 import { jump, JumpHash } from 'quorate/hashing';
+import { budget } from '../../budget.js';
 import { consistentHashSuite } from './consistent-hash-suite.js';
 import { moved, names } from './moved.js';
 
@@ -46,7 +47,7 @@ describe('jump', () => {
         expect(jump(k, n)).toBe(naive(k, n));
         expect(jump(BigInt.asIntN(64, k), n)).toBe(naive(k, n));
       }),
-      { numRuns: 2000 },
+      { numRuns: budget(300, 2000) },
     );
   });
 

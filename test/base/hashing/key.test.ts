@@ -3,6 +3,7 @@ import murmur from 'murmurhash3js-revisited';
 import { describe, expect, it } from 'vitest';
 import { hashKey128, hashKey32 } from 'quorate/hashing';
 import { codePoint } from '../../code-point.js';
+import { budget } from '../../budget.js';
 
 const pangram = 'The quick brown fox jumps over the lazy dog';
 
@@ -33,7 +34,7 @@ describe('hashKey32', () => {
         const bytes = all.subarray(start);
         expect(hashKey32(bytes, seed)).toBe(murmur.x86.hash32(bytes, seed));
       }),
-      { numRuns: 1000 },
+      { numRuns: budget(100, 1000) },
     );
   });
 
@@ -54,7 +55,7 @@ describe('hashKey32', () => {
         expect(hashKey32(key, seed)).toBe(plainMurmur32(bytes, seed));
         expect(hashKey128(key, seed)).toBe(hashKey128(new Uint8Array(bytes), seed));
       }),
-      { numRuns: 1000 },
+      { numRuns: budget(100, 1000) },
     );
   });
 });

@@ -85,7 +85,7 @@ describe('Maglev', async () => {
       fc.property(nodes, size, (list, tableSize) => {
         expect(tableOf(new Maglev(list, { tableSize, hash: slotHash }))).toEqual(naive(list, tableSize));
       }),
-      { numRuns: 300 },
+      { numRuns: budget(40, 300) },
     );
   });
 

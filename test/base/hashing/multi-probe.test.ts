@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { hashKey32, MultiProbe } from 'quorate/hashing';
 import { derive32 } from '../../../src/base/hashing/mix.js';
+import { budget } from '../../budget.js';
 import { consistentHashSuite } from './consistent-hash-suite.js';
 import { moved, names } from './moved.js';
 
@@ -30,7 +31,7 @@ describe('multi-probe hashing', () => {
         expect(hash.getN(key, list.length)).toEqual(naive(list, key, probes));
         expect(hash.get(key)).toBe(naive(list, key, probes)[0]);
       }),
-      { numRuns: 500 },
+      { numRuns: budget(60, 500) },
     );
   });
 

@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { hashKey32, RendezvousHash } from 'quorate/hashing';
 import { mix32 } from '../../../src/base/hashing/mix.js';
 import { minusLog, unitOf } from '../../../src/base/hashing/rendezvous.js';
+import { budget } from '../../budget.js';
 import { consistentHashSuite } from './consistent-hash-suite.js';
 import { moved, names } from './moved.js';
 
@@ -39,7 +40,7 @@ describe('rendezvous hashing', () => {
         const equal = weighted.map(([name]) => [name, 3] as const);
         expect(new RendezvousHash(equal).getN(key, weighted.length)).toEqual(naive(equal, key));
       }),
-      { numRuns: 500 },
+      { numRuns: budget(100, 500) },
     );
   });
 
@@ -102,7 +103,7 @@ describe('the logarithm', () => {
         const expected = b > 2 ** 31 ? -Math.log1p(-(2 ** 32 - b - 0.5) / 2 ** 32) : -Math.log((b + 0.5) / 2 ** 32);
         expect(Math.abs(minusLog(b) / expected - 1)).toBeLessThan(1e-15);
       }),
-      { numRuns: 20_000 },
+      { numRuns: budget(500, 20_000) },
     );
   });
 
@@ -122,7 +123,7 @@ describe('the logarithm', () => {
       if (b > 0) expect(minusLog(b)).toBeLessThan(minusLog(b - 1));
     };
     edges.forEach(check);
-    fc.assert(fc.property(bits, check), { numRuns: 5000 });
+    fc.assert(fc.property(bits, check), { numRuns: budget(300, 5000) });
     for (let b = 2 ** 32 - 5000; b < 2 ** 32; b++) check(b); // where both margins are least
   });
 });

@@ -13,6 +13,7 @@ import {
   type PointList,
   Ring,
 } from 'quorate/hashing';
+import { budget } from '../../budget.js';
 import { names } from './moved.js';
 
 let hashed = 0;
@@ -83,7 +84,7 @@ it.each<[string, (nodes: Nodes) => Ring]>([
         for (let i = 0; i < 50; i++) expect(ring.getN(`key-${i}`, 8)).toEqual(fresh.getN(`key-${i}`, 8));
       }
     }),
-    { numRuns: 40 },
+    { numRuns: budget(8, 40) },
   );
 });
 

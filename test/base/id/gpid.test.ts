@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { InvalidOptionError, MalformedError } from 'quorate/core';
 import { compareGpids, formatGpid, isRestartOf, parseGpid, type Gpid } from 'quorate/id';
+import { budget } from '../../budget.js';
 import { gpids, similarGpids } from './arbitraries.js';
 
 const LONGEST_IP = Array(8).fill('abcd').join(':');
@@ -46,7 +47,7 @@ describe('formatGpid and parseGpid', () => {
         if (parsed instanceof Error) expect(parsed).toBeInstanceOf(MalformedError);
         else expect(formatGpid(parsed)).toBe(text);
       }),
-      { numRuns: 2000 },
+      { numRuns: budget(300, 2000) },
     );
   });
 
@@ -110,7 +111,7 @@ describe('compareGpids', () => {
         expect(sign === 0).toBe(formatGpid(a) === formatGpid(b));
         if (sign <= 0 && compareGpids(b, c) <= 0) expect(compareGpids(a, c)).toBeLessThanOrEqual(0);
       }),
-      { numRuns: 2000 },
+      { numRuns: budget(300, 2000) },
     );
   });
 

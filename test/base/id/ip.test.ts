@@ -2,6 +2,7 @@ import { isIP } from 'node:net';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { canonicalIp } from 'quorate/id';
+import { budget } from '../../budget.js';
 
 describe('canonicalIp', () => {
   it.each([
@@ -42,7 +43,7 @@ describe('canonicalIp', () => {
         const host = new URL(isIP(text) === 4 ? `http://${text}` : `http://[${text}]`).hostname;
         if (!host.startsWith('[::ffff:')) expect(canonical).toBe(host.replace(/[[\]]/g, ''));
       }),
-      { numRuns: 2000 },
+      { numRuns: budget(400, 2000) },
     );
   });
 });

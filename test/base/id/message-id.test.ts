@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { InvalidOptionError, isQuorateError, MalformedError } from 'quorate/core';
 import { compareMessageIds, formatGpid, formatMessageId, messageIds, parseMessageId, type Gpid } from 'quorate/id';
+import { budget } from '../../budget.js';
 import { gpids, similarGpids } from './arbitraries.js';
 
 const run: Gpid = { ip: '10.0.0.7', port: 4100, startTimeUs: 1_700_000_000_000_000, pid: 4242 };
@@ -71,7 +72,7 @@ describe('compareMessageIds', () => {
         expect(sign === 0).toBe(formatMessageId(a) === formatMessageId(b));
         if (sign <= 0 && compareMessageIds(b, c) <= 0) expect(compareMessageIds(a, c)).toBeLessThanOrEqual(0);
       }),
-      { numRuns: 2000 },
+      { numRuns: budget(300, 2000) },
     );
   });
 });

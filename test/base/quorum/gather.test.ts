@@ -15,6 +15,7 @@ import {
 } from '../../../src/entries/quorum.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { Platform } from '../core/platform.js';
+import { budget } from '../../budget.js';
 import { anySystem, holds, subsets } from './naive.js';
 import { broken, failed, Members, script, settled, watch, type Behaviour, type Watched } from './scripted.js';
 
@@ -503,7 +504,7 @@ describe('a gathering in any system', () => {
         await said.settled;
         expect(clock.armed).toBe(0);
       }),
-      { numRuns: 600 },
+      { numRuns: budget(150, 600) },
     );
   });
 });

@@ -22,6 +22,7 @@ import {
   weighted,
   type QuorumSystem,
 } from '../../../src/entries/quorum.js';
+import { budget } from '../../budget.js';
 import { anySystem, minimalQuorums } from './naive.js';
 
 const letters = (count: number): string[] => Array.from({ length: count }, (_, i) => `n${i}`);
@@ -43,7 +44,7 @@ describe('disjointQuorums', () => {
         expect(minimalQuorums(first).map((set) => [...set])).toContainEqual(one);
         expect(minimalQuorums(second).map((set) => [...set])).toContainEqual(other);
       }),
-      { numRuns: 1000 },
+      { numRuns: budget(100, 1000) },
     );
   });
 

@@ -18,7 +18,7 @@ import {
   type History,
   type RegisterInput,
 } from '../../../src/entries/testing.js';
-import { budget } from '../../budget.js';
+import { budget, seedsFor } from '../../budget.js';
 import { broken, CountingClock, failed, watch, type Watched } from './scripted.js';
 
 const three = readWrite({ read: majority(['a', 'b', 'c']), write: majority(['a', 'b', 'c']) });
@@ -263,10 +263,9 @@ async function history(seed: number, reader: Reader): Promise<History<RegisterIn
   return recorder.history();
 }
 
-const seeds = Array.from({ length: budget(12, 150) }, (_, seed) => seed);
-
 describe('a register that is read with readRepair', () => {
   it('is atomic: the history of its clients is linearizable', async () => {
+    const seeds = seedsFor(8, 150);
     let reads = 0;
     for (const seed of seeds) {
       const operations = await history(seed, repairing);
@@ -280,7 +279,7 @@ describe('a register that is read with readRepair', () => {
 
   it('is not without the write back: a second read finds what is older', async () => {
     let violations = 0;
-    for (const seed of seeds) {
+    for (let seed = 0; seed < budget(12, 150); seed++) {
       const operations = await history(seed, plain);
       const result = checkLinearizability(operations, registerModel('none'));
       if (result.verdict !== 'violation') continue;

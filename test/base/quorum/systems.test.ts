@@ -105,7 +105,7 @@ describe('dual', () => {
           expect(holds(dual(system), set)).toBe(quorums.every((quorum) => [...quorum].some((id) => set.has(id))));
         }
       }),
-      { numRuns: 200 },
+      { numRuns: budget(25, 200) },
     );
   });
 

@@ -111,7 +111,7 @@ describe.each(algorithms)('ConsistentHashing on $name', ({ name, hash }) => {
           }
         }
       }),
-      { numRuns: 30 },
+      { numRuns: budget(10, 30) },
     );
   });
 

@@ -101,7 +101,7 @@ describe('EarliestDeadlineFirst', () => {
         const expected = activeAtPicks(list).map((active) => twin.pick(active));
         expect(play(new EarliestDeadlineFirst(), list, () => undefined)).toEqual(expected);
       }),
-      { numRuns: 100 },
+      { numRuns: budget(40, 100) },
     );
   });
 
@@ -161,7 +161,7 @@ describe('EarliestDeadlineFirst', () => {
         const built = new EarliestDeadlineFirst(nodes, begun(picks, nodes.length));
         expect(sequence(built, 300)).toBe(sequence(picked, 300));
       }),
-      { numRuns: 200 },
+      { numRuns: budget(80, 200) },
     );
   });
 

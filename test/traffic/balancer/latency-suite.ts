@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { InvalidOptionError, seededRandom } from 'quorate/core';
 import { VirtualClock } from 'quorate/testing';
 import type { Balancer, Lease, Nodes, PeakEwmaOptions } from 'quorate/balancer';
+import { budget } from '../../budget.js';
 import { balancerSuite } from './balancer-suite.js';
 import { heavierOfTwo, noise } from './two-choices.js';
 
@@ -66,7 +67,7 @@ export function latencySuite(name: string, make: Make, learn: Learn): void {
     it('takes of two the one with the lower cost, by plain numbers, whatever happens', () => {
       fc.assert(
         fc.property(events, fc.nat(), (list, seed) => compare(make, learn, list, seed)),
-        { numRuns: 500 },
+        { numRuns: budget(150, 500) },
       );
     });
 

@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { LeastConnections, type Lease } from 'quorate/balancer';
+import { budget } from '../../budget.js';
 import { balancerSuite, events, play } from './balancer-suite.js';
 import { haproxyLoad, leastBy, playNaive } from './naive-nodes.js';
 import { haproxyRecordings, recordedNodes, replay } from './recordings.js';
@@ -24,7 +25,7 @@ describe('LeastConnections', () => {
           playNaive(list, (nodes) => leastBy(nodes, haproxyLoad, ({ turn }) => turn)),
         );
       }),
-      { numRuns: 1000 },
+      { numRuns: budget(300, 1000) },
     );
   });
 

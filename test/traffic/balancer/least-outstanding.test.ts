@@ -31,7 +31,7 @@ describe('LeastOutstanding', () => {
         });
         expect(play(new LeastOutstanding([], { random: () => at }), list, () => undefined)).toEqual(naive);
       }),
-      { numRuns: 1000 },
+      { numRuns: budget(300, 1000) },
     );
   });
 

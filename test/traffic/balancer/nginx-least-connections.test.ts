@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { NginxLeastConnections } from 'quorate/balancer';
+import { budget } from '../../budget.js';
 import { balancerSuite, events, play } from './balancer-suite.js';
 import { leastBy, playNaive, type NaiveNode } from './naive-nodes.js';
 import { nginxRecordings, recordedNodes, replay } from './recordings.js';
@@ -22,7 +23,7 @@ describe('NginxLeastConnections', () => {
       fc.property(events, (list) => {
         expect(play(new NginxLeastConnections(), list, () => undefined)).toEqual(playNaive(list, naive));
       }),
-      { numRuns: 1000 },
+      { numRuns: budget(300, 1000) },
     );
   });
 

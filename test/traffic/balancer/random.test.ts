@@ -122,7 +122,7 @@ describe('WeightedRandom', () => {
           expect(away).toBeLessThanOrEqual(list.length + 1);
         });
       }),
-      { numRuns: 50 },
+      { numRuns: budget(20, 50) },
     );
   });
 

@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Balancer, Nodes } from 'quorate/balancer';
+import { budget } from '../../budget.js';
 import { longEvents, sequence, tally, thousand, thousandTotal } from './active-nodes.js';
 import { play } from './balancer-suite.js';
 
@@ -47,7 +48,7 @@ export function rotationSuite(name: string, { make, rounds, apart }: RotationTra
               expect(Math.abs(got.y / y - got.z / z)).toBeLessThanOrEqual(apart / y + apart / z);
             }
           }),
-          { numRuns: 40 },
+          { numRuns: budget(15, 40) },
         );
       });
   });

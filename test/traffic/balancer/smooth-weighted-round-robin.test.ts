@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { SmoothWeightedRoundRobin } from 'quorate/balancer';
+import { budget } from '../../budget.js';
 import { activeAtPicks, longEvents, sequence, type ActiveNode } from './active-nodes.js';
 import { balancerSuite, play } from './balancer-suite.js';
 import { rotationSuite } from './rotation-suite.js';
@@ -41,7 +42,7 @@ describe('SmoothWeightedRoundRobin', () => {
           expect(balancer.pick().node).toBe(best.node);
         }
       }),
-      { numRuns: 30 },
+      { numRuns: budget(6, 30) },
     );
   });
 
@@ -52,7 +53,7 @@ describe('SmoothWeightedRoundRobin', () => {
         const lags = new Lags();
         activeAtPicks(list).forEach((active, i) => lags.served(active, picks[i]!));
       }),
-      { numRuns: 100 },
+      { numRuns: budget(40, 100) },
     );
   });
 

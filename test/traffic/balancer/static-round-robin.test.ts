@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { InvalidOptionError, seededRandom } from 'quorate/core';
 import { StaticRoundRobin } from 'quorate/balancer';
+import { budget } from '../../budget.js';
 import { activeAtPicks, longEvents, sequence, type ActiveNode } from './active-nodes.js';
 import { balancerSuite, play } from './balancer-suite.js';
 import { rotationSuite } from './rotation-suite.js';
@@ -43,7 +44,7 @@ describe('StaticRoundRobin', () => {
         const expected = activeAtPicks(list).map((active) => twin.pick(active));
         expect(play(new StaticRoundRobin(), list, () => undefined)).toEqual(expected);
       }),
-      { numRuns: 100 },
+      { numRuns: budget(40, 100) },
     );
   });
 

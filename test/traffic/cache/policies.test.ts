@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { Cache, Lru, Sieve, WTinyLfu, type Entry, type EvictionPolicyClass } from 'quorate/cache';
 import { seededRandom } from 'quorate/core';
-import { budget } from '../../budget.js';
+import { seedsFor } from '../../budget.js';
 import { NaiveLru, NaiveSieve, NaiveWTinyLfu, type NaiveCache } from './naive-policies.js';
 import { zipfTrace } from './traces.js';
 
@@ -49,9 +49,9 @@ describe('a policy and its naive twin', () => {
     ['SIEVE', Sieve, (size) => new NaiveSieve(size)],
     ['W-TinyLFU', WTinyLfu, (size, random) => new NaiveWTinyLfu(size, random)],
   ])('%s: give up the same keys', (_name, Policy, makeTwin) => {
-    for (let seed = 0; seed < budget(8, 1000); seed++) {
+    for (const seed of seedsFor(6, 1000)) {
       const random = seededRandom(seed, 1);
-      const size = 1 + Math.floor(random() * (seed % 10 === 0 ? 400 : 30));
+      const size = 1 + Math.floor(random() * (seed % 10 === 1 ? 400 : 30));
       const { cache, evicted, request } = setUp(Policy, size, seed);
       const twin = makeTwin(size, seededRandom(seed));
       const expected: number[] = [];

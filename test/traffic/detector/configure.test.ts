@@ -15,6 +15,7 @@ import {
   type NfdERequirements,
   type NfdSRequirements,
 } from '../../../src/entries/detector.js';
+import { budget } from '../../budget.js';
 import { alike, exponential, smooth, uniform, type Delay } from './naive-quality.js';
 
 const day = 86_400_000;
@@ -110,7 +111,7 @@ describe('configureNfdS', () => {
       }
       for (let interval = from; interval <= longest; interval *= 1.001) expect(works(interval)).toBe(false);
     });
-    fc.assert(property, { numRuns: 150 });
+    fc.assert(property, { numRuns: budget(8, 150) });
   });
 
   it('meets what is wanted with the longest interval, whatever the distribution is', () => {
@@ -144,7 +145,7 @@ describe('configureNfdS', () => {
         }
       },
     );
-    fc.assert(property, { numRuns: 200 });
+    fc.assert(property, { numRuns: budget(10, 200) });
   });
 
   it('says what cannot be met, and the best that can', () => {
@@ -161,7 +162,7 @@ describe('configureNfdS', () => {
       const tooMuch = requirement === 'mistakeRecurrenceMs' ? best! * 1.002 : best! / 1.0001;
       expect(refusal({ ...any, delay, [requirement]: tooMuch })?.requirement).toBe(requirement);
     }); // prettier-ignore
-    fc.assert(property, { numRuns: 100 });
+    fc.assert(property, { numRuns: budget(8, 100) });
   });
 
   const strict: [string, Partial<NfdSRequirements>, string][] = [
@@ -258,7 +259,7 @@ describe('configureNfdE', () => {
         expect(recurrence).toBeLessThan(any.mistakeRecurrenceMs * (1 + 1e-6));
       }
     });
-    fc.assert(property, { numRuns: 200 });
+    fc.assert(property, { numRuns: budget(8, 200) });
   });
 
   it('gives what fits into a detector', () => {

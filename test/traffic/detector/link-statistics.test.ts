@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../src/entries/core.js';
 import { configureNfdE, configureNfdS, LinkStatistics, type LinkEstimate } from '../../../src/entries/detector.js';
+import { budget } from '../../budget.js';
 
 interface Heartbeat {
   readonly at: number;
@@ -56,7 +57,7 @@ describe('LinkStatistics', () => {
         }
       },
     );
-    fc.assert(property, { numRuns: 300 });
+    fc.assert(property, { numRuns: budget(50, 300) });
   });
 
   /** Some heartbeats a second apart, of which one in so many is lost, and the others take 20 ms on average. */

@@ -74,7 +74,7 @@ describe('qualityOfNfdS', () => {
       fc.pre(u(0, any) > 1e-200);
       agrees(any, exponentialIntegral(any, meanMs), 1e-9);
     });
-    fc.assert(property, { numRuns: 500 });
+    fc.assert(property, { numRuns: budget(30, 500) });
   });
 
   it('is what a fine sum says for other delays', () => {
@@ -262,7 +262,7 @@ describe('guarantees for any distribution', () => {
         expect(found.mistakesPerSecond).toBeLessThanOrEqual(bound.mistakesPerSecond * (1 + 1e-9));
       }
     });
-    fc.assert(property, { numRuns: 300 });
+    fc.assert(property, { numRuns: budget(40, 300) });
   });
 
   it('of NFD-E are those of NFD-S with delays that count from their mean', () => {

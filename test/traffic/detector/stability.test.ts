@@ -2,14 +2,13 @@ import { describe, expect, it } from 'vitest';
 import { nextRandom, seedRandom } from 'quorate/core';
 import { Bertier, ChenNfdE, ExponentialPhi, LogisticPhi, TwoWindow, type FailureDetector } from 'quorate/detector';
 import { deviation, mean } from './naive.js';
-import { budget } from '../../budget.js';
+import { budget, FIRST_SEED } from '../../budget.js';
 
 const WINDOW = 1000;
-const SEED = 20;
 
 /** Intervals in sixteenths of a millisecond, so that times are exact, most of about a second and at times of an hour. */
 function intervals(count: number, longOnes: number): number[] {
-  const random = seedRandom(SEED);
+  const random = seedRandom(FIRST_SEED);
   return Array.from({ length: count }, (_, i) => {
     const long = i % 50_000 < longOnes;
     return Math.floor(nextRandom(random) * 16_000 * (long ? 3600 : 0.1)) / 16 + 900;
@@ -25,7 +24,7 @@ function play(detector: FailureDetector, list: readonly number[]): number {
 
 const COUNT = budget(100_000, 2_000_000);
 
-describe(`after ${COUNT} heartbeats (seed ${SEED})`, () => {
+describe(`after ${COUNT} heartbeats (seed ${FIRST_SEED})`, () => {
   // The long ones have left the window at the end, but not the sums that they were in.
   const list = intervals(COUNT, 700);
   const last = list.slice(-WINDOW);

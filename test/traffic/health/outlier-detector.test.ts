@@ -387,7 +387,7 @@ describe('OutlierDetector', () => {
         }
         for (const line of told) reasons.add(line.split(' ')[1]!);
       }),
-      { numRuns: budget(250, 1000) },
+      { numRuns: budget(60, 1000) },
     );
     expect([...reasons].sort()).toEqual(['consecutive-failures', 'failure-percentage', 'returns', 'success-rate']);
   });

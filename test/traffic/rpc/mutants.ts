@@ -153,7 +153,7 @@ const bugs: Readonly<Record<string, readonly (readonly [string, string, string, 
     ['details of another status are believed', 'grpc/fields.ts', 'status?.code !== code', 'status === undefined'],
     ['a length with its highest bit set is negative', 'envelopes.ts', 'prefix[1]! * 2 ** 24', '(prefix[1]! << 24)'],
   ],
-  'grpc/client-answers.system': [
+  'grpc/client-answers': [
     [
       'an answer without a status has succeeded',
       'grpc/client-stream.ts',
@@ -210,7 +210,7 @@ const bugs: Readonly<Record<string, readonly (readonly [string, string, string, 
       'this.#request.attempt.leftMs',
     ],
   ],
-  'grpc/client-connections.system': [
+  'grpc/client-connections': [
     [
       'the last stream of a GOAWAY counts as refused',
       'grpc/no-status.ts',
@@ -269,12 +269,14 @@ const bugs: Readonly<Record<string, readonly (readonly [string, string, string, 
       'true ||',
     ],
   ],
-  'grpc/server.system': [
+  'grpc/server-memory.system': [
+    ['a closed call keeps its bytes', 'grpc/incoming-call.ts', 'this.#hold(-this.#heldBytes);', ''],
+  ],
+  'grpc/server': [
     ['a stream that ends inside a message is whole', 'grpc/messages.ts', '      this.#reader.end();\n', ''],
     ['gzip may grow without a limit', 'grpc/messages.ts', ', { maxOutputLength: maxBytes }', ''],
     ['a client is never held back', 'grpc/messages.ts', 'if (this.#arrived.length > 0) stream.pause();', ''],
     ['cancelled calls do not count', 'grpc/calls.ts', ' || this.#running >= this.#maxCalls', ''],
-    ['a closed call keeps its bytes', 'grpc/incoming-call.ts', 'this.#hold(-this.#heldBytes);', ''],
     ['a call that is cut at the close says failed', 'grpc/incoming-call.ts', 'this.#hasBegun = true;', ''],
     ['the health says SERVING during the close', 'grpc/health.ts', ' && this.#isOpen()', ''],
   ],

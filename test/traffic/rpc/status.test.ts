@@ -59,7 +59,7 @@ describe('an error as a status', () => {
   it('keeps any short message', () => {
     const texts = fc.string({ unit: 'binary', minLength: 1, maxLength: 50 });
     const property = fc.property(texts, (text) => sent(new RequestError('a', text)).message === text);
-    fc.assert(property, { seed: 1 });
+    fc.assert(property);
   });
 
   it.each([
@@ -141,7 +141,7 @@ describe('messages in a stream', () => {
       reader.end();
       expect(found).toEqual(messages.map((bytes, flags) => ({ flags, bytes })));
     });
-    fc.assert(property, { seed: 1 });
+    fc.assert(property);
   });
 
   it('are refused when their length has its highest bit set', () => {

@@ -2,6 +2,7 @@ import { parseEnv } from 'node:util';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { parseDotenv } from '../../../../src/base/config/node/dotenv.js';
+import { budget } from '../../../budget.js';
 
 const read = (text: string): Record<string, string> =>
   Object.fromEntries(parseDotenv(text).map(({ name, text }) => [name, text]));
@@ -54,7 +55,7 @@ describe('a .env file', () => {
         }
         expect(variables['A']).toBe(parseEnv(text)['A']); // Node.js may take a line end for a part of the next name
       }),
-      { numRuns: 2000 },
+      { numRuns: budget(500, 2000) },
     );
   });
 });

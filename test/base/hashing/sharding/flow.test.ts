@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { FlowNetwork } from '../../../../src/base/hashing/sharding/flow.js';
+import { budget } from '../../../budget.js';
 
 interface Edge {
   readonly from: number;
@@ -77,7 +78,7 @@ describe('a flow network', () => {
         });
         expect(surplus.filter((left) => left !== 0)).toEqual([]); // what comes to a vertex goes on
       }),
-      { numRuns: 2000 },
+      { numRuns: budget(80, 2000) },
     );
   });
 });

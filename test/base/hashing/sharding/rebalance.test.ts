@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { planMoves, rebalance, ShardMap, type Move, type RebalanceOptions } from 'quorate/hashing/sharding';
 import { fairShares, zoneLimits } from '../../../../src/base/hashing/sharding/rebalance.js';
-import { isThorough } from '../../../budget.js';
+import { budget, isThorough } from '../../../budget.js';
 
 const names = (count: number): string[] =>
   Array.from({ length: count }, (_, i) => `node-${String(i).padStart(3, '0')}`);
@@ -104,7 +104,7 @@ describe('rebalance', () => {
         expect(fair(loads(after))).toBe(true);
         expect(copies(moves)).toBe(fewestCopies(map, nodes, () => true, fair, replicas));
       }),
-      { numRuns: 300 },
+      { numRuns: budget(80, 300) },
     );
   });
 
@@ -134,7 +134,7 @@ describe('rebalance', () => {
           expect(Math.max(...inZone) - Math.min(...inZone)).toBeLessThanOrEqual(1);
         }
       }),
-      { numRuns: 300 },
+      { numRuns: budget(80, 300) },
     );
   });
 
@@ -161,7 +161,7 @@ describe('rebalance', () => {
       fc.property(fc.shuffledSubarray(weighted, { minLength: 7 }), (nodes) => {
         expect(rebalance(ShardMap.from(map.toJSON()), nodes)).toEqual(expected);
       }),
-      { numRuns: 20 },
+      { numRuns: budget(6, 20) },
     );
   });
 

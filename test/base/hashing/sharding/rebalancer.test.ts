@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { planMoves, rebalance, Rebalancer, ShardMap, type MoveStep } from 'quorate/hashing/sharding';
+import { budget } from '../../../budget.js';
 
 const names = (count: number): string[] => Array.from({ length: count }, (_, i) => `node-${i}`);
 const onNodes = (replicas: readonly (readonly string[])[]): ShardMap =>
@@ -74,7 +75,7 @@ describe('a rebalancer', () => {
         expect(sets(rebalancer.map)).toEqual(sets(target));
         expect(rebalancer.status()).toMatchObject({ waiting: 0, finished: moves.length, abandoned: [] });
       }),
-      { numRuns: 200 },
+      { numRuns: budget(15, 200) },
     );
   });
 

@@ -3,6 +3,7 @@ import { expect, it } from 'vitest';
 import { fatalFailures } from '../../../../src/base/quorum/analysis/failures.js';
 import { choose, weighted, type Part, type QuorumSystem } from '../../../../src/entries/quorum.js';
 import { holds, subsets } from '../naive.js';
+import { budget } from '../../../budget.js';
 
 /** Groups of weighted members in a weighted system, each member once. */
 const groups = fc
@@ -33,7 +34,7 @@ it('are as few as a look at all sets of failures finds', () => {
       expect(fatalFailures(system, values, 9)).toBe(Math.min(...fatal));
       expect(fatalFailures(system, values, 1)).toBe(Math.min(2, ...fatal));
     }),
-    { numRuns: 500 },
+    { numRuns: budget(100, 500) },
   );
 });
 

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { and, choose, grid, hierarchical, majority, or, tree, weighted } from '../../../../src/entries/quorum.js';
 import { minimalQuorums } from '../../../../src/entries/quorum/analysis.js';
-import { isThorough } from '../../../budget.js';
+import { budget, isThorough } from '../../../budget.js';
 import { anySystem, minimalQuorums as naiveMinimal } from '../naive.js';
 import { minimal, resilientQuorums } from './naive.js';
 
@@ -24,7 +24,7 @@ describe('minimalQuorums', () => {
         const keys = found.map((set) => set.map((id) => String.fromCharCode(65 + position(id))).join(''));
         expect(keys).toEqual([...keys].sort());
       }),
-      { numRuns: 1000 },
+      { numRuns: budget(100, 1000) },
     );
   });
 
@@ -35,7 +35,7 @@ describe('minimalQuorums', () => {
         const naive = minimal(resilientQuorums(system, resilience));
         expect(texts(minimalQuorums(system, { resilience }))).toEqual(texts(naive));
       }),
-      { numRuns: 300 },
+      { numRuns: budget(40, 300) },
     );
   });
 

@@ -25,6 +25,7 @@ import {
   type StrategyLimits,
 } from '../../../../src/entries/quorum/analysis.js';
 import { anySystem, minimalQuorums as naiveMinimal } from '../naive.js';
+import { budget } from '../../../budget.js';
 import { latencyMs, resilientQuorums } from './naive.js';
 
 const letters = (count: number): string[] => Array.from({ length: count }, (_, i) => `n${i}`);
@@ -306,7 +307,7 @@ describe('optimalStrategy of any system', () => {
         near(sum(strategy.reads), 1);
         near(sum(strategy.writes), 1);
       }),
-      { numRuns: 300 },
+      { numRuns: budget(20, 300) },
     );
   });
 
@@ -316,7 +317,7 @@ describe('optimalStrategy of any system', () => {
         const found = await load({ ...pair, readFraction: 0.5 });
         expect(found / lowerBound({ ...pair, fraction: 0.5, network: 12 })).toBeLessThan(1.0001);
       }),
-      { numRuns: 300, seed: 1 },
+      { numRuns: budget(12, 300) },
     );
   });
 
@@ -330,7 +331,7 @@ describe('optimalStrategy of any system', () => {
         expect(strategy.networkLoad(0.5)).toBeLessThan(network + 1e-6);
         near(strategy.load(0.5), lowerBound({ ...pair, fraction: 0.5, network }));
       }),
-      { numRuns: 200 },
+      { numRuns: budget(12, 200) },
     );
   });
 
@@ -343,7 +344,7 @@ describe('optimalStrategy of any system', () => {
         if (all.length === 0) await expect(optimalStrategy(options)).rejects.toThrow(NoStrategyError);
         else near((await optimalStrategy(options)).latencyMs(), Math.min(...all));
       }),
-      { numRuns: 150 },
+      { numRuns: budget(15, 150) },
     );
   });
 
@@ -355,7 +356,7 @@ describe('optimalStrategy of any system', () => {
         const found = await load({ system });
         expect(found).toBeGreaterThan(Math.max(1 / smallest, smallest / system.members.length) - 1e-6);
       }),
-      { numRuns: 200 },
+      { numRuns: budget(15, 200) },
     );
     for (const n of [1, 4, 7, 11]) near(await load({ system: majority(letters(n)) }), (Math.floor(n / 2) + 1) / n);
   });

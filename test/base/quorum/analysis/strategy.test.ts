@@ -4,6 +4,7 @@ import { seededRandom } from '../../../../src/entries/core.js';
 import { and, isQuorum, majority, or, readWrite } from '../../../../src/entries/quorum.js';
 import { quorumLatencyMs, Strategy, uniformStrategy } from '../../../../src/entries/quorum/analysis.js';
 import { anySystem, subsets } from '../naive.js';
+import { budget } from '../../../budget.js';
 import { latencyMs } from './naive.js';
 
 const rows = readWrite({ read: or(and('a', 'b', 'c'), and('d', 'e', 'f')) });
@@ -168,7 +169,7 @@ describe('quorumLatencyMs', () => {
           expect(expected < Infinity).toBe(isQuorum(system, set));
         }
       }),
-      { numRuns: 200 },
+      { numRuns: budget(25, 200) },
     );
   });
 

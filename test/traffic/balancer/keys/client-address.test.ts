@@ -153,7 +153,7 @@ describe.each([
         expect(of(`${text},${appended}`)).toBe(client);
         expect(of(appended)).toBe(client);
       }),
-      { numRuns: 1000 },
+      { numRuns: budget(120, 1000) },
     );
   });
 

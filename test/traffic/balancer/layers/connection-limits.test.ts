@@ -11,6 +11,7 @@ import {
   type ConnectionLimitsOptions,
 } from 'quorate/balancer/layers';
 import { VirtualClock } from 'quorate/testing';
+import { budget } from '../../../budget.js';
 
 function limitsOf(
   nodes: readonly string[],
@@ -249,7 +250,7 @@ describe('ConnectionLimits', () => {
             expect(served).toEqual(waitedBefore.slice(0, served.length).map((who) => who.number));
         }
       }),
-      { numRuns: 200 },
+      { numRuns: budget(70, 200) },
     );
   });
 

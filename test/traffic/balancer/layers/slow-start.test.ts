@@ -23,6 +23,7 @@ import {
 } from 'quorate/balancer/layers';
 import { InvalidOptionError } from 'quorate/core';
 import { tally } from '../active-nodes.js';
+import { budget } from '../../../budget.js';
 import { shares, sweep } from './groups.js';
 
 /** Notes the weights it is told. */
@@ -275,7 +276,7 @@ describe('SlowStart', () => {
           }
         }
       }),
-      { numRuns: 500 },
+      { numRuns: budget(200, 500) },
     );
   });
 

@@ -67,7 +67,7 @@ describe('a queue of deadlines', () => {
       }
     };
     const start = fc.oneof(fc.constant(0), fc.integer({ min: -1000, max: 1e12 }));
-    fc.assert(fc.property(tick, start, fc.array(action, { maxLength: 100 }), run), { numRuns: 1000 });
+    fc.assert(fc.property(tick, start, fc.array(action, { maxLength: 100 }), run), { numRuns: budget(200, 1000) });
   });
 
   it('is never early, and at most a tick late', () => {

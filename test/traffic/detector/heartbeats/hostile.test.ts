@@ -15,6 +15,7 @@ import {
   MAX_METADATA_ENTRIES,
   parseMessage,
 } from '../../../../src/entries/detector/heartbeats.js';
+import { budget } from '../../../budget.js';
 import { nearMessage, runOf } from './any-message.js';
 import { MachineRun } from './machine-run.js';
 
@@ -35,7 +36,7 @@ describe('a message from outside', () => {
       expect(entries.length).toBeLessThanOrEqual(MAX_METADATA_ENTRIES);
       expect(entries.flat().join('').length).toBeLessThanOrEqual(MAX_METADATA_CHARACTERS);
     };
-    fc.assert(fc.property(fc.oneof(nearMessage, fc.anything()), check), { numRuns: 3000 });
+    fc.assert(fc.property(fc.oneof(nearMessage, fc.anything()), check), { numRuns: budget(500, 3000) });
   });
 
   it.each([
@@ -203,6 +204,6 @@ describe('a hostile peer', () => {
       const ofB = run.said().filter((what) => what.endsWith(' b'));
       expect(ofB).toEqual(hostile.length === 0 ? [] : ['trusted b', 'suspected b']);
     };
-    fc.assert(fc.property(actions, check), { numRuns: 100 });
+    fc.assert(fc.property(actions, check), { numRuns: budget(30, 100) });
   });
 });

@@ -3,9 +3,10 @@ import protobuf from 'protobufjs';
 import { describe, expect, it } from 'vitest';
 import { MalformedError } from '../../../../src/base/core/errors.js';
 import { messageCodec, type Fields } from '../../../../src/traffic/rpc/protobuf/messages.js';
+import { budget } from '../../../budget.js';
 import { stock } from './shop.js';
 
-const RUNS = { seed: 51, numRuns: 100 };
+const RUNS = { numRuns: budget(40, 300) };
 
 const fields: Fields = {
   flag: [1, 'bool'],
@@ -98,7 +99,7 @@ it.each([
   ['the codec of a .proto file', stock.codec!.of('', 'echoAll')!.input],
 ])('%s throws only MalformedError for cut and random bytes', (_, reader) => {
   const cut = fc.tuple(values.map(written), fc.nat()).map(([bytes, at]) => bytes.subarray(0, at % (bytes.length + 1)));
-  const errors = fc.sample(fc.oneof(cut, fc.uint8Array()), { ...RUNS, numRuns: 400 }).flatMap((bytes) => {
+  const errors = fc.sample(fc.oneof(cut, fc.uint8Array()), { numRuns: 400 }).flatMap((bytes) => {
     try {
       return (reader.decode(bytes), []);
     } catch (error) {

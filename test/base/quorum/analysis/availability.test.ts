@@ -14,6 +14,7 @@ import {
 } from '../../../../src/entries/quorum.js';
 import { failureProbability, resilience } from '../../../../src/entries/quorum/analysis.js';
 import { anySystem, holds, subsets } from '../naive.js';
+import { budget } from '../../../budget.js';
 
 const letters = (count: number): string[] => Array.from({ length: count }, (_, i) => `n${i}`);
 const square = (size: number): string[][] =>
@@ -42,7 +43,7 @@ describe('resilience', () => {
       fc.property(anySystem(7), (system) => {
         expect(resilience(system)).toBe(naiveResilience(system));
       }),
-      { numRuns: 1000 },
+      { numRuns: budget(60, 1000) },
     );
   });
 
@@ -104,7 +105,7 @@ describe('failureProbability', () => {
         const probability = Object.fromEntries([...'abcdefg'].map((id, i) => [id, chances[i]!]));
         expect(failureProbability(system, probability)).toBeCloseTo(naiveFailure(system, probability), 10);
       }),
-      { numRuns: 1000 },
+      { numRuns: budget(60, 1000) },
     );
   });
 

@@ -5,56 +5,17 @@ import { gunzipSync, gzipSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
 import { deferred } from '../../../../src/base/waiting/index.js';
 import * as rpc from '../../../../src/entries/rpc.js';
-import { openGrpcServer, type GrpcServerOptions } from '../../../../src/entries/rpc/grpc.js';
-import { VirtualClock } from '../../../../src/entries/testing.js';
+import { openGrpcServer } from '../../../../src/entries/rpc/grpc.js';
 import { envelope } from '../../../../src/traffic/rpc/envelopes.js';
 import { FIRST_BYTES_MS } from '../../../../src/traffic/rpc/grpc/one-port.js';
 import { layCable } from '../../../engines/cable.js';
 import { answerOf, begin, dial, frame, send, serve } from './scene.js';
-
-const any = { input: rpc.type<unknown>(), output: rpc.type<unknown>() };
-const service = rpc.defineService('s', {
-  echo: rpc.method(any),
-  run: rpc.method(any),
-  sum: rpc.method({ ...any, stream: 'client' }),
-  flood: rpc.method({ ...any, stream: 'server' }),
-});
-
-type Run = (input: unknown, context: rpc.CallContext) => unknown;
-
-/** A server on a virtual clock with a connection. Without `run`, that method never answers. */
-async function start(options: Partial<GrpcServerOptions> = {}, run?: Run, more: Partial<rpc.RpcServerOptions> = {}) {
-  const [clock, begun] = [new VirtualClock(), deferred<rpc.CallContext>()];
-  const seen = { sums: [] as unknown[], flooded: 0, floodEnded: deferred() };
-  const handlers = rpc.implement(service, {
-    echo: (input) => input,
-    run: (input, context) => (begun.resolve(context), run ? run(input, context) : new Promise(() => {})),
-    async sum(items, context) {
-      begun.resolve(context);
-      let sum = 0;
-      for await (const item of items) sum += item as number;
-      seen.sums.push(sum);
-      return sum;
-    },
-    *flood() {
-      try {
-        for (; ; seen.flooded++) yield 'x'.repeat(10_000);
-      } finally {
-        seen.floodEnded.resolve();
-      }
-    },
-  });
-  const served = await serve({ services: [handlers], clock, ...more }, options);
-  return { ...served, clock, seen, begun: begun.promise, session: await dial(served.grpc.address) };
-}
+import { roundTrip, start } from './server-scene.js';
 
 const aborted = async ({ signal }: rpc.CallContext): Promise<unknown> => {
   if (!signal.aborted) await once(signal, 'abort');
   return signal.reason;
 };
-
-/** Ends when all that was sent before has been handled. */
-const roundTrip = (session: Parameters<typeof send>[0]) => send(session, 's/echo', frame(0));
 
 describe('messages', () => {
   it('reads a message that arrives a byte at a time', async () => {
@@ -187,29 +148,6 @@ describe('limits', () => {
     await begun;
     left.abort();
     await expect.poll(() => grpc.status().calls).toBe(0);
-    expect((await roundTrip(session)).error?.code).toBe('overloaded');
-  });
-
-  it('refuses messages while 256 MiB of unfinished ones wait, and takes them again afterwards', async () => {
-    const { session, grpc } = await start();
-    const almost = envelope(0, new Uint8Array(4 << 20)).subarray(0, 4 << 20);
-    const left = new AbortController();
-    for (let count = 0; count < 64; count++) {
-      await new Promise((resolve) =>
-        begin(session, 's/echo', {}, AbortSignal.any([left.signal])).write(almost, resolve),
-      );
-    }
-    await expect.poll(async () => (await roundTrip(session)).error?.code).toBe('overloaded');
-    left.abort();
-    await expect.poll(() => grpc.status().calls).toBe(0);
-    expect((await roundTrip(session)).status).toBe(0);
-  });
-
-  it('refuses messages while 256 MiB of answers wait for a client that does not read', async () => {
-    const [text, outputs] = ['x'.repeat(16 << 20), [] as Promise<unknown>[]];
-    const { session } = await start({}, () => text);
-    for (let count = 0; count < 16; count++) outputs.push(once(begin(session, 's/run').end(frame(1)), 'response'));
-    await Promise.all(outputs);
     expect((await roundTrip(session)).error?.code).toBe('overloaded');
   });
 

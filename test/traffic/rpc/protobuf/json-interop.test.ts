@@ -2,6 +2,7 @@ import { fromBinary, fromJson, toBinary, toJson, type JsonValue } from '@bufbuil
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { seededRandom } from '../../../../src/base/core/random.js';
+import { seedsFor } from '../../../budget.js';
 import { RandomJson } from './random-json.js';
 import { described, root, stock } from './shop.js';
 
@@ -9,7 +10,7 @@ const registry = described(root, 'shop.Stock');
 const Everything = registry.getMessage('shop.Everything')!;
 const { input: binary, json: { input: json } = { input: binary } } = stock.codec!.of('', 'echoAll')!;
 
-const cases = Array.from({ length: 300 }, (_, seed) => {
+const cases = seedsFor(40, 1000).map((seed) => {
   const sent = new RandomJson(seededRandom(seed)).message(Everything);
   const theirs = fromJson(Everything, sent, { registry });
   return { seed, sent, bytes: toBinary(Everything, theirs), canonical: toJson(Everything, theirs, { registry }) };

@@ -1,0 +1,99 @@
+import { execFile } from 'node:child_process';
+import { promisify } from 'node:util';
+import { describe, expect, it } from 'vitest';
+import { deferred } from '../../../../src/base/waiting/index.js';
+import { implement, jsonCodec, protobufCodec } from '../../../../src/entries/rpc.js';
+import { grpcClient } from '../../../../src/entries/rpc/grpc.js';
+import { budget } from '../../../budget.js';
+import { bare, clientOf, drain, echo, failureOf, kinds } from './client-scene.js';
+import { interop, interopRoot } from './interop.js';
+import { grpcJsServer } from './peer-servers.js';
+import { serve } from './scene.js';
+
+describe('under load', () => {
+  /** Makes calls from 16 loops until `action` is done. */
+  async function during(
+    call: (number: number) => Promise<unknown>,
+    action: (more: () => Promise<void>) => Promise<void>,
+  ) {
+    let [made, isDone] = [0, false];
+    const failures: unknown[] = [];
+    const loops = Array.from({ length: 16 }, async () => {
+      while (!isDone) await call(made++).catch((error: unknown) => failures.push(error));
+    });
+    await action((least = made + 100) => expect.poll(() => made).toBeGreaterThan(least)).finally(() => (isDone = true));
+    await Promise.all(loops);
+    return { made, failures };
+  }
+
+  it.each([1, 2])('fails no call and doubles none while each of %i servers restarts', async (count) => {
+    const seen: unknown[] = [];
+    const write = (input: unknown) => seen.push(input);
+    const upload = async (items: AsyncIterable<unknown>) => write((await drain(items)).items[1]);
+    const services = [implement(kinds, { write, upload, read: write, download: () => [], chat: () => [] })];
+    const open = async (port: number) => (await serve({ services }, { listen: { host: '127.0.0.1', port } })).grpc;
+    const servers = await Promise.all(Array.from({ length: count }, () => open(0)));
+    const client = clientOf(servers.map(({ address }) => address));
+    const call = (number: number) => (number % 4 === 0 ? client.upload([0, number]) : client.write(number));
+    const { made, failures } = await during(call, async (more) => {
+      for (let round = 0; round < 4; round++) {
+        const at = round % count;
+        await more();
+        await servers[at]!.close();
+        servers[at] = await open(servers[at]!.port);
+      }
+      await more();
+    });
+    expect([failures, seen.length, new Set(seen).size]).toEqual([[], made, made]);
+  });
+
+  it('fails no other call when it cancels more at once than Node.js 20 allows on a connection', async () => {
+    const [answer, controller] = [deferred<number>(), new AbortController()];
+    const write = () => answer.promise;
+    const { grpc } = await serve({
+      services: [implement(kinds, { write, read: write, upload: write, download: () => [], chat: () => [] })],
+    });
+    const client = clientOf([grpc.address]);
+    const other = failureOf(client.write(0));
+    for (let count = 0; count < 1200; count++) void failureOf(client.write(1, { signal: controller.signal }));
+    await expect.poll(() => grpc.status().calls).toBe(1201);
+    controller.abort();
+    await expect.poll(() => grpc.status().calls).toBeLessThan(2);
+    answer.resolve(7);
+    expect([await other, await client.write(2)]).toEqual([{ output: 7 }, 7]);
+  });
+
+  it('fails no call while a server of grpc-js ends its connections by age', async () => {
+    const { address } = await grpcJsServer({ 'grpc.max_connection_age_ms': 50 });
+    const { unaryCall } = clientOf([address], { codecs: [protobufCodec(interopRoot)] }).client.service(interop);
+    const { failures } = await during(
+      () => unaryCall({ responseSize: 1 }),
+      async (more) => {
+        for (let round = 0; round < budget(4, 10); round++) await more();
+      },
+    );
+    expect(failures).toEqual([]);
+  });
+});
+
+it.each(['', 'await client.close();'])(
+  'lets a process end after its calls, and not before, with "%s"',
+  async (last) => {
+    const { address } = await bare(echo);
+    const program = `
+      import { defineService, jsonCodec, method } from './src/entries/rpc.ts';
+      import { grpcClient } from './src/entries/rpc/grpc.ts';
+      const client = grpcClient({ servers: ['${address}'], codecs: [jsonCodec()], timeoutMs: 6e5, connectTimeoutMs: 6e5 });
+      const { write } = client.service(defineService('kinds', { write: method() }));
+      const outputs = [await write(1), await write(2)];
+      ${last}
+      console.log(outputs.join());`;
+    const { stdout } = await promisify(execFile)(process.execPath, [
+      '--import=tsx',
+      '--input-type=module',
+      '-e',
+      program,
+    ]);
+    expect(stdout).toBe('1,2\n');
+  },
+);
