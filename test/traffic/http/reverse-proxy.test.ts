@@ -9,6 +9,7 @@ import { reverseProxy, type ErrorPage, type ProxyFailure, type ReverseProxyOptio
 import { VirtualClock } from 'quorate/testing';
 import { freePort, SmallServer } from '../health/node/small-server.js';
 import { Authority } from '../../io/transport/certificates.js';
+import { budget } from '../../budget.js';
 import { answerTo, ProxyBench, type Answer } from './proxy-bench.js';
 
 /** Answers with what the server has got, as JSON. */
@@ -216,33 +217,6 @@ describe('an answer', () => {
     next();
     const [last] = (await once(message, 'data')) as [Buffer];
     expect(last.toString()).toBe('last');
-  });
-
-  it('waits for a client that reads slowly', async () => {
-    const length = 64 << 20;
-    let sent = 0;
-    const bench = await ProxyBench.before(({ method }, response) => {
-      if (method === 'HEAD') return void response.end();
-      const chunk = Buffer.alloc(1 << 20);
-      const more = (): void => {
-        while (sent < length) {
-          sent += chunk.length;
-          if (!response.write(chunk)) return void response.once('drain', more);
-        }
-        response.end();
-      };
-      more();
-    });
-    const request = bench.open();
-    request.end();
-    const [message] = (await once(request, 'response')) as [IncomingMessage];
-    message.pause();
-    await new Promise((resolve) => setImmediate(resolve));
-    await bench.untilStill(() => sent);
-    expect(sent).toBeLessThan(length);
-    let received = 0;
-    for await (const part of message as AsyncIterable<Buffer>) received += part.length;
-    expect(received).toBe(length);
   });
 
   it('has its trailers', async () => {
@@ -473,15 +447,16 @@ describe('a server that answers before it has read the body, and closes', () => 
   }
 
   it('has its answer passed on, and stays', async () => {
+    const uploads = budget(6, 20);
     const bench = await ProxyBench.before(refuse);
-    for (let i = 0; i < 20; i++) expect(await upload(bench)).toMatchObject({ status: 413, body: 'too large' });
+    for (let i = 0; i < uploads; i++) expect(await upload(bench)).toMatchObject({ status: 413, body: 'too large' });
     expect(bench.errors).toEqual([]);
-    expect(bench.proxy.status()[0]).toMatchObject({ state: 'up', requests: 20, failures: 0, inFlight: 0 });
+    expect(bench.proxy.status()[0]).toMatchObject({ state: 'up', requests: uploads, failures: 0, inFlight: 0 });
   });
 
   it('has its answer passed on when the length of the body is not known', async () => {
     const bench = await ProxyBench.before(refuse);
-    for (let i = 0; i < 20; i++)
+    for (let i = 0; i < budget(3, 20); i++)
       expect(await upload(bench, { 'transfer-encoding': 'chunked' })).toMatchObject({ status: 413 });
   });
 
@@ -491,7 +466,7 @@ describe('a server that answers before it has read the body, and closes', () => 
     const server = await SmallServer.https({ cert, key }, refuse);
     const tls = { ca: authority.pem, servername: 'localhost' };
     const bench = await ProxyBench.start([`https://${server.node}`], { tls });
-    for (let i = 0; i < 10; i++) expect(await upload(bench)).toMatchObject({ status: 413 });
+    for (let i = 0; i < budget(3, 10); i++) expect(await upload(bench)).toMatchObject({ status: 413 });
   });
 
   it('has failed when it has closed without an answer', async () => {

@@ -4,15 +4,15 @@ import { type GrpcServerOptions } from '../../../../src/entries/rpc/grpc.js';
 import { VirtualClock } from '../../../../src/entries/testing.js';
 import { dial, frame, send, serve } from './scene.js';
 
-const any = { input: rpc.type<unknown>(), output: rpc.type<unknown>() };
-export const service = rpc.defineService('s', {
+export const any = { input: rpc.type<unknown>(), output: rpc.type<unknown>() };
+const service = rpc.defineService('s', {
   echo: rpc.method(any),
   run: rpc.method(any),
   sum: rpc.method({ ...any, stream: 'client' }),
   flood: rpc.method({ ...any, stream: 'server' }),
 });
 
-export type Run = (input: unknown, context: rpc.CallContext) => unknown;
+type Run = (input: unknown, context: rpc.CallContext) => unknown;
 
 /** A server on a virtual clock with a connection. Without `run`, that method never answers. */
 export async function start(

@@ -10,7 +10,7 @@ import { envelope } from '../../../../src/traffic/rpc/envelopes.js';
 import { FIRST_BYTES_MS } from '../../../../src/traffic/rpc/grpc/one-port.js';
 import { layCable } from '../../../engines/cable.js';
 import { answerOf, begin, dial, frame, send, serve } from './scene.js';
-import { roundTrip, start } from './server-scene.js';
+import { any, roundTrip, start } from './server-scene.js';
 
 const aborted = async ({ signal }: rpc.CallContext): Promise<unknown> => {
   if (!signal.aborted) await once(signal, 'abort');
