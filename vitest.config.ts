@@ -1,16 +1,16 @@
 import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';
-import { defineConfig } from 'vitest/config';
+import { defineConfig, type UserWorkspaceConfig } from 'vitest/config';
 import { entries } from './scripts/entries.js';
 import { budget } from './test/budget.js';
-import { suiteOfFile, suitesOf, testFiles } from './test/suites.js';
+import { suiteOfFile, suitesOf, testFiles, type Suite } from './test/suites.js';
 
 const suites = suitesOf(process.env['TEST_SUITE']);
 // Node.js loads the modules itself, by test/loader. Vite takes much longer to load them, and turns each use of an import into a
 // call of a getter. But only Vite can measure coverage and watch files.
 const needsVite = !process.argv.includes('run') || process.argv.some((argument) => argument.startsWith('--coverage'));
 
-export default defineConfig({
+const projectOf = (suite: Suite): UserWorkspaceConfig => ({
   resolve: {
     // Tests and examples import the package by its public names; in tests these are the sources.
     alias: entries.map(({ name, source }) => ({
@@ -19,14 +19,9 @@ export default defineConfig({
     })),
   },
   test: {
-    projects: suites.map((suite) => ({
-      extends: true,
-      test: {
-        name: suite,
-        include: testFiles().filter((file) => suiteOfFile(file) === suite),
-        env: { TEST_SERVERS: suite === 'quick' ? 'hidden' : 'visible' },
-      },
-    })),
+    name: suite,
+    include: testFiles().filter((file) => suiteOfFile(file) === suite),
+    env: { TEST_SERVERS: suite === 'quick' ? 'hidden' : (process.env['TEST_SERVERS'] ?? 'required') },
     experimental: { viteModuleRunner: needsVite, nodeLoader: false },
     setupFiles: [...(needsVite ? [] : ['test/loader/setup.js']), 'test/setup.ts'],
     sequence: { setupFiles: 'list' },
@@ -39,10 +34,16 @@ export default defineConfig({
     hookTimeout: 60_000,
     // Less than a test has, so that it fails with the value that it saw last.
     expect: { poll: { timeout: 30_000 } },
-    // One more than cores: some files wait for processes and sockets.
-    maxWorkers: availableParallelism() + 1,
     // Files share the modules of their worker: loading them anew took half of the time. So what a helper keeps, or does before
     // and after the tests of a file, begins when the file calls it, not when it is imported.
     isolate: false,
+  },
+});
+
+export default defineConfig({
+  test: {
+    projects: suites.map(projectOf),
+    // One more than cores: some files wait for processes and sockets.
+    maxWorkers: availableParallelism() + 1,
   },
 });

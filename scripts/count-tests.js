@@ -1,14 +1,21 @@
 /**
- * Prints how many tests passed and failed, from the JSON report of vitest named on the command line. A report that is not
- * there counts as one test that failed. A second argument says how many steps of the gate failed; no fewer failures are printed.
- * Names the failed tests on standard error. Exits with 1 when any failed, or none passed.
+ * Prints the slowest files of vitest's JSON reports, and in the last line how many tests passed and failed. A missing report
+ * counts as one failed test, and there are never fewer failures than `--failed-steps`. Names the failed tests on standard error.
+ * Exits with 1 when any failed, or none passed.
  */
-import { countTests, failures, readReport } from './test-report.js';
+import { relative } from 'node:path';
+import { parseArgs } from 'node:util';
+import { countTests, failures, readReport, slowestFiles } from './test-report.js';
 
-/** @returns {{ passed: number, failed: number }} */
-function count() {
+const SLOWEST = 15;
+
+/** @param {string} file @returns {{ passed: number, failed: number }} */
+function summarize(file) {
   try {
-    const report = readReport(process.argv[2] ?? '');
+    const report = readReport(file);
+    process.stdout.write(`The slowest files in ${file}:\n`);
+    for (const { name, ms } of slowestFiles(report, SLOWEST))
+      process.stdout.write(`${(ms / 1000).toFixed(1).padStart(7)} s  ${relative('.', name)}\n`);
     for (const failure of failures(report)) process.stderr.write(`Failed test: ${failure}\n`);
     return countTests(report);
   } catch (error) {
@@ -17,7 +24,10 @@ function count() {
   }
 }
 
-const { passed, failed: failedTests } = count();
-const failed = Math.max(failedTests, Number(process.argv[3] ?? 0));
+const { values, positionals } = parseArgs({ options: { 'failed-steps': { type: 'string' } }, allowPositionals: true });
+const counts = positionals.map(summarize);
+const passed = counts.reduce((sum, count) => sum + count.passed, 0);
+const failedTests = counts.reduce((sum, count) => sum + count.failed, 0);
+const failed = Math.max(failedTests, Number(values['failed-steps'] ?? 0));
 process.stdout.write(`${passed} passed, ${failed} failed\n`);
 process.exitCode = passed > 0 && failed === 0 ? 0 : 1;

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 
 /** @typedef {{ status: string, fullName?: string, failureMessages?: string[] }} Assertion */
-/** @typedef {{ name?: string, status: string, message?: string, assertionResults: Assertion[] }} TestFile */
+/** @typedef {{ name?: string, status: string, message?: string, startTime: number, endTime: number, assertionResults: Assertion[] }} TestFile */
 /** @typedef {{ numPassedTests: number, numFailedTests: number, testResults: TestFile[] }} Report */
 
 /**
@@ -30,6 +30,19 @@ export function failures(report) {
       .map(({ fullName = '', failureMessages = [] }) => `${fullName}: ${firstLine(failureMessages[0])}`);
     return failedOutside(file) ? [`${file.name ?? 'a file'}: ${firstLine(file.message)}`] : failed;
   });
+}
+
+/**
+ * The files whose tests took longest, the slowest first.
+ *
+ * @param {Report} report
+ * @param {number} count
+ */
+export function slowestFiles(report, count) {
+  return report.testResults
+    .map(({ name = 'a file', startTime, endTime }) => ({ name, ms: endTime - startTime }))
+    .sort((a, b) => b.ms - a.ms)
+    .slice(0, count);
 }
 
 /** @param {string} file @returns {Report} */

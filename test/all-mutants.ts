@@ -133,3 +133,11 @@ export const allMutants: Readonly<Record<string, readonly Mutant[]>> = {
   sagas: coordinatorMutants,
   branches: branchesMutants,
 };
+
+/** The mutants in a folder of `src`, by primitive. */
+export function mutantsIn(folder: string): typeof allMutants {
+  const groups = Object.entries(allMutants).map(
+    ([name, mutants]) => [name, mutants.filter(({ file }) => file.startsWith(`${folder}/`))] as const,
+  );
+  return Object.fromEntries(groups.filter(([, mutants]) => mutants.length > 0));
+}

@@ -123,7 +123,7 @@ class Entry {
         NO_COLOR: '1',
         PATH: `${this.#found.folder}${delimiter}${process.env.PATH ?? ''}`,
       },
-      onLine: (line) => void (/^ [✓❯] \S+\.test\.ts/.test(line) && this.#bench.tested(++files)),
+      onLine: (line) => void (/^ [✓❯] .*\S\.test\.ts/.test(line) && this.#bench.tested(++files)),
     });
     return this.#testCount(report, ended);
   }

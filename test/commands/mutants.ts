@@ -2,18 +2,19 @@ import { spawn } from 'node:child_process';
 import { rmSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { Command } from 'commander';
-import { allMutants } from '../all-mutants.js';
+import { allMutants, mutantsIn } from '../all-mutants.js';
 import { plantWithTests, uproot, type Mutant } from '../mutants.js';
 
 const root = fileURLToPath(new URL('../../', import.meta.url));
-/** A suite that runs longer hangs, which the bug has brought about: it counts as found. */
-const TIMEOUT_MS = 120_000;
+/** A suite hangs if it takes this much more than twice its time without a bug. The bug then counts as found. */
+const HANG_MS = 60_000;
 
-function parse(): { primitives: string[]; json: boolean } {
+function parse(): { groups: [string, readonly Mutant[]][]; json: boolean } {
   const names = Object.keys(allMutants).join(', ');
   const program = new Command('npm run mutants --')
     .description('Plants known bugs in copies of the sources, one at a time, and requires that a named suite fails.')
     .argument('[primitive]', `one of: ${names}; by default all`)
+    .option('--folder <path>', 'only the bugs in this folder of src, such as services/jobs')
     .option('--json', 'print one JSON object a line', false)
     .exitOverride((error) => process.exit(error.exitCode === 0 ? 0 : 2));
   program.parse();
@@ -21,23 +22,26 @@ function parse(): { primitives: string[]; json: boolean } {
   if (primitive !== undefined && !(primitive in allMutants)) {
     program.error(`error: unknown primitive "${primitive}"; choose one of: ${names}`, { exitCode: 2 });
   }
-  const primitives = primitive === undefined ? Object.keys(allMutants) : [primitive];
-  return { primitives, json: program.opts<{ json: boolean }>().json };
+  const { folder, json } = program.opts<{ folder?: string; json: boolean }>();
+  const inFolder = folder === undefined ? allMutants : mutantsIn(folder);
+  const groups = Object.entries(inFolder).filter(([name]) => primitive === undefined || name === primitive);
+  if (groups.length === 0) program.error(`error: no such bug is planted in src/${folder}; name another folder`);
+  return { groups, json };
 }
 
 /** The group of processes that runs suites now. */
 let group: number | undefined;
 
-/** Runs suites in a folder; whether they pass. In a group of their own, since a worker that hangs outlives its parent. */
-function passes(folder: string, suites: readonly string[]): Promise<boolean> {
+/** Runs a suite in a folder; whether it passes. In a group of its own, since a worker that hangs outlives its parent. */
+function passes(folder: string, suite: string, timeoutMs?: number): Promise<boolean> {
   const vitest = `${root}node_modules/vitest/vitest.mjs`;
-  const args = [vitest, 'run', '--bail=1', '--root', folder, ...suites];
+  const args = [vitest, 'run', '--bail=1', '--root', folder, suite];
   const child = spawn(process.execPath, args, {
     cwd: root,
     env: { ...process.env, TEST_SUITE: 'all', TEST_BUDGET: 'thorough' },
     stdio: 'ignore',
     detached: true,
-    timeout: TIMEOUT_MS,
+    timeout: timeoutMs,
     killSignal: 'SIGKILL',
   });
   group = child.pid;
@@ -61,16 +65,23 @@ function killGroup(): void {
   group = undefined;
 }
 
-/** The mutants that no suite finds. The suites must pass on a copy without a bug, or their failing would say nothing. */
-async function survivorsOf(mutants: readonly Mutant[]): Promise<string[]> {
-  const harmless: Mutant = { ...mutants[0]!, name: 'no bug', replace: mutants[0]!.find };
-  const suites = [...new Set(mutants.map(({ suite }) => suite))];
-  const sound = await passes(plantWithTests(harmless), suites);
+/** The time limit of a mutant's suite. The suite must pass without the bug, or its failure would say nothing. */
+async function timeLimitOf(mutant: Mutant): Promise<number> {
+  const harmless: Mutant = { ...mutant, name: 'no bug', replace: mutant.find };
+  const start = performance.now();
+  const isSound = await passes(plantWithTests(harmless), mutant.suite);
   uproot(harmless);
-  if (!sound) throw new Error(`the suites fail without any bug: ${suites.join(', ')}`);
+  if (!isSound) throw new Error(`${mutant.suite} fails without any bug`);
+  return Math.ceil(2 * (performance.now() - start)) + HANG_MS;
+}
+
+/** The mutants that their suites do not find. */
+async function survivorsOf(mutants: readonly Mutant[]): Promise<string[]> {
+  const limits = new Map<string, number>();
   const survivors: string[] = [];
   for (const mutant of mutants) {
-    const found = !(await passes(plantWithTests(mutant), [mutant.suite]));
+    if (!limits.has(mutant.suite)) limits.set(mutant.suite, await timeLimitOf(mutant));
+    const found = !(await passes(plantWithTests(mutant), mutant.suite, limits.get(mutant.suite)));
     uproot(mutant);
     if (!found) survivors.push(mutant.name);
     process.stderr.write(`${found ? 'found   ' : 'SURVIVES'} ${mutant.name}\n`);
@@ -89,9 +100,8 @@ for (const [signal, exitCode] of [
   });
 }
 
-const { primitives, json } = parse();
-for (const primitive of primitives) {
-  const mutants = allMutants[primitive]!;
+const { groups, json } = parse();
+for (const [primitive, mutants] of groups) {
   const survivors = await survivorsOf(mutants);
   const result = { primitive, planted: mutants.length, killed: mutants.length - survivors.length, survivors };
   if (json) console.log(JSON.stringify(result));

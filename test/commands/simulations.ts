@@ -38,6 +38,8 @@ export interface RunResult {
 
 /** A protocol that `npm run sim` knows. */
 export interface SimulatedProtocol {
+  /** Where its tests are, below `test`. */
+  readonly folder: string;
   /** Runs a seed to its end; throws when something that must hold does not. */
   readonly run: (run: SeededRun) => RunResult;
   /** What a failing run takes, for people. @defaultValue what `run` throws says it all */
@@ -46,15 +48,20 @@ export interface SimulatedProtocol {
 
 /** The protocols by name: one entry is all that `npm run sim -- NAME` needs. */
 export const simulations: Readonly<Record<string, SimulatedProtocol>> = {
-  raft: { run: (run) => runScenario(scenarioOf(run), raft), explain: (run) => explainScenario(scenarioOf(run), raft) },
+  raft: {
+    folder: 'replication/raft',
+    run: (run) => runScenario(scenarioOf(run), raft),
+    explain: (run) => explainScenario(scenarioOf(run), raft),
+  },
   zab: {
+    folder: 'replication/zab',
     run: (run) => runScenario(...zabRunOf(run)),
     explain: (run) => explainScenario(...zabRunOf(run)),
   },
-  'primary-backup': { run: (run) => runPrimaryBackup(primaryBackupScenarioOf(run)) },
-  paxos: { run: simulatePaxos },
-  'fast-paxos': { run: simulateFastPaxos },
-  'multi-paxos': { run: (run) => simulateMultiPaxos(run) },
-  registers: { run: simulateRegisters },
-  'paxos-commit': { run: simulatePaxosCommit },
+  'primary-backup': { folder: 'services/primary-backup', run: (run) => runPrimaryBackup(primaryBackupScenarioOf(run)) },
+  paxos: { folder: 'replication/paxos/single-decree', run: simulatePaxos },
+  'fast-paxos': { folder: 'replication/paxos/single-decree', run: simulateFastPaxos },
+  'multi-paxos': { folder: 'replication/paxos/multi-paxos', run: (run) => simulateMultiPaxos(run) },
+  registers: { folder: 'replication/paxos/register', run: simulateRegisters },
+  'paxos-commit': { folder: 'services/transaction/paxos-commit', run: simulatePaxosCommit },
 };

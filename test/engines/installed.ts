@@ -1,25 +1,37 @@
 import { existsSync, realpathSync } from 'node:fs';
+import { homedir } from 'node:os';
 import { delimiter, join } from 'node:path';
 
-/** The engines, databases and checkers that tests start, each with the files that it needs, and what brings them on Debian, which has neither Consul nor MySQL. */
+/** The programs and files that an engine needs, and the packages of Debian or conda-forge that bring them. */
+interface Engine {
+  readonly files: readonly string[];
+  readonly debian?: readonly string[];
+  readonly conda?: string;
+}
+
+/** The servers and tools that tests start. */
 const engines = {
-  etcd: { files: ['etcd'], packages: 'etcd-server' },
-  zookeeper: { files: ['/usr/share/java/zookeeper.jar'], packages: 'libzookeeper-java default-jre-headless' },
-  redis: { files: ['redis-server'], packages: 'redis-server' },
-  consul: { files: ['consul'], packages: null },
-  nats: { files: ['nats-server'], packages: 'nats-server' },
-  kafka: { files: ['gcc', '/usr/include/librdkafka/rdkafka_mock.h'], packages: 'gcc libc6-dev librdkafka-dev' },
-  postgres: { files: ['postgres'], packages: 'postgresql' },
-  mariadb: { files: ['mariadbd', 'my_print_defaults'], packages: 'mariadb-server-core mariadb-client-core' },
-  mysql: { files: ['mysqld'], packages: null },
-  rabbitmq: { files: ['rabbitmqctl'], packages: null },
-  nginx: { files: ['nginx'], packages: 'nginx-light' },
-  prometheus: { files: ['promtool'], packages: 'prometheus' },
-  chromium: { files: ['chromium'], packages: 'chromium' },
-  etcdctl: { files: ['etcdctl'], packages: 'etcd-client' },
-  grpcurl: { files: ['grpcurl'], packages: null },
-  kubernetes: { files: ['kube-apiserver', 'kube-controller-manager'], packages: null },
-} as const;
+  etcd: { files: ['etcd'], debian: ['etcd-server'] },
+  zookeeper: {
+    files: ['java', '/usr/share/java/zookeeper.jar'],
+    debian: ['libzookeeper-java', 'default-jre-headless'],
+  },
+  redis: { files: ['redis-server'], debian: ['redis-server'] },
+  consul: { files: ['consul'], conda: 'consul' },
+  nats: { files: ['nats-server'], debian: ['nats-server'] },
+  kafka: { files: ['gcc', '/usr/include/librdkafka/rdkafka_mock.h'], debian: ['gcc', 'libc6-dev', 'librdkafka-dev'] },
+  postgres: { files: ['postgres', 'initdb'], debian: ['postgresql'] },
+  pgbouncer: { files: ['pgbouncer'], debian: ['pgbouncer'] },
+  mariadb: { files: ['mariadbd', 'my_print_defaults'], debian: ['mariadb-server-core', 'mariadb-client-core'] },
+  mysql: { files: ['mysqld'], conda: 'mysql-server' },
+  rabbitmq: { files: ['rabbitmqctl'], conda: 'rabbitmq-server' },
+  nginx: { files: ['nginx'], debian: ['nginx-light'] },
+  prometheus: { files: ['promtool'], debian: ['prometheus'] },
+  chromium: { files: ['chromium'], debian: ['chromium'] },
+  etcdctl: { files: ['etcdctl'], debian: ['etcd-client'] },
+  grpcurl: { files: ['grpcurl'], conda: 'grpcurl' },
+  kubernetes: { files: ['kube-apiserver', 'kube-controller-manager'], conda: 'kubernetes-server' },
+} satisfies Record<string, Engine>;
 
 export type EngineName = keyof typeof engines;
 
@@ -28,6 +40,13 @@ const folders = [...(process.env['PATH'] ?? '').split(delimiter), '/usr/sbin', '
 
 /** In `npm test` no server counts as installed. */
 const areHidden = process.env['TEST_SERVERS'] === 'hidden';
+/** The other suites must not pass because a server is missing. */
+const areRequired = process.env['TEST_SERVERS'] === 'required';
+
+/** Where `.ci/install-servers` puts a package of conda-forge. */
+export function condaFolder(name: string): string {
+  return join(process.env['XDG_CACHE_HOME'] ?? join(homedir(), '.cache'), 'quorate', 'servers', name);
+}
 
 /** The path of a program; `null` when it is not installed. */
 export function findProgram(name: string): string | null {
@@ -38,26 +57,27 @@ export function findProgram(name: string): string | null {
     existsSync(path) &&
     (name !== 'mysqld' || !realpathSync(path).endsWith('mariadbd')) &&
     (name !== 'rabbitmqctl' || realpathSync(path).includes('/lib/rabbitmq/sbin/'));
-  return folders.map((folder) => join(folder, name)).find(isIt) ?? null;
+  const conda = Object.values<Engine>(engines).find(({ files }) => files.includes(name))?.conda;
+  const searched = conda === undefined ? folders : [...folders, join(condaFolder(conda), 'bin')];
+  return searched.map((folder) => join(folder, name)).find(isIt) ?? null;
 }
 
-/** Whether the tests of an engine can run here. */
+/** Whether the tests of an engine run here. Throws if it is missing, and the suite requires its servers. */
 export function isInstalled(name: EngineName): boolean {
   if (areHidden) return false;
+  if (hasFiles(name)) return true;
+  if (!areRequired) return false;
+  throw new Error(
+    `${name} is not installed; run "bash .ci/run servers", or leave its tests out with TEST_SERVERS=optional`,
+  );
+}
+
+function hasFiles(name: EngineName): boolean {
   return engines[name].files.every((file) => (file.startsWith('/') ? existsSync(file) : findProgram(file) !== null));
 }
 
-/** What is not tested here, and how to change that; `null` when all engines are there. */
-export function missingEngines(): string | null {
-  const missing = (Object.keys(engines) as EngineName[]).filter((name) => !isInstalled(name));
-  if (missing.length === 0) return null;
-  const packages = missing.flatMap((name) => engines[name].packages ?? []);
-  const sentences = [`Not installed, so not tested: ${missing.join(', ')}`];
-  if (missing.includes('consul')) sentences.push('conda-forge has consul');
-  if (missing.includes('mysql')) sentences.push('conda-forge has mysql-server');
-  if (missing.includes('rabbitmq')) sentences.push('conda-forge has rabbitmq-server');
-  if (missing.includes('grpcurl')) sentences.push('conda-forge has grpcurl');
-  if (missing.includes('kubernetes')) sentences.push('conda-forge has kubernetes-server');
-  if (packages.length > 0) sentences.push(`On Debian: apt-get install ${packages.join(' ')}`);
-  return sentences.join('. ');
+/** The engines that are not installed. */
+export function missingEngines(): (Engine & { readonly name: EngineName })[] {
+  const names = Object.keys(engines) as EngineName[];
+  return names.filter((name) => !hasFiles(name)).map((name) => ({ name, ...engines[name] }));
 }

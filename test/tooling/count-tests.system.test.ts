@@ -29,13 +29,31 @@ function count(passed: number, failed: number, files: readonly (readonly [string
 
 function outcome(...args: readonly string[]): unknown {
   const { stdout, status } = spawnSync(process.execPath, ['scripts/count-tests.js', ...args], { encoding: 'utf8' });
-  return [stdout, status];
+  return [/.*\n$/.exec(stdout)?.[0], status];
 }
 
 describe('the count of tests', () => {
   it('is that of the report', () => {
     expect(count(3, 0, [['passed', ['passed', 'passed', 'passed']]])).toEqual(['3 passed, 0 failed\n', 0]);
     expect(count(1, 1, [['failed', ['passed', 'failed']]])).toEqual(['1 passed, 1 failed\n', 1]);
+  });
+
+  it('is the sum of all reports', () => {
+    count(3, 1, []);
+    const report = join(folder, 'report.json');
+    expect(outcome(report, report, report)).toEqual(['9 passed, 3 failed\n', 1]);
+  });
+
+  it('comes with the slowest files, the slowest first', () => {
+    const testResults = [1300, 9100, 600].map((endTime, at) => ({
+      name: `file-${at}`,
+      startTime: 100,
+      endTime,
+      assertionResults: [],
+    }));
+    writeFileSync(join(folder, 'report.json'), JSON.stringify({ numPassedTests: 3, numFailedTests: 0, testResults }));
+    const { stdout } = spawnSync(process.execPath, ['scripts/count-tests.js', join(folder, 'report.json')]);
+    expect(String(stdout)).toContain('9.0 s  file-1\n    1.2 s  file-0\n    0.5 s  file-2\n');
   });
 
   it('comes with the names of the tests that failed', () => {
@@ -63,7 +81,7 @@ describe('the count of tests', () => {
 
   it('has the steps of the gate that failed while no test did', () => {
     count(3, 0, []);
-    expect(outcome(join(folder, 'report.json'), '2')).toEqual(['3 passed, 2 failed\n', 1]);
+    expect(outcome(join(folder, 'report.json'), '--failed-steps', '2')).toEqual(['3 passed, 2 failed\n', 1]);
   });
 
   it('is a failure when there is no report or no test', () => {
