@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { isThorough } from '../budget.js';
 import { startEtcd } from '../engines/etcd.js';
 import { isInstalled } from '../engines/installed.js';
 import { postgresUrl, startPostgres } from '../engines/postgres.js';
@@ -60,13 +61,13 @@ describe('the schedule and the queue of the first steps', () => {
 
   it('run each slot once while a replica is killed', () => expectEachSlot());
 
-  it.runIf(isInstalled('postgres'))('do so on PostgreSQL, with one line changed', async () => {
+  it.runIf(isThorough && isInstalled('postgres'))('do so on PostgreSQL, with one line changed', async () => {
     const server = await startPostgres();
     onTestFinished(() => server.stop());
     await expectEachSlot(sqlLine, { DATABASE_URL: postgresUrl(server.port) });
   });
 
-  it.runIf(isInstalled('redis'))('do so on Redis, with one line changed', async () => {
+  it.runIf(isThorough && isInstalled('redis'))('do so on Redis, with one line changed', async () => {
     const server = await startRedis('appendonly yes');
     onTestFinished(() => server.stop());
     await expectEachSlot(redisLine, { REDIS_URL: `redis://127.0.0.1:${server.port}` });

@@ -43,7 +43,8 @@ export class UserProject {
     writeFileSync(join(cwd, 'program.mjs'), ts.transpileModule(code, { compilerOptions }).outputText);
     return promisify(execFile)(process.execPath, ['program.mjs'], {
       cwd,
-      env: { ...process.env, ...env },
+      // Reading extra certificates takes longer than most of these programs, and none needs them.
+      env: { ...process.env, NODE_EXTRA_CA_CERTS: undefined, ...env },
       timeout: 50_000,
       killSignal: 'SIGKILL',
     });

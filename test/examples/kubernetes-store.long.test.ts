@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { parseOptions } from '../../examples/kubernetes-store/options.js';
-import { isInstalled } from '../engines/installed.js';
+import { findProgram, isInstalled } from '../engines/installed.js';
 import { bundle, bundleExample } from '../process/bundle.js';
 import { startDemo, type Running } from '../process/demo-process.js';
 
@@ -52,7 +52,7 @@ function imitation(line: string): string {
 
 describe.runIf(isInstalled('kubernetes'))('kube-apiserver on three members', { timeout: 300_000 }, () => {
   it('loses no write and misses no event while the leader is killed', async () => {
-    const { ended, temporary } = start('--json', '--kills', '2');
+    const { ended, temporary } = start('--api-server', findProgram('kube-apiserver')!, '--json', '--kills', '2');
     const { code, stdout, stderr } = await ended;
     const lines = linesOf(stdout);
     expect({ code, stderr, findings: lines.filter(({ event }) => event === 'finding') }).toEqual({
@@ -68,7 +68,7 @@ describe.runIf(isInstalled('kubernetes'))('kube-apiserver on three members', { t
 
   it('ends with 1 on a store that drops an event, and names it', async () => {
     process.env['DROPPED_KEY'] = '/registry/configmaps/default/object-4'; // it is written once
-    const { ended } = start('--json', '--kills', '0');
+    const { ended } = start('--api-server', findProgram('kube-apiserver')!, '--json', '--kills', '0');
     delete process.env['DROPPED_KEY'];
     const { code, stdout } = await ended;
     expect(linesOf(stdout).flatMap(({ text }) => text ?? [])).toEqual([

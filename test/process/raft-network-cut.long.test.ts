@@ -1,7 +1,6 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { isThorough } from '../budget.js';
 import { temporaryDirectory } from '../io/storage/temporary-place.js';
 import { bundledForTests } from './bundle.js';
 import type { CutReport } from './cut-run.js';
@@ -36,7 +35,7 @@ async function start(): Promise<{ child: ChildProcess; said: { output: string; e
   return { child, said };
 }
 
-describe.runIf(isThorough && !skipped)(`three servers, each in a network namespace${skipped}`, () => {
+describe.runIf(!skipped)(`three servers, each in a network namespace${skipped}`, () => {
   it('replace a leader that is cut off from them, or from clients too, and clients see one history', async () => {
     const { child, said } = await start();
     await once(child, 'close');
