@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
 import { seededRandom } from '../../../src/entries/core.js';
 import { ServedRequests } from '../../../src/io/requests/served-requests.js';
-import { budget } from '../../budget.js';
+import { budget, FIRST_SEED } from '../../budget.js';
 
-it('finds each request by requester, run and id, as a map of texts does', () => {
-  const random = seededRandom(7);
+it(`finds each request by requester, run and id, as a map of texts does (seed ${FIRST_SEED})`, () => {
+  const random = seededRandom(FIRST_SEED);
   const draw = (n = 1) => Math.floor(random() * n);
   const requests = new ServedRequests();
   const twin = new Map();

@@ -16,6 +16,7 @@ import { freeze, type DirectoryAccess } from '../../../src/io/storage/file/froze
 import { load, withFrozenJournal } from '../../../src/io/storage/file/inspect.js';
 import { nodeFileLayer } from '../../../src/io/storage/file/node-file-layer.js';
 import { replay } from '../../../src/io/storage/file/replay.js';
+import { seedsFor } from '../../budget.js';
 import { ForgetfulFileLayer } from './forgetful-file-layer.js';
 import { entry, loose, replayed, source } from './records.js';
 import { journalOptions, openForTest, temporaryDirectory, withJournal } from './temporary-place.js';
@@ -149,7 +150,7 @@ describe('a backup', () => {
     expect(await contentsOf(join(root, 'backup'))).toEqual(contents);
   });
 
-  it.each([1, 2, 3, 4, 5, 6, 7, 8])('is there after a loss of power (seed %i)', async (seed) => {
+  it.each(seedsFor(8, 40))('is there after a loss of power (seed %i)', async (seed) => {
     const { directory, contents } = await prepare();
     const layer = new ForgetfulFileLayer(seededRandom(seed));
     await layer.makeDirectory('/backup');

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../src/base/core/random.js';
 import { EntryTable } from '../../../src/io/storage/file/entry-table.js';
-import { budget } from '../../budget.js';
+import { seedsFor } from '../../budget.js';
 
 interface Entry {
   readonly index: number;
@@ -24,7 +24,7 @@ function check(table: EntryTable, entries: readonly Entry[]): void {
 }
 
 describe('an entry table', () => {
-  it.each(budget([1], [1, 2, 3, 4, 5, 6, 7, 8]))('behaves like a plain list (seed %i)', (seed) => {
+  it.each(seedsFor(1, 8))('behaves like a plain list (seed %i)', (seed) => {
     const random = seededRandom(seed);
     const below = (limit: number): number => Math.floor(random() * limit);
     const table = new EntryTable();

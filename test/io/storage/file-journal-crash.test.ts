@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { SyncPurpose } from '../../../src/entries/storage/file.js';
-import { budget } from '../../budget.js';
+import { budget, seedsFor } from '../../budget.js';
 import { crashRun } from './crash-run.js';
 
 /** All purposes: the type makes a new one fail to compile until it is listed here, and so tested. */
@@ -16,13 +16,13 @@ const PURPOSES: Readonly<Record<SyncPurpose, true>> = {
   'stub-file': true,
   'stub-directory': true,
 };
-const SEEDS = budget(10, 300);
+const SEEDS = seedsFor(10, 300);
 /** How many histories are searched for one that needs a sync; most need a few. */
 const MOST_SEEDS = 300;
 
 describe('a file journal on a disk that forgets what was not synced', () => {
-  it(`keeps what it acknowledged through ${SEEDS} histories of crashes and faults`, async () => {
-    for (let seed = 1; seed <= SEEDS; seed += 1) {
+  it(`keeps what it acknowledged through ${SEEDS.length} histories of crashes and faults`, async () => {
+    for (const seed of SEEDS) {
       await crashRun({ seed }).catch((cause: unknown) => {
         throw new Error(`seed ${seed}: ${(cause as Error).message}`, { cause });
       });

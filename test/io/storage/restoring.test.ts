@@ -6,6 +6,7 @@ import { EncryptedJournal, readKeyFile } from '../../../src/entries/storage/encr
 import { backupFileJournal, openFileJournal, openJournalBackup } from '../../../src/entries/storage/file.js';
 import { MemoryJournal } from '../../../src/entries/storage/memory.js';
 import { nodeFileLayer } from '../../../src/io/storage/file/node-file-layer.js';
+import { FIRST_SEED } from '../../budget.js';
 import { catchWarnings } from '../../warnings.js';
 import { entry, loose, replayed, source } from './records.js';
 import { journalOptions, openForTest, temporaryDirectory, withJournal } from './temporary-place.js';
@@ -39,9 +40,9 @@ describe('a file journal restores', () => {
     expect((await replayed(backup)).sort()).toEqual(expected);
   });
 
-  it('a checkpoint and a record of many blocks, also from a backup', async () => {
+  it(`a checkpoint and a record of many blocks, also from a backup (seed ${FIRST_SEED})`, async () => {
     const [directory, target] = [await temporaryDirectory(), await temporaryDirectory()];
-    const random = seededRandom(1);
+    const random = seededRandom(FIRST_SEED);
     const long = Array.from({ length: 1100 }, () => String(random()).padEnd(1024, 'x')).join('');
     const journal = await openForTest(directory);
     await journal.checkpoint('g', source(long.slice(0, 7), long.slice(7)), keepAll);

@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../src/entries/core.js';
 import type { StreamTransport } from '../../../src/entries/transport/tcp.js';
-import { budget } from '../../budget.js';
+import { budget, FIRST_SEED } from '../../budget.js';
 import { Authority } from './certificates.js';
 import { Relay } from './relay.js';
 import { StreamBench, tcp, tls, until, type StreamKind, type StreamOptions } from './stream-bench.js';
@@ -53,8 +53,8 @@ describe.each(kinds.slice(0, budget(2, kinds.length)))('%s on a bad network', (_
     await relay.close();
   });
 
-  it('that delays and cuts what is sent into pieces delivers everything, in order', async () => {
-    const random = seededRandom(1);
+  it(`that delays and cuts what is sent into pieces delivers everything, in order (seed ${FIRST_SEED})`, async () => {
+    const random = seededRandom(FIRST_SEED);
     const [a, b] = await nodes();
     relay.delayMs = () => (random() < 0.05 ? 1 + Math.floor(random() * 3) : 0);
     relay.pieceBytes = () => 1 + Math.floor(random() * 3000);
@@ -69,8 +69,8 @@ describe.each(kinds.slice(0, budget(2, kinds.length)))('%s on a bad network', (_
     expect(relay.connections).toBe(1);
   });
 
-  it('that breaks connections within frames delivers what it delivers in order, once, and whole', async () => {
-    const random = seededRandom(2);
+  it(`that breaks connections within frames delivers what it delivers in order, once, and whole (seed ${FIRST_SEED})`, async () => {
+    const random = seededRandom(FIRST_SEED + 1);
     const [a, b] = await nodes({ reconnectMaxMs: 10 });
     const atA = watch(a.channel('c'));
     const channel = b.channel('c');

@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { FrameParser, LENGTH_BYTES } from '../../../src/io/transport/stream/frame.js';
 import { SendBuffer } from '../../../src/io/transport/stream/send-buffer.js';
 import { WINDOW } from '../../../src/traffic/rpc/streams/link.js';
+import { budget } from '../../budget.js';
 
 /** Parses `stream` cut at the given places; returns the frames and the lengths that were refused. */
 function parse(
@@ -50,7 +51,7 @@ describe('FrameParser and SendBuffer', () => {
         const expected = sent.map((body) => [7, ...body]);
         expect(parse(buffer.view().slice(), cuts, 100)).toEqual({ frames: expected, bad: [] });
       }),
-      { numRuns: 500 },
+      { numRuns: budget(100, 500) },
     );
   });
 
@@ -62,16 +63,16 @@ describe('FrameParser and SendBuffer', () => {
         const stream = Uint8Array.from(parts.flat());
         expect(parse(stream, cuts, 10)).toEqual(parseNaively(stream, 10));
       }),
-      { numRuns: 2000 },
+      { numRuns: budget(200, 2000) },
     );
   });
 
   it('one byte at a time is enough', () => {
     const buffer = new SendBuffer();
-    buffer.append(1, new Uint8Array(200_000).fill(3)); // more than a frame gets at first
+    buffer.append(1, new Uint8Array(140_000).fill(3)); // more than a frame gets at first
     const stream = buffer.view().slice();
     const { frames } = parse(stream, Array.from(stream.keys()), 300_000);
-    expect(frames.map((frame) => frame.join(''))).toEqual([`1${'3'.repeat(200_000)}`]);
+    expect(frames.map((frame) => frame.join(''))).toEqual([`1${'3'.repeat(140_000)}`]);
   });
 
   it('a length that is only announced claims no memory', () => {

@@ -2,6 +2,7 @@ import { createServer, Socket } from 'node:net';
 import type { AddressInfo } from 'node:net';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import type { TcpTransportOptions } from '../../../src/entries/transport/tcp.js';
+import { hasIpv6 } from './ipv6.js';
 import { helloFrame, StreamBench, tcp, untilRefused } from './stream-bench.js';
 import { streamSuite } from './stream-suite.js';
 
@@ -98,9 +99,8 @@ describe('opening', () => {
     for (const [options, message] of wrong) await expect(bench.node('a', options)).rejects.toThrow(message);
   });
 
-  it('works over IPv6 where there is any', async ({ skip }) => {
-    const a = await bench.node('a', { listen: { host: '::1', port: 0 } }).catch(() => null);
-    if (a === null) return skip();
+  it.runIf(hasIpv6)('works over IPv6', async () => {
+    const a = await bench.node('a', { listen: { host: '::1', port: 0 } });
     expect(a.address).toMatch(/^\[::1\]:\d+$/);
     const b = await bench.node('b', { listen: null, addresses: { a: a.address!, b: '127.0.0.1:1' } });
     await b.connected('a');

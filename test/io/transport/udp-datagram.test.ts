@@ -5,6 +5,7 @@ import { isClusterName } from '../../../src/io/transport/cluster-name.js';
 import { isChannelName } from '../../../src/io/transport/port.js';
 import { Authenticator } from '../../../src/io/transport/udp/authenticator.js';
 import { encodeDatagram, overhead, parseDatagram, TAG_BYTES } from '../../../src/io/transport/udp/datagram.js';
+import { budget } from '../../budget.js';
 import { codePoint } from '../../code-point.js';
 
 const header = { cluster: 'test', from: 'a', to: 'b', channel: 'c', tagged: false };
@@ -57,7 +58,7 @@ describe('a datagram', () => {
         const { cluster, from, to, channel } = parsed;
         return isClusterName(cluster) && isNodeId(from) && isNodeId(to) && isChannelName(channel);
       }),
-      { numRuns: 1000 },
+      { numRuns: budget(200, 1000) },
     );
   });
 

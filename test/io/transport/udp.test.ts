@@ -7,6 +7,7 @@ import { openUdpTransport, type UdpTransport, type UdpTransportOptions } from '.
 import { Authenticator } from '../../../src/io/transport/udp/authenticator.js';
 import { encodeDatagram, type Header } from '../../../src/io/transport/udp/datagram.js';
 import { runCases } from '../../tools/testing/conformance/run-cases.js';
+import { hasIpv6 } from './ipv6.js';
 import { transportSuite, watch } from './transport-suite.js';
 
 const LOOPBACK = { host: '127.0.0.1', port: 0 };
@@ -333,10 +334,10 @@ describe('a UDP transport', () => {
     await expect(openNode('a', options)).rejects.toThrow(message);
   });
 
-  it('says so when a socket of one IPv6 address is to reach an IPv4 peer', async ({ skip }) => {
+  it.runIf(hasIpv6)('says so when a socket of one IPv6 address is to reach an IPv4 peer', async () => {
     const errors: QuorateError[] = [];
     const options = { listen: { host: '::1', port: 0 }, onLookupFailed: (error: QuorateError) => errors.push(error) };
-    const a = await openNode('a', { ...options, addresses: { b: '127.0.0.1:9' } }).catch(() => skip());
+    const a = await openNode('a', { ...options, addresses: { b: '127.0.0.1:9' } });
     expect(errors).toMatchObject([
       { code: 'address-unresolved', message: expect.stringContaining('listen on ::, which serves both versions') },
     ]);

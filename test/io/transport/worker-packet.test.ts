@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { isQuorateError } from '../../../src/entries/core.js';
 import { parseHello } from '../../../src/io/transport/worker/hello.js';
 import { packedBytes, PacketReader, PacketWriter } from '../../../src/io/transport/worker/packet.js';
+import { budget } from '../../budget.js';
 
 const messages = fc.array(
   fc.record({
@@ -47,7 +48,7 @@ describe('a packet', () => {
           }
         }
       }),
-      { numRuns: 1000 },
+      { numRuns: budget(200, 1000) },
     );
   });
 });

@@ -448,7 +448,7 @@ export const coordinationMutants: readonly Mutant[] = [
   },
   {
     name: 'a worker sorts a part of a millisecond',
-    suite: 'test/services/coordination/recipes/tasks-order.system.test.ts',
+    suite: 'test/services/coordination/recipes/tasks-order.test.ts',
     file: 'services/coordination/recipes/tasks/agenda.ts',
     find: 'limit > MAX_SORTED ?',
     replace: 'limit > 0 ?',

@@ -12,6 +12,7 @@ import {
 } from '../../../src/entries/coordination.js';
 import { QuorateError } from '../../../src/entries/core.js';
 import { readAnswer } from '../../../src/services/coordination/etcd/answers.js';
+import { budget } from '../../budget.js';
 import { StoreCluster } from './embedded/store-cluster.js';
 import { Owners } from './owners.js';
 
@@ -86,16 +87,19 @@ describe('a wait that begins while the store is away', () => {
     expect(await owners.settled(waiting)).not.toHaveProperty('cause');
   });
 
-  it.each(waits)('outlasts the time limit of calls to an embedded store: %s', async (_, wait) => {
-    const cluster = await StoreCluster.start();
-    const { id, store } = cluster.client();
-    await cluster.settled(store.get('k'));
-    cluster.cut(id);
-    const start = store.clock.now();
-    store.clock.after(40_000, () => cluster.cut(id, false));
-    await cluster.settled(wait(store));
-    expect(store.clock.now() - start).toBeGreaterThanOrEqual(40_000);
-  });
+  it.each(budget(waits.slice(0, 1), waits))(
+    'outlasts the time limit of calls to an embedded store: %s',
+    async (_, wait) => {
+      const cluster = await StoreCluster.start();
+      const { id, store } = cluster.client();
+      await cluster.settled(store.get('k'));
+      cluster.cut(id);
+      const start = store.clock.now();
+      store.clock.after(40_000, () => cluster.cut(id, false));
+      await cluster.settled(wait(store));
+      expect(store.clock.now() - start).toBeGreaterThanOrEqual(40_000);
+    },
+  );
 
   it('fails when an embedded store has never answered: its address may be wrong', async () => {
     const cluster = await StoreCluster.start();

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { seededRandom } from '../../../src/entries/core.js';
-import { budget } from '../../budget.js';
+import { seedsFor } from '../../budget.js';
 import { openWorld } from './world.js';
 
 /** Sessions write and read through two routers, while replicas advance, stand still and fail at random. */
@@ -35,7 +35,7 @@ async function run(seed: number): Promise<{ wentBack: number; onReplicas: number
 
 it('no session reads less than it has written or read', async () => {
   let onReplicas = 0;
-  for (let seed = 0; seed < budget(5, 50); seed++) {
+  for (const seed of seedsFor(5, 50)) {
     const result = await run(seed);
     expect(result.wentBack, `seed ${seed}`).toBe(0);
     onReplicas += result.onReplicas;

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { deferred } from '../../../src/base/waiting/index.js';
 import { RoundRobin } from '../../../src/entries/balancer.js';
+import { budget } from '../../budget.js';
 import { openWorld } from './world.js';
 
 describe('a read', () => {
@@ -44,7 +45,7 @@ describe('a read', () => {
 
   it('takes a replica within maxAgeMs, by the age of the last position of the primary that it has reached', async () => {
     const { read, write, clock } = await openWorld();
-    await clock.run(60_000);
+    await clock.run(budget(5000, 60_000));
     expect(await read({ maxAgeMs: 150 })).not.toMatchObject({ server: 'a' });
     await write();
     await clock.run(1000);

@@ -2,7 +2,7 @@ import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { Mutex } from '../../../../src/entries/coordination.js';
 import { connectConsul, type ConsulOptions, type Fetch } from '../../../../src/entries/coordination/consul.js';
 import type { Clock } from '../../../../src/entries/core.js';
-import { productionCases, type CountedPlace, type DisruptedPlace } from '../../../../src/entries/testing.js';
+import { type CountedPlace, type DisruptedPlace } from '../../../../src/entries/testing.js';
 import { runCommand } from '../../../../src/tools/cli/run.js';
 import { ACL, ADMIN, createToken, MIN_TTL_MS, startConsul, startConsulCluster } from '../../../engines/consul.js';
 import type { Consul, ConsulCluster } from '../../../engines/consul.js';
@@ -10,6 +10,7 @@ import { isInstalled } from '../../../engines/installed.js';
 import { Authority } from '../../../io/transport/certificates.js';
 import { freePorts } from '../../../process/free-ports.js';
 import { runCases } from '../../../tools/testing/conformance/run-cases.js';
+import { hasClusters, productionCasesOfRun } from '../production.js';
 
 /** The policy that the guide lists. */
 const leastRules = (prefix: string): string => `
@@ -25,7 +26,7 @@ function opener(options: ConsulOptions, prefix = `place-${++places}/`) {
   return (clock?: Clock, more?: ConsulOptions) => connectConsul({ ...common, ...(clock && { clock }), ...more });
 }
 
-describe.runIf(isInstalled('consul'))('Consul', { timeout: 1_800_000 }, () => {
+describe.runIf(isInstalled('consul'))('Consul', { timeout: hasClusters ? 1_800_000 : 120_000 }, () => {
   let cluster: ConsulCluster;
   /** Has ACLs and TLS, and grants no TTL below 2.5 s. */
   let strict: Consul;
@@ -44,9 +45,9 @@ describe.runIf(isInstalled('consul'))('Consul', { timeout: 1_800_000 }, () => {
     };
     const settings = { ...ACL, ...secure, session_ttl_min: '2500ms' };
     strict = await startConsul({ settings, ports: { https: securePort }, files: { ca, cert, key, token: ADMIN } });
-    cluster = await startConsulCluster();
+    if (hasClusters) cluster = await startConsulCluster();
   }, 120_000);
-  afterAll(() => Promise.all([cluster.stop(), strict.stop()]));
+  afterAll(() => Promise.all([cluster?.stop(), strict.stop()]));
 
   async function cutFollower(): Promise<DisruptedPlace> {
     const leader = await cluster.leader();
@@ -103,9 +104,8 @@ describe.runIf(isInstalled('consul'))('Consul', { timeout: 1_800_000 }, () => {
     return { open: opener({ endpoints: strict.url, token: ADMIN, fetch: counting }), requests: () => requests };
   }
 
-  const sizes = process.env['TEST_LOAD'] === 'full' ? {} : { waiters: 100, tasks: 200 };
   const conditions = { cutFollower, killedLeader, leavingAgent, lostData, leastRights, operatorSettings, load };
-  runCases(productionCases({ ...conditions, ttlMs: 2000, maxExpiryDelayMs: 4000, ...sizes }));
+  runCases(productionCasesOfRun({ ...conditions, ttlMs: 2000, maxExpiryDelayMs: 4000, waiters: 100, tasks: 200 }));
 
   const withRules = async (rules: string, options?: ConsulOptions) =>
     connectConsul({ endpoints: strict.url, token: await createToken(strict, rules), ...options });

@@ -5,7 +5,7 @@ import { history } from '../../../../src/services/coordination/embedded/history.
 import type { Change } from '../../../../src/services/coordination/embedded/read.js';
 import { collections, type Row } from '../../../../src/services/coordination/embedded/rows.js';
 import { storeState } from '../../../../src/services/coordination/embedded/state.js';
-import { budget } from '../../../budget.js';
+import { seedsFor } from '../../../budget.js';
 import { StateLog } from '../../../replication/state/state-log.js';
 
 /** All rows after each revision, and the changes of each. */
@@ -40,32 +40,29 @@ const keys = ['a', 'b', 'c', 'd'];
 const sorted = (rows: ReadonlyMap<string, Row>): unknown[] => [...rows].sort(([a], [b]) => (a < b ? -1 : 1));
 
 describe('the history of an embedded store', () => {
-  it.each(Array.from({ length: budget(5, 50) }, (_, seed) => seed))(
-    'shows each revision as it was, and the changes between any two (seed %i)',
-    async (seed) => {
-      const random = seededRandom(seed);
-      const pick = (from: number, to: number): number => from + Math.floor(random() * (to - from + 1));
-      let log = new StateLog(storeState);
-      const naive = new NaiveStore();
-      for (let step = 0; step < 60; step++) {
-        const key = keys[pick(0, 3)]!;
-        if (random() < 0.6) {
-          log.call('put', key, `${step}`);
-          naive.put(key, `${step}`);
-        } else if (log.call('remove', key) === true) {
-          naive.write((rows) => rows.delete(key));
-        }
-        if (step === 30) log = await log.restored();
+  it.each(seedsFor(5, 50))('shows each revision as it was, and the changes between any two (seed %i)', async (seed) => {
+    const random = seededRandom(seed);
+    const pick = (from: number, to: number): number => from + Math.floor(random() * (to - from + 1));
+    let log = new StateLog(storeState);
+    const naive = new NaiveStore();
+    for (let step = 0; step < 60; step++) {
+      const key = keys[pick(0, 3)]!;
+      if (random() < 0.6) {
+        log.call('put', key, `${step}`);
+        naive.put(key, `${step}`);
+      } else if (log.call('remove', key) === true) {
+        naive.write((rows) => rows.delete(key));
       }
-      const at = pick(1, naive.last);
-      const { rows } = log.query('range', { from: '', revision: at }) as { rows: unknown };
-      expect(rows).toEqual(sorted(naive.revisions.get(at)!));
-      const order = ([aKey, a]: Change, [bKey, b]: Change): number => a - b || (aKey < bKey ? -1 : 1);
-      expect([...(log.query('changesAfter', at) as Change[])].sort(order)).toEqual(
-        naive.changes.filter(([, revision]) => revision > at).sort(order),
-      );
-    },
-  );
+      if (step === 30) log = await log.restored();
+    }
+    const at = pick(1, naive.last);
+    const { rows } = log.query('range', { from: '', revision: at }) as { rows: unknown };
+    expect(rows).toEqual(sorted(naive.revisions.get(at)!));
+    const order = ([aKey, a]: Change, [bKey, b]: Change): number => a - b || (aKey < bKey ? -1 : 1);
+    expect([...(log.query('changesAfter', at) as Change[])].sort(order)).toEqual(
+      naive.changes.filter(([, revision]) => revision > at).sort(order),
+    );
+  });
 
   it('tells an empty value from a missing key after a restore', async () => {
     const log = new StateLog(storeState);

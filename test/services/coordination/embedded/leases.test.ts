@@ -5,7 +5,7 @@ import { QuorateError, type NodeId } from '../../../../src/entries/core.js';
 import { accessOf } from '../../../../src/services/coordination/embedded/access.js';
 import { LeaseKeeper, type LeaseKeeperOptions } from '../../../../src/services/coordination/embedded/lease-keeper.js';
 import { storeState } from '../../../../src/services/coordination/embedded/state.js';
-import { budget } from '../../../budget.js';
+import { seedsFor } from '../../../budget.js';
 import { StateLog } from '../../../replication/state/state-log.js';
 import { VirtualTime } from '../../../virtual-time.js';
 import { ids, StoreCluster } from './store-cluster.js';
@@ -107,7 +107,7 @@ describe('the leases of an embedded store', () => {
     expect(cluster.clock.now() - changedAt).toBeLessThan(7000);
   });
 
-  it.each(Array.from({ length: budget(1, 30) }, (_, seed) => seed))(
+  it.each(seedsFor(1, 30))(
     'never end while their owner may count on them, whatever is cut off (seed %i)',
     async (seed) => {
       const cluster = await StoreCluster.start(seed);

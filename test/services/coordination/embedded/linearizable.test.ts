@@ -8,7 +8,7 @@ import {
   type KeyValueInput,
   type KeyValueOutput,
 } from '../../../../src/entries/testing.js';
-import { budget } from '../../../budget.js';
+import { seedsFor } from '../../../budget.js';
 import { ids, StoreCluster } from './store-cluster.js';
 
 const keys = ['a', 'b', 'c'];
@@ -65,41 +65,38 @@ async function follow(store: CoordinationStore, state: Map<string, string>, mist
 }
 
 describe('the embedded store, with members and clients that are cut off and crash', () => {
-  it.each(Array.from({ length: budget(1, 60) }, (_, seed) => seed))(
-    'is linearizable, and watches tell the same in order (seed %i)',
-    async (seed) => {
-      const cluster = await StoreCluster.start(seed);
-      const recorder: Recorder = new HistoryRecorder({ clock: cluster.clock });
-      const clients = Array.from({ length: 4 }, () => cluster.client());
-      let isOver = false;
-      const workers = clients.map(({ id, store }) => work(cluster, store, id, recorder, () => isOver));
-      const told = new Map<string, string>();
-      const mistakes: string[] = [];
-      const end = new AbortController();
-      const watching = follow(cluster.client().store, told, mistakes, end.signal);
+  it.each(seedsFor(1, 60))('is linearizable, and watches tell the same in order (seed %i)', async (seed) => {
+    const cluster = await StoreCluster.start(seed);
+    const recorder: Recorder = new HistoryRecorder({ clock: cluster.clock });
+    const clients = Array.from({ length: 4 }, () => cluster.client());
+    let isOver = false;
+    const workers = clients.map(({ id, store }) => work(cluster, store, id, recorder, () => isOver));
+    const told = new Map<string, string>();
+    const mistakes: string[] = [];
+    const end = new AbortController();
+    const watching = follow(cluster.client().store, told, mistakes, end.signal);
 
-      const processes = [...ids, ...clients.map(({ id }) => id)];
-      for (let step = 0; step < 40; step++) {
-        const id = processes[Math.floor(cluster.random() * processes.length)]!;
-        if (cluster.random() < 0.15 && ids.includes(id)) await cluster.restart(id);
-        else if (cluster.random() < 0.4) cluster.cut(id, cluster.random() < 0.5);
-        await cluster.clock.run(cluster.random() * 500);
-      }
-      for (const id of processes) cluster.cut(id, false);
-      await cluster.clock.run(5000); // with some seeds, a majority was cut off almost all the time
-      isOver = true;
-      await cluster.settled(Promise.all(workers));
+    const processes = [...ids, ...clients.map(({ id }) => id)];
+    for (let step = 0; step < 40; step++) {
+      const id = processes[Math.floor(cluster.random() * processes.length)]!;
+      if (cluster.random() < 0.15 && ids.includes(id)) await cluster.restart(id);
+      else if (cluster.random() < 0.4) cluster.cut(id, cluster.random() < 0.5);
+      await cluster.clock.run(cluster.random() * 500);
+    }
+    for (const id of processes) cluster.cut(id, false);
+    await cluster.clock.run(5000); // with some seeds, a majority was cut off almost all the time
+    isOver = true;
+    await cluster.settled(Promise.all(workers));
 
-      const { entries } = await cluster.settled(clients[0]!.store.list(''));
-      const expected = entries.map(({ key, text }) => [key, text]);
-      const sorted = (): unknown => [...told].sort(([a], [b]) => (a < b ? -1 : 1));
-      await cluster.until(() => JSON.stringify(sorted()) === JSON.stringify(expected));
-      end.abort();
-      await cluster.settled(watching);
-      expect(mistakes).toEqual([]);
-      const history = recorder.history();
-      expect(history.filter(({ outcome }) => outcome === 'ok').length).toBeGreaterThan(50);
-      expect(checkLinearizability(history, keyValueModel()).verdict).toBe('ok');
-    },
-  );
+    const { entries } = await cluster.settled(clients[0]!.store.list(''));
+    const expected = entries.map(({ key, text }) => [key, text]);
+    const sorted = (): unknown => [...told].sort(([a], [b]) => (a < b ? -1 : 1));
+    await cluster.until(() => JSON.stringify(sorted()) === JSON.stringify(expected));
+    end.abort();
+    await cluster.settled(watching);
+    expect(mistakes).toEqual([]);
+    const history = recorder.history();
+    expect(history.filter(({ outcome }) => outcome === 'ok').length).toBeGreaterThan(50);
+    expect(checkLinearizability(history, keyValueModel()).verdict).toBe('ok');
+  });
 });

@@ -1,8 +1,8 @@
 import type { Mutant } from '../../../mutants.js';
 
-const watches = 'test/services/coordination/etcd-gateway/watch-stream.system.test.ts';
+const watches = 'test/services/coordination/etcd-gateway/watch-stream.test.ts';
 const streams = 'test/services/coordination/etcd-server/streams.test.ts';
-const server = 'test/services/coordination/etcd-server/server.system.test.ts';
+const server = 'test/services/coordination/etcd-server/server.test.ts';
 
 const inStream = { suite: watches, file: 'services/coordination/etcd-gateway/watch-stream.ts' };
 const inEvents = { suite: watches, file: 'services/coordination/etcd-gateway/watch-events.ts' };

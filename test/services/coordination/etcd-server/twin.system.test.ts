@@ -2,7 +2,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { StoreMember } from '../../../../src/entries/coordination/embedded.js';
 import { openEtcdServer } from '../../../../src/entries/coordination/etcd-server.js';
 import { seededRandom } from '../../../../src/entries/core.js';
-import { budget } from '../../../budget.js';
+import { budget, FIRST_SEED } from '../../../budget.js';
 import { startEtcd } from '../../../engines/etcd.js';
 import { isInstalled } from '../../../engines/installed.js';
 import { embeddedPlace } from '../embedded/place.js';
@@ -108,7 +108,7 @@ describe.runIf(isInstalled('etcd'))('the gRPC API of an embedded store', () => {
       { key: base64('é'), filters: [1], start_revision: 50 },
     ];
 
-    it('answers as etcd does, and its watches get the same events', async () => {
+    it(`answers as etcd does, and its watches get the same events (seed ${FIRST_SEED})`, async () => {
       const streams = clients.map((client) => client.open('Watch/Watch'));
       for (const watch of watches) {
         const [expected, found] = await Promise.all(streams.map(({ ask }) => ask({ create_request: watch })));
@@ -127,7 +127,7 @@ describe.runIf(isInstalled('etcd'))('the gRPC API of an embedded store', () => {
       };
       const collected = streams.map(collect);
       for (const ID of LEASES) await same(['lease/grant', { ID, TTL: 3600 }]);
-      const requests = new RandomRequests(seededRandom(2));
+      const requests = new RandomRequests(seededRandom(FIRST_SEED + 1));
       for (let left = budget(500, 3000); left > 0 || requests.revision < 50; left--) {
         const call = requests.next();
         // etcd reads prev_kv when it sends an event, so a compaction would race with that.
@@ -143,8 +143,8 @@ describe.runIf(isInstalled('etcd'))('the gRPC API of an embedded store', () => {
       expect(found).toEqual(expected);
     });
 
-    it('answers as etcd does while revisions are compacted', async () => {
-      const requests = new RandomRequests(seededRandom(3));
+    it(`answers as etcd does while revisions are compacted (seed ${FIRST_SEED})`, async () => {
+      const requests = new RandomRequests(seededRandom(FIRST_SEED + 2));
       requests.revision = await same(['kv/put', { key: base64('a') }]);
       for (let left = budget(300, 2000); left > 0; left--)
         requests.revision = (await same(requests.next())) || requests.revision;

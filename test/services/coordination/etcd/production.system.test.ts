@@ -1,10 +1,10 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { connectEtcd, type EtcdOptions, type Fetch } from '../../../../src/entries/coordination/etcd.js';
-import { productionCases } from '../../../../src/entries/testing.js';
 import { Follower } from '../../../../src/tools/testing/conformance/store-bench.js';
 import { enableUsers, ETCD_USER, startEtcd, startEtcdCluster, type EtcdServer } from '../../../engines/etcd.js';
 import { isInstalled } from '../../../engines/installed.js';
 import { runCases } from '../../../tools/testing/conformance/run-cases.js';
+import { hasClusters, productionCasesOfRun } from '../production.js';
 
 const openOn = (servers: readonly EtcdServer[], options: EtcdOptions = {}) =>
   connectEtcd({ endpoints: servers.map(({ url }) => url), callTimeoutMs: 3000, onError: () => {}, ...options });
@@ -64,10 +64,19 @@ async function load() {
   return { ...placeOn(await startEtcd(), { fetch: counting, callTimeoutMs: 15_000 }), requests: () => requests };
 }
 
-describe.runIf(isInstalled('etcd'))('a store on etcd', { timeout: 1_800_000 }, () => {
-  const sizes = process.env['TEST_LOAD'] === 'full' ? {} : { waiters: 60, tasks: 200, timeoutMs: 120_000 };
+describe.runIf(isInstalled('etcd'))('a store on etcd', { timeout: hasClusters ? 1_800_000 : 120_000 }, () => {
   const conditions = { cutFollower, killedLeader, lostData, leastRights, operatorSettings, load };
-  runCases(productionCases({ ...conditions, ttlMs: 3000, maxExpiryDelayMs: 3000, ...sizes }), it.concurrent);
+  runCases(
+    productionCasesOfRun({
+      ...conditions,
+      ttlMs: 3000,
+      maxExpiryDelayMs: 3000,
+      waiters: 60,
+      tasks: 200,
+      timeoutMs: 120_000,
+    }),
+    it.concurrent,
+  );
 
   it.each(['before', 'after'])(
     'lists again after etcd was rebuilt with its old id; keys came %s the watch',

@@ -4,24 +4,21 @@ import { Mutex, ReadWriteLock, Semaphore } from '../../../../src/entries/coordin
 import { runHistory, type LockMaker } from './document-history.js';
 import { TTL_MS, World } from './world.js';
 
-/** From the first seed up to the one after the last. */
-export type Seeds = readonly [first: number, end: number];
-
 const GOOD = { lostUpdates: [], tornReads: [], twoOwners: [], refusedOwners: [], stuck: [] };
 
-async function checkLock([first, end]: Seeds, makeLock: LockMaker): Promise<void> {
-  for (let seed = first; seed < end; seed++) {
+async function checkLock(seeds: readonly number[], makeLock: LockMaker): Promise<void> {
+  for (const seed of seeds) {
     expect({ seed, ...(await runHistory(seed, makeLock)) }).toEqual({ seed, ...GOOD });
   }
 }
 
 /** Processes that write to a document under a mutex. */
-export function checkMutex(seeds: Seeds): Promise<void> {
+export function checkMutex(seeds: readonly number[]): Promise<void> {
   return checkLock(seeds, (store, ttlMs) => new Mutex(store, 'document', { ttlMs }));
 }
 
 /** Processes that read a document twice, or write to it. */
-export function checkReadWriteLock(seeds: Seeds): Promise<void> {
+export function checkReadWriteLock(seeds: readonly number[]): Promise<void> {
   return checkLock(seeds, (store, ttlMs) => {
     const { read, write } = new ReadWriteLock(store, 'document', { ttlMs });
     return { lock: () => write.lock(), lockToRead: () => read.lock() };
@@ -29,9 +26,9 @@ export function checkReadWriteLock(seeds: Seeds): Promise<void> {
 }
 
 /** Processes that share two permits. */
-export async function checkSemaphore([first, end]: Seeds): Promise<void> {
+export async function checkSemaphore(seeds: readonly number[]): Promise<void> {
   let most = 0;
-  for (let seed = first; seed < end; seed++) {
+  for (const seed of seeds) {
     const { held, stuck } = await sharePermits(seed);
     expect({ seed, stuck, isTooMany: held > 2 }).toEqual({ seed, stuck: [], isTooMany: false });
     most = Math.max(most, held);

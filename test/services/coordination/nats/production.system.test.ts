@@ -8,6 +8,7 @@ import { isInstalled } from '../../../engines/installed.js';
 import { startNats, startNatsCluster, startNatsWith, type NatsServer } from '../../../engines/nats.js';
 import { until } from '../../../engines/until.js';
 import { runCases } from '../../../tools/testing/conformance/run-cases.js';
+import { hasClusters, productionCasesOfRun } from '../production.js';
 
 const addressOf = ({ port }: NatsServer): string => `127.0.0.1:${port}`;
 const open = (servers: readonly NatsServer[], options: Partial<NatsOptions> = {}) =>
@@ -83,12 +84,15 @@ async function load() {
   return { ...placeOf(server), requests };
 }
 
-describe.runIf(isInstalled('nats'))('a store on NATS in production', { timeout: 1_800_000 }, () => {
-  const sizes = process.env['TEST_LOAD'] === 'full' ? {} : { waiters: 100, tasks: 1500 };
-  const lostData = () => startNats().then((server) => ({ ...placeOf(server), disrupt: () => server.replace() }));
-  const places = { cutFollower: () => cutOff(1), killedLeader, lostData, leastRights, operatorSettings, load };
-  runCases(productionCases({ ...places, ttlMs: 5000, ...sizes }), it.concurrent);
+describe.runIf(isInstalled('nats'))(
+  'a store on NATS in production',
+  { timeout: hasClusters ? 1_800_000 : 120_000 },
+  () => {
+    const lostData = () => startNats().then((server) => ({ ...placeOf(server), disrupt: () => server.replace() }));
+    const places = { cutFollower: () => cutOff(1), killedLeader, lostData, leastRights, operatorSettings, load };
+    runCases(productionCasesOfRun({ ...places, ttlMs: 5000, waiters: 100, tasks: 1500 }), it.concurrent);
 
-  const [cutLeader] = productionCases({ cutFollower: () => cutOff(0), ttlMs: 5000, maxExpiryDelayMs: 15_000 });
-  it.concurrent('keeps its promises when the leader is cut off', cutLeader!.run);
-});
+    const [cutLeader] = productionCases({ cutFollower: () => cutOff(0), ttlMs: 5000, maxExpiryDelayMs: 15_000 });
+    it.runIf(hasClusters).concurrent('keeps its promises when the leader is cut off', cutLeader!.run);
+  },
+);

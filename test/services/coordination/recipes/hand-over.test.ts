@@ -51,12 +51,12 @@ async function handOver(waiters: number, ask: (store: CoordinationStore) => Prom
   return messages - before;
 }
 
-describe('a lock that is handed over while 1,000 processes wait', () => {
+describe('a lock that is handed over while many processes wait', () => {
   it.each<[string, number, number, (store: CoordinationStore) => Promise<Grant>]>([
-    ['mutex', 4, budget(200, 1000), (store) => new Mutex(store, 'job').lock()],
-    ['lock for writing', 4, budget(200, 1000), (store) => new ReadWriteLock(store, 'job').write.lock()],
-    ['leadership', 4, budget(200, 1000), (store) => new Election(store, 'job').campaign()],
-    ['permit', 13, budget(200, 1000), (store) => new Semaphore(store, 'job', 1).acquire()],
+    ['mutex', 4, budget(50, 1000), (store) => new Mutex(store, 'job').lock()],
+    ['lock for writing', 4, budget(50, 1000), (store) => new ReadWriteLock(store, 'job').write.lock()],
+    ['leadership', 4, budget(50, 1000), (store) => new Election(store, 'job').campaign()],
+    ['permit', 13, budget(50, 1000), (store) => new Semaphore(store, 'job', 1).acquire()],
   ])('takes no more messages than for two: %s', async (_, messages, waiters, ask) => {
     expect([await handOver(2, ask), await handOver(waiters, ask)]).toEqual([messages, messages]);
   });

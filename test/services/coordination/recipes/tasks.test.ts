@@ -10,7 +10,7 @@ import {
   type TasksOptions,
 } from '../../../../src/entries/coordination.js';
 import { reasonOf, seededRandom } from '../../../../src/entries/core.js';
-import { budget } from '../../../budget.js';
+import { seedsFor } from '../../../budget.js';
 import { wrongWall, YEAR_MS } from '../../../wrong-wall.js';
 import { Owners } from '../owners.js';
 import { SimulatedProcess } from '../simulated-process.js';
@@ -472,7 +472,7 @@ describe('tasks on a store with trouble', () => {
     ['with guards', true],
     ['without guards', false],
   ])('are all done though workers die, and leave nothing, %s', async (_, hasGuards) => {
-    for (let seed = 1; seed <= budget(1, 30); seed++) {
+    for (const seed of seedsFor(1, 30)) {
       const owners = new Owners();
       const random = seededRandom(seed);
       const start = (): (() => void) => {

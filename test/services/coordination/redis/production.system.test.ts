@@ -1,12 +1,12 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { connectRedis } from '../../../../src/entries/coordination/redis.js';
 import type { Clock } from '../../../../src/entries/core.js';
-import { productionCases } from '../../../../src/entries/testing.js';
 import { isInstalled } from '../../../engines/installed.js';
 import { startRedis, startRedisCluster, startSentinels, untilCopied } from '../../../engines/redis.js';
 import type { RedisServer } from '../../../engines/redis.js';
 import { until } from '../../../engines/until.js';
 import { runCases } from '../../../tools/testing/conformance/run-cases.js';
+import { hasClusters, productionCasesOfRun } from '../production.js';
 
 /** As in the guide, without those that are optional. */
 const RIGHTS =
@@ -60,61 +60,67 @@ async function cutFollower() {
   };
 }
 
-describe.runIf(isInstalled('redis'))('a store on Redis in production', { timeout: 1_800_000 }, () => {
-  const sizes = process.env['TEST_LOAD'] === 'full' ? {} : { waiters: 100, tasks: 400 };
-  const settings = ['maxmemory 100mb', 'appendonly yes', 'timeout 1'];
-  const cases = productionCases({
-    cutFollower,
-    killedLeader,
-    absentStandby,
-    promotedStandby,
-    lostData: () => startRedis().then((server) => ({ ...placeOf(server), disrupt: () => server.restart() })),
-    leastRights: async () => placeOf(await startRedis(`user app on >secret ${RIGHTS}`), 'app:secret@'),
-    operatorSettings: async () => placeOf(await startRedis(...settings)),
-    load,
-    ttlMs: 2000,
-    maxExpiryDelayMs: 2000,
-    ...sizes,
-  });
-  runCases(cases, it.concurrent);
-
-  it('leaves a primary that the sentinels have replaced while it still takes writes', async () => {
-    const { primary, replica, sentinels, hosts, stop } = await startSentinels();
-    onTestFinished(stop);
-    sentinels[0]!.process.kill('SIGSTOP');
-    await using store = await open(`redis+sentinel://${hosts}/main`);
-    await primary.call('ACL', 'SETUSER', 'default', '-replicaof', '-slaveof', '-client'); // it stays a primary
-    await until(async () => (await sentinels[1]!.call('SENTINEL', 'FAILOVER', 'main')) === 'OK');
-    await until(async () => String(await replica.call('ROLE')).startsWith('master'));
-    await until(async () => {
-      await store.put('after', '');
-      return (await replica.call('HEXISTS', 'quorate:entries', 'after')) === 1;
+describe.runIf(isInstalled('redis'))(
+  'a store on Redis in production',
+  { timeout: hasClusters ? 1_800_000 : 120_000 },
+  () => {
+    const settings = ['maxmemory 100mb', 'appendonly yes', 'timeout 1'];
+    const cases = productionCasesOfRun({
+      cutFollower,
+      killedLeader,
+      absentStandby,
+      promotedStandby,
+      lostData: () => startRedis().then((server) => ({ ...placeOf(server), disrupt: () => server.restart() })),
+      leastRights: async () => placeOf(await startRedis(`user app on >secret ${RIGHTS}`), 'app:secret@'),
+      operatorSettings: async () => placeOf(await startRedis(...settings)),
+      load,
+      ttlMs: 2000,
+      maxExpiryDelayMs: 2000,
+      waiters: 100,
+      tasks: 400,
     });
-    expect(String(await primary.call('ROLE'))).toMatch(/^master/);
-    await expect(open(`redis+sentinel://127.0.0.1:${sentinels[1]!.port}/other`)).rejects.toThrow(/no primary "other"/);
-  });
+    runCases(cases, it.concurrent);
 
-  it('works at each step of the move of its slot, and after a primary has become a replica', async () => {
-    const { primary, second, replica, stop } = await startRedisCluster();
-    onTestFinished(stop);
-    await using store = await open(`redis+cluster://127.0.0.1:${second.port}`);
-    let revision = 0n;
-    const write = async (): Promise<void> => void (revision = await store.put('a', '', { ifRevision: revision }));
-    await write();
-    await replica.call('CLUSTER', 'FAILOVER');
-    await until(async () => String(await primary.call('ROLE')).startsWith('slave'));
-    await write();
-    const keys = (await replica.call('KEYS', '*')) as string[];
-    const slot = Number(await replica.call('CLUSTER', 'KEYSLOT', keys[0]!));
-    const [from, to] = [String(await replica.call('CLUSTER', 'MYID')), String(await second.call('CLUSTER', 'MYID'))];
-    await until(async () => (await second.call('CLUSTER', 'SETSLOT', slot, 'IMPORTING', from)) === 'OK');
-    await replica.call('CLUSTER', 'SETSLOT', slot, 'MIGRATING', to);
-    await write();
-    await replica.call('MIGRATE', '127.0.0.1', second.port, '', 0, 5000, 'KEYS', ...keys);
-    await write();
-    for (const node of [second, replica]) await node.call('CLUSTER', 'SETSLOT', slot, 'NODE', to);
-    await write();
-    expect((await store.list('')).entries).toMatchObject([{ key: 'a', revision }]);
-    await expect(open(`redis://127.0.0.1:${second.port}`)).rejects.toThrow(/use redis\+cluster/);
-  });
-});
+    it('leaves a primary that the sentinels have replaced while it still takes writes', async () => {
+      const { primary, replica, sentinels, hosts, stop } = await startSentinels();
+      onTestFinished(stop);
+      sentinels[0]!.process.kill('SIGSTOP');
+      await using store = await open(`redis+sentinel://${hosts}/main`);
+      await primary.call('ACL', 'SETUSER', 'default', '-replicaof', '-slaveof', '-client'); // it stays a primary
+      await until(async () => (await sentinels[1]!.call('SENTINEL', 'FAILOVER', 'main')) === 'OK');
+      await until(async () => String(await replica.call('ROLE')).startsWith('master'));
+      await until(async () => {
+        await store.put('after', '');
+        return (await replica.call('HEXISTS', 'quorate:entries', 'after')) === 1;
+      });
+      expect(String(await primary.call('ROLE'))).toMatch(/^master/);
+      await expect(open(`redis+sentinel://127.0.0.1:${sentinels[1]!.port}/other`)).rejects.toThrow(
+        /no primary "other"/,
+      );
+    });
+
+    it('works at each step of the move of its slot, and after a primary has become a replica', async () => {
+      const { primary, second, replica, stop } = await startRedisCluster();
+      onTestFinished(stop);
+      await using store = await open(`redis+cluster://127.0.0.1:${second.port}`);
+      let revision = 0n;
+      const write = async (): Promise<void> => void (revision = await store.put('a', '', { ifRevision: revision }));
+      await write();
+      await replica.call('CLUSTER', 'FAILOVER');
+      await until(async () => String(await primary.call('ROLE')).startsWith('slave'));
+      await write();
+      const keys = (await replica.call('KEYS', '*')) as string[];
+      const slot = Number(await replica.call('CLUSTER', 'KEYSLOT', keys[0]!));
+      const [from, to] = [String(await replica.call('CLUSTER', 'MYID')), String(await second.call('CLUSTER', 'MYID'))];
+      await until(async () => (await second.call('CLUSTER', 'SETSLOT', slot, 'IMPORTING', from)) === 'OK');
+      await replica.call('CLUSTER', 'SETSLOT', slot, 'MIGRATING', to);
+      await write();
+      await replica.call('MIGRATE', '127.0.0.1', second.port, '', 0, 5000, 'KEYS', ...keys);
+      await write();
+      for (const node of [second, replica]) await node.call('CLUSTER', 'SETSLOT', slot, 'NODE', to);
+      await write();
+      expect((await store.list('')).entries).toMatchObject([{ key: 'a', revision }]);
+      await expect(open(`redis://127.0.0.1:${second.port}`)).rejects.toThrow(/use redis\+cluster/);
+    });
+  },
+);

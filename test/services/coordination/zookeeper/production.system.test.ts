@@ -3,7 +3,7 @@ import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { Mutex } from '../../../../src/entries/coordination.js';
 import { connectZooKeeper, type ZooKeeperOptions } from '../../../../src/entries/coordination/zookeeper.js';
 import { systemClock, type Clock } from '../../../../src/entries/core.js';
-import { productionCases, type CountedPlace, type DisruptedPlace } from '../../../../src/entries/testing.js';
+import { type CountedPlace, type DisruptedPlace } from '../../../../src/entries/testing.js';
 import { loadZooKeeper, type Client } from '../../../../src/services/coordination/zookeeper/load.js';
 import { runCommand } from '../../../../src/tools/cli/run.js';
 import { isInstalled } from '../../../engines/installed.js';
@@ -13,6 +13,7 @@ import type { ZooKeeper, ZooKeeperCluster } from '../../../engines/zookeeper.js'
 import { Authority } from '../../../io/transport/certificates.js';
 import { freePorts } from '../../../process/free-ports.js';
 import { runCases } from '../../../tools/testing/conformance/run-cases.js';
+import { hasClusters, productionCasesOfRun } from '../production.js';
 
 const addressOf = (...servers: readonly ZooKeeper[]): string => servers.map(({ port }) => `127.0.0.1:${port}`).join();
 
@@ -24,7 +25,7 @@ function opener(options: ZooKeeperOptions, root = `/place-${++places}`) {
   return (clock?: Clock, more?: ZooKeeperOptions) => connectZooKeeper({ ...common, ...(clock && { clock }), ...more });
 }
 
-describe.runIf(isInstalled('zookeeper'))('ZooKeeper', { timeout: 1_800_000 }, () => {
+describe.runIf(isInstalled('zookeeper'))('ZooKeeper', { timeout: hasClusters ? 1_800_000 : 120_000 }, () => {
   let cluster: ZooKeeperCluster;
   /** Has a port for TLS, and grants no TTL below 5 s. */
   let single: ZooKeeper;
@@ -43,12 +44,12 @@ describe.runIf(isInstalled('zookeeper'))('ZooKeeper', { timeout: 1_800_000 }, ()
       ...{ 'ssl.keyStore.location': 'FOLDER/own.pem', 'ssl.trustStore.location': 'FOLDER/ca.pem' },
     };
     single = await startZooKeeper(settings, { 'own.pem': `${key}\n${cert}\n`, 'ca.pem': ca, ca, cert, key });
-    cluster = await startZooKeeperCluster();
+    if (hasClusters) cluster = await startZooKeeperCluster();
     admin = (await loadZooKeeper()).createClient(addressOf(single), { sessionTimeout: 10_000, spinDelay: 200 });
     admin.addAuthInfo('digest', Buffer.from('team:secret'));
     admin.connect();
   }, 120_000);
-  afterAll(() => (admin.close(), Promise.all([cluster.stop(), single.stop()])));
+  afterAll(() => (admin.close(), Promise.all([cluster?.stop(), single.stop()])));
 
   const call = (method: string, ...args: unknown[]): Promise<unknown> =>
     Reflect.apply(promisify(Reflect.get(admin, method) as () => void), admin, args) as Promise<unknown>;
@@ -96,7 +97,7 @@ describe.runIf(isInstalled('zookeeper'))('ZooKeeper', { timeout: 1_800_000 }, ()
   const operatorSettings = () => ({ open: opener({ servers: secure, tls, username: 'team', password: 'secret' }) });
   const load = (): CountedPlace => ({ open: opener({ servers: addressOf(single) }), requests });
 
-  it('ends a lock in time when its follower is cut off right after a renewal', async () => {
+  it.runIf(hasClusters)('ends a lock in time when its follower is cut off right after a renewal', async () => {
     const place = cutFollower();
     await using exposed = await place.openExposed!();
     await using other = await place.open();
@@ -110,9 +111,8 @@ describe.runIf(isInstalled('zookeeper'))('ZooKeeper', { timeout: 1_800_000 }, ()
     expect(leftMs).toBeLessThanOrEqual(0);
   });
 
-  const sizes = process.env['TEST_LOAD'] === 'full' ? {} : { waiters: 100, tasks: 400 };
   runCases(
-    productionCases({
+    productionCasesOfRun({
       cutFollower,
       killedLeader,
       lostData,
@@ -120,7 +120,8 @@ describe.runIf(isInstalled('zookeeper'))('ZooKeeper', { timeout: 1_800_000 }, ()
       operatorSettings,
       load,
       maxExpiryDelayMs: 1000,
-      ...sizes,
+      waiters: 100,
+      tasks: 400,
     }),
   );
 

@@ -2,13 +2,13 @@ import { describe, expect, it } from 'vitest';
 import { isQuorateError } from '../../../src/base/core/errors.js';
 import { seededRandom } from '../../../src/base/core/random.js';
 import { openFileJournal, type FileJournal } from '../../../src/entries/storage/file.js';
-import { budget } from '../../budget.js';
+import { seedsFor } from '../../budget.js';
 import { ForgetfulFileLayer, type Fault } from './forgetful-file-layer.js';
 import { contentsOf, describeData, History } from './history.js';
 import { entry, loose, source } from './records.js';
 import { journalOptions } from './temporary-place.js';
 
-const SEEDS = budget(2, 12);
+const SEEDS = seedsFor(1, 12);
 const GROUPS = ['busy', 'idle'];
 
 /** One journal in memory with its history; a crash may hit any step of it. */
@@ -75,7 +75,7 @@ class Scene {
 async function failAtEachStep(act: (scene: Scene, arm: () => void) => Promise<void>, seeds = SEEDS): Promise<number> {
   let steps = 1;
   for (let step = 1; step <= steps; step += 1) {
-    for (let seed = 1; seed <= seeds; seed += 1) {
+    for (const seed of seeds) {
       const scene = new Scene(seed);
       await scene.prepare();
       const arm = (): void => {
@@ -102,7 +102,7 @@ const ENDINGS = ['closes', 'dies', 'loses power'] as const;
  */
 async function refuseAtEachStep(kind: Fault, act: (scene: Scene, journal: FileJournal) => Promise<unknown>) {
   for (let step = 1; ; step += 1) {
-    for (let seed = 1; seed <= budget(1, 2 * ENDINGS.length); seed += 1) {
+    for (const seed of seedsFor(1, 2 * ENDINGS.length)) {
       const scene = new Scene(seed);
       await scene.prepare();
       scene.layer.fault = { kind, at: scene.layer.operations + step };
@@ -197,7 +197,7 @@ describe('a power loss at each step', () => {
           arm();
           await scene.check();
         },
-        budget(1, 4),
+        seedsFor(1, 4),
       );
     }
   });

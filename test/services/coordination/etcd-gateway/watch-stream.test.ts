@@ -11,7 +11,7 @@ import {
   WatchFeed,
 } from '../../../../src/services/coordination/etcd-gateway/watch-feed.js';
 import { NOTICE_MS, WatchStream } from '../../../../src/services/coordination/etcd-gateway/watch-stream.js';
-import { budget } from '../../../budget.js';
+import { seedsFor } from '../../../budget.js';
 import { ids, StoreCluster } from '../embedded/store-cluster.js';
 
 interface Heard {
@@ -347,7 +347,7 @@ describe('a slow reader', () => {
 });
 
 describe('watches under random writes, reads, requests for progress and cuts', () => {
-  it.each(Array.from({ length: budget(2, 10) }, (_, at) => at + 1))('miss nothing, with seed %i', async (seed) => {
+  it.each(seedsFor(1, 10))('miss nothing, with seed %i', async (seed) => {
     const { put, open, cluster, follower } = await scene('follower');
     const [client, random] = [open(), seededRandom(seed)];
     const pick = <Value>(values: readonly Value[]): Value => values[Math.floor(random() * values.length)]!;

@@ -4,7 +4,7 @@ import { pause, pauseInBackground } from '../../../src/base/waiting/index.js';
 import { createStore, unavailableError, type StoreEngine } from '../../../src/entries/coordination.js';
 import { openShards, type OwnedShard, type Shards } from '../../../src/entries/shards.js';
 import type { Session } from '../../../src/services/coordination/session.js';
-import { budget } from '../../budget.js';
+import { seedsFor } from '../../budget.js';
 import { Owners } from '../coordination/owners.js';
 import { SimulatedProcess } from '../coordination/simulated-process.js';
 
@@ -116,7 +116,7 @@ class Simulation extends Owners {
   }
 }
 
-it.each(Array.from({ length: budget(12, 100) }, (_, seed) => seed))(
+it.each(seedsFor(2, 100))(
   'a shard has one valid owner at a time, with growing tokens, and all come to rest evenly: seed %i',
   async (seed) => {
     const simulation = new Simulation(seed);

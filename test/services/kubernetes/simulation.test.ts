@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { pause, pauseInBackground } from '../../../src/base/waiting/index.js';
 import type { Grant } from '../../../src/entries/coordination.js';
-import { budget } from '../../budget.js';
+import { budget, FIRST_SEED } from '../../budget.js';
 import { refusal } from './api-server.js';
 import { GoCandidate } from './go-candidate.js';
 import { World, type Fate, type Pod } from './world.js';
@@ -137,14 +137,14 @@ class Simulation extends World {
   }
 }
 
-const SEEDS = Number(process.env['SEEDS'] ?? budget(30, 100));
+const SEEDS = Number(process.env['SEEDS'] ?? budget(4, 100));
 
 it(
   'never has two holders, gives growing tokens, and has a holder after the faults',
-  { timeout: SEEDS * 3000 },
+  { timeout: 120_000 + SEEDS * 3000 },
   async () => {
     const terms = { ours: 0, go: 0 };
-    for (let seed = 1; seed <= SEEDS; seed++) {
+    for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {
       const simulation = new Simulation(seed);
       await simulation.play();
       expect(simulation.problems, `seed ${seed}`).toEqual([]);

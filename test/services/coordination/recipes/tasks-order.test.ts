@@ -3,6 +3,7 @@ import { pauseInBackground } from '../../../../src/base/waiting/index.js';
 import { Tasks, type CoordinationStore, type Task } from '../../../../src/entries/coordination.js';
 import { seededRandom } from '../../../../src/entries/core.js';
 import { Turns } from '../../../../src/services/coordination/recipes/tasks/turns.js';
+import { FIRST_SEED } from '../../../budget.js';
 import { Owners } from '../owners.js';
 
 const upTo = (length: number): number[] => Array.from({ length }, (_, n) => n);
@@ -24,10 +25,10 @@ describe('the order of tasks', () => {
     expect(begun).toEqual(upTo(40));
   });
 
-  it('is that of their times, and of the calls for each time', async () => {
+  it(`is that of their times, and of the calls for each time (seed ${FIRST_SEED})`, async () => {
     const owners = new Owners();
     const tasks = new Tasks(owners.open(), 'jobs');
-    const random = seededRandom(1);
+    const random = seededRandom(FIRST_SEED);
     const times = upTo(60).map(() => 100 * Math.floor(3 * random()));
     for (const [n, runAt] of times.entries()) await tasks.add(`${random()}`, n, { runAt });
     const begun = begunBy(owners.open());

@@ -1,0 +1,14 @@
+import { productionCases, type ConformanceCase, type ProductionSetup } from '../../../src/entries/testing.js';
+import { budget, isThorough } from '../../budget.js';
+
+const isFullLoad = process.env['TEST_LOAD'] === 'full';
+
+/** Whether this run starts clusters of servers, and puts them under load. */
+export const hasClusters = isThorough || isFullLoad;
+
+/** The production cases of this run. The gate has those that need neither a cluster nor a load. */
+export function productionCasesOfRun(setup: ProductionSetup): readonly ConformanceCase[] {
+  const { waiters, tasks, timeoutMs, ...atFullLoad } = setup;
+  const { cutFollower, killedLeader, leavingAgent, absentStandby, promotedStandby, load, ...onOneServer } = setup;
+  return productionCases(isFullLoad ? atFullLoad : budget(onOneServer, setup));
+}
