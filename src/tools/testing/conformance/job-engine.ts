@@ -8,6 +8,7 @@ import { claimCases } from './job-claims.js';
 import { dataCases } from './job-data.js';
 import { operatingCases } from './job-operating.js';
 import { raceCases } from './job-races.js';
+import { repeatCases } from './job-repeats.js';
 
 /** How {@link jobEngineCases} makes engines. */
 export interface JobEngineSetup {
@@ -47,5 +48,5 @@ export function jobEngineCases(setup: JobEngineSetup): readonly ConformanceCase[
         }
       }),
   });
-  return [dataCases, claimCases, operatingCases, raceCases].flatMap((cases) => cases(test));
+  return [dataCases, claimCases, operatingCases, raceCases, repeatCases].flatMap((cases) => cases(test));
 }

@@ -6,6 +6,7 @@ import { bounded, type ConformanceCase } from '../case.js';
 import { StreamBench, type StreamTest } from './bench.js';
 import { groupCases } from './groups.js';
 import { raceCases, recordCases, retentionCases, sizeCases, streamCases } from './log.js';
+import { partitionCases, removalCases } from './partitions.js';
 import { keyCases, versionCases } from './versions.js';
 
 /** The storage that all engines of one case share. It may hold other streams. */
@@ -58,6 +59,17 @@ export function streamEngineCases(setup: StreamEngineSetup): readonly Conformanc
         }
       }),
   });
-  const all = [recordCases, sizeCases, raceCases, retentionCases, streamCases, versionCases, keyCases, groupCases];
+  const all = [
+    recordCases,
+    sizeCases,
+    raceCases,
+    retentionCases,
+    streamCases,
+    versionCases,
+    keyCases,
+    groupCases,
+    partitionCases,
+    removalCases,
+  ];
   return all.flatMap((cases) => cases(test));
 }
