@@ -3,6 +3,11 @@ import { z } from 'zod';
 import { deferred } from '../../../src/base/waiting/index.js';
 import { QuorateError } from '../../../src/entries/core.js';
 import { Jobs, type JobEngine, type JobOptions, type QueueOptions } from '../../../src/entries/jobs.js';
+import { Adder } from '../../../src/services/jobs/adder.js';
+import { Link } from '../../../src/services/jobs/link.js';
+import { drive } from './drive.js';
+import { newJobs } from './embedded/drafts.js';
+import { overlay } from './model-engine.js';
 import { away, never, range, World } from './world.js';
 
 const MIB = 1024 ** 2;
@@ -145,6 +150,39 @@ describe('add', () => {
     expect(requests).toEqual([[1, 3, 4], [5]]);
   });
 
+  it('gives each caller of a shared request the answers for its own jobs', async () => {
+    const queue = new World().open().queue('q');
+    const calls = ['abc', 'cd', 'eaf'].map((ids) => queue.addMany([...ids].map((id) => ({ id, input: 1 }))));
+    const fresh = (await Promise.all(calls)).map((added) =>
+      added
+        .filter(({ isNew }) => isNew)
+        .map(({ id }) => id)
+        .join(''),
+    );
+    expect(fresh).toEqual(['abc', 'd', 'ef']);
+  });
+
+  it('goes on with a shared request when one of its callers leaves', async () => {
+    const world = new World();
+    const leaving = new AbortController();
+    const add = vi.fn(world.model.add.bind(world.model)).mockRejectedValueOnce(away());
+    const queue = world.open({ add }).queue('q');
+    const ends = Promise.allSettled([queue.add(1, { signal: leaving.signal }), queue.add(2), queue.add(3)]);
+    await world.run();
+    leaving.abort('enough');
+    expect(await world.end(ends)).toMatchObject([{ reason: 'enough' }, { value: {} }, { value: {} }]);
+  });
+
+  it('has no room while 100,000 jobs wait, and has it again once they are sent', async () => {
+    const { model, clock } = new World();
+    const adder = new Adder(new Link('Jobs', overlay(model, { add: async () => [] }), { clock }));
+    const jobs = newJobs(1000);
+    const sent = range(100).map(() => (adder.checkRoom(), adder.add(jobs, Promise.resolve())));
+    expect(() => adder.checkRoom()).toThrow(expect.objectContaining({ code: 'overloaded' }));
+    await drive(clock, Promise.all(sent));
+    expect(() => adder.checkRoom()).not.toThrow();
+  });
+
   it('refuses only the callers whose queue is full', async () => {
     const jobs = new World().open();
     const [small, large] = [jobs.queue('small', { maxJobs: 2 }), jobs.queue('large')];
@@ -238,29 +276,6 @@ describe('add', () => {
       true,
     ]);
     expect(add.mock.calls.length).toBeLessThan(30);
-  });
-
-  it('lets 128 MiB of inputs wait in a process, and no more', async () => {
-    const [world, controller] = [new World(), new AbortController()];
-    const queue = world.open({ add: never }).queue('q');
-    const children = [queue.child('x'.repeat(MIB - 2))];
-    const waiting = Promise.allSettled(
-      range(128).map(() => queue.add(undefined, { children, signal: controller.signal })),
-    );
-    const more = queue.add(1, { signal: controller.signal });
-    controller.abort();
-    await expect(more).rejects.toMatchObject({ code: 'overloaded', outcome: 'failed' });
-    expect((await waiting).at(-1)).toMatchObject({ reason: { name: 'AbortError' } });
-  });
-
-  it('lets 100 full requests wait in a process, and no more', async () => {
-    const [world, controller] = [new World(), new AbortController()];
-    const queue = world.open({ add: never }).queue('q');
-    const children = range(999).map((n) => queue.child(n));
-    const waiting = Promise.allSettled(range(100).map(() => queue.add(0, { children, signal: controller.signal })));
-    await expect(queue.add(1)).rejects.toMatchObject({ code: 'overloaded', outcome: 'failed' });
-    controller.abort();
-    expect((await waiting).at(-1)).toMatchObject({ reason: { name: 'AbortError' } });
   });
 
   it('is sent before the engine closes, and refused after that', async () => {

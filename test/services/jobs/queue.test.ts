@@ -1,7 +1,8 @@
 import { describe, expect, it, vi } from 'vitest';
 import { z } from 'zod';
-import { Jobs, type JobEngine } from '../../../src/entries/jobs.js';
+import { Jobs, type JobEngine, type NewJob } from '../../../src/entries/jobs.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
+import { changeJobs, countQueues, retryDead } from '../../../src/services/jobs/operate.js';
 import { ModelEngine } from './model-engine.js';
 import { away, never, range, World } from './world.js';
 
@@ -48,14 +49,24 @@ describe('children', () => {
     expect(await queue.result('p')).toBe(5);
   });
 
-  it('may have 128 MiB of results together, and no more', async () => {
-    const outcome = '{}'.padEnd(1024 ** 2);
-    const queue = new World().open({ childOutcomes: async () => [{ state: 'done', outcome }] }).queue('q');
-    const codeOf = (error: unknown) => (error as { code: string }).code;
-    queue.work((job) => job.children().then(({ length }) => length, codeOf), { concurrency: 200 });
-    const gather = async (count: number) =>
-      queue.result((await queue.add(0, { children: range(count).map((n) => queue.child(n)) })).id);
-    expect([await gather(128), await gather(129)]).toEqual([128, 'too-large']);
+  it('keep their order across pages of results', async () => {
+    const world = new World();
+    const childOutcomes: JobEngine['childOutcomes'] = async (queue, id, from) =>
+      (await world.model.childOutcomes(queue, id, from)).slice(0, 2);
+    const queue = world.open({ childOutcomes }).queue('q');
+    await queue.add(null, { id: 'p', children: range(5).map((n) => queue.child(n)) });
+    queue.work((job) => job.input ?? job.children());
+    expect(await queue.result('p')).toEqual(range(5).map((value) => ({ status: 'fulfilled', value })));
+  });
+
+  it('get new ids and groups at any depth, each time that their draft is used', async () => {
+    const sent: NewJob[] = [];
+    const queue = new World().open({ add: async (jobs) => jobs.map((job) => sent.push(job) > 0) }).queue('q');
+    const child = queue.child(1, { children: [queue.child(2)] });
+    for (const _ of range(3)) await queue.add(0, { children: [child] });
+    const namesOf = ({ id, children }: NewJob): string[] =>
+      children ? [id, children.group, ...children.jobs.flatMap(namesOf)] : [id];
+    expect(new Set(sent.flatMap(namesOf)).size).toBe(15);
   });
 
   it('are checked with their parent, and may be 999', async () => {
@@ -99,6 +110,25 @@ describe('result', () => {
     await expect(Promise.all([queue.result('a'), world.run().then(() => queue.remove('a'))])).rejects.toMatchObject({
       code: 'not-found',
     });
+  });
+
+  it('is that of its own queue and job, for callers that wait together', async () => {
+    const world = new World();
+    const jobs = world.open();
+    const queues = ['x', 'y', 'z'].map((name) => jobs.queue(name));
+    const ids = ['a', 'b', 'c'];
+    for (const queue of queues) await queue.addMany(ids.map((id, at) => ({ id, input: 0, delayMs: 300 - 100 * at })));
+    const results = Promise.all(queues.flatMap((queue) => ids.map((id) => queue.result(id))));
+    for (const queue of queues) queue.work((job) => job.queue + job.id);
+    expect((await world.end(results)).join(' ')).toBe('xa xb xc ya yb yc za zb zc');
+  });
+
+  it('goes on waiting for a dead job that was retried before it was read', async () => {
+    const world = new World();
+    const queue = world.open({ states: async () => ['dead'] }).queue('q');
+    await queue.add(1, { id: 'a', delayMs: 500 });
+    queue.work(() => 7);
+    expect(await world.end(queue.result('a'))).toBe(7);
   });
 
   it('outlasts an outage, and names it at its time limit', async () => {
@@ -146,16 +176,6 @@ describe('result', () => {
     expect(watch).toHaveBeenCalledOnce();
   });
 
-  it('lets 10,000 callers wait, and ends them on close', async () => {
-    const jobs = new World().open();
-    const queue = jobs.queue('q');
-    await queue.add(1, { id: 'a' });
-    const waiting = Promise.allSettled(range(10_000).map(() => queue.result('a')));
-    await expect(queue.result('a')).rejects.toMatchObject({ code: 'overloaded' });
-    await jobs.close();
-    expect((await waiting).at(-1)).toMatchObject({ reason: { code: 'closed' } });
-  });
-
   it.each([
     ['too-large', 'x'.repeat(1024 ** 2)],
     ['not-encodable', 1n],
@@ -185,6 +205,36 @@ describe('operating', () => {
     await queue.resume();
     await world.run();
     expect(handler).toHaveBeenCalledOnce();
+  });
+
+  it('retries the dead jobs of all pages in the order in which they died', async () => {
+    const world = new World();
+    const queue = world
+      .open({ list: (name, page) => world.model.list(name, { ...page, limit: 2 }) })
+      .queue('q', { maxAttempts: 1 });
+    await queue.addMany(range(5).map((input) => ({ input, key: 'k' })));
+    const seen: unknown[] = [];
+    queue.work(({ input, token }) => (token === 1 ? Promise.reject(new Error('a bug')) : seen.push(input)));
+    await world.run(100);
+    expect(await retryDead(queue)).toBe(5);
+    await world.run(100);
+    expect(seen).toEqual(range(5));
+  });
+
+  it('changes none of several jobs if one is missing or not dead', async () => {
+    const queue = new World().open().queue('q');
+    await queue.addMany(['a', 'b', 'c'].map((id) => ({ id, input: 1 })));
+    await expect(changeJobs(queue, 'remove', ['a', 'b', 'typo'])).rejects.toThrow('has no job typo');
+    await expect(changeJobs(queue, 'retry', ['a'])).rejects.toThrow('that job is waiting');
+    expect(await changeJobs(queue, 'remove', ['a', 'b'])).toBe(2);
+  });
+
+  it('counts each of many queues once', async () => {
+    const jobs = new World().open();
+    for (const n of range(9)) await jobs.queue(`q${n}`).addMany(range(n + 1).map((input) => ({ input })));
+    expect(await countQueues(jobs.engine, new AbortController().signal)).toMatchObject(
+      range(9).map((n) => ({ name: `q${n}`, waiting: n + 1 })),
+    );
   });
 
   it('lists in pages, and removes any number of jobs', async () => {

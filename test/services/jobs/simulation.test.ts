@@ -4,7 +4,7 @@ import { pauseInBackground } from '../../../src/base/waiting/index.js';
 import { Jobs, type Job, type JobEngine, type JobState, type QueueOptions } from '../../../src/entries/jobs.js';
 import { memoryJobs } from '../../../src/entries/jobs/embedded.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
-import { budget } from '../../budget.js';
+import { seedsFor } from '../../budget.js';
 import { drive } from './drive.js';
 import { FaultyLink, freezable, type ProcessClock } from './faults.js';
 import { ModelEngine, overlay } from './model-engine.js';
@@ -209,7 +209,7 @@ describe.each([
 ])('under all faults, on %s', (_, open) => {
   const reported = new Set<unknown>();
 
-  it.each(range(budget(2, 60)))(
+  it.each(seedsFor(1, 60))(
     'no job is lost, keys keep their order, and no former worker wins: seed %i',
     async (seed) => {
       const storm = new Storm(open, seed);

@@ -301,6 +301,45 @@ describe('a lease', () => {
     expect(former.status()).toMatchObject({ lost: 1, done: 0 });
   });
 
+  it('is asked for with the same length and limits at each claim and renewal', async () => {
+    const world = new World();
+    const claim = vi.fn(world.model.claim.bind(world.model)).mockRejectedValueOnce(away());
+    const settle = vi.fn(world.model.settle.bind(world.model));
+    const limits = { concurrency: 5, keyConcurrency: 2 };
+    const queue = world.open({ claim, settle }).queue('q', { limits });
+    await queue.addMany(['a', 'b', 'c'].map((id) => ({ id, input: 1 })));
+    queue.work(working(world).handler, { concurrency: 3, ttlMs: 1300, drainMs: 0 });
+    await world.run(2500);
+    const { id } = claim.mock.calls[0]![1];
+    expect(claim.mock.calls.map(([, sent]) => sent)).toEqual(
+      [false, true].map((isRepeat) => ({ id, isRepeat, maxJobs: 3, ttlMs: 1300, limits })),
+    );
+    const renewals = ['a', 'b', 'c'].map((job) => ({ id: job, claim: id, type: 'renew', ttlMs: 1300 }));
+    expect(settle.mock.calls.slice(0, 3).map(([, sent]) => sent)).toEqual([renewals, renewals, renewals]);
+  });
+
+  it('ends only for the job whose renewal was refused', async () => {
+    const world = new World();
+    const queue = world.open().queue('q');
+    const { seen, handler } = working(world);
+    await queue.addMany(['a', 'b', 'c'].map((id) => ({ id, input: 1 })));
+    queue.work(handler, { concurrency: 3, ttlMs: 3000, drainMs: 0 });
+    await world.run();
+    await queue.remove('b');
+    await world.run(1600);
+    expect(seen.map(({ signal }) => signal.aborted)).toEqual([false, true, false]);
+  });
+
+  it('sends a checkpoint again whose request failed', async () => {
+    const world = new World();
+    const settle = vi.fn(world.model.settle.bind(world.model)).mockRejectedValueOnce(away());
+    const queue = world.open({ settle }).queue('q');
+    await queue.add(1, { id: 'a' });
+    queue.work((job) => job.lastCheckpoint ?? job.checkpoint(7).then(() => Promise.reject(new Error('once'))));
+    expect(await world.end(queue.result('a'))).toBe(7);
+    expect(await queue.get('a')).toMatchObject({ attempts: 2 });
+  });
+
   it('counts from before its renewal was sent', async () => {
     const world = new World();
     const settle = vi.fn<JobEngine['settle']>(never);

@@ -68,8 +68,8 @@ describe('after a server has lost records', () => {
 
   it.each([
     [0, 2],
-    [100, 2],
-    [1, 100],
+    [67, 2],
+    [1, 67],
   ])('a consumer reports it and handles the new ones, with %i pages kept and %i lost', async (kept, gone) => {
     const { world, stream, copied, uncopied, failOver } = await setUp();
     const seen: string[] = [];

@@ -1,35 +1,10 @@
 import { describe, expect, it, vi } from 'vitest';
 import type { Clock } from '../../../src/entries/core.js';
-import { FinalError, storeGroups, type ConsumeOptions, type StreamEngine } from '../../../src/entries/stream.js';
+import { FinalError, storeGroups, type StreamEngine } from '../../../src/entries/stream.js';
 import { Owners } from '../coordination/owners.js';
 import { away, never, range } from '../jobs/world.js';
+import { failing, filled } from './filled.js';
 import { overlay, World } from './world.js';
-
-/** A stream of numbers, which have keys by their remainder. */
-async function filled(count: number, keys: number, partitions = 1) {
-  const world = new World();
-  const stream = world.open().stream<number>('s', { partitions });
-  await world.end(stream.status());
-  const append = (from: number, until: number) =>
-    world.end(stream.append(range(until - from).map((n) => ({ key: `k${(from + n) % keys}`, data: from + n }))));
-  for (let from = 0; from < count; from += 1000) await append(from, Math.min(count, from + 1000));
-  const seen: number[] = [];
-  /** A consumer in a process of its own. */
-  const consume = (
-    work: (n: number, signal: AbortSignal) => unknown = () => {},
-    options: ConsumeOptions = {},
-    changes: Partial<StreamEngine> = {},
-  ) =>
-    world
-      .open(changes)
-      .stream<number>('s')
-      .consume('g', async ({ data }, { signal }) => (await work(data, signal), seen.push(data)), options);
-  const group = stream.group('g');
-  const offset = async () => (await world.end(group.status())).partitions[0]!.offset;
-  return { world, stream, group, seen, append, consume, offset, caughtUp: () => world.end(group.untilCaughtUp(), 100) };
-}
-
-const failing = (bad: (n: number) => boolean) => (n: number) => (bad(n) ? Promise.reject(new Error('a bug')) : null);
 
 describe('order', () => {
   it('handles a key in order, and several keys at once', async () => {
@@ -65,13 +40,6 @@ describe('order', () => {
     consume((n, signal) => n === 3 && world.sleep(Infinity, signal));
     await world.run(1000);
     expect([seen.length, await offset()]).toEqual([9, 3]);
-  });
-
-  it('reads no further than its window past a record that hangs', async () => {
-    const { world, seen, consume } = await filled(12_000, 1000);
-    consume((n, signal) => n === 0 && world.sleep(Infinity, signal));
-    await world.run(100);
-    expect(seen).toHaveLength(10_000 - 10);
   });
 
   it('moves its position over records that are gone', async () => {

@@ -1,19 +1,6 @@
-import { describe, expect, it, vi } from 'vitest';
-import { FinalError } from '../../../src/entries/stream.js';
-import { never, range } from '../jobs/world.js';
-import { overlay, World } from './world.js';
-
-/** A process whose requests are counted, and whose answers take 5 ms. */
-function counted(partitions: number) {
-  const world = new World();
-  const { engine } = world;
-  const slow = <Values extends unknown[], Result>(request: (...values: Values) => Promise<Result>) =>
-    vi.fn(async (...values: Values) => (await Promise.all([request(...values), world.sleep(5)]))[0]);
-  const [read, bounds] = [slow(engine.read.bind(engine)), slow(engine.bounds.bind(engine))];
-  const get = slow(engine.groups.get.bind(engine.groups));
-  const stream = world.open({ read, bounds, groups: overlay(engine.groups, { get }) }).stream('s', { partitions });
-  return { world, stream, read, bounds, get };
-}
+import { describe, expect, it } from 'vitest';
+import { range } from '../jobs/world.js';
+import { counted } from './counted.js';
 
 describe('many in one process', () => {
   it('lets followers share their requests', async () => {
@@ -80,42 +67,5 @@ describe('a backlog', () => {
     await world.run(100);
     expect(read.mock.calls.map(([, , from]) => from)).toEqual([0, 1000]);
     await batches.return!();
-  });
-
-  /** 64 partitions, each with a page of 1 MiB. */
-  async function large() {
-    const counts = counted(64);
-    const { world, stream } = counts;
-    const [{ engine }, data] = [world, JSON.stringify('x'.repeat(2 ** 19 - 100))];
-    const info = await world.end(stream.status());
-    for (const partition of range(64)) {
-      const records = ['a', 'b'].map((id) => ({ id, key: null, data, headers: {} }));
-      await engine.append(info, [{ partition, records, expected: null }]);
-    }
-    return counts;
-  }
-
-  it('is not read into memory by a slow consumer of many partitions', async () => {
-    const { world, stream, read } = await large();
-    const { group } = stream.consume('g', () => world.sleep(2000), { concurrency: 4 });
-    await world.run(1000);
-    expect(read.mock.calls.length).toBeLessThanOrEqual(32);
-    await world.end(group.untilCaughtUp(), 500);
-  });
-
-  it('is read no faster than dead letters are written', async () => {
-    const { world, read } = await large();
-    const stream = world.open({ read, append: never }, { timeoutMs: 2000 }).stream('s');
-    stream.consume('g', () => Promise.reject(new FinalError('refused')));
-    await world.run(1000);
-    expect(read.mock.calls.length).toBeLessThanOrEqual(32);
-  });
-
-  it('holds up no partition because others retry', async () => {
-    const { world, stream } = await large();
-    const tried = new Set<number>();
-    stream.consume('g', ({ partition }) => (tried.add(partition), Promise.reject(new Error('a bug'))));
-    await world.run(500);
-    expect(tried.size).toBe(64);
   });
 });

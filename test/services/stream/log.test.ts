@@ -79,27 +79,14 @@ describe('appending', () => {
     expect(await world.end(dataIn(world.open().stream('s').read()))).toEqual([1]);
   });
 
-  it('refuses more than 100,000 waiting records', async () => {
+  it('refuses more than 100,000 waiting records, until some have left', async () => {
     const world = new World();
     const stream = world.open({ append: never }, { timeoutMs: 10 }).stream('s');
     const batch = range(1000).map(() => ({ id: 'a', data: 0 }));
     for (let calls = 0; calls < 100; calls++) stream.append(batch).catch(() => {});
     await expect(stream.append({ data: 1 })).rejects.toMatchObject({ code: 'overloaded' });
-  });
-
-  it.each([
-    [0, 63_000],
-    [500_000, 134],
-  ])('refuses calls with %i bytes before they fill a small heap', async (bytes, fitting) => {
-    const world = new World();
-    const stream = world.open({ append: never }, { timeoutMs: 10 }).stream('s');
-    const record = { id: 'a', data: 'x'.repeat(bytes) };
-    const refused = vi.fn();
-    for (let calls = 0; calls < fitting; calls++) stream.append(record).catch(refused);
-    await Promise.resolve();
-    expect(refused).not.toHaveBeenCalled();
-    for (let calls = 0; calls < fitting / 100; calls++) stream.append(record).catch(() => {});
-    await expect(stream.append(record)).rejects.toMatchObject({ code: 'overloaded' });
+    await world.run(12);
+    await expect(world.end(stream.append({ data: 1 }))).rejects.toMatchObject({ code: 'timeout' });
   });
 
   it('divides a large batch into appends that every engine holds', async () => {

@@ -1,12 +1,8 @@
 import type { Mutant } from '../../mutants.js';
 
-const [log, groups, simulation, releases, failover] = [
-  'log',
-  'groups',
-  'simulation.system',
-  'releases',
-  'failover',
-].map((name) => `test/services/stream/${name}.test.ts`) as [string, string, string, string, string];
+const [log, groups, simulation, releases, failover] = ['log', 'groups', 'simulation', 'releases', 'failover'].map(
+  (name) => `test/services/stream/${name}.test.ts`,
+) as [string, string, string, string, string];
 
 const bug = (name: string, suite: string, file: string, find: string, replace: string): Mutant => ({
   ...{ name, suite, find, replace },
@@ -92,6 +88,13 @@ export const streamMutants: readonly Mutant[] = [
     'groups/store-groups',
     'seek.id !== progress?.seek',
     'progress === undefined',
+  ),
+  bug(
+    'the id of a dead letter lacks the partition',
+    'test/services/stream/partitions.test.ts',
+    'groups/partition-run',
+    '${partition}.${record.offset}',
+    '${record.offset}',
   ),
   bug('a trim is skipped by default', groups, 'groups/partition-run', '!skipsTrimmed || ', ''),
   bug(

@@ -1,6 +1,6 @@
 import { beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { AtBranches, HeldBranches, XaBranches, type Database } from '../../../src/entries/transaction.js';
-import { budget } from '../../budget.js';
+import { budget, FIRST_SEED } from '../../budget.js';
 import { Bank, type MakeBranch } from './bank.js';
 import { cutConnection } from './cut.js';
 import { onEachServer } from './databases.js';
@@ -8,7 +8,7 @@ import { TestCoordinator } from './test-coordinator.js';
 
 const [CLIENTS, TRANSFERS, RESTARTS] = [budget(3, 4), budget(6, 25), budget(1, 4)];
 
-onEachServer('transfers', (here) => {
+onEachServer(`transfers, with seed ${FIRST_SEED},`, (here) => {
   const coordinator = new TestCoordinator();
   const { id, store, problems } = coordinator;
   let bank: Bank;
@@ -29,7 +29,7 @@ onEachServer('transfers', (here) => {
 
   beforeAll(async () => {
     await new AtBranches(here.database).createTables();
-    bank = new Bank(here.database, 1);
+    bank = new Bank(here.database, FIRST_SEED);
     await bank.create();
   });
   beforeEach(async () => {

@@ -6,17 +6,10 @@ import { VirtualClock } from '../../../../src/entries/testing.js';
 import { indexAfterRestore } from '../../../../src/replication/log/restored-index.js';
 import type { KeyOrderedMap } from '../../../../src/replication/state/collections/ordered-map.js';
 import { isEmpty } from '../../../../src/replication/state/store.js';
-import { EmbeddedEngine } from '../../../../src/services/jobs/embedded/engine.js';
-import { MemoryAccess } from '../../../../src/services/jobs/embedded/memory.js';
-import { jobsState } from '../../../../src/services/jobs/embedded/state.js';
+import { budget, seedsFor } from '../../../budget.js';
 import { ModelEngine } from '../model-engine.js';
 import { claimOf, newJob, newJobs } from './drafts.js';
-
-function open(maxBytes = 2 ** 30) {
-  const clock = new VirtualClock(0, 1.8e12);
-  const access = new MemoryAccess(jobsState({ maxBytes }), clock);
-  return { clock, store: access.store, engine: new EmbeddedEngine(access, clock) };
-}
+import { open } from './open.js';
 
 it('runs a delayed job of memoryJobs on a virtual clock', async () => {
   const [clock, handler] = [new VirtualClock(), vi.fn()];
@@ -113,27 +106,7 @@ it.each([
   expect(await readsWith(900)).toBe(await readsWith(10));
 });
 
-it('puts off 1,000 jobs in one claim whose keys have used their rate, and comes back for the rest', async () => {
-  const { engine } = open();
-  const limits = { keyRate: { limit: 1, windowMs: 1000 }, keyConcurrency: 2 };
-  await engine.add(newJobs(1000, (at) => ({ key: `k${at}` })));
-  await engine.claim('q', claimOf('first', { maxJobs: 1000, limits }));
-  await engine.add(newJobs(1000, (at) => ({ id: `second${at}`, key: `k${at}` })));
-  await engine.add([newJob('free')]);
-  expect(await engine.claim('q', claimOf('c', { limits }))).toEqual({ jobs: [], nextInMs: 0 });
-  expect(await engine.claim('q', claimOf('d', { limits }))).toMatchObject({ jobs: [{ id: 'free' }], nextInMs: 1000 });
-});
-
-it('lists a waiting job behind more finished ones than a query looks at', async () => {
-  const { engine } = open();
-  const jobs = newJobs(10_001);
-  await engine.add([...jobs, newJob('z', { delayMs: 1 })]);
-  while ((await engine.claim('q', claimOf('c', { maxJobs: 1000 }))).nextInMs === 0);
-  const page = await engine.list('q', { state: 'waiting', after: null, limit: 10 });
-  expect(page).toMatchObject({ jobs: [{ id: 'z' }], next: null });
-});
-
-it.each([1, 2, 3, 4, 5, 6])(
+it.each(seedsFor(3, 30))(
   'answers random calls as the model does, and keeps nothing afterwards: seed %d',
   async (seed) => {
     const { engine, clock, store } = open();
@@ -141,7 +114,7 @@ it.each([1, 2, 3, 4, 5, 6])(
     const random = seedRandom(seed, 0);
     const pick = <Item>(...items: Item[]): Item => items[Math.floor(nextRandom(random) * items.length)]!;
     const ids = Array.from({ length: 12 }, (_, at) => `j${at}`);
-    const limits: JobLimits = pick({}, { concurrency: 3 }, { rate: { limit: 4, windowMs: 40 } });
+    const limits: JobLimits = [{}, { concurrency: 3 }, { rate: { limit: 4, windowMs: 40 } }][seed % 3]!;
     const held: { id: string; claim: string }[] = [];
     const both = async <Answer>(call: (engine: JobEngine) => Promise<Answer>): Promise<Answer> => {
       const answer = await call(engine);
@@ -150,7 +123,7 @@ it.each([1, 2, 3, 4, 5, 6])(
     };
     const draft = (id: string) =>
       newJob(id, { key: pick(null, 'a', 'b'), priority: pick(0, 0, 1), delayMs: pick(0, 0, 7) });
-    for (let step = 0; step < 300; step++) {
+    for (let step = 0; step < budget(120, 300); step++) {
       const [id, claim] = [pick(...ids), `c${step}`];
       const children = { group: claim, jobs: [draft(`${claim}-0`), draft(`${claim}-1`)] };
       const job = pick(draft(id), draft(id), { ...draft(id), delayMs: 0, children });

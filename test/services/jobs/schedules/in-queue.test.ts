@@ -3,6 +3,7 @@ import { z } from 'zod';
 import { QuorateError, seededRandom, type Clock } from '../../../../src/entries/core.js';
 import { Jobs, type QueueOptions, type ScheduleDefinition } from '../../../../src/entries/jobs.js';
 import { VirtualClock } from '../../../../src/entries/testing.js';
+import { budget, seedsFor } from '../../../budget.js';
 import { ModelEngine } from '../model-engine.js';
 
 const [SECOND, MINUTE, HOUR, DAY] = [1000, 60_000, 3_600_000, 86_400_000];
@@ -200,11 +201,16 @@ describe('missed slots', () => {
     expect(slots).toEqual(seconds(1, 2));
   });
 
-  it.each([1, 2, 3, 4, 5, 6])('runs or counts each slot once under all faults, with seed %d', async (seed) => {
+  it.each(seedsFor(3, 30))('runs or counts each slot once under all faults, with seed %d', async (seed) => {
     const { clock, replica, slots, jump, changes, info, engine } = world();
     const random = seededRandom(seed);
     const missed = (['skip', 'latest', 'all'] as const)[seed % 3]!;
-    const definition = { everyMs: 2 * SECOND, missed, overlap: seed > 3 ? 'wait' : 'skip', maxBacklog: 9 } as const;
+    const definition = {
+      everyMs: 2 * SECOND,
+      missed,
+      overlap: seed % 2 === 0 ? 'wait' : 'skip',
+      maxBacklog: 9,
+    } as const;
     const queues = [0, 1, 2].map(() => replica({ maxJobs: 5 }));
     const handles = await Promise.all(queues.map((queue) => queue.schedule('s', definition)));
     const change = changes.getMockImplementation()!;
@@ -222,7 +228,7 @@ describe('missed slots', () => {
       await clock.run(3 * SECOND);
     }
     const counts = await info();
-    expect(slots.length).toBeGreaterThan(9);
+    expect(slots.length).toBeGreaterThan(budget(9, 0));
     expect(slots).toEqual([...new Set(slots)].sort((a, b) => a - b));
     expect(slots.length + counts.missed + counts.skipped).toBe((counts.next! - START) / definition.everyMs - 1);
   });

@@ -1,7 +1,8 @@
+import Sqlite from 'libsql';
 import { onTestFinished } from 'vitest';
-import { systemClock } from '../../../../src/entries/core.js';
+import { systemClock, type Clock } from '../../../../src/entries/core.js';
 import { sqlJobs } from '../../../../src/entries/jobs/sql.js';
-import { Database, type Query } from '../../../../src/entries/sql.js';
+import { Database, sqliteDatabase, type Query } from '../../../../src/entries/sql.js';
 import { deferred } from '../../../../src/base/waiting/index.js';
 import { JobBench } from '../../../../src/tools/testing/conformance/job-bench.js';
 
@@ -30,6 +31,7 @@ export async function begin(database: Database) {
 export function intercepted(
   database: Database,
   run: (text: string, send: () => Promise<unknown>) => unknown,
+  rewrite = (text: string) => text,
 ): Database {
   return new Database({
     dialect: database.dialect,
@@ -42,9 +44,16 @@ export function intercepted(
       lent.catch(opened.reject);
       const query = await opened.promise;
       return {
-        query: (text, values) => run(text, () => query(text, values)),
+        query: (text, values) => run(text, () => query(rewrite(text), values)),
         release: (isBroken) => (released.resolve(isBroken), lent.catch(() => {})),
       };
     },
   });
+}
+
+/** SQLite in memory, whose statements take the time from a clock of the test. */
+export function sqliteAt(clock: Clock): Database {
+  const atClock = (text: string) =>
+    text.replaceAll("julianday('now')", `julianday('${new Date(clock.wall()).toISOString()}')`);
+  return intercepted(sqliteDatabase(new Sqlite(':memory:')), (_, send) => send(), atClock);
 }

@@ -1,14 +1,21 @@
-import { afterAll, beforeAll, describe } from 'vitest';
+import { afterAll, beforeAll, describe, it } from 'vitest';
 import { connectPostgresJobs, sqlJobs } from '../../../../src/entries/jobs/sql.js';
 import { jobEngineCases } from '../../../../src/entries/testing.js';
+import { budget } from '../../../budget.js';
 import { isInstalled } from '../../../engines/installed.js';
 import { postgresUrl, startPgbouncer, startPostgres, type PostgresServer } from '../../../engines/postgres.js';
 import { runCases } from '../../../tools/testing/conformance/run-cases.js';
 import { onEachServer } from '../../transaction/databases.js';
+import { compareWithModel } from '../twin.js';
 
 onEachServer('the engine of jobs', (here) => {
   const open = () => sqlJobs({ database: here.database }).engine;
   runCases(jobEngineCases({ place: () => ({ open }) }));
+
+  it('answers random calls as the model does', async () => {
+    await using jobs = sqlJobs({ database: here.database });
+    await compareWithModel(jobs.engine, budget(10, 200));
+  });
 });
 
 describe.runIf(isInstalled('postgres'))('by url, serializable and behind PgBouncer', () => {

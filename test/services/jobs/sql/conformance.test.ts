@@ -1,9 +1,17 @@
+import { it } from 'vitest';
 import { sqlJobs } from '../../../../src/entries/jobs/sql.js';
 import { jobEngineCases } from '../../../../src/entries/testing.js';
+import { budget } from '../../../budget.js';
 import { runCases } from '../../../tools/testing/conformance/run-cases.js';
 import { onSqlite } from '../../transaction/databases.js';
+import { compareWithModel } from '../twin.js';
 
 onSqlite('the engine of jobs', (here) => {
   const open = () => sqlJobs({ database: here.database }).engine;
   runCases(jobEngineCases({ place: () => ({ open }) }));
+
+  it('answers random calls as the model does', async () => {
+    await using jobs = sqlJobs({ database: here.database });
+    await compareWithModel(jobs.engine, budget(5, 200));
+  });
 });

@@ -13,6 +13,13 @@ export const sqlJobsMutants: readonly Mutant[] = [
     replace: 'false',
   },
   {
+    name: 'a job that is retried at once loses its priority',
+    suite: 'test/services/jobs/sql/conformance.test.ts',
+    file: `${folder}/changes.ts`,
+    find: 'stage === READY ? -entry.priority : 0',
+    replace: '0',
+  },
+  {
     name: 'the end of a job leaves no note for its key',
     suite,
     file: `${folder}/changes.ts`,

@@ -41,32 +41,6 @@ it('refuses a new key beyond maxKeys, also after a restart, until a stream is de
   expect(await world.run(append(engine, two, [record('4', 'a')]))).toMatchObject({ version: 1 });
 });
 
-it('has 1,000 streams at most', async () => {
-  await using world = await World.open(['a']);
-  const { engine } = world.running.get('a')!;
-  await world.run(Promise.all(Array.from({ length: 1000 }, (_, n) => engine.open(definition(`s${n}`)))));
-  await expect(world.run(engine.open(definition('more')))).rejects.toMatchObject({ code: 'stream-full' });
-});
-
-it('reads a page of a long key without walking through all of it', async () => {
-  await using world = await World.open(['a']);
-  const { engine } = world.running.get('a')!;
-  const stream = await world.run(engine.open(definition('s', { versioned: true })));
-  for (let batch = 0; batch < 5; batch++)
-    await world.run(
-      append(
-        engine,
-        stream,
-        Array.from({ length: 1000 }, (_, n) => record(`${batch}-${n}`, 'k')),
-      ),
-    );
-  let reads = 0;
-  world.volume('a').before = (call) => call === 'read' && reads++;
-  const { records } = await world.run(engine.readKey(stream, { partition: 0, key: 'k', afterVersion: 24 }));
-  expect(records.map(({ version }) => version)).toEqual(Array.from({ length: 1000 }, (_, n) => 25 + n));
-  expect(reads).toBeLessThan(1300);
-});
-
 const records = encodeRecords([record('a')]);
 
 it.each([

@@ -1,6 +1,6 @@
 import type { Mutant } from '../../../mutants.js';
 
-const suite = 'test/services/stream/embedded/files.system.test.ts';
+const suite = 'test/services/stream/embedded/files.test.ts';
 
 /** Bugs by which the embedded engine loses records in a crash, gives wrong ones, or keeps erased ones. */
 export const embeddedStreamMutants: readonly Mutant[] = [

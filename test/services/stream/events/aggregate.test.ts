@@ -1,4 +1,4 @@
-import { describe, expect, expectTypeOf, it } from 'vitest';
+import { describe, expect, expectTypeOf, it, vi } from 'vitest';
 import { deferred } from '../../../../src/base/waiting/index.js';
 import { Aggregate, type StreamEngine } from '../../../../src/entries/stream.js';
 import { away, never, range } from '../../jobs/world.js';
@@ -134,6 +134,28 @@ describe('commands for one key', () => {
     expect(await world.end(banks[1]!.load('a'))).toMatchObject({ state: { balance: 0 }, version: 26 });
   });
 
+  it('keep their turns when one fails or stops waiting, and hold up no other key', async () => {
+    const world = new World();
+    const gate = deferred();
+    const leaving = new AbortController();
+    const decide = vi.fn(async ([by]: readonly number[]) => (by === 0 && (await gate.promise), { by: by! }));
+    const bank = bankOf(world.open(), { decide });
+    const ends = Promise.allSettled(
+      [0, 1, 2, 3].map((by) => bank.execute('a', [by], by === 1 ? { signal: leaving.signal } : {})),
+    );
+    await world.run(10);
+    leaving.abort('left');
+    await world.end(bank.execute('b', [9]));
+    gate.reject('refused');
+    expect(await world.end(ends)).toMatchObject([
+      { reason: 'refused' },
+      { reason: 'left' },
+      { value: { version: 1 } },
+      { value: { version: 2 } },
+    ]);
+    expect(decide.mock.calls.map(([[by]]) => by)).toEqual([0, 9, 2, 3]);
+  });
+
   it('end after maxAttempts', async () => {
     const world = new World();
     const rival = bankOf(world.open());
@@ -143,26 +165,6 @@ describe('commands for one key', () => {
     });
     await expect(world.end(bank.execute('a', []))).rejects.toMatchObject({ code: 'conflict', outcome: 'failed' });
     expect((await world.end(rival.load('a'))).state).toEqual({ balance: 3 });
-  });
-
-  it('wait in a line with a limit, which they can leave, and hold up no other key', async () => {
-    const world = new World();
-    const gate = deferred();
-    const decide = async ([by]: readonly number[]) => (by === 0 && (await gate.promise), { by: by! });
-    const bank = bankOf(world.open(), { decide });
-    const first = bank.execute('a', [0]);
-    const leaving = new AbortController();
-    const waiting = Promise.allSettled(range(9999).map(() => bank.execute('a', [1], { signal: leaving.signal })));
-    const late = bank.execute('a', [1]);
-    await expect(bank.execute('a', [1])).rejects.toMatchObject({ code: 'overloaded' });
-    leaving.abort();
-    expect((await waiting).every(({ status }) => status === 'rejected')).toBe(true);
-    await world.end(bank.execute('b', [1]));
-    await expect(world.end(late, 1000)).rejects.toMatchObject({ code: 'timeout', outcome: 'failed' });
-    const next = bank.execute('a', [2]);
-    gate.resolve();
-    await world.end(first);
-    expect(await world.end(next)).toMatchObject({ state: { balance: 2 }, version: 2 });
   });
 });
 
@@ -177,6 +179,20 @@ describe('a command with an id', () => {
     const repeat = { isRepeat: true, events: [{ by: 3 }, { by: 4 }], state: { balance: 0 }, version: 3 };
     for (const bank of banks) expect(await world.end(bank.execute('a', [3, 4], { id: 'c' }))).toMatchObject(repeat);
     expect((await world.end(banks[0]!.execute('b', [1], { id: 'c' }))).isRepeat).toBe(false);
+  });
+
+  it('is answered with its own events, from the cache, a snapshot or the stream', async () => {
+    const world = new World();
+    const snapshots = { store: new Map<string, string>(), schemaVersion: 1, every: 4 };
+    const first = bankOf(world.open(), { snapshots });
+    const commands = Object.entries({ x: [1, 2], y: [3, 4, 5], z: [6] });
+    for (const [id, amounts] of commands) await world.end(first.execute('a', amounts, { id }));
+    for (const bank of [first, bankOf(world.open(), { snapshots }), bankOf(world.open())])
+      for (const [id, amounts] of commands)
+        expect(await world.end(bank.execute('a', [99], { id }))).toMatchObject({
+          events: amounts.map((by) => ({ by })),
+          state: { balance: 21 },
+        });
   });
 
   it('is known among the last 1,000, with and without a snapshot', async () => {

@@ -55,4 +55,42 @@ export function appendCases(here: DatabasesHere): void {
     );
     await expect(dataOf(await streamOn(overtaken, stream.name))).rejects.toMatchObject({ code: 'trimmed' });
   });
+
+  it('keep their order in each partition, and drop ids that wait for an offset or have one', async () => {
+    const stream = await streamOn(here.database, newName(), { partitions: 3 });
+    const keys = [...'abcdefg'];
+    const round = (n: number) => keys.map((key) => ({ id: key + n, key, data: key + n }));
+    await stream.append(round(0));
+    const added = [];
+    for (const n of [1, 0, 2, 1])
+      added.push((await here.database.transaction((query) => stream.append(round(n), { query }))).added);
+    added.push((await stream.append([...round(2), ...round(3)])).added);
+    expect(added).toEqual([7, 0, 7, 0, 7]);
+    const all = await dataOf(stream);
+    for (const key of keys)
+      expect(all.filter((data) => data.startsWith(key))).toEqual([0, 1, 2, 3].map((n) => key + n));
+  });
+
+  it('count their bytes, which an erase gives back', async () => {
+    const stream = await streamOn(here.database, newName(), versioned);
+    const bytes = async () => (await stream.status()).bounds[0]!.bytes!;
+    await stream.append({ id: 'x', key: 'a', data: '' });
+    const ofOne = await bytes();
+    for (const id of 'yz')
+      await here.database.transaction((query) => stream.append({ id, key: 'b', data: '' }, { query }));
+    expect(await bytes()).toBe(3 * ofOne);
+    await stream.erase('b');
+    expect(await bytes()).toBe(ofOne);
+  });
+
+  it('are refused for a stream that was deleted and created again', async () => {
+    const stream = await streamOn(here.database);
+    await stream.status();
+    const other = await streamOn(here.database, stream.name);
+    await other.delete();
+    await other.status();
+    await expect(here.database.transaction((query) => stream.append({ data: 'a' }, { query }))).rejects.toMatchObject({
+      code: 'stream-deleted',
+    });
+  });
 }

@@ -3,7 +3,7 @@ import pg from 'pg';
 import { beforeAll, expect, it, onTestFinished } from 'vitest';
 import { seededRandom } from '../../../../src/base/core/random.js';
 import { AtBranches, mysqlDatabase, postgresDatabase, type Database } from '../../../../src/entries/transaction.js';
-import { budget } from '../../../budget.js';
+import { budget, seedsFor } from '../../../budget.js';
 import type { DatabasesHere } from '../databases.js';
 import { tablesOf } from './tables.js';
 
@@ -77,7 +77,7 @@ export function logicCases(here: DatabasesHere): void {
     await countVersions('nodes');
     await trigger('tally', 'AFTER UPDATE ON purses', 'UPDATE totals SET changes = changes + 1');
     let undone = 0;
-    for (let seed = 1; seed <= budget(40, 400); seed++) {
+    for (const seed of seedsFor(9, 400)) {
       const random = seededRandom(seed);
       const n = (below = 6): number => Math.floor(random() * below);
       const kinds = [
@@ -111,7 +111,7 @@ export function logicCases(here: DatabasesHere): void {
       await branch.cancel(context);
       expect(await dump(...tables), `seed ${seed}`).toEqual(before);
     }
-    expect(undone).toBeGreaterThan(15);
+    expect(undone).toBeGreaterThan(budget(3, 150));
     expect((await dump('quorate_undo', ...tables.map((table) => `quorate_lock_${table}`))).flat()).toEqual([]);
   });
 

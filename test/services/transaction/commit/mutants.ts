@@ -1,8 +1,8 @@
 import type { Mutant } from '../../../mutants.js';
 
 const folder = 'services/transaction/commit';
-const explorer = 'test/services/transaction/commit/explorer.system.test.ts';
-const traps = 'test/services/transaction/commit/traps.test.ts';
+const explorer = 'test/services/transaction/commit/explorer.test.ts';
+const twoPhase = 'test/services/transaction/commit/two-phase.test.ts';
 const threePhase = 'test/services/transaction/commit/three-phase.test.ts';
 const machine = 'test/services/transaction/commit/machine.test.ts';
 const cost = 'test/services/transaction/commit/cost.test.ts';
@@ -12,7 +12,7 @@ const decisions = 'test/services/transaction/commit/decisions.test.ts';
 export const commitMutants: readonly Mutant[] = [
   {
     name: 'a participant votes yes before it has written that down',
-    suite: traps,
+    suite: twoPhase,
     file: `${folder}/two-phase/participation.ts`,
     find: "      this.effects.write({ type: 'prepared', transaction, attempt, coordinator, participants });\n",
     replace: '',
@@ -26,7 +26,7 @@ export const commitMutants: readonly Mutant[] = [
   },
   {
     name: 'a coordinator forgets a commit after the first acknowledgement',
-    suite: traps,
+    suite: twoPhase,
     file: `${folder}/two-phase/coordination.ts`,
     find: '    if (open.waiting.length > 0) return;\n',
     replace: '',
@@ -47,14 +47,14 @@ export const commitMutants: readonly Mutant[] = [
   },
   {
     name: 'a participant that may have voted read-only refuses for others',
-    suite: traps,
+    suite: twoPhase,
     file: `${folder}/two-phase/participation.ts`,
     find: '!this.state.votesReadOnly && decisions === null',
     replace: 'decisions === null',
   },
   {
     name: 'a participant refuses while the coordinator is only slow',
-    suite: traps,
+    suite: twoPhase,
     file: `${folder}/two-phase/participation.ts`,
     find: 'rounds < maxRounds ? [] : ',
     replace: '',
@@ -68,7 +68,7 @@ export const commitMutants: readonly Mutant[] = [
   },
   {
     name: 'a heuristic outcome is not reported',
-    suite: traps,
+    suite: twoPhase,
     file: `${folder}/two-phase/coordination.ts`,
     find: 'if (heuristic !== null) {',
     replace: 'if (heuristic === decision) {',

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { threePhaseCommit, twoPhaseCommit } from '../../../../src/entries/transaction/commit.js';
-import { budget } from '../../../budget.js';
+import { seedsFor } from '../../../budget.js';
 import { simulateCommits } from './simulation.js';
 
 const timing = { prepareTimeoutMs: 300, retryMs: 50 };
@@ -11,7 +11,7 @@ it.each([
   ['three-phase commit ends transactions alike, or blocks', threePhaseCommit(timing), true],
 ])('%s, whatever fails', (_, protocol, mayBlock) => {
   let [committed, aborted] = [0, 0];
-  for (let seed = 1; seed <= budget(3, 300); seed++) {
+  for (const seed of seedsFor(3, 300)) {
     const run = simulateCommits(protocol, { seed }, mayBlock);
     committed += run.committed;
     aborted += run.aborted;

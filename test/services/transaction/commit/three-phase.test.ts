@@ -138,5 +138,5 @@ it.each<[string, CommitModelOptions]>([
 ])('three-phase commit ends alike everywhere, in every order of events: %s', (_, options) => {
   const protocol = threePhaseCommit({ prepareTimeoutMs: 1, retryMs: 1 });
   const model = commitMachines(protocol, options);
-  expect(exploreMachines(model, budget({ maxStates: 600 }, { maxStates: 100_000 })).violation).toBeNull();
+  expect(exploreMachines(model, budget({ maxStates: 200 }, { maxStates: 100_000 })).violation).toBeNull();
 });

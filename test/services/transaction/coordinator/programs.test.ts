@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { seededRandom } from '../../../../src/entries/core.js';
 import { TransactionOperator, type TransactionStore } from '../../../../src/entries/transaction.js';
-import { budget } from '../../../budget.js';
+import { budget, seedsFor } from '../../../budget.js';
 import { change, expectedWork, generate, Services, type Program } from './programs.js';
 import { dyingStore, Scene } from './scene.js';
 
@@ -49,7 +49,7 @@ async function run({ program, writes, stop, timeoutMs = Infinity, later = progra
 }
 
 const STOPS = ['crash', 'crash before the next write', 'close'] as const;
-const seeds = Array.from({ length: budget(5, 150) }, (_, seed) => seed + 1);
+const seeds = seedsFor(3, 150);
 
 /** Stops a program at each of its writes. */
 async function* trialsOf(program: Program, random: () => number): AsyncGenerator<Trial> {

@@ -8,7 +8,7 @@ import {
   type BranchContext,
   type Step,
 } from '../../../../src/entries/transaction.js';
-import { budget } from '../../../budget.js';
+import { budget, FIRST_SEED } from '../../../budget.js';
 import { onEachDatabase, serversHere, startDatabase, type DatabaseHost, type DatabasesHere } from '../databases.js';
 import { TestCoordinator } from '../test-coordinator.js';
 import { findAnomalies, type Anomaly, type ListOperation, type ListTransaction } from './checker.js';
@@ -153,7 +153,7 @@ async function runAtRandom(
       ),
     );
   };
-  const random = seededRandom(1);
+  const random = seededRandom(FIRST_SEED);
   const below = (limit: number): number => Math.floor(random() * limit);
   let value = 100;
   const client = async (): Promise<void> => {
@@ -202,7 +202,10 @@ function testKinds(here: DatabasesHere, tested: typeof kinds): void {
     const expectNone = async (read: ReadStep, excluded: readonly Anomaly[]): Promise<void> => {
       const history = await runAtRandom(make, coordinator, read);
       const found = findAnomalies(history);
-      expect([...found].filter((anomaly) => [...NEVER, ...excluded].includes(anomaly))).toEqual([]);
+      expect(
+        [...found].filter((anomaly) => [...NEVER, ...excluded].includes(anomaly)),
+        `seed ${FIRST_SEED}`,
+      ).toEqual([]);
       expect(history.filter(({ isCommitted }) => isCommitted).length).toBeGreaterThan(3);
     };
 

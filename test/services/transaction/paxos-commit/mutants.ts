@@ -1,9 +1,9 @@
 import type { Mutant } from '../../../mutants.js';
 
 const folder = 'services/transaction/paxos-commit';
-const traps = 'test/services/transaction/paxos-commit/traps.test.ts';
+const roles = 'test/services/transaction/paxos-commit/roles.test.ts';
 const machine = 'test/services/transaction/paxos-commit/machine.test.ts';
-const explorer = 'test/services/transaction/paxos-commit/explorer.system.test.ts';
+const explorer = 'test/services/transaction/paxos-commit/explorer.test.ts';
 const simulation = 'test/services/transaction/paxos-commit/simulation.test.ts';
 const costs = 'test/services/transaction/paxos-commit/costs.test.ts';
 
@@ -39,70 +39,70 @@ export const paxosCommitMutants: readonly Mutant[] = [
   },
   {
     name: 'Paxos Commit proposes the votes of the lowest ballot',
-    suite: traps,
+    suite: roles,
     file: `${folder}/leader.ts`,
     find: 'compareBallots(b.ballot, a.ballot) > 0 ? b : a',
     replace: 'compareBallots(b.ballot, a.ballot) < 0 ? b : a',
   },
   {
     name: 'Paxos Commit accepts without raising the promise',
-    suite: traps,
+    suite: roles,
     file: `${folder}/acceptor.ts`,
     find: '  known.promised = ballot;\n  known.accepted = { ballot, votes };',
     replace: '  known.accepted = { ballot, votes };',
   },
   {
     name: 'Paxos Commit counts answers to another ballot',
-    suite: traps,
+    suite: roles,
     file: `${folder}/leader.ts`,
     find: 'if (attempt === null || compareBallots(attempt.ballot, ballot) !== 0) return null;',
     replace: 'if (attempt === null) return null;',
   },
   {
     name: 'Paxos Commit counts an acceptor twice',
-    suite: traps,
+    suite: roles,
     file: `${folder}/leader.ts`,
     find: 'attempt === null || attempt.acceptors.includes(from)',
     replace: 'attempt === null',
   },
   {
     name: 'Paxos Commit counts nodes that are no acceptors',
-    suite: traps,
+    suite: roles,
     file: `${folder}/leader.ts`,
     find: 'return options.acceptors.includes(from) ? attempt : null;',
     replace: 'return options.acceptors.length > 0 ? attempt : null;',
   },
   {
     name: 'Paxos Commit uses a ballot again after a restart',
-    suite: traps,
+    suite: roles,
     file: `${folder}/leader.ts`,
     find: '  promise(pc, known, ballot);\n',
     replace: '',
   },
   {
     name: 'Paxos Commit answers before it has written',
-    suite: traps,
+    suite: roles,
     file: `${folder}/context.ts`,
     find: 'const after = pc.state.writeCount;',
     replace: 'const after = 0;',
   },
   {
     name: 'Paxos Commit says that it has ended what a crash may bring back',
-    suite: traps,
+    suite: roles,
     file: `${folder}/ending.ts`,
     find: "return sendDurably(pc, from, { type: 'ended'",
     replace: "return sendAtOnce(pc, from, { type: 'ended'",
   },
   {
     name: 'Paxos Commit has a participant vote again after a restart',
-    suite: traps,
+    suite: roles,
     file: `${folder}/state.ts`,
     find: '    known.vote = record.vote;\n',
     replace: '',
   },
   {
     name: 'Paxos Commit mixes two transactions of one name',
-    suite: traps,
+    suite: roles,
     file: `${folder}/context.ts`,
     find: 'return haveSameParticipants(known.roles, roles) ? known : undefined;',
     replace: 'return known;',

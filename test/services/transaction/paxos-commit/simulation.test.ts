@@ -1,10 +1,8 @@
 import { expect, it } from 'vitest';
-import { budget } from '../../../budget.js';
+import { seedsFor } from '../../../budget.js';
 import { simulatePaxosCommit } from './simulation.js';
 
-const SEEDS = Array.from({ length: budget(3, 50) }, (_, i) => i + 1);
-
-it.each(SEEDS)('all who decide agree, and nobody waits once faults end: seed %i', (seed) => {
+it.each(seedsFor(2, 50))('all who decide agree, and nobody waits once faults end: seed %i', (seed) => {
   const { committed, aborted } = simulatePaxosCommit({ seed });
   expect(committed + aborted).toBeGreaterThan(0);
 });

@@ -9,6 +9,7 @@ import {
 } from '../../../../src/entries/transaction.js';
 import { MAX_BULK_LENGTH, MAX_BULK_STEPS } from '../../../../src/services/transaction/store/bulk-writes.js';
 import { BATCH_SIZE } from '../../../../src/services/transaction/store/shared-writes.js';
+import { seedsFor } from '../../../budget.js';
 import type { DatabasesHere } from '../databases.js';
 import { cut, intercept } from '../intercept.js';
 
@@ -55,7 +56,7 @@ export function sharedWriteCases(here: DatabasesHere): void {
   };
   const counted = (start: string): number => statements.filter((text) => text.includes(start)).length;
 
-  it.each([1, 2, 3])('do what they do one after the other in memory, by seed %i', async (seed) => {
+  it.each(seedsFor(3, 20))('do what they do one after the other in memory, by seed %i', async (seed) => {
     const random = seededRandom(seed);
     const twin = new MemoryTransactionStore();
     const ids = await created(40);

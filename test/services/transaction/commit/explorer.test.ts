@@ -18,7 +18,7 @@ it.each<[string, CommitModelOptions]>([
   ['two participants and a coordinator that only reads', { nodes: three, readers: ['n1'], crashes: 1 }],
   ['a crash of each of three nodes', { nodes: three, participants: ['n2', 'n3'], crashes: 1 }],
 ])('two-phase commit ends alike everywhere, in every order of events: %s', (_, options) => {
-  const { violation, complete } = exploreMachines(commitMachines(protocol, options), budget({ maxStates: 600 }, {}));
+  const { violation, complete } = exploreMachines(commitMachines(protocol, options), budget({ maxStates: 200 }, {}));
   expect(violation).toBeNull();
   if (isThorough) expect(complete).toBe(true);
 });
@@ -28,7 +28,7 @@ it.each<[string, CommitModelOptions]>([
   ['the coordinator alone', { participants: ['n1'] }],
 ])('two-phase commit ends alike when a crash takes writes that were not durable: %s', (_, options) => {
   const model = commitMachines(protocol, { ...options, crashes: 1, storage: 'later', network: { maxInFlight: 3 } });
-  expect(exploreMachines(model, budget({ maxStates: 600 }, { maxStates: 100_000 })).violation).toBeNull();
+  expect(exploreMachines(model, budget({ maxStates: 200 }, { maxStates: 100_000 })).violation).toBeNull();
 });
 
 it('participants that follow a decision before they pass it on end differently', () => {

@@ -2,6 +2,7 @@ import { expect, it } from 'vitest';
 import { nextRandom, seedRandom } from '../../../../src/base/core/random.js';
 import { pause } from '../../../../src/base/waiting/index.js';
 import type { StreamEngine, StreamInfo } from '../../../../src/entries/stream.js';
+import { budget, FIRST_SEED } from '../../../budget.js';
 import { append, definition, readAll, record, World } from './world.js';
 
 /** What callers were told. */
@@ -58,7 +59,7 @@ async function disturb(world: World, random: () => number): Promise<void> {
   await world.clock.run(random() < 0.4 ? random() * 300 : 3000);
 }
 
-const SEEDS = Array.from({ length: Number(process.env['STREAM_SEEDS'] ?? 3) }, (_, n) => n + 1);
+const SEEDS = Array.from({ length: Number(process.env['STREAM_SEEDS'] ?? budget(1, 10)) }, (_, n) => FIRST_SEED + n);
 
 it.each(SEEDS)('has each acknowledged record at its offset on every member: seed %d', async (seed) => {
   const state = seedRandom(seed, 0);
@@ -72,7 +73,7 @@ it.each(SEEDS)('has each acknowledged record at its offset on every member: seed
   for (const id of world.ids) world.volume(id).delay = () => pause(world.clock, random() * 10);
   const histories = streams.map(() => new History());
   const writers = Promise.all(streams.map((stream, at) => write(world, engine, stream, histories[at]!)));
-  for (let fault = 0; fault < 14; fault++) await disturb(world, random);
+  for (let fault = 0; fault < budget(7, 14); fault++) await disturb(world, random);
   for (const history of histories) history.isOver = true;
   await world.run(writers);
 

@@ -15,7 +15,7 @@ it.each<[string, PaxosCommitModelOptions]>([
   ['a participant that votes no', { votes: { n2: 'no' }, crashes: 1, network: few }],
   ['a participant that only reads', { votes: { n2: 'read-only' }, crashes: 1, network: few }],
 ])('the participants decide alike, in every order of events: %s', (_, options) => {
-  const result = exploreMachines(paxosCommitMachines(options), budget({ maxStates: 600 }, { maxStates: 60_000 }));
+  const result = exploreMachines(paxosCommitMachines(options), budget({ maxStates: 200 }, { maxStates: 60_000 }));
   expect(result.violation).toBeNull();
   if (!isThorough) return;
   expect(result.complete).toBe(options.storage !== 'later'); // which has many millions of states

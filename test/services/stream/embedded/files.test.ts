@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { deferred, pause } from '../../../../src/base/waiting/index.js';
 import type { StreamEngine, StreamInfo } from '../../../../src/entries/stream.js';
 import { RECLAIM_MS } from '../../../../src/services/stream/embedded/service.js';
+import { budget } from '../../../budget.js';
 import { append, definition, readAll, record, World } from './world.js';
 
 const SMALL = { segmentBytes: 300, trailingEntries: 0, maxTrailingEntries: 0 };
@@ -195,21 +196,24 @@ describe('one of three members', () => {
     return scene;
   }
 
-  it.each([1, 3, 5, 8, 12, Infinity])('fetches what it lacks, with a loss of power after %d writes', async (most) => {
-    await using scene = await behind();
-    const { world, read } = scene;
-    const volume = world.volume('c');
-    await world.start('c');
-    let writes = 0;
-    volume.before = (call) => call === 'write' && writes++ === most && volume.halt();
-    await world.clock.run(3000);
-    expect(writes).toBeGreaterThan(Math.min(most, 12));
-    await world.crash('c', () => 0.5);
-    await world.start('c');
-    expect(await read(await world.lead('c'))).toEqual(ids(7, 30));
-    expect(await volume.has('secret')).toBe(false);
-    expect(await volume.contents()).toEqual(await world.volume('a').contents());
-  });
+  it.each(budget([5], [1, 3, 5, 8, 12, Infinity]))(
+    'fetches what it lacks, with a loss of power after %d writes',
+    async (most) => {
+      await using scene = await behind();
+      const { world, read } = scene;
+      const volume = world.volume('c');
+      await world.start('c');
+      let writes = 0;
+      volume.before = (call) => call === 'write' && writes++ === most && volume.halt();
+      await world.clock.run(3000);
+      expect(writes).toBeGreaterThan(Math.min(most, 12));
+      await world.crash('c', () => 0.5);
+      await world.start('c');
+      expect(await read(await world.lead('c'))).toEqual(ids(7, 30));
+      expect(await volume.has('secret')).toBe(false);
+      expect(await volume.contents()).toEqual(await world.volume('a').contents());
+    },
+  );
 
   it('joins while others append, and votes only once it has the files, however long that takes', async () => {
     await using scene = await opened(['a']);

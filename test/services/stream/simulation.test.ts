@@ -7,7 +7,7 @@ import { sqliteDatabase } from '../../../src/entries/sql.js';
 import { storeGroups, Streams, type StreamEngine, type StreamRecord } from '../../../src/entries/stream.js';
 import { createStore } from '../../../src/services/coordination/create-store.js';
 import { MemoryEngine } from '../../../src/services/coordination/memory-engine.js';
-import { budget } from '../../budget.js';
+import { seedsFor } from '../../budget.js';
 import { SimulatedProcess } from '../coordination/simulated-process.js';
 import { drive } from '../jobs/drive.js';
 import { away, never, range } from '../jobs/world.js';
@@ -157,7 +157,7 @@ class Simulation {
   }
 }
 
-it.each(range(budget(3, 20)))(
+it.each(seedsFor(1, 20))(
   'each group has each acknowledged record in order, and no former owner commits: seed %i',
   async (seed) => {
     const simulation = new Simulation(seed);

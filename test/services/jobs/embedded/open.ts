@@ -1,0 +1,11 @@
+import { VirtualClock } from '../../../../src/entries/testing.js';
+import { EmbeddedEngine } from '../../../../src/services/jobs/embedded/engine.js';
+import { MemoryAccess } from '../../../../src/services/jobs/embedded/memory.js';
+import { jobsState } from '../../../../src/services/jobs/embedded/state.js';
+
+/** An engine in memory, with its state and its clock. */
+export function open(maxBytes = 2 ** 30) {
+  const clock = new VirtualClock(0, 1.8e12);
+  const access = new MemoryAccess(jobsState({ maxBytes }), clock);
+  return { clock, store: access.store, engine: new EmbeddedEngine(access, clock) };
+}

@@ -1,0 +1,82 @@
+import fc from 'fast-check';
+import { expect } from 'vitest';
+import type { JobEngine, JobLimits, NewJob, Settlement, StoredJob } from '../../../src/entries/jobs.js';
+import { VirtualClock } from '../../../src/entries/testing.js';
+import { ModelEngine } from './model-engine.js';
+
+// Each time is over at once or never, and each claim takes all that it can. So the clocks do not matter.
+const HOUR = 3_600_000;
+const ms = fc.constantFrom(0, 0, 0, HOUR);
+const step = fc.record({
+  type: fc.constantFrom('add', 'add', 'add', 'claim', 'claim', 'done', 'dead', 'retry', 'renew', 'revive', 'remove'),
+  pick: fc.nat(1000),
+  key: fc.constantFrom(null, 'a', 'a', 'ab'),
+  priority: fc.constantFrom(-1000, 0, 7),
+  children: fc.constantFrom(0, 0, 0, 2),
+  ms,
+  keyConcurrency: fc.integer({ min: 1, max: 3 }),
+});
+type Step = typeof step extends fc.Arbitrary<infer Value> ? Value : never;
+
+const timeless = (jobs: readonly StoredJob[]) =>
+  jobs
+    .map((job) => ({ ...job, addedAt: 0, runAt: job.runAt && 1, finishedAt: job.finishedAt && 1 }))
+    .sort((a, b) => a.id.localeCompare(b.id));
+
+/** What an engine answers to the steps, and what it has in the end. */
+async function play(engine: JobEngine, queue: string, steps: readonly Step[], hasRate: boolean): Promise<unknown[]> {
+  const [ids, held]: [string[], { id: string; claim: string }[]] = [['none'], [{ id: 'none', claim: '' }]];
+  const answerTo = async ({ type, pick, key, priority, children, ms, keyConcurrency }: Step, name: string) => {
+    if (type === 'add') {
+      const job = {
+        queue,
+        key,
+        priority,
+        input: name,
+        meta: `meta of ${name}`,
+        delayMs: 0,
+        runAt: 0,
+        maxJobs: 1000,
+        children: null,
+      };
+      const jobs = Array.from({ length: children }, (_, at): NewJob => ({ ...job, id: `${name}.${at}` }));
+      const own = children > 0 ? { children: { group: name, jobs } } : { delayMs: ms };
+      ids.push(`${pick % 20}`, ...jobs.map(({ id }) => id));
+      return engine.add([{ ...job, id: `${pick % 20}`, ...own }]);
+    }
+    if (type === 'claim') {
+      const rate: JobLimits = keyConcurrency > 1 ? { keyRate: { limit: 2, windowMs: HOUR } } : {};
+      const limits = hasRate ? rate : { keyConcurrency };
+      const jobs = timeless(
+        (await engine.claim(queue, { id: name, isRepeat: false, maxJobs: 1000, ttlMs: HOUR, limits })).jobs,
+      );
+      held.push(...jobs.map(({ id }) => ({ id, claim: name })));
+      return jobs;
+    }
+    if (type === 'revive') return engine.retry(queue, [...new Set(ids)].slice(pick % ids.length));
+    if (type === 'remove') return engine.remove(queue, [ids[pick % ids.length]!]);
+    const texts = { outcome: name, progress: `progress of ${name}`, checkpoint: `checkpoint of ${name}` };
+    const job = held.at(-1 - (pick % Math.min(held.length, 4)))!;
+    return engine.settle(queue, [{ ...job, type, ...texts, ttlMs: ms, delayMs: ms } as Settlement]);
+  };
+  const answers: unknown[] = [];
+  for (const one of steps) answers.push(await answerTo(one, `step${answers.length}`));
+  for (const state of ['waiting', 'running', 'done', 'dead'] as const) {
+    const jobs = timeless((await engine.list(queue, { state, after: null, limit: 1000 })).jobs);
+    answers.push(jobs);
+    for (const { id, token } of jobs) if (token > 0) answers.push(await engine.childOutcomes(queue, id, 0));
+  }
+  return answers;
+}
+
+/** Makes the same random calls of an engine and of the model, and compares their answers. */
+export async function compareWithModel(engine: JobEngine, numRuns: number): Promise<void> {
+  let queues = 0;
+  const steps = fc.array(step, { maxLength: 100, size: 'max' });
+  const property = fc.asyncProperty(steps, fc.boolean(), async (steps, hasRate) => {
+    const queue = `q${queues++}`;
+    const model = new ModelEngine(new VirtualClock(0, 1.8e12));
+    expect(await play(engine, queue, steps, hasRate)).toEqual(await play(model, queue, steps, hasRate));
+  });
+  await fc.assert(property, { numRuns, unbiased: true, endOnFailure: true });
+}

@@ -1,0 +1,52 @@
+import { expect, it, vi } from 'vitest';
+import { pause } from '../../../src/base/waiting/index.js';
+import { QuorateError } from '../../../src/entries/core.js';
+import { VirtualClock } from '../../../src/entries/testing.js';
+import { ATTEMPT_MS, Link } from '../../../src/services/link/link.js';
+import { drive } from '../jobs/drive.js';
+import { away, never } from '../jobs/world.js';
+
+function open() {
+  const clock = new VirtualClock();
+  const engine = { name: 'the engine', caps: { wakes: true }, close: vi.fn(async () => {}) };
+  return { clock, engine, link: new Link('Jobs', engine, { clock }) };
+}
+
+it.each([
+  [['failed', 'failed', 'failed'], 'failed'],
+  [['unknown', 'failed', 'failed'], 'unknown'],
+  [['failed', 'unknown', 'failed'], 'unknown'],
+] as const)('a refusal after attempts that ended as %j has the outcome %s', async (outcomes, outcome) => {
+  const { clock, link } = open();
+  const request = vi.fn().mockRejectedValue(new QuorateError('queue-full', 'full'));
+  for (const earlier of outcomes) request.mockRejectedValueOnce(away(earlier));
+  await expect(drive(clock, link.call(undefined, request), 100)).rejects.toMatchObject({ code: 'queue-full', outcome });
+  expect(request).toHaveBeenCalledTimes(4);
+});
+
+it('each attempt without an answer is aborted, and the call ends at its own limit', async () => {
+  const { clock, link } = open();
+  const request = vi.fn<(signal: AbortSignal) => Promise<never>>(never);
+  const call = link.call(undefined, request, 3.5 * ATTEMPT_MS);
+  await expect(drive(clock, call, 1000)).rejects.toMatchObject({ code: 'timeout', outcome: 'unknown' });
+  expect(request.mock.calls.map(([signal]) => signal.aborted)).toEqual([true, true, true, true]);
+});
+
+it('closes all parts, then flushes, then closes the engine, once', async () => {
+  const { clock, engine, link } = open();
+  const steps: string[] = [];
+  const slowly = (name: string, ms: number) => () =>
+    link.call(undefined, () => pause(clock, ms).then(() => void steps.push(name)));
+  for (const ms of [20, 30, 10]) link.own({ close: slowly(`part ${ms}`, ms) });
+  link.own({ close: slowly('a part that has left', 1) })();
+  engine.close.mockImplementation(async () => void steps.push('engine'));
+  await drive(clock, Promise.all([link.close(slowly('flush', 5)), link.close(slowly('again', 5))]));
+  expect(steps).toEqual(['part 10', 'part 20', 'part 30', 'flush', 'engine']);
+});
+
+it('closes although the flush hangs, and ends open calls as unknown', async () => {
+  const { clock, link } = open();
+  const call = link.call(undefined, never, Infinity).catch((error: unknown) => error);
+  await drive(clock, link.close(never), 5000);
+  expect(await call).toMatchObject({ code: 'closed', outcome: 'unknown' });
+});

@@ -1,0 +1,95 @@
+import { describe, expect, it, vi } from 'vitest';
+import { deferred } from '../../../src/base/waiting/index.js';
+import { FinalError } from '../../../src/entries/stream.js';
+import { never, range } from '../jobs/world.js';
+import { counted } from './counted.js';
+import { bankOf } from './events/accounts.js';
+import { filled } from './filled.js';
+import { World } from './world.js';
+
+describe('appending', () => {
+  it.each([
+    [0, 63_000],
+    [500_000, 134],
+  ])('refuses calls with %i bytes before they fill a small heap', async (bytes, fitting) => {
+    const world = new World();
+    const stream = world.open({ append: never }, { timeoutMs: 10 }).stream('s');
+    const record = { id: 'a', data: 'x'.repeat(bytes) };
+    const refused = vi.fn();
+    for (let calls = 0; calls < fitting; calls++) stream.append(record).catch(refused);
+    await Promise.resolve();
+    expect(refused).not.toHaveBeenCalled();
+    for (let calls = 0; calls < fitting / 100; calls++) stream.append(record).catch(() => {});
+    await expect(stream.append(record)).rejects.toMatchObject({ code: 'overloaded' });
+  });
+});
+
+describe('commands for one key', () => {
+  it('wait in a line with a limit, which they can leave, and hold up no other key', async () => {
+    const world = new World();
+    const gate = deferred();
+    const decide = async ([by]: readonly number[]) => (by === 0 && (await gate.promise), { by: by! });
+    const bank = bankOf(world.open(), { decide });
+    const first = bank.execute('a', [0]);
+    const leaving = new AbortController();
+    const waiting = Promise.allSettled(range(9999).map(() => bank.execute('a', [1], { signal: leaving.signal })));
+    const late = bank.execute('a', [1]);
+    await expect(bank.execute('a', [1])).rejects.toMatchObject({ code: 'overloaded' });
+    leaving.abort();
+    expect((await waiting).every(({ status }) => status === 'rejected')).toBe(true);
+    await world.end(bank.execute('b', [1]));
+    await expect(world.end(late, 1000)).rejects.toMatchObject({ code: 'timeout', outcome: 'failed' });
+    const next = bank.execute('a', [2]);
+    gate.resolve();
+    await world.end(first);
+    expect(await world.end(next)).toMatchObject({ state: { balance: 2 }, version: 2 });
+  });
+});
+
+describe('a consumer', () => {
+  it('reads no further than its window past a record that hangs', async () => {
+    const { world, seen, consume } = await filled(12_000, 1000);
+    consume((n, signal) => n === 0 && world.sleep(Infinity, signal));
+    await world.run(100);
+    expect(seen).toHaveLength(10_000 - 10);
+  });
+});
+
+/** 64 partitions, each with a page of 1 MiB. */
+async function large() {
+  const counts = counted(64);
+  const { world, stream } = counts;
+  const [{ engine }, data] = [world, JSON.stringify('x'.repeat(2 ** 19 - 100))];
+  const info = await world.end(stream.status());
+  for (const partition of range(64)) {
+    const records = ['a', 'b'].map((id) => ({ id, key: null, data, headers: {} }));
+    await engine.append(info, [{ partition, records, expected: null }]);
+  }
+  return counts;
+}
+
+describe('a backlog', () => {
+  it('is not read into memory by a slow consumer of many partitions', async () => {
+    const { world, stream, read } = await large();
+    const { group } = stream.consume('g', () => world.sleep(2000), { concurrency: 4 });
+    await world.run(1000);
+    expect(read.mock.calls.length).toBeLessThanOrEqual(32);
+    await world.end(group.untilCaughtUp(), 500);
+  });
+
+  it('is read no faster than dead letters are written', async () => {
+    const { world, read } = await large();
+    const stream = world.open({ read, append: never }, { timeoutMs: 2000 }).stream('s');
+    stream.consume('g', () => Promise.reject(new FinalError('refused')));
+    await world.run(1000);
+    expect(read.mock.calls.length).toBeLessThanOrEqual(32);
+  });
+
+  it('holds up no partition because others retry', async () => {
+    const { world, stream } = await large();
+    const tried = new Set<number>();
+    stream.consume('g', ({ partition }) => (tried.add(partition), Promise.reject(new Error('a bug'))));
+    await world.run(500);
+    expect(tried.size).toBe(64);
+  });
+});

@@ -1,0 +1,21 @@
+import type { Streams } from '../../../../src/entries/stream.js';
+import { streamEngineCases, type ConformanceCase } from '../../../../src/entries/testing.js';
+import { World } from './world.js';
+
+/** The cases of the kit, each on a new cluster. @param streamsOf - gives the two that the kit calls */
+export function casesOnMembers(ids: readonly string[], streamsOf: (world: World) => Streams[]): ConformanceCase[] {
+  const casesOn = (world: World) => {
+    const place = () => {
+      const opened = streamsOf(world);
+      return { open: () => opened.pop()!.engine };
+    };
+    return streamEngineCases({ place, clock: world.clock });
+  };
+  return casesOn(new World(ids)).map(({ name }, at) => ({
+    name,
+    async run() {
+      await using world = await World.open(ids, { segmentBytes: 50_000, snapshotEveryEntries: 20 });
+      await world.run(casesOn(world)[at]!.run());
+    },
+  }));
+}

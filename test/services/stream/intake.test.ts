@@ -1,0 +1,37 @@
+import { expect, it, vi } from 'vitest';
+import { deferred } from '../../../src/base/waiting/index.js';
+import { Intake } from '../../../src/services/stream/groups/intake.js';
+import { away, range } from '../jobs/world.js';
+
+const { signal } = new AbortController();
+const settled = () => new Promise((resolve) => setImmediate(resolve));
+
+it('a consumer reads eight pages at once, also after reads that failed or were given up', async () => {
+  const intake = new Intake(() => true);
+  for (const _ of range(3)) {
+    const answer = deferred();
+    const leaving = new AbortController();
+    const read = vi.fn(() => answer.promise);
+    const reads = Promise.allSettled(range(11).map((at) => intake.inTurn(at === 9 ? leaving.signal : signal, read)));
+    leaving.abort();
+    await settled();
+    expect(read).toHaveBeenCalledTimes(8);
+    answer.reject(away());
+    await reads;
+    expect(read).toHaveBeenCalledTimes(10);
+  }
+});
+
+it.each([true, false])('a consumer that holds 16 MiB reads on only if it is idle (busy: %s)', async (isBusy) => {
+  const intake = new Intake(() => isBusy);
+  const half = 'x'.repeat(2 ** 19);
+  const page = [{ id: '', key: null, data: half, headers: { half }, offset: 0, time: 0, version: null }];
+  const releases = range(16).map(() => intake.hold(page));
+  const read = vi.fn(async () => {});
+  void intake.inTurn(signal, read);
+  await settled();
+  expect(read).toHaveBeenCalledTimes(isBusy ? 0 : 1);
+  releases[7]!();
+  await settled();
+  expect(read).toHaveBeenCalledOnce();
+});
