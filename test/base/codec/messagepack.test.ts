@@ -60,7 +60,8 @@ describe('messagePackCodec', () => {
         new Uint8Array(length).fill(7),
         Array.from({ length }, (_, i) => i),
       ]),
-      ...budget([0, 15, 16, 17, 65_536], lengths).flatMap((length) => [
+      Object.fromEntries(Array.from({ length: 65_536 }, (_, i) => [i, i])),
+      ...budget([0, 15, 16, 17], lengths).flatMap((length) => [
         Object.fromEntries(Array.from({ length }, (_, i) => [`k${i}`, i === 3 ? undefined : i])),
         Object.fromEntries(Array.from({ length }, (_, i) => [`k${i}`, i])),
       ]),

@@ -166,3 +166,15 @@ describe('bounded loads', () => {
     );
   });
 });
+
+it.each<[string, (loads: BoundedLoads) => unknown, Record<string, number>]>([
+  ['comes', (loads) => loads.add('d', 4), { a: 3, b: 3, c: 6, d: 12 }],
+  ['goes', (loads) => loads.remove('c'), { a: 12, b: 12 }],
+  ['gets another weight', (loads) => loads.add('c', 6), { a: 3, b: 3, c: 18 }],
+])('bounds follow the weights when a node %s after the first request', (_, change, expected) => {
+  const loads = new BoundedLoads(['a', 'b', ['c', 2]], { epsilon: 0 });
+  loads.acquire('hot')!.done();
+  change(loads);
+  for (let i = 0; i < 24; i++) loads.acquire('hot');
+  expect(Object.fromEntries(loads.loads)).toEqual(expected);
+});

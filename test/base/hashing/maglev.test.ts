@@ -156,3 +156,12 @@ describe('Maglev', async () => {
     expect([65_537, 655_373, 16_777_213, 65_539 * 3].map(isPrime)).toEqual([true, true, true, false]);
   });
 });
+
+it('a full Maglev table has room for one node after one has left, and not for two', () => {
+  const hash = new Maglev(['a', 'b', 'c'], { tableSize: 3 });
+  hash.add('a', 2);
+  hash.remove('b');
+  hash.remove('b');
+  hash.add('d');
+  expect(() => hash.add('e')).toThrow('tableSize is 3');
+});

@@ -152,3 +152,16 @@ describe('Hints', () => {
     expect(() => new Hints(options)).toThrow(InvalidOptionError);
   });
 });
+
+it('hints have room for as many as were delivered, after each hand-off that broke off', async () => {
+  const hints = new Hints<number>({ maxHints: 5, maxHintsPerMember: 9 });
+  for (let value = 0; value < 5; value++) hints.add('a', value);
+  for (const first of [2, 4, 6]) {
+    const deliver = (value: number) => (value < first ? Promise.resolve() : Promise.reject(new Error('down')));
+    await expect(hints.handOff('a', deliver)).rejects.toThrow('down');
+    hints.add('a', first + 3);
+    hints.add('a', first + 4);
+    expect(() => hints.add('b', 0)).toThrow('the number of hints');
+    expect(hints.entries().map(([, value]) => value - first)).toEqual([0, 1, 2, 3, 4]);
+  }
+});

@@ -300,3 +300,21 @@ describe('ConsistentHashing', () => {
     );
   });
 });
+
+it('a place that a draining server frees is no room for new requests', () => {
+  const balancer = new ConsistentHashing(['a', 'b', 'c'], { key: (key: string) => key, maxInFlight: 1 });
+  const leases = [...'xyz'].map((key) => balancer.pick(key));
+  balancer.add(leases[0]!.node, 0);
+  expect(() => balancer.pick('x')).toThrow('every available server');
+  leases[0]!.done();
+  expect(() => balancer.pick('x')).toThrow('every available server');
+});
+
+it('a new weight moves keys as in a balancer that was made with it', () => {
+  const options = { key: (key: string) => key };
+  const changed = new ConsistentHashing(['a', 'b', 'c'], options);
+  changed.pick('x');
+  changed.add('b', 2.5);
+  const made = new ConsistentHashing(['a', ['b', 2.5], 'c'], options);
+  expect(KEYS.map((key) => changed.pick(key).node)).toEqual(KEYS.map((key) => made.pick(key).node));
+});

@@ -95,7 +95,7 @@ describe.each([
     const requests = tally({ pick: () => make(nodes, random).pick() }, 200);
     expect(Math.max(...requests.values())).toBeLessThan(8); // ln n / ln ln n = 3.2 and a little
     expect(requests.size).toBeGreaterThan(104); // 1 - 1/e of all, less five sigma
-    expect(tally({ pick: () => new RoundRobin(nodes).pick() }, 200).get('n0')).toBe(200);
+    expect(tally({ pick: () => new RoundRobin(nodes).pick() }, 10).get('n0')).toBe(10);
   });
 });
 

@@ -1,7 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { Cache, Lru } from 'quorate/cache';
+import { seededRandom } from 'quorate/core';
+import { Cache, Lru, Sieve, WTinyLfu } from 'quorate/cache';
 import { VirtualClock } from 'quorate/testing';
 import { processHolds } from '../../../src/base/waiting/process-hold.js';
+import { seedsFor } from '../../budget.js';
 import { setUp } from './set-up.js';
 
 describe('types', () => {
@@ -410,4 +412,51 @@ it('keeps the process alive for a caller, but not for a refresh in the backgroun
   const holds = processHolds();
   cache.set('a', 'old');
   expect([await cache.fetch('a'), cache.status().loading, processHolds()]).toEqual(['old', 1, holds]);
+});
+
+it.each([Lru, Sieve, WTinyLfu].map((policy) => [policy.name, policy] as const))(
+  '%s counts the bytes that it holds through a long run, and gives no key the value of another',
+  (_, policy) => {
+    const keys = [...'abcdefghi'];
+    for (const seed of seedsFor(1, 50)) {
+      const random = seededRandom(seed);
+      const cache = new Cache<string, string>({
+        policy,
+        random,
+        maxBytes: 37,
+        maxEntries: 5,
+        sizeOf: ({ length }) => length,
+      });
+      for (let step = 1; step <= 1000; step++) {
+        const key = keys[Math.floor(9 * random())]!;
+        if (step % 301 === 0) cache.clear();
+        else if (random() < 0.1) cache.delete(key);
+        else cache.set(key, key.repeat(1 + 40 * random() ** 3));
+        if (step % 20 !== 0) continue;
+        const bytes = keys.flatMap((one) => [...(cache.get(one) ?? '')].filter((letter) => letter === one)).length;
+        expect([cache.status().bytes, bytes <= 37], `seed ${seed}`).toEqual([bytes, true]);
+      }
+    }
+  },
+);
+
+it('an entry does not inherit the expiry of one that it replaces or evicts', () => {
+  const { cache, clock } = setUp({ maxEntries: 2 });
+  for (const key of 'ab') cache.set(key, 'short', { ttlMs: 10 });
+  for (const key of 'bc') cache.set(key, 'lasting');
+  clock.advance(11);
+  expect([cache.get('b'), cache.get('c')]).toEqual(['lasting', 'lasting']);
+});
+
+it('a load from before a delete neither stores its value nor voids the load after it', async () => {
+  const { cache, loads } = setUp();
+  const before = cache.fetch('a');
+  cache.delete('a');
+  const after = cache.fetch('a');
+  loads[0]!.resolve('old');
+  await before;
+  expect(cache.get('a')).toBeUndefined();
+  loads[1]!.resolve('new');
+  await after;
+  expect(cache.get('a')).toBe('new');
 });

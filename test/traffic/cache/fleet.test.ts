@@ -8,8 +8,10 @@ import { uncaughtDuring } from '../../replication/raft/node-cluster.js';
 import { catchWarnings } from '../../warnings.js';
 
 const ids = ['a', 'b', 'c'];
-const owned = (owner: string, members = ids): string =>
-  Array.from({ length: 1000 }, (_, i) => `key:${i}`).find((key) => new HashRing(members).get(key) === owner)!;
+const owned = (owner: string, members = ids): string => {
+  const ring = new HashRing(members);
+  return Array.from({ length: 1000 }, (_, i) => `key:${i}`).find((key) => ring.get(key) === owner)!;
+};
 
 /** Three members on virtual time, which load from one source. */
 function setUp(options: Partial<FleetCacheOptions<string>> = {}) {
@@ -266,4 +268,30 @@ it('keeps of the answers of others an eighth of maxEntries', async () => {
   const { a } = setUp({ maxEntries: 16 });
   for (let i = 0; i < 30; i++) await a.fetch(`key:${i}`);
   expect(a.status().hot.entries).toBe(2);
+});
+
+it('each member that was away gets all deletes that it missed, in each outage', async () => {
+  const { clock, network, open } = setUp();
+  const cache = open('x', { members: ['x', 'y', 'z'] });
+  let isAway = false;
+  const forgotten: string[] = [];
+  for (const id of ['y', 'z']) {
+    const handler = (body: unknown): null => {
+      if (isAway) throw new Error('away');
+      forgotten.push(...(body as { keys: string[] }).keys.map((key) => id + key));
+      return null;
+    };
+    openRequests(network.transport(id).channel('cache'), { clock, handler, onError: () => {} });
+  }
+  for (const keys of [
+    ['1', '2', '3'],
+    ['4', '5'],
+  ]) {
+    isAway = true;
+    for (const key of keys) await cache.delete(key);
+    await clock.run(2500);
+    isAway = false;
+    await clock.run(2500);
+    expect(forgotten.splice(0).sort()).toEqual(['y', 'z'].flatMap((id) => keys.map((key) => id + key)));
+  }
 });

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { nextRandom, seedRandom } from 'quorate/core';
+import { nextRandom, seededRandom, seedRandom } from 'quorate/core';
 import { Bertier, ChenNfdE, ExponentialPhi, LogisticPhi, TwoWindow, type FailureDetector } from 'quorate/detector';
 import { deviation, mean } from './naive.js';
-import { budget, FIRST_SEED } from '../../budget.js';
+import { budget, FIRST_SEED, seedsFor } from '../../budget.js';
 
 const WINDOW = 1000;
 
@@ -85,3 +85,18 @@ function logisticRoot(phi: number): number {
   }
   return high;
 }
+
+it('has a deadline after each even heartbeat that follows uneven ones, though the sums round below zero', () => {
+  for (const seed of seedsFor(20, 500)) {
+    const random = seededRandom(seed);
+    const detector = new LogisticPhi({ windowSize: 10 });
+    const waits: number[] = [];
+    for (let beat = 0, at = 0; beat < 100; beat++) {
+      at += beat < 13 ? 500 + 1000 * random() : 1000.1;
+      detector.heartbeat(at);
+      if (beat > 23) waits.push(Math.round(detector.deadline() - at));
+    }
+    // The mean, the acceptable pause, and 5.226 times the least deviation.
+    expect([...new Set(waits)], `seed ${seed}`).toEqual([4523]);
+  }
+});

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { VirtualTime } from '../../virtual-time.js';
 import { InvalidOptionError, TimeoutError } from 'quorate/core';
 import { rollingRestart, RollingRestartError, type RestartActions, type RollingRestartOptions } from 'quorate/health';
 import { VirtualClock } from 'quorate/testing';
@@ -346,4 +347,18 @@ describe('the errors behind a failed restart', () => {
     const error = await new Fleet().restart(options, { isHealthy: failing('connection refused') });
     expect(String(error)).toContain('within 1000 ms; the last error was: connection refused');
   });
+});
+
+it('stops no further node when one that was restarted has fallen ill since', async () => {
+  const stopped: string[] = [];
+  const time = new VirtualTime();
+  const actions = {
+    drain: () => {},
+    inFlight: () => 0,
+    stop: (node: string) => void stopped.push(node),
+    start: () => {},
+    isHealthy: (node: string) => node !== 'b' || stopped.length < 3,
+  };
+  const error = await time.rejection(rollingRestart([...'abcd'], actions, { clock: time.clock, noticeMs: 0 }));
+  expect([error, stopped]).toMatchObject([{ node: 'd', step: 'check' }, ['a', 'b', 'c']]);
 });

@@ -576,3 +576,45 @@ describe('after close', () => {
     expect(await failure(api.fetch('/'))).toMatchObject({ code: 'closed' });
   });
 });
+
+it('sends the method, query, headers and body with each attempt', async () => {
+  const { api, sent } = bench((server) => ({ a: reset, b: 503 })[server] ?? 200);
+  const init = { method: 'put', headers: { 'if-match': '7' }, body: 'new', redirect: 'manual' } as const;
+  await (await api.fetch('/x?y=1', init)).text();
+  expect(sent).toMatchObject([...'abc'].map((server) => ({ server, path: '/x?y=1', init })));
+});
+
+it.each([
+  ...['GET', 'HEAD', 'OPTIONS', 'PUT', 'DELETE'].map((method) => [method, 'abc']),
+  ...['POST', 'PATCH', 'LOCK'].map((method) => [method, 'a']),
+])('a %s that may have arrived goes to the servers %s', async (method, expected) => {
+  const fleet = bench(() => reset);
+  await failure(fleet.api.fetch('/', { method }));
+  expect(fleet.asked()).toBe(expected);
+});
+
+it.each(['a', 'b', 'c'])('the outcome is unknown if only %s of three may have got the request', async (one) => {
+  const { api } = bench((server) => (server === one ? reset : refused));
+  expect(await failure(api.fetch('/'))).toMatchObject({ outcome: 'unknown' });
+});
+
+it('each drain of a server waits for the last of its answers', async () => {
+  const { api, clock } = bench(() => 200, { servers: ['http://a'] });
+  for (let round = 0; round < 2; round++) {
+    const answers = await Promise.all([1, 2, 3].map(() => api.fetch('/')));
+    const unread = api.drain('http://a').then(() => answers.length);
+    while (answers.length > 0) {
+      await clock.run(0);
+      await answers.pop()!.text();
+    }
+    expect(await unread).toBe(0);
+    api.resume('http://a');
+  }
+});
+
+it('checks only the servers of the last list', async () => {
+  const { api, clock, sent } = bench(() => 200, { checks: '/health' });
+  api.setServers(['http://b', 'http://d']);
+  await clock.run(1000);
+  expect(sent.map(({ server, path }) => server + path)).toEqual(['b/health', 'd/health']);
+});

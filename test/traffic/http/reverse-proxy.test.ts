@@ -219,6 +219,33 @@ describe('an answer', () => {
     expect(last.toString()).toBe('last');
   });
 
+  it('waits for a client that reads slowly', async () => {
+    const length = budget(32, 64) << 20;
+    let sent = 0;
+    const bench = await ProxyBench.before(({ method }, response) => {
+      if (method === 'HEAD') return void response.end();
+      const chunk = Buffer.alloc(1 << 20);
+      const more = (): void => {
+        while (sent < length) {
+          sent += chunk.length;
+          if (!response.write(chunk)) return void response.once('drain', more);
+        }
+        response.end();
+      };
+      more();
+    });
+    const request = bench.open();
+    request.end();
+    const [message] = (await once(request, 'response')) as [IncomingMessage];
+    message.pause();
+    await new Promise((resolve) => setImmediate(resolve));
+    await bench.untilStill(() => sent);
+    expect(sent).toBeLessThan(length);
+    let received = 0;
+    for await (const part of message as AsyncIterable<Buffer>) received += part.length;
+    expect(received).toBe(length);
+  });
+
   it('has its trailers', async () => {
     const bench = await ProxyBench.before((_, response) => {
       response.writeHead(200, { trailer: 'x-sum' });
@@ -800,7 +827,7 @@ describe('a client that asks for another protocol', () => {
 
   it('may go on before the server agrees, which fills no memory', async () => {
     const [arrived, arrive] = signal();
-    const length = 64 << 20;
+    const length = budget(32, 64) << 20;
     let agree = (): void => {};
     let received = 0;
     const server = await SmallServer.http(by('page'));

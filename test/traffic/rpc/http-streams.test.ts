@@ -334,9 +334,9 @@ describe('over a socket', () => {
     };
     const client = await connect({ sum });
     const endless = function* (): Generator<number> {
-      for (;;) yield 1;
+      for (;;) yield -Number.MAX_VALUE; // long lines fill the buffers sooner
     };
-    expect(await client.sum(endless())).toBe(1);
+    expect(await client.sum(endless())).toBe(-Number.MAX_VALUE);
   });
 
   it('a stream breaks off with the connection', async () => {

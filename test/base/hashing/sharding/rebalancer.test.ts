@@ -159,3 +159,17 @@ function checkLimits(
   for (const node of busy)
     expect(busy.filter((other) => other === node).length).toBeLessThanOrEqual(limits.maxMovesPerNode);
 }
+
+it('the removal of a replica has all its attempts, however many the copy needed', () => {
+  const map = ShardMap.byHash(1).assign(0, ['a']);
+  const rebalancer = new Rebalancer(map, [{ shard: 0, from: 'a', to: 'b' }]);
+  for (const report of ['failed', 'failed', 'finished', 'failed', 'failed', 'finished'] as const)
+    rebalancer[report](rebalancer.next()[0]!);
+  expect(rebalancer.map.shard(0)!.nodes).toEqual(['b']);
+});
+
+it('moves between idle nodes start while earlier ones wait for a busy node', () => {
+  const map = ShardMap.byHash(4).assignEach(({ id }) => ['aaac'[id]!]);
+  const moves = map.shards.map(({ id, nodes }) => ({ shard: id, from: nodes[0]!, to: `new${id}` }));
+  expect(new Rebalancer(map, moves).next().map(({ shard }) => shard)).toEqual([0, 1, 3]);
+});

@@ -317,3 +317,26 @@ function parsed(text: string): unknown {
     return text;
   }
 }
+
+it('a map from JSON gives no new shard the id of one that was merged away', () => {
+  const merged = ShardMap.byRange(['g', 'p']).split(2, 't').merge(2);
+  expect(
+    ShardMap.from(merged.toJSON())
+      .split(0, 'c')
+      .shards.map(({ id }) => id),
+  ).toEqual([0, 4, 1, 2]);
+});
+
+it('a map from JSON keeps its seed and the order of replicas', () => {
+  const map = ShardMap.byHash(7, { seed: 99 }).assignEach(() => ['c', 'a', 'b']);
+  const copy = ShardMap.from(map.toJSON());
+  const keys = [...'abcdefghij'];
+  expect(keys.map((key) => copy.locate(key))).toEqual(keys.map((key) => map.locate(key)));
+});
+
+it('maps have other shards if only a seed, a bound or an id differs', () => {
+  const ranges = ShardMap.byRange(['g', 'p']);
+  expect(ShardMap.byHash(3).hasSameShards(ShardMap.byHash(3, { seed: 2 }))).toBe(false);
+  expect(ranges.hasSameShards(ShardMap.byRange(['g', 'q']))).toBe(false);
+  expect(ranges.hasSameShards(ranges.merge(1).split(1, 'p'))).toBe(false);
+});

@@ -1,7 +1,13 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { RoundRobin } from 'quorate/balancer';
-import { HealthGate, pickExcept, PreferLocal, type PreferLocalOptions } from 'quorate/balancer/layers';
+import {
+  ConnectionLimits,
+  HealthGate,
+  pickExcept,
+  PreferLocal,
+  type PreferLocalOptions,
+} from 'quorate/balancer/layers';
 import { InvalidOptionError, seededRandom } from 'quorate/core';
 import { budget } from '../../../budget.js';
 import { events, play } from '../balancer-suite.js';
@@ -188,4 +194,12 @@ describe('PreferLocal', () => {
   it('refuses a zone that is no name', () => {
     expect(() => zones({ zoneOf: () => undefined as never }).add('a')).toThrow('zone of a is undefined');
   });
+});
+
+it('finds the only zone with room among twelve, wherever it is', () => {
+  const nodes = [...'abcdefghijkl'];
+  const make = () => new ConnectionLimits(new RoundRobin(), { maxPerNode: 1 });
+  const zones = new PreferLocal({ make, zone: 'a', zoneOf: (node) => node, random: () => 0 });
+  for (const node of nodes) zones.add(node);
+  expect(nodes.map(() => zones.pick().node)).toEqual(nodes);
 });

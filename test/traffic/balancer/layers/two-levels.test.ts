@@ -9,6 +9,7 @@ import {
   type Lease,
 } from 'quorate/balancer';
 import {
+  ConnectionLimits,
   HealthGate,
   LayerOrderError,
   pickExcept,
@@ -211,4 +212,15 @@ describe('TwoLevels', () => {
     }
     expect(() => twoLevels({ groupOf: undefined as never })).toThrow('groupOf is');
   });
+});
+
+it('finds the only group with room among twelve, wherever it is', () => {
+  const nodes = [...'abcdefghijkl'];
+  const make = () => new ConnectionLimits(new RoundRobin(), { maxPerNode: 1 });
+  const levels = new TwoLevels({ make, groups: new RoundRobin(), groupOf: (node) => node });
+  for (const node of nodes) levels.add(node);
+  for (const lease of nodes.map(() => levels.pick()).reverse()) {
+    lease.done();
+    expect(levels.pick().node).toBe(lease.node);
+  }
 });

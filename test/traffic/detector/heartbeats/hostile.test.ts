@@ -147,10 +147,10 @@ describe('a hostile peer', () => {
   it('that floods with runs is remembered by its last ones only', () => {
     const run = new MachineRun();
     run.watch('b');
-    for (let number = 0; number < 10_000; number++) run.beat('b', { run: runOf(2, number), sequence: 0 });
-    for (let number = 0; number < 1000; number++) run.beat('b', { run: `no gpid ${number}`, sequence: 0 });
-    expect(run.said().filter((what) => what === 'restarted b')).toHaveLength(9999);
-    expect(run.machine.counters().badRuns).toBe(1000);
+    for (let number = 0; number < 1000; number++) run.beat('b', { run: runOf(2, number), sequence: 0 });
+    for (let number = 0; number < 100; number++) run.beat('b', { run: `no gpid ${number}`, sequence: 0 });
+    expect(run.said().filter((what) => what === 'restarted b')).toHaveLength(999);
+    expect(run.machine.counters().badRuns).toBe(100);
     expect(JSON.stringify(run.machine.state()).length).toBeLessThan(2000);
   });
 

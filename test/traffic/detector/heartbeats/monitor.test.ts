@@ -290,3 +290,31 @@ describe('a monitor', () => {
     expect(run.machine.counters()).toMatchObject({ received: 3, stale: 1 });
   });
 });
+
+it('keeps the deadlines of peers apart that take the places of unwatched ones', () => {
+  const run = new MachineRun();
+  run.watch('a', 'b', 'c');
+  run.command({ type: 'unwatch', peer: 'a' }, { type: 'unwatch', peer: 'b' });
+  run.watch('d', 'e', 'f');
+  for (const peer of ['f', 'c', 'e', 'd']) run.runWith([peer], 300);
+  run.heard();
+  run.run(6000);
+  expect(run.said()).toEqual(['suspected f', 'suspected c', 'suspected e', 'suspected d']);
+});
+
+it('keeps a peer that came by itself, and was watched before it went', () => {
+  const run = new MachineRun({ watchAll: true, maxPeers: 3 });
+  for (const peer of ['a', 'b', 'c']) run.beat(peer);
+  run.watch('a');
+  run.run(6000);
+  run.beat('d');
+  expect(run.machine.peers(run.now).map(({ id }) => id)).toEqual(['a', 'c', 'd']);
+});
+
+it('gives a newcomer not the place of a peer that was suspected and is back', () => {
+  const run = new MachineRun({ watchAll: true, maxPeers: 3 });
+  for (const peer of ['a', 'b', 'c']) run.beat(peer);
+  run.run(6000);
+  for (const peer of ['a', 'd']) run.beat(peer);
+  expect(run.machine.peers(run.now).map(({ id }) => id)).toEqual(['a', 'c', 'd']);
+});

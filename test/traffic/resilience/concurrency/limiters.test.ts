@@ -95,3 +95,23 @@ it('ConcurrencyLimiter takes a call for dropped if its time was up, but not if i
   expect(drops).toEqual([true, false]);
   expect(() => new ConcurrencyLimiter({ algorithm: {} as never })).toThrow('algorithm is an object');
 });
+
+it('ConcurrencyLimiter gives its algorithm the figures of each window alone', () => {
+  const samples: unknown[] = [];
+  const algorithm = { limit: 9, update: (sample: unknown) => void samples.push(sample) };
+  const limiter = new ConcurrencyLimiter({ algorithm, minCalls: 3, windowMs: 0 });
+  for (let i = 0; i < 9; i++) limiter.enter();
+  for (const ms of [1, 2, 6, 10, 20, 60, 4, 5, 9]) limiter.leave(ms, ms === 10 ? 'dropped' : 'succeeded', 0);
+  expect(samples).toEqual([
+    { rttMs: 3, inFlight: 9, dropped: false },
+    { rttMs: 30, inFlight: 6, dropped: true },
+    { rttMs: 6, inFlight: 3, dropped: false },
+  ]);
+});
+
+it('a Bulkhead frees one place of a key for each call that ends', async () => {
+  const bulkhead = new Bulkhead({ maxConcurrent: 9, maxPerKey: 3 });
+  for (const key of 'aab') bulkhead.enter(key);
+  for (let i = 0; i < 3; i++) await bulkhead.run(() => {}, { key: 'a' });
+  expect([...'aabbb'].map((key) => bulkhead.enter(key))).toEqual([true, false, true, true, false]);
+});

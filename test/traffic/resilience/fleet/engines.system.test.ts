@@ -1,140 +1,14 @@
 import { Cluster, Redis } from 'ioredis';
 import postgres from 'postgres';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import {
-  RedisRateLimiter,
-  SqlRateLimiter,
-  type SharedRateLimiter,
-  type SharedRateLimiterOptions,
-} from 'quorate/resilience';
-import { Database, mysqlDatabase, postgresDatabase, sqliteDatabase } from 'quorate/sql';
+import { RedisRateLimiter, SqlRateLimiter } from 'quorate/resilience';
+import { postgresDatabase } from 'quorate/sql';
 import { isInstalled } from '../../../engines/installed.js';
 import { postgresUrl } from '../../../engines/postgres.js';
 import { startRedis, startRedisCluster, type RedisServer } from '../../../engines/redis.js';
 import { until } from '../../../engines/until.js';
 import { onEachDatabase } from '../../../services/transaction/databases.js';
-
-/** An outage fails the test, and a busy machine makes none. */
-const RULE = { limit: 10, windowMs: 36_000_000, timeoutMs: 60_000, whenAway: 'refuse' } as const;
-
-/** Makes a limiter with connections of its own, as another server has. */
-type Make = (options: Partial<SharedRateLimiterOptions>) => SharedRateLimiter;
-
-const times = <T>(length: number, make: (i: number) => T): T[] => Array.from({ length }, (_, i) => make(i));
-const passed = async (calls: Promise<boolean>[]): Promise<number> => (await Promise.all(calls)).filter(Boolean).length;
-
-/** What holds on each engine. */
-function sharesLimits(make: Make): void {
-  it('is exact for a burst on several members that have just started', async () => {
-    const members = times(3, () => make({ name: 'burst', limit: 70 }));
-    expect(await passed(times(1000, (i) => members[i % 3]!.allow('ann')))).toBe(70);
-    expect(await passed(times(1000, (i) => members[0]!.allow(`user ${i}`)))).toBe(1000);
-  });
-
-  it('is exact for members that call many keys in different orders', async () => {
-    const members = times(4, () => make({ name: 'orders', limit: 25 }));
-    const counts = members.map(async (member, m) => {
-      let count = 0;
-      for (let round = 0; round < 10; round++)
-        count += await passed(times(100, (i) => member.allow(`${m % 2 ? i : 99 - i}`)));
-      return count;
-    });
-    expect((await Promise.all(counts)).reduce((sum, count) => sum + count)).toBe(100 * 25);
-  });
-
-  it('tells each call of a turn what is left after it', async () => {
-    const limiter = make({ name: 'left' });
-    const results = await Promise.all([4, 4, 4, 1].map((calls) => limiter.consume('ann', calls)));
-    expect(results.map(({ allowed, remaining }) => `${allowed} ${remaining}`)).toEqual([
-      'true 6',
-      'true 2',
-      'false 2',
-      'true 1',
-    ]);
-    expect(results[2]!.retryAfterMs).toBeCloseTo(7_200_000, -5);
-    expect(results[3]!.headers).toMatchObject({
-      'RateLimit-Policy': '"default";q=10;w=36000',
-      'RateLimit-Remaining': '1',
-    });
-    for (let i = 0; i < 2; i++)
-      expect(await limiter.look('ann')).toMatchObject({ limit: 10, remaining: 1, retryAfterMs: 0 });
-    expect(await limiter.look('bob')).toEqual({ limit: 10, remaining: 10, resetMs: 0, retryAfterMs: 0 });
-  });
-
-  it('is exact for calls of many different costs, also on a key that it knows', async () => {
-    const limiter = make({ name: 'costs', limit: 1000, windowMs: 3_600_000_000 });
-    await limiter.allow('bob', 100);
-    const costs = [500, 600, 300, 250, ...times(300, (i) => 400 - i).filter((cost) => cost < 250), 60, 50, 40];
-    for (const [key, expected] of [
-      ['ann', [500, 300, 200]],
-      ['bob', [500, 300, 60, 40]],
-    ] as const) {
-      const verdicts = await Promise.all(costs.map((cost) => limiter.allow(key, cost)));
-      expect(costs.filter((_, at) => verdicts[at])).toEqual(expected);
-      expect(await limiter.look(key)).toMatchObject({ remaining: 0 });
-    }
-  });
-
-  it('takes the longest window', async () => {
-    const limiter = make({ limit: 3, windowMs: Number.MAX_SAFE_INTEGER });
-    for (let i = 0; i < 5; i++) expect(await limiter.allow()).toBe(i < 3);
-  });
-
-  it('allows the whole of a limit that does not divide the window', async () => {
-    const limiter = make({ limit: 7 });
-    for (let i = 0; i < 8; i++) expect(await limiter.allow()).toBe(i < 7);
-  });
-
-  it('allows calls again as time passes', async () => {
-    const limiter = make({ limit: 1, windowMs: 50 });
-    await limiter.allow();
-    await until(() => limiter.allow());
-  });
-
-  it('gives calls back, but never more than the limit', async () => {
-    const [limiter, other] = [make({ name: 'back' }), make({ name: 'back' })];
-    await limiter.allow('ann', 10);
-    expect(await limiter.allow('ann')).toBe(false);
-    await limiter.refund('ann', 2);
-    expect(await passed(times(3, () => limiter.allow('ann')))).toBe(2);
-    await limiter.reset('ann');
-    await limiter.refund('ann');
-    expect(await passed(times(20, () => other.allow('ann')))).toBe(10);
-  });
-
-  it('keeps limiters apart by name and rule', async () => {
-    for (const more of [{}, { name: 'a' }, { name: 'A' }, { limit: 11, burst: 10 }, { windowMs: 72_000_000 }])
-      expect(await make(more).allow('ann', 10)).toBe(true);
-  });
-
-  it('keeps any keys apart', async () => {
-    const long = 'x'.repeat(100_000);
-    const keys = [
-      '',
-      ' ',
-      'a',
-      'A',
-      'a ',
-      'á',
-      'a\0',
-      '\ud800',
-      '\ud801',
-      '\ufffd',
-      '%fffd',
-      '😀',
-      '😁',
-      `'"\\`,
-      '$1',
-      '?',
-      '{a}',
-    ];
-    keys.push(`${long}a`, `${long}b`, ...times(20, (i) => 'y'.repeat(100 + i)));
-    const limiter = make({ name: 'keys', limit: 1 });
-    expect(await passed(keys.map((key) => limiter.allow(key)))).toBe(keys.length);
-    expect(await passed(keys.map((key) => limiter.allow(key)))).toBe(0);
-    expect(await passed([limiter.allow('7'), limiter.allow(7 as never)])).toBe(1);
-  });
-}
+import { passed, RULE, sharesLimits, sharesLimitsInSql, times } from './engine-cases.js';
 
 /** What holds for the default keys on Redis, which differ between versions. */
 function sharesDefaultKeys(connect: () => Redis | Cluster): void {
@@ -222,13 +96,7 @@ onEachDatabase('a limit', (here) => {
   const sql = (text: string) => here.database.connection((query) => query(text));
   const rowsIn = async (table: string) => Number((await sql(`SELECT count(*) AS n FROM ${table}`))[0]!['n']);
 
-  // Without retries, a deadlock is an outage.
-  const drivers: Parameters<typeof here.open>[0] = {
-    postgresDatabase: (pool) => postgresDatabase(pool, { maxRetries: 0 }),
-    mysqlDatabase: (pool) => mysqlDatabase(pool, { maxRetries: 0 }),
-    sqliteDatabase,
-  };
-  sharesLimits((more) => new SqlRateLimiter({ ...RULE, database: here.open(drivers), ...more }));
+  if (here.dialect !== 'sqlite') sharesLimitsInSql(here);
 
   it('removes the rows of keys that have their whole limit again, and no others', async () => {
     const make = (windowMs: number) =>
@@ -240,44 +108,6 @@ onEachDatabase('a limit', (here) => {
       async () => (await passed(times(500, (i) => long.allow(`${i}`, 0)))) > 0 && (await rowsIn('swept')) === 1500,
     );
     expect(await passed(times(1500, (i) => long.allow(`${i}`)))).toBe(0);
-  });
-
-  it('works on a table made by its schema, and makes it again when it is dropped', async () => {
-    const limiter = new SqlRateLimiter({ ...RULE, database: here.database, table: 'migrated' });
-    for (const text of limiter.schema) await sql(text);
-    await limiter.createTable();
-    await limiter.allow();
-    await sql('UPDATE migrated SET full_at = 9000000000000000'); // as if the clock went back
-    expect((await limiter.look()).resetMs).toBeCloseTo(RULE.windowMs, -5);
-    await sql('DROP TABLE migrated');
-    expect([await limiter.allow(), await rowsIn('migrated')]).toEqual([true, 1]);
-  });
-
-  it('allows the share of a member during an outage, reports it once, and goes on with the counts', async () => {
-    let isDown = false;
-    const errors: unknown[] = [];
-    const options = {
-      name: 'outage',
-      whenAway: 'share',
-      members: 5,
-      retryMs: 0,
-      onError: (error: unknown) => errors.push(error),
-    } as const;
-    const broken = new Database({ dialect: here.dialect, connect: () => Promise.reject(new Error('down')) });
-    const database = new Proxy(here.database, {
-      get(working, name) {
-        const now = isDown ? broken : working;
-        const value = Reflect.get(now, name) as unknown;
-        return typeof value === 'function' ? (value.bind(now) as unknown) : value;
-      },
-    });
-    const limiter = new SqlRateLimiter({ ...RULE, database, ...options });
-    await limiter.allow('ann', 7);
-    isDown = true;
-    for (let i = 0; i < 5; i++) expect(await limiter.allow('ann')).toBe(i < 2);
-    isDown = false;
-    expect(await passed(times(10, () => limiter.allow('ann')))).toBe(3);
-    expect([errors, limiter.status().isAway]).toMatchObject([[{ code: 'database-unavailable' }], false]);
   });
 
   if (here.dialect !== 'postgres') return;

@@ -115,3 +115,17 @@ describe('LeakyQueue', () => {
     expect(await next).toBe(100);
   });
 });
+
+it('has all its room again after calls have passed or left', async () => {
+  const clock = new VirtualClock();
+  const queue = new LeakyQueue({ limit: 3, windowMs: 100, maxWaitMs: 1000, maxQueued: 3, clock });
+  for (let round = 0; round < 3; round++) {
+    const leaving = new AbortController();
+    const calls = Promise.allSettled(
+      [0, 1, 2, 3, 4].map((i) => queue.run(() => i, i === 2 ? { signal: leaving.signal } : {})),
+    );
+    leaving.abort();
+    await clock.run(200);
+    expect((await calls).flatMap((call) => (call.status === 'fulfilled' ? call.value : []))).toEqual([0, 1, 3]);
+  }
+});

@@ -264,3 +264,27 @@ it('setLimit counts the calls of a key once, also if the key is in both generati
   for (const limit of [20, 20, 30]) limiter.setLimit({ limit, windowMs: 1e9 });
   expect(['a', 'b', 'c'].map((key) => limiter.look(key).remaining)).toEqual([26, 28, 28]);
 });
+
+it.each([
+  [gcra, 2],
+  [slidingCounter, 0],
+  [slidingLog, 0],
+])('%o remembers what quiet keys have used while others keep the limiter busy', (algorithm, left) => {
+  const clock = new VirtualClock();
+  const limiter = new RateLimiter({ limit: 3, windowMs: 1000, algorithm, clock });
+  const quiet = [...'abcdefghi'];
+  for (const key of quiet) limiter.allow(key, 3);
+  for (let i = 0; i < 27; i++) {
+    clock.advance(37);
+    limiter.allow(`other ${i}`);
+  }
+  expect(quiet.map((key) => limiter.look(key).remaining)).toEqual(quiet.map(() => left));
+});
+
+it('slidingCounter remembers a quiet key through the next window', () => {
+  const limiter = new RateLimiter({ limit: 10, windowMs: 1000, algorithm: slidingCounter });
+  limiter.allow('other', 1, 100);
+  limiter.allow('quiet', 10, 1050);
+  for (const now of [1100, 2100]) limiter.allow('other', 1, now);
+  expect(limiter.look('quiet', 2250).remaining).toBe(2);
+});

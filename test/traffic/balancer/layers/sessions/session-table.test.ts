@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { ClosedError, isQuorateError } from 'quorate/core';
-import { NoNodeError, RoundRobin } from 'quorate/balancer';
+import { ClosedError, isQuorateError, seededRandom } from 'quorate/core';
+import { NoNodeError, RoundRobin, type Lease } from 'quorate/balancer';
 import {
   HealthGate,
   LayerOrderError,
@@ -11,6 +11,7 @@ import {
   SessionTable,
   type SessionTableOptions,
 } from 'quorate/balancer/layers';
+import { seedsFor } from '../../../../budget.js';
 
 type Options = Partial<SessionTableOptions<string | undefined>>;
 
@@ -350,4 +351,26 @@ describe('a session table', () => {
       }),
     );
   });
+});
+
+it('counts the sessions of each server rightly through moves, evictions and open requests', () => {
+  const nodes = ['a', 'b', 'c'];
+  const keys = [...'tuvwxyz'];
+  for (const seed of seedsFor(3, 100)) {
+    const random = seededRandom(seed);
+    const below = (count: number): number => Math.floor(random() * count);
+    let now = 0;
+    const options = { key: (key: string) => key, now: () => now, idleMs: 9.5, maxSessions: 5, keepWhileOpen: true };
+    const table = new SessionTable<string>(new RoundRobin(), options);
+    for (const node of nodes) table.add(node);
+    const open: Lease[] = [];
+    for (let step = 0; step < 100; step++) {
+      now += 3 * random();
+      table.setAvailable(nodes[below(2)]!, random() < 0.6);
+      open.push(table.pick(keys[below(7)]!));
+      while (open.length > below(12)) open.splice(below(open.length), 1)[0]!.done({ failed: random() < 0.3 });
+      const counted = nodes.map((node) => keys.filter((key) => table.nodeOf(key) === node).length);
+      expect(nodes.map((node) => table.activeSessions(node)).join(), `seed ${seed}`).toBe(counted.join());
+    }
+  }
 });

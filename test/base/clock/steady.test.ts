@@ -1,0 +1,43 @@
+import { describe, expect, it } from 'vitest';
+import { wallForDueTimes } from '../../../src/base/clock/due-time.js';
+import { SteadyWall } from '../../../src/base/clock/steady.js';
+import type { Clock } from '../../../src/base/core/clock.js';
+
+const steadyWall = (clock: Clock) => {
+  const wall = new SteadyWall(clock);
+  return () => wall.read();
+};
+
+/** Takes how far the wall clock is off at each time, and gives how far each reading is off. */
+function offsetsRead(offsets: Record<number, number>, make = steadyWall): number[] {
+  const start = 1_700_000_000_123;
+  let now = 0;
+  const read = make({ now: () => 77 + now, wall: () => start + now + (offsets[now] ?? 0), after: () => () => {} });
+  read();
+  return Object.keys(offsets).map((time) => {
+    now = Number(time);
+    return read() - start - now;
+  });
+}
+
+describe('a steady wall clock', () => {
+  it('follows steps of up to a second, however far they add up', () => {
+    expect(offsetsRead({ 1: 1000, 2: 2000, 3: 3000 })).toEqual([1000, 2000, 3000]);
+  });
+
+  it.each([1001, -1001])('believes a jump of %i ms once it has lasted 5 s', (ms) => {
+    expect(offsetsRead({ 10: ms, 5009: ms, 5010: ms, 5011: ms })).toEqual([0, 0, ms, ms]);
+  });
+
+  it('waits again after a further jump', () => {
+    expect(offsetsRead({ 10: 9000, 4000: 3000, 8999: 3000, 9000: 3000 })).toEqual([0, 0, 0, 3000]);
+  });
+
+  it('waits again when the same wrong reading comes back', () => {
+    expect(offsetsRead({ 10: 9000, 20: 0, 8000: 9000 })).toEqual([0, 0, 0]);
+  });
+});
+
+it('due times follow a jump back at once, and not a jump ahead', () => {
+  expect(offsetsRead({ 10: 9000, 20: -9000 }, wallForDueTimes)).toEqual([0, -9000]);
+});

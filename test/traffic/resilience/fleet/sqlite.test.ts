@@ -1,0 +1,34 @@
+import { expect, it } from 'vitest';
+import { expressRateLimitStore, SqlRateLimiter } from 'quorate/resilience';
+import { onSqlite } from '../../../services/transaction/databases.js';
+import { RULE, sharesLimitsInSql } from './engine-cases.js';
+
+onSqlite('a limit', sharesLimitsInSql);
+
+onSqlite('a store for express-rate-limit', (here) => {
+  /** A store with a limit of 3, and what it has said to five requests. */
+  async function overLimit(key: string) {
+    const store = expressRateLimitStore(new SqlRateLimiter({ ...RULE, limit: 3, database: here.database }));
+    const hits: number[] = [];
+    for (let i = 0; i < 5; i++) hits.push((await store.increment(key)).totalHits);
+    return { store, hits };
+  }
+
+  it('counts past the limit for refused requests only', async () => {
+    expect((await overLimit('ann')).hits).toEqual([1, 2, 3, 4, 4]);
+  });
+
+  it('gives nothing back for requests that it has refused', async () => {
+    const { store } = await overLimit('bob');
+    for (let i = 0; i < 3; i++) await store.decrement('bob');
+    expect(await store.get('bob')).toMatchObject({ totalHits: 2 });
+  });
+
+  it('forgets hits and refusals of a key that is reset', async () => {
+    const { store } = await overLimit('eve');
+    await store.resetKey('eve');
+    await store.increment('eve');
+    await store.decrement('eve');
+    expect(await store.get('eve')).toMatchObject({ totalHits: 0 });
+  });
+});

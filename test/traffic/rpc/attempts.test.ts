@@ -1,0 +1,62 @@
+import { describe, expect, it } from 'vitest';
+import { ConsistentHashing, RoundRobin } from 'quorate/balancer';
+import { HashRing } from 'quorate/hashing';
+import {
+  defineService,
+  implement,
+  method,
+  RequestError,
+  type,
+  type CallContext,
+  type RpcClientOptions,
+} from 'quorate/rpc';
+import { pause } from '../../../src/base/waiting/index.js';
+import { Scene } from './scene.js';
+
+const service = defineService('s', { get: method({ input: type<number>(), idempotent: true }) });
+const IDS = ['a', 'b', 'c'];
+
+/** Three servers that fail after 100 ms, with the outcome unknown on `doubtful`. A message takes 1 ms. */
+async function failing(options: Partial<RpcClientOptions> = {}, doubtful = '') {
+  const scene = new Scene();
+  const seen: (Pick<CallContext, 'metadata' | 'timeLeftMs' | 'signal'> & { id: string; input: number })[] = [];
+  for (const id of IDS) {
+    const get = async (input: number, { metadata, timeLeftMs, signal }: CallContext): Promise<void> => {
+      seen.push({ id, input, metadata, timeLeftMs, signal });
+      await pause(scene.clock, 100);
+      throw new RequestError('overloaded', 'no', { outcome: id === doubtful ? 'unknown' : 'failed' });
+    };
+    await scene.server(id, implement(service, { get }));
+  }
+  const client = await scene.client(IDS, { balancer: new RoundRobin(), ...options });
+  return { scene, seen, ...client.service(service) };
+}
+
+describe('each attempt of a call', () => {
+  it('has its input, its metadata and the time that is left', async () => {
+    const { scene, seen, get } = await failing();
+    const metadata = { user: 'ann', tenant: 'x' };
+    await scene.rejection(get(7, { metadata, timeoutMs: 777 }));
+    expect(seen).toMatchObject([777, 675, 573].map((timeLeftMs) => ({ input: 7, metadata, timeLeftMs })));
+  });
+
+  it.each(['ann', 'bob', 'eve', 'joe'])('goes to the next server that the key %s prefers', async (key) => {
+    const { scene, seen, get } = await failing({ balancer: new ConsistentHashing([], { key: (own: string) => own }) });
+    await scene.rejection(get(7, { key }));
+    expect(seen.map(({ id }) => id)).toEqual(new HashRing(IDS).getN(key, 3));
+  });
+
+  it('follows its signal', async () => {
+    const { scene, seen, get } = await failing();
+    const caller = new AbortController();
+    scene.clock.after(150, () => caller.abort());
+    await scene.rejection(get(7, { signal: caller.signal }));
+    await scene.clock.run(200);
+    expect(seen.map(({ signal }) => signal.aborted)).toEqual([false, true]);
+  });
+
+  it.each([...IDS, 'none'])('counts for the outcome, when %s of three may have had an effect', async (doubtful) => {
+    const { scene, get } = await failing({}, doubtful);
+    expect(await scene.rejection(get(7))).toMatchObject({ outcome: doubtful === 'none' ? 'failed' : 'unknown' });
+  });
+});

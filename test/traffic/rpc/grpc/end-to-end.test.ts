@@ -1,0 +1,80 @@
+import { describe, expect, it } from 'vitest';
+import { answerMetadata, implement, RequestError } from '../../../../src/entries/rpc.js';
+import type { GrpcClientOptions } from '../../../../src/entries/rpc/grpc.js';
+import { Authority } from '../../../io/transport/certificates.js';
+import { clientOf, drain, failureOf, kinds } from './client-scene.js';
+import { serve } from './scene.js';
+
+const services = [
+  implement(kinds, {
+    read: (_, { from }) => from,
+    write(fails, context) {
+      const { headers, trailers } = answerMetadata(context);
+      headers['x-first'] = context.metadata['x-user']!;
+      trailers['x-last-bin'] = 'AQI=';
+      if (fails === true) throw new RequestError('sold-out', 'no');
+      return null;
+    },
+    upload: () => null,
+    download: () => [],
+    chat: (items) => items,
+  }),
+];
+
+it.each([undefined, 'gzip'] as const)(
+  'three streams keep their items in order, with compression %s',
+  async (compression) => {
+    const { grpc } = await serve({ services }, { compression });
+    const { chat } = clientOf([grpc.address], { compression });
+    const streams = [...'abc'].map((letter) => [70_001, 0, 300, 1].map((length) => letter.repeat(length)));
+    expect(await Promise.all(streams.map((items) => drain(chat(items))))).toEqual(streams.map((items) => ({ items })));
+  },
+);
+
+it.each([false, true])('a call has its headers and trailers; it fails: %s', async (fails) => {
+  const { grpc } = await serve({ services });
+  const parts: unknown[] = [];
+  const { write } = clientOf([grpc.address]);
+  await failureOf(write(fails, { metadata: { 'x-user': 'ann' }, onMetadata: (...part) => void parts.push(part) }));
+  expect(parts).toMatchObject([
+    [{ 'x-first': 'ann' }, 'headers'],
+    [{ 'x-last-bin': 'AQI=' }, 'trailers'],
+  ]);
+});
+
+describe('mutual TLS', async () => {
+  const issue = async (authority: Authority, name: string) => {
+    const { cert, key, ca } = await authority.issue(name, { names: [{ type: 'dns', value: name }] });
+    return { cert, key, ca };
+  };
+  const authority = await Authority.create('shop');
+  const stock = await issue(authority, 'stock.test');
+  const orders = await issue(authority, 'orders.test');
+  const stranger = await issue(await Authority.create('other'), 'stock.test');
+
+  /** The name by which the server knows the client, or `refused`. */
+  async function nameAt(address: string, options: Partial<GrpcClientOptions>): Promise<unknown> {
+    const { client, read } = clientOf([address], { tls: orders, authority: 'stock.test', ...options });
+    let name: unknown;
+    void failureOf(read(null).then((output) => (name = output)));
+    await expect.poll(() => name ?? client.status().servers[0]!.error).toBeDefined();
+    return name ?? 'refused';
+  }
+
+  it.each([
+    ['the right certificate', 'orders.test', {}],
+    ['no certificate', 'refused', { tls: { ca: stock.ca } }],
+    ['a certificate of another authority', 'refused', { tls: { ...stranger, ca: stock.ca } }],
+    ['no trust in the server', 'refused', { tls: { ...orders, ca: stranger.ca } }],
+    ['another name for the server', 'refused', { authority: 'other.test' }],
+  ])('a client with %s is %s', async (_, expected, options) => {
+    const { grpc } = await serve({ services }, { tls: stock });
+    expect(await nameAt(grpc.address, options)).toBe(expected);
+  });
+
+  it('uses the certificate and the authority of setTls', async () => {
+    const { grpc } = await serve({ services }, { tls: stranger });
+    grpc.setTls(stock);
+    expect(await nameAt(grpc.address, {})).toBe('orders.test');
+  });
+});
