@@ -35,7 +35,7 @@ export interface Session<Result = unknown> extends AsyncDisposable {
    * `maxOutstanding` wait for their turn. Concurrent commands may be applied in any order; see `maxOutstanding`.
    *
    * @throws SessionExpiredError when the log has forgotten the session: open another one. With outcome `unknown` when
-   * an earlier attempt at this command may have been applied. A log with the session rules of version 0.1.0 (see
+   * an earlier attempt at this command may have been applied. A log with the session rules of the first build of 0.1.0 (see
    * `sessionRules`) may forget sessions that are in use: this session is then reopened, and only a command with an
    * unknown outcome rejects
    * @throws QuorateError with code `result-not-kept` when the command was applied, but its result is too large or
