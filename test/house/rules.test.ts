@@ -36,7 +36,15 @@ function newScene(clock: Clock = systemClock): Scene {
   };
 }
 
-function testMaking(make: (more: object, scene: Scene) => unknown, protects: readonly string[]): void {
+/** The calls that refused a misspelt protection in every release. All others warn. */
+const REFUSING =
+  /^(connect|openMember(On)?|(open|connect)(Store|Jobs|Streams)|open(Inspection|GrpcServer|EtcdServer))$/;
+
+function testMaking(
+  make: (more: object, scene: Scene) => unknown,
+  protects: readonly string[],
+  refuses: boolean,
+): void {
   const made = async (more: object): Promise<unknown> => {
     const scene = newScene();
     const result = await make(more, scene);
@@ -51,10 +59,12 @@ function testMaking(make: (more: object, scene: Scene) => unknown, protects: rea
   });
 
   for (const name of protects) {
-    it(`refuses a near miss of ${name}, and does not show the value`, async () => {
+    it(`${refuses ? 'refuses' : 'warns of'} a near miss of ${name}, and does not show the value`, async () => {
+      const warnings = catchWarnings();
       const error = await made({ [`${name}x`]: 'swordfish' }).catch((thrown: unknown) => thrown);
-      expect(error).toMatchObject({ code: 'unknown-option', message: expect.stringContaining(`mean ${name}?`) });
-      expect(String(error)).not.toContain('swordfish');
+      const told = refuses ? (error as Error) : warnings.find(({ code }) => code === 'unknown-option');
+      expect(told).toMatchObject({ code: 'unknown-option', message: expect.stringContaining(`mean ${name}?`) });
+      expect(told!.message).not.toContain('swordfish');
     });
   }
 
@@ -161,7 +171,7 @@ function testReporting(fail: Exclude<Row['fails'], string | undefined>): void {
 for (const [subpath, { rows }] of Object.entries(await loadTables())) {
   for (const [name, { make, protects = [], waits = {}, fails }] of Object.entries(rows)) {
     const title = `${name} of ${subpath}`;
-    if (typeof make === 'function') describe(title, () => testMaking(make, protects));
+    if (typeof make === 'function') describe(title, () => testMaking(make, protects, REFUSING.test(name)));
     if (typeof fails === 'function') describe(title, () => testReporting(fails));
     for (const [method, wait] of Object.entries(waits)) {
       if (typeof wait === 'object') describe(`${title}: ${method}`, () => testWaiting(wait));

@@ -77,12 +77,19 @@ function visible(value: unknown, outer: readonly unknown[]): unknown {
   };
 }
 
-/** The {@link Log} of the option `log`. @throws InvalidOptionError */
+/** Whether {@link toLog} takes a value. */
+export function isLogger(value: unknown): value is Logger {
+  const { warn, error } = Object(value) as Methods;
+  return typeof value === 'function' || (typeof warn === 'function' && typeof error === 'function');
+}
+
+export const LOGGERS = 'a logger of pino or winston, console, or a function';
+
+/** The {@link Log} of a logger. @throws InvalidOptionError */
 export function toLog(logger: Logger): Log {
+  if (!isLogger(logger)) throw new InvalidOptionError('log', logger, LOGGERS);
   if (typeof logger === 'function') return logger;
   const methods = Object(logger) as Methods;
-  if (typeof methods.warn !== 'function' || typeof methods.error !== 'function')
-    throw new InvalidOptionError('log', logger, 'a logger of pino or winston, console, or a function');
   if ('transports' in methods) return winstonLog(logger as never);
   if ('child' in methods) return pinoLog(logger as never);
   return (level, event, fields) => {

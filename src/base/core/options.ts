@@ -139,13 +139,12 @@ function listOf(keys: string): ReadonlySet<string> {
 }
 
 /**
- * The one answer to an unknown option: a warning with the nearest name. A near miss of an option that protects throws, unless that option
- * is given too. Values are never shown. About 20 ns for each key.
+ * The one answer to an unknown option: a warning with the nearest name. It never throws, since programs pass whole sections of their
+ * settings. Values are never shown. About 20 ns for each key.
  *
  * @param call - the public function or class that takes them
  * @param keys - all keys of `Options`, separated by spaces or line ends; the compiler checks the list
  * @returns the options
- * @throws QuorateError with code `unknown-option`
  */
 export function checkOptionKeys<Options extends object | undefined, const Keys extends string>(
   call: string,
@@ -157,12 +156,41 @@ export function checkOptionKeys<Options extends object | undefined, const Keys e
   const given = options as Readonly<Record<string, unknown>>;
   for (const key of Object.keys(given)) {
     if (known.has(key) || given[key] === undefined) continue;
-    const protecting = PROTECTING.filter((name) => known.has(name) && given[name] === undefined);
-    const missed = nearest(key, protecting);
-    if (missed !== undefined) throw new QuorateError('unknown-option', describeUnknown(call, key, missed));
-    warn(known.has('log') ? options : {}, 'unknown-option', describeUnknown(call, key, nearest(key, [...known])));
+    const missed = missedProtection(key, given, known);
+    const message = describeUnknown(call, key, missed ?? nearest(key, [...known]));
+    const danger = missed === undefined ? '' : ` It runs WITHOUT ${missed}.`;
+    warn(known.has('log') ? options : {}, 'unknown-option', message + danger);
   }
   return options;
+}
+
+/**
+ * As {@link checkOptionKeys}, but a near miss of an option that protects throws. Only for calls that refused it in every release.
+ *
+ * @throws QuorateError with code `unknown-option`
+ */
+export function checkProtectedKeys<Options extends object, const Keys extends string>(
+  call: string,
+  options: Options,
+  keys: Keys & NoInfer<AllKeys<NonNullable<Options>, Keys>>,
+): Options {
+  const given = Object(options) as Readonly<Record<string, unknown>>;
+  for (const key of Object.keys(given)) {
+    const missed = missedProtection(key, given, listOf(keys));
+    if (missed !== undefined) throw new QuorateError('unknown-option', describeUnknown(call, key, missed));
+  }
+  return checkOptionKeys<Options, Keys>(call, options, keys);
+}
+
+/** The missing option that a key seems to switch on. `ssl: false` switches nothing on, and `ttlSeconds: 30` is no credential. */
+function missedProtection(
+  key: string,
+  given: Readonly<Record<string, unknown>>,
+  known: ReadonlySet<string>,
+): string | undefined {
+  if (known.has(key) || !given[key] || typeof given[key] === 'number') return undefined;
+  const missing = PROTECTING.filter((name) => known.has(name) && given[name] === undefined);
+  return nearest(key, missing);
 }
 
 /** Options of TLS that go to Node.js, which ignores what it does not know. It has many more, so only near misses of these are warned of. */

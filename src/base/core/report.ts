@@ -1,7 +1,7 @@
 import { tell } from './call-listener.js';
 import type { Clock } from './clock.js';
 import { InvalidOptionError } from './errors.js';
-import { toLog, type Logger } from './log.js';
+import { isLogger, LOGGERS, toLog, type Log, type Logger } from './log.js';
 import { reasonOf } from './reason.js';
 import { systemClock } from './system.js';
 
@@ -43,7 +43,7 @@ export function reporter<Details extends readonly unknown[] = []>(
   fieldsOf?: (...details: Details) => Readonly<Record<string, unknown>>,
 ): Report<Details> {
   const { onError, clock = systemClock } = options;
-  const log = options.log === undefined ? undefined : toLog(options.log);
+  const log = logIn(options);
   if (onError !== undefined) {
     if (typeof onError !== 'function') throw new InvalidOptionError('onError', onError, 'a function');
     return (error, ...details) => tell(() => onError(error as never, ...details));
@@ -81,9 +81,23 @@ export function forgetWarnings(): void {
 }
 
 /** Warns of a mistake in the program, such as an unknown option: by `log` if given, else once as a warning of the process. */
-export function warn({ log }: LogOptions, code: string, message: string): void {
-  if (log !== undefined) toLog(log)('warn', message, { code });
-  else if (isNew(message, 0)) warnProcess(message, { code });
+export function warn(options: LogOptions, code: string, message: string): void {
+  const log = logIn(options);
+  if (log !== undefined) log('warn', message, { code });
+  else warnOnce(message, code, () => message);
+}
+
+/** Warns the process of the first case of a kind. The message is made only then. */
+export function warnOnce(kind: string, code: string, describe: () => string): void {
+  if (isNew(kind, 0)) warnProcess(describe(), { code });
+}
+
+/** The {@link Log} of the option `log`. Another value only gets a warning: settings often have a key such as `log: 'info'`. */
+export function logIn({ log }: LogOptions): Log | undefined {
+  if (log === undefined) return undefined;
+  if (isLogger(log)) return toLog(log);
+  warn({}, 'invalid-option', `the option log is ignored; it must be ${LOGGERS}`);
+  return undefined;
 }
 
 function warnProcess(message: string, more: { readonly code?: string; readonly detail?: string }): void {

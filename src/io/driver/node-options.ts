@@ -1,9 +1,8 @@
 import type { Clock } from '../../base/core/clock.js';
 import type { Journal } from '../../base/core/journal.js';
-import { toLog } from '../../base/core/log.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import { checkFunction, checkOptions } from '../../base/core/options.js';
-import type { ReportOptions } from '../../base/core/report.js';
+import { logIn, type ReportOptions } from '../../base/core/report.js';
 import { checkClock } from '../../base/core/system.js';
 import type { Transport } from '../../base/core/transport.js';
 import { checkMethods } from './check-methods.js';
@@ -52,6 +51,5 @@ export function resolveNodeOptions(
 /** Those of `onError` and `log` that are given, checked before anything is opened. @throws InvalidOptionError */
 export function checkReporting({ onError, log }: ReportOptions): ReportOptions {
   if (onError !== undefined) checkFunction('onError', onError);
-  if (log !== undefined) toLog(log);
-  return { ...(onError && { onError }), ...(log && { log }) };
+  return { ...(onError && { onError }), ...(logIn({ log }) && { log }) };
 }

@@ -2,11 +2,10 @@ import { messagePackCodec } from '../../base/codec/messagepack.js';
 import { tell } from '../../base/core/call-listener.js';
 import type { Codec } from '../../base/core/codec.js';
 import { InvalidOptionError, type QuorateError } from '../../base/core/errors.js';
-import { toLog } from '../../base/core/log.js';
 import { checkNodeId, type NodeId } from '../../base/core/node-id.js';
 import { checkRecord } from '../../base/core/options.js';
 import { reasonOf } from '../../base/core/reason.js';
-import { reporter, type Report, type ReportOptions } from '../../base/core/report.js';
+import { logIn, reporter, type Report, type ReportOptions } from '../../base/core/report.js';
 import type { Codecs } from './codec-port.js';
 
 /**
@@ -76,7 +75,7 @@ export function checkReports<Problem>(
     if (typeof listener !== 'function') throw new InvalidOptionError(name, listener, 'a function, or left out');
     return { report, reportProblem: (error) => tell(() => listener(error)) };
   }
-  const log = options.log === undefined ? undefined : toLog(options.log);
+  const log = logIn(options);
   const note = (error: Problem): void => tell(() => log?.('debug', 'a connection failed', { reason: reasonOf(error) }));
   return { report, reportProblem: (error, isExpected) => (isExpected ? note(error) : report(error)) };
 }

@@ -1,11 +1,18 @@
 import { describe, expect, it, vi } from 'vitest';
-import { checkOptionKeys, checkTlsKeys, nearest, pickOptions } from '../../../src/base/core/options.js';
+import {
+  checkOptionKeys,
+  checkProtectedKeys,
+  checkTlsKeys,
+  nearest,
+  pickOptions,
+} from '../../../src/base/core/options.js';
 import { checkOptionNames } from '../../../src/entries/core.js';
 import { catchWarnings } from '../../warnings.js';
 
 const KEYS = `id ttlMs timeoutMs callTimeoutMs weight
   secret tls token keys log`;
 const check = (options: object): unknown => checkOptionKeys('open', options, KEYS as never);
+const checkProtected = (options: object): unknown => checkProtectedKeys('open', options, KEYS as never);
 
 it.each([
   ['weigth', 'weight'],
@@ -46,19 +53,30 @@ describe('checkOptionKeys', () => {
   });
 
   it.each(['secrets', 'secrett', 'sercet', 'SECRET', 'sharedSecret', 'ssl', 'TLS', 'tlsOptions', 'authToken', 'key'])(
-    'throws for %s',
-    (key) => expect(() => check({ [key]: 1 })).toThrow(expect.objectContaining({ code: 'unknown-option' })),
+    'warns that %s protects nothing, where checkProtectedKeys throws',
+    (key) => {
+      const warnings = catchWarnings();
+      check({ [key]: 'a' });
+      expect(warnings).toMatchObject([{ message: expect.stringContaining('It runs WITHOUT') }]);
+      expect(() => checkProtected({ [key]: 'a' })).toThrow(expect.objectContaining({ code: 'unknown-option' }));
+    },
   );
+
+  it.each([{ ssl: false }, { ttlSeconds: 30 }, { authToken: '' }])('does not take %j for a protection', (options) => {
+    const warnings = catchWarnings();
+    checkProtected(options);
+    expect(warnings).toMatchObject([{ message: expect.not.stringContaining('WITHOUT') }]);
+  });
 
   it('only warns of a near miss if the option that protects is given too', () => {
     const warnings = catchWarnings();
-    check({ secret: 'swordfish', secretName: 'fish' });
+    checkProtected({ secret: 'swordfish', secretName: 'fish' });
     expect(warnings).toHaveLength(1);
   });
 
   it('only warns if the call has no such option', () => {
     const warnings = catchWarnings();
-    check({ passwort: 1 });
+    checkProtected({ passwort: 'a' });
     expect(warnings).toHaveLength(1);
   });
 
@@ -93,5 +111,7 @@ it('warns of near misses among the options of TLS, and lets the others of Node.j
 });
 
 it('refuses encrypted in place of encryption', () => {
-  expect(() => checkOptionKeys('open', { encrypted: true }, 'encryption' as never)).toThrow('did you mean encryption?');
+  expect(() => checkProtectedKeys('open', { encrypted: true }, 'encryption' as never)).toThrow(
+    'did you mean encryption?',
+  );
 });

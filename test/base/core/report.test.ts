@@ -57,7 +57,13 @@ describe('reporter', () => {
     expect(printed.mock.calls).toEqual([['QuorateWarning: it failed: disk 1 is full']]);
   });
 
-  it.each([{ log: 'info' }, { log: {} }, { onError: true }])('refuses %j at once', (options) => {
+  it.each(['info', { level: 'info' }, false, null])('reports to the process if log is %j', (log) => {
+    const warnings = catchWarnings();
+    reporter({ log } as never, 'it failed')(new Error('no room'));
+    expect(warnings.at(-1)!.message).toBe('it failed: no room');
+  });
+
+  it.each([{ onError: 'print' }, { onError: true }])('refuses %j at once', (options) => {
     expect(() => reporter(options as never, 'it failed')).toThrow(`${Object.keys(options)[0]!} is `);
   });
 });

@@ -12,7 +12,7 @@ import type { Scene, Tables } from '../table.js';
 const waits = {
   read: 'it waits only for the disk, which keeps the process alive; the conformance kit tries its signal',
 };
-/** A near miss is refused only while the right option is missing. */
+/** A near miss is named only while the right option is missing. */
 const keys = (more: object) => ({ ...(!('keysx' in more) && { keys: [new Uint8Array(32)] }), ...more }) as never;
 const file = (more: object, { folder }: Scene) =>
   openFileJournal({ directory: folder(), cluster: 'test', node: 'a', ...more });

@@ -121,8 +121,9 @@ describe('an encrypted journal', () => {
   it.each([
     [{ keys: [] }, 'invalid-option'],
     [{ keys, acceptPlain: 'false' }, 'invalid-option'],
-    [{ key: keys[0] }, 'unknown-option'],
+    [{ key: keys[0] }, 'invalid-option'],
   ])('refuses wrong options, and goes on with its keys: %#', async (options, code) => {
+    catchWarnings();
     const journal = new EncryptedJournal(new MemoryJournal(), { keys });
     await journal.append([entry('g', 1)]);
     expect(() => journal.useKeys(options as never)).toThrow(expect.objectContaining({ code }));

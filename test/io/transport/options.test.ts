@@ -12,15 +12,19 @@ const options = { id: 'a', cluster: 'test', listen };
 const secret = 'a secret of twenty-seven bytes';
 const all = [openTcpTransport, openWebSocketTransport, openUdpTransport, openGossipTransport];
 
-it.each(all)('opens no port with a misspelt secret: %o', async (open) => {
+it.each(all)('warns of a misspelt secret: %o', async (open) => {
   for (const name of ['secrets', 'Secret', 'secert', 'sharedSecret']) {
-    await expect(open({ ...options, [name]: secret })).rejects.toMatchObject({ code: 'unknown-option' });
+    const warnings = catchWarnings();
+    await (await open({ ...options, [name]: secret })).close();
+    expect(warnings).toMatchObject([{ message: expect.stringContaining('WITHOUT secret') }]);
   }
 });
 
-it.each([openTcpTransport, openWebSocketTransport])('opens no port with a misspelt tls: %o', async (open) => {
+it.each([openTcpTransport, openWebSocketTransport])('warns of a misspelt tls: %o', async (open) => {
   for (const name of ['ssl', 'TLS', 'tlsOptions']) {
-    await expect(open({ ...options, [name]: {} })).rejects.toMatchObject({ code: 'unknown-option' });
+    const warnings = catchWarnings();
+    await (await open({ ...options, [name]: {} })).close();
+    expect(warnings).toMatchObject([{ message: expect.stringContaining('WITHOUT tls') }]);
   }
 });
 

@@ -86,7 +86,6 @@ describe.each([
 
   it.each([
     [{ onError: 'print' }, 'onError'],
-    [{ log: {} }, 'log'],
     [{ stateMachine: Object.assign(new Notebook(), { firstCommand: () => 'text' }) }, 'firstCommand'],
     [
       { transport: new MemoryNetwork({ codec: messagePackCodec() }).transport('a', { maxMessageBytes: 10_000 }) },

@@ -35,13 +35,17 @@ describe('the configuration of an agent', () => {
     ['an object that has directory and programs', '[]'],
     ['unless fleet is set', '{ "programs": {}, "fleet": {} }'],
     ['set, unless fleet is set', '{ "directory": "state" }'],
-    ['fleet.secret is not an option; did you mean secretFile?', '{ "fleet": { "secret": "x" } }'],
     ['gate is a text;', '{ "programs": {}, "gate": "curl -u me:hunter2" }'],
     ['fleet is a text;', '{ "fleet": "etcd://me:hunter2@store" }'],
     ['fleet.members is a text;', '{ "fleet": { "members": "etcd://me:hunter2@store" } }'],
     ['not set with fleet.store', '{ "fleet": { "store": "etcd://store", "cluster": "shop" } }'],
   ])('is refused: %s', async (message, content) => {
     await expect(read(content)).rejects.toThrow(message);
+  });
+
+  it('may have a key that resembles secretFile, with a warning', async () => {
+    const { warnings } = await read('{ "fleet": { "store": "etcd://store", "secret": "x" } }');
+    expect(warnings).toEqual(['fleet.secret is ignored: there is no such option; did you mean secretFile?']);
   });
 
   it('may have a name twice, with a warning', async () => {

@@ -232,8 +232,10 @@ describe('the proxy', () => {
     expect((await proxy.ask()).status).toBe(503);
   });
 
-  it('refuses a misspelt secret of its cookie', async () => {
+  it('warns of a misspelt secret of its cookie', async () => {
     const sticky = { cookie: 'SRV', secrets: 'x'.repeat(16) };
-    await expect(ProxyBench.start([], { sticky })).rejects.toThrow('did you mean secret?');
+    const warnings = catchWarnings();
+    await ProxyBench.start([], { sticky });
+    expect(warnings).toMatchObject([{ message: expect.stringContaining('WITHOUT secret') }]);
   });
 });

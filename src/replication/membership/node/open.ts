@@ -43,8 +43,7 @@ const KEYS = `name cluster seeds stopOnSignals ${MEMBERSHIP_KEYS} ${TRANSPORT_KE
  * Opens a member of a large group: listens on UDP and TCP, and joins the members at the addresses of `seeds`. Resolves as soon as it
  * listens; `ready()` waits for the group.
  *
- * @throws InvalidOptionError for an invalid option; QuorateError with code `unknown-option` when the option name
- * `secret` is misspelt
+ * @throws InvalidOptionError for an invalid option
  * @throws QuorateError with code `address-in-use` when another program listens at the same address,
  * `address-unavailable` when this machine cannot listen at that address
  */

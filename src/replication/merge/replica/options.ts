@@ -2,8 +2,7 @@ import type { Clock } from '../../../base/core/clock.js';
 import type { Journal } from '../../../base/core/journal.js';
 import { checkNodeId, type NodeId } from '../../../base/core/node-id.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions, checkRecord } from '../../../base/core/options.js';
-import { toLog } from '../../../base/core/log.js';
-import type { ReportOptions } from '../../../base/core/report.js';
+import { logIn, type ReportOptions } from '../../../base/core/report.js';
 import { checkClock, systemRandom } from '../../../base/core/system.js';
 import type { Channel, Transport } from '../../../base/core/transport.js';
 import { checkMethods } from '../../../io/driver/check-methods.js';
@@ -90,7 +89,7 @@ export function resolveMergeOptions<Shape extends MergeShape>(
     compareEveryMs: checkNumber('compareEveryMs', options.compareEveryMs ?? 2000, { min: 1, integer: false }),
     maxMessageBytes: Math.min(maxPayloadBytes(channel), MAX_MESSAGE_BYTES),
     maxIncomingBytes: checkNumber('maxIncomingBytes', options.maxIncomingBytes ?? 1024 ** 3, { min: 1 }),
-    log: options.log && toLog(options.log),
+    log: logIn(options),
     onError: options.onError && checkFunction('onError', options.onError),
   };
 }

@@ -1,5 +1,5 @@
 import type { NodeId } from '../../../base/core/node-id.js';
-import { checkOptionKeys, checkOptions, checkRecord, pickOptions } from '../../../base/core/options.js';
+import { checkOptions, checkProtectedKeys, checkRecord, pickOptions } from '../../../base/core/options.js';
 import { openTcpTransport } from '../../../io/transport/tcp.js';
 import type { TcpTransportOptions } from '../../../io/transport/tcp/options.js';
 import { CLIENT_KEYS, openClientWith, type ClientSettings, type StateClient } from '../client.js';
@@ -42,7 +42,7 @@ export interface ConnectedClient<State extends AnyState = AnyState> extends Stat
  * options only cause a warning
  */
 export async function connect<State extends AnyState>(options: ConnectOptions<State>): Promise<ConnectedClient<State>> {
-  checkOptionKeys('connect', checkOptions('options', options), `${CONNECT_KEYS} state`);
+  checkProtectedKeys('connect', checkOptions('options', options), `${CONNECT_KEYS} state`);
   const { members, cluster = CLUSTER } = options;
   const ids = checkRecord('members', members, "a record of addresses by id, such as { a: '10.0.0.1:4100' }");
   const id = `client-${crypto.randomUUID()}`;

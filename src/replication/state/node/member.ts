@@ -1,7 +1,7 @@
 import { parseAddress, type HostPort } from '../../../base/core/address.js';
 import { InvalidOptionError, type QuorateError } from '../../../base/core/errors.js';
 import { checkNodeId, type NodeId } from '../../../base/core/node-id.js';
-import { checkOptionKeys, checkOptions, checkRecord, pickOptions } from '../../../base/core/options.js';
+import { checkOptions, checkProtectedKeys, checkRecord, pickOptions } from '../../../base/core/options.js';
 import { reporter, warn, type LogOptions } from '../../../base/core/report.js';
 import { checkClock, systemLabel } from '../../../base/core/system.js';
 import { stopOnSignals } from '../../../base/waiting/shutdown.js';
@@ -154,7 +154,7 @@ async function openMemberBy<State extends AnyState, Node extends ReplicaNode>(
   given: MemberOptions<State> | InStatefulSet<MemberOptions<State>>,
   openNode: (parts: NodeParts & Pick<ReplicaOptions, 'members'>) => Promise<Node>,
 ): Promise<MemberOn<State, Node>> {
-  checkOptionKeys(call, checkOptions('options', given), `${MEMBER_KEYS} ${STATE_KEYS}`);
+  checkProtectedKeys(call, checkOptions('options', given), `${MEMBER_KEYS} ${STATE_KEYS}`);
   const { options, set } = await placed(given);
   const { clock, group, reporting } = checkClientSettings(options);
   const { members, cluster, listen } = checkMemberOptions(options);

@@ -30,8 +30,7 @@ const MAX_WATCH_REQUESTS = 1000;
  *
  * @param store - an embedded store, from `openStore`, `connectStore`, `openStoreReplica` or `openStoreClient`
  * @throws InvalidOptionError
- * @throws QuorateError with code `not-supported` if the store is not an embedded store, or `unknown-option` if the
- * option name `token` is misspelt
+ * @throws QuorateError with code `not-supported` if the store is not an embedded store
  */
 export function etcdGateway(store: CoordinationStore, options: GatewayOptions = {}): GatewayHandler {
   checkOptionKeys('etcdGateway', checkOptions('options', options), 'hosts token');

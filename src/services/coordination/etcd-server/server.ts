@@ -2,7 +2,7 @@ import { isIP } from 'node:net';
 import type { HostPort } from '../../../base/core/address.js';
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkNodeId } from '../../../base/core/node-id.js';
-import { checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
+import { checkOptions, checkProtectedKeys, pickOptions } from '../../../base/core/options.js';
 import { reporter, type ReportOptions } from '../../../base/core/report.js';
 import { checkListen } from '../../../io/transport/tcp/address.js';
 import type { ReplicaNode } from '../../../replication/state/replica.js';
@@ -68,7 +68,7 @@ const CLOSE_MS = 3000;
  */
 export async function openEtcdServer(store: StoreMember<ReplicaNode>, options: EtcdServerOptions): Promise<EtcdServer> {
   checkOptions('options', options, 'an object with listen');
-  const { tls, cluster = 'quorate' } = checkOptionKeys(
+  const { tls, cluster = 'quorate' } = checkProtectedKeys(
     'openEtcdServer',
     options,
     'listen tls hosts token cluster onError log',

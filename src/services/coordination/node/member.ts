@@ -1,4 +1,4 @@
-import { checkOptionKeys, pickOptions } from '../../../base/core/options.js';
+import { checkProtectedKeys, pickOptions } from '../../../base/core/options.js';
 import { stopOnSignals } from '../../../base/waiting/shutdown.js';
 import type { BackupCall } from '../../../replication/state/node/backup.js';
 import { connect, CONNECT_KEYS, type ConnectOptions } from '../../../replication/state/node/connect.js';
@@ -25,7 +25,7 @@ export type OpenStoreOptions = WithoutState<MemberOptions<typeof storeState>> & 
  * @throws whatever `openMember` of `quorate/state/node` throws
  */
 export async function openStore(options: OpenStoreOptions | InStatefulSet<OpenStoreOptions>): Promise<StoreMember> {
-  checkOptionKeys('openStore', options, `${MEMBER_KEYS} maxBytes`);
+  checkProtectedKeys('openStore', options, `${MEMBER_KEYS} maxBytes`);
   const limited = { ...options, maxBytes: options.maxBytes ?? defaultMaxBytes() };
   const { stopOnSignals: stops, ...others } = pickMemberOptions(options);
   const store = await openMemberBy(
@@ -52,7 +52,7 @@ export interface ConnectedStore extends StoreClient, BackupCall {}
  * @throws whatever `connect` of `quorate/state/node` throws
  */
 export async function connectStore(options: ConnectStoreOptions): Promise<ConnectedStore> {
-  checkOptionKeys('connectStore', options, CONNECT_KEYS);
+  checkProtectedKeys('connectStore', options, CONNECT_KEYS);
   const client = await connect({ group: GROUP, ...pickOptions(options, CONNECT_KEYS), state: storeState });
   return Object.assign(storeOf(client, options), { backUp: client.backUp.bind(client) });
 }

@@ -1,5 +1,5 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
-import { checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
+import { checkOptions, checkProtectedKeys, pickOptions } from '../../../base/core/options.js';
 import { checkDirectory } from '../../../io/storage/file/options.js';
 import { clusterCallsOf, type ClusterCalls } from '../../../replication/state/cluster/calls.js';
 import type { BackupCall } from '../../../replication/state/node/backup.js';
@@ -43,7 +43,7 @@ export interface ConnectStreamsOptions extends Omit<ConnectOptions, 'state'>, St
 export async function openStreams(
   options: OpenStreamsOptions | InStatefulSet<OpenStreamsOptions>,
 ): Promise<MemberStreams> {
-  checkOptionKeys('openStreams', checkOptions('options', options), `${MEMBER_KEYS} ${LINK_KEYS} ${LIMIT_KEYS}`);
+  checkProtectedKeys('openStreams', checkOptions('options', options), `${MEMBER_KEYS} ${LINK_KEYS} ${LIMIT_KEYS}`);
   if (options.encryption !== undefined)
     throw new InvalidOptionError(
       'encryption',
@@ -66,7 +66,7 @@ export async function openStreams(
 export async function connectStreams(
   options: ConnectStreamsOptions,
 ): Promise<ClientStreams<ClusterCalls & BackupCall>> {
-  checkOptionKeys('connectStreams', checkOptions('options', options), `${CONNECT_KEYS} ${LINK_KEYS} stopOnSignals`);
+  checkProtectedKeys('connectStreams', checkOptions('options', options), `${CONNECT_KEYS} ${LINK_KEYS} stopOnSignals`);
   const client = await connect({ group: GROUP, ...pickOptions(options, CONNECT_KEYS), state: storeState });
   const cluster = { ...clusterCallsOf(client), backUp: client.backUp.bind(client) };
   return stopping(clientStreams(client, cluster, options), options);

@@ -1,7 +1,6 @@
 import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { checkBoolean, checkFunction, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import type { LogOptions } from '../../../base/core/report.js';
-import { toLog } from '../../../base/core/log.js';
+import { logIn, type LogOptions } from '../../../base/core/report.js';
 import type { Database, SqlDialect } from '../../../io/sql/database.js';
 import { fullReasonOf, isLockedByBranch } from '../../../io/sql/errors.js';
 import type { Query } from '../../../io/sql/query.js';
@@ -56,7 +55,7 @@ export class AtBranches {
   constructor(database: Database, options: AtOptions = {}) {
     checkOptionKeys('AtBranches', checkOptions('options', options), 'table strict log');
     const { table = 'quorate_fence', strict = false, log: logger } = options;
-    if (logger !== undefined) toLog(logger);
+    logIn(options);
     this.#database = database;
     this.#fence = new BranchFence(database, { table });
     this.#dialect = dialects[database.dialect];

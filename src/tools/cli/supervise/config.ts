@@ -2,7 +2,7 @@ import { dirname, resolve } from 'node:path';
 import { parseJson } from '../../../base/config/node/json.js';
 import { LineError } from '../../../base/config/node/lines.js';
 import { readTextFile } from '../../../base/config/node/text-file.js';
-import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
+import { InvalidOptionError } from '../../../base/core/errors.js';
 import { isPlain } from '../../../base/core/is-plain.js';
 import { nearest, pickOptions } from '../../../base/core/options.js';
 import { reasonOf } from '../../../base/core/reason.js';
@@ -57,7 +57,7 @@ type Warn = (text: string) => void;
  * Reads a configuration.
  *
  * @param warn - gets each key that no agent reads
- * @throws InvalidOptionError; QuorateError with code `unknown-option` for a misspelt `fleet.secretFile`
+ * @throws InvalidOptionError
  */
 export async function readConfig(path: string, warn: Warn): Promise<Configuration> {
   const folder = dirname(resolve(path));
@@ -115,7 +115,7 @@ function withKnownKeys(file: object, warn: Warn): ConfigFile {
   const known = (path: string, part: unknown, keys: string): unknown => {
     if (!isObject(part)) return part;
     const names = keys.split(/\s+/);
-    for (const name of Object.keys(part)) if (!names.includes(name)) warn(ignoredText(path, name, names, part));
+    for (const name of Object.keys(part)) if (!names.includes(name)) warn(ignoredText(path, name, names));
     return pickOptions(part, keys);
   };
   const config = known('', file, TOP_KEYS) as Record<string, unknown>;
@@ -126,11 +126,8 @@ function withKnownKeys(file: object, warn: Warn): ConfigFile {
   return config as unknown as ConfigFile;
 }
 
-/** @throws QuorateError with code `unknown-option` where the store would be used without its secret */
-function ignoredText(path: string, name: string, names: readonly string[], part: object): string {
+function ignoredText(path: string, name: string, names: readonly string[]): string {
   const meant = nearest(name, names);
-  if (meant === 'secretFile' && !(meant in part))
-    throw new QuorateError('unknown-option', `${path}${name} is not an option; did you mean secretFile?`);
   const place = PLACES.find(([keys]) => keys.split(/\s+/).includes(name))?.[1];
   const unknown = `there is no such option${meant === undefined ? '' : `; did you mean ${meant}?`}`;
   return `${path}${name} is ignored: ${place === undefined ? unknown : `it belongs ${place}`}`;

@@ -3,7 +3,7 @@ import { createServer, type RequestListener, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { formatAddress } from '../../../base/core/address.js';
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
-import { checkNumber, checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
+import { checkNumber, checkOptions, checkProtectedKeys, pickOptions } from '../../../base/core/options.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import { fetchListener } from '../../../traffic/http/node/fetch-listener.js';
 import { inspect } from '../inspect.js';
@@ -55,7 +55,7 @@ export async function openInspection(
   parts: Parts | PartsOrEngines,
   options: OpenInspectionOptions = {},
 ): Promise<OpenInspection> {
-  checkOptionKeys('openInspection', checkOptions<OpenInspectionOptions & InspectOptions>('options', options), KEYS);
+  checkProtectedKeys('openInspection', checkOptions<OpenInspectionOptions & InspectOptions>('options', options), KEYS);
   const { host = '127.0.0.1', token } = options;
   const port = checkNumber('port', options.port ?? 0, { min: 0, max: 65_535 });
   if (token === undefined && !/^(localhost|127\.|::1$)/.test(host)) {

@@ -1,10 +1,10 @@
 import type { Clock } from '../../../base/core/clock.js';
 import { ClosedError, InvalidOptionError, OverloadedError, QuorateError } from '../../../base/core/errors.js';
-import { toLog, type Log } from '../../../base/core/log.js';
+import type { Log } from '../../../base/core/log.js';
 import { checkNodeId, type NodeId } from '../../../base/core/node-id.js';
 import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { reasonOf } from '../../../base/core/reason.js';
-import { reporter, type Report, type ReportOptions } from '../../../base/core/report.js';
+import { logIn, reporter, type Report, type ReportOptions } from '../../../base/core/report.js';
 import { checkClock } from '../../../base/core/system.js';
 import type { Channel, Transport } from '../../../base/core/transport.js';
 import { deferred, whileHeld } from '../../../base/waiting/index.js';
@@ -132,7 +132,7 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
       throw new InvalidOptionError('transport', transport, 'a transport');
     this.#clock = checkClock(options.clock);
     this.#logger = logger;
-    this.#log = options.log && toLog(options.log);
+    this.#log = logIn(options);
     this.#report = reporter(options, 'heartbeats have too many peers');
     this.#machine = new HeartbeatMachine(options, initialState(options));
     this.#progressEveryMs = (progressTimeoutMs ?? Infinity) / 8;

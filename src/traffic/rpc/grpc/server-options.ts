@@ -1,6 +1,12 @@
 import type { HostPort } from '../../../base/core/address.js';
 import { InvalidOptionError } from '../../../base/core/errors.js';
-import { checkBoolean, checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import {
+  checkBoolean,
+  checkFunction,
+  checkNumber,
+  checkOptions,
+  checkProtectedKeys,
+} from '../../../base/core/options.js';
 import type { ReportOptions } from '../../../base/core/report.js';
 import { checkListen } from '../../../io/transport/tcp/address.js';
 import type { FetchHandler } from '../../http/node/fetch-listener.js';
@@ -90,7 +96,7 @@ const KEYS =
 /** @throws InvalidOptionError */
 export function checkServerOptions(options: GrpcServerOptions): ServerSettings {
   const { tls, http } = checkOptions('options', options, 'an object with listen');
-  checkOptionKeys('openGrpcServer', options, KEYS);
+  checkProtectedKeys('openGrpcServer', options, KEYS);
   const time = { min: 1, max: Infinity, integer: false };
   return {
     listen: checkListen(options.listen, "such as { host: '0.0.0.0', port: 50051 }"),

@@ -87,6 +87,7 @@ describe('openMembership', () => {
   it.each<[string, Record<string, unknown>]>([
     ['colour is not an option of openMembership; remove it', { colour: 'red' }],
     ['meta is not an option of openMembership; did you mean metadata?', { meta: {} }],
+    ['secrett is not an option of openMembership; did you mean secret?', { secrett: 'sixteen or more random bytes' }],
     ['sedds is not an option of openMembership; did you mean seeds?', { sedds: [] }],
   ])('opens with extra keys, and warns once: %s', async (message, options) => {
     const warnings = catchWarnings();
@@ -232,7 +233,6 @@ describe('openMembership', () => {
     ['seeds is "10.0.0.1:1"; it must be a list of addresses', { seeds: '10.0.0.1:1' }],
     ['seed is an array; it must be a number; for addresses of members use seeds', { seed: ['127.0.0.1:1'] }],
     ['for addresses of members use seeds', { seed: '127.0.0.1:1' }],
-    ['secrett is not an option of openMembership; did you mean secret?', { secrett: 'sixteen or more random bytes' }],
     ['name is "with space"', { name: 'with space' }],
     ["preset is \"x\"; it must be 'local', 'lan' or 'wan'", { preset: 'x' }],
   ])('refuses wrong options: %s', async (message, options) => {
