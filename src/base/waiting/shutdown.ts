@@ -2,7 +2,7 @@ import { constants } from 'node:os';
 import type { Cancel } from '../core/clock.js';
 import { isQuorateError, TimeoutError } from '../core/errors.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../core/options.js';
-import { reporter, type Report, type ReportOptions } from '../core/report.js';
+import { reporter, warn, type Report, type ReportOptions } from '../core/report.js';
 import { systemClock } from '../core/system.js';
 import { waitAtMost } from './limit.js';
 
@@ -15,15 +15,25 @@ export interface StopOnSignalsOptions extends ReportOptions {
    * @defaultValue 10000
    */
   readonly timeoutMs?: number;
+  /**
+   * How long a signal handler of your own has to end the process after all parts have stopped, in milliseconds. Then
+   * the process is ended. `Infinity` leaves that to your handler. If several parts set this, the longest time counts.
+   *
+   * @defaultValue 30000
+   */
+  readonly exitAfterMs?: number;
 }
 
 interface Part {
   readonly stop: () => unknown;
   readonly timeoutMs: number;
+  readonly exitAfterMs: number | undefined;
   readonly report: Report;
 }
 
 const SIGNALS = ['SIGINT', 'SIGTERM'] as const;
+const EXIT_AFTER_MS = 30_000;
+const ANY_TIME = { min: 0, max: Infinity, integer: false };
 
 /** In the order in which they were added. */
 const parts: Part[] = [];
@@ -37,17 +47,20 @@ let mayBeRaisedAgain = false;
  * one at a time, in reverse order. Then the process exits, even as PID 1 in a container. A second signal ends it at
  * once.
  *
- * If the program has its own handler for the signal, that handler runs once and must end the process. If it does so by
- * raising the signal again, as Nest does, the parts finish stopping first.
+ * If the program has its own handler for the signal, that handler runs once and may end the process. If it does so by
+ * raising the signal again, as Nest does, the parts finish stopping first. A process that still runs 30 s (`exitAfterMs`)
+ * after the parts have stopped is ended.
  *
  * @returns a function that unregisters `stop`
  * @throws InvalidOptionError
  */
 export function stopOnSignals(stop: () => unknown, options: StopOnSignalsOptions = {}): Cancel {
-  checkOptionKeys('stopOnSignals', checkOptions('options', options), 'timeoutMs onError log');
+  checkOptionKeys('stopOnSignals', checkOptions('options', options), 'timeoutMs exitAfterMs onError log');
+  const { exitAfterMs } = options;
   const part = {
     stop: checkFunction('stop', stop),
-    timeoutMs: checkNumber('timeoutMs', options.timeoutMs ?? 10_000, { min: 0, max: Infinity, integer: false }),
+    timeoutMs: checkNumber('timeoutMs', options.timeoutMs ?? 10_000, ANY_TIME),
+    exitAfterMs: exitAfterMs === undefined ? undefined : checkNumber('exitAfterMs', exitAfterMs, ANY_TIME),
     report: reporter(options, 'a part of the program did not stop'),
   };
   // Before other handlers, since those of `once` cannot be counted after they ran.
@@ -65,12 +78,26 @@ function onSignal(signal: NodeJS.Signals): void {
     const lasting = process.rawListeners(signal).filter((handler) => !('listener' in handler)); // not those of `once`
     mayBeRaisedAgain = lasting.length - passiveHandlers() > 1;
     process.on('uncaughtException', ignoreClosed);
+    const graceMs = graceOfHandlers();
     stopped = stopParts();
+    if (!isOurs && graceMs !== Infinity) void stopped.then(() => systemClock.after(graceMs, () => exitLate(signal)));
   } else if (isOurs) {
     if (!mayBeRaisedAgain) exit(signal);
     mayBeRaisedAgain = false;
   }
   if (isOurs) void stopped.then(() => setImmediate(exit, signal)); // after warnings were printed
+}
+
+function graceOfHandlers(): number {
+  const given = parts.flatMap(({ exitAfterMs }) => exitAfterMs ?? []);
+  return given.length === 0 ? EXIT_AFTER_MS : Math.max(...given);
+}
+
+/** The program must not go on serving with its parts closed. */
+function exitLate(signal: NodeJS.Signals): void {
+  const remedy = 'end it in that handler, or set exitAfterMs of stopOnSignals';
+  warn({}, 'timeout', `the program's handler of ${signal} did not end the process in time, so it ends now; ${remedy}`);
+  setImmediate(exit, signal);
 }
 
 async function stopParts(): Promise<void> {
