@@ -74,3 +74,10 @@ export function checkBytes(name: string, value: unknown): Uint8Array {
   if (isBytes(value)) return value;
   throw new InvalidOptionError(name, value, 'a Uint8Array');
 }
+
+/** Whether two arrays hold the same bytes. Not for secrets: its time tells where they differ. */
+export function equalBytes(a: Uint8Array, b: Uint8Array): boolean {
+  if (a.length !== b.length) return false;
+  for (let at = 0; at < a.length; at++) if (a[at] !== b[at]) return false;
+  return true;
+}

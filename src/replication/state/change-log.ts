@@ -1,7 +1,8 @@
 import { QuorateError } from '../../base/core/errors.js';
 import type { Collection } from './collections/collection.js';
 import type { Range, StateKey } from './collections/keys.js';
-import { lend } from './seal.js';
+import { Loans, type Lender } from './loans.js';
+import { copyOf, hasBytes } from './seal.js';
 
 /**
  * Changes of collections in their order, five values for each: the collection, the place and what was there for its `undo`, the key and
@@ -36,6 +37,8 @@ export class ChangeLog {
   /** Where those of the last command begin. */
   #begun = 0;
   #isOpen = false;
+  /** Of the command under way, once it has read bytes. */
+  #loans: Loans | null = null;
 
   /** Whether a command is under way. */
   get isOpen(): boolean {
@@ -55,6 +58,7 @@ export class ChangeLog {
       return command();
     } finally {
       this.#isOpen = false;
+      this.#loans = null;
     }
   }
 
@@ -111,8 +115,14 @@ export class ChangeLog {
   }
 
   /** A stored value, for a function of the user. */
-  lend<V>(value: V): V {
-    return this.sharesBytes ? value : lend(value);
+  lend<V>(value: V, lender: Lender, place: unknown): V {
+    if (this.sharesBytes || !hasBytes(value)) return value;
+    return this.#isOpen ? (this.#loans ??= new Loans()).lend(value, lender, place) : copyOf(value);
+  }
+
+  /** Stores the bytes that the command under way has changed in place. Returns whether there were any. */
+  writeBack(): boolean {
+    return this.#loans?.writeBack() ?? false;
   }
 }
 

@@ -26,10 +26,14 @@ export function seal<V>(value: V): V {
   return sealed;
 }
 
-/** A sealed value for a function of the user. Bytes cannot be frozen, so a value that has some is copied. */
-export function lend<V>(value: V): V {
-  if (typeof value !== 'object' || value === null) return value;
-  return isBytes(value) || holdersOfBytes?.has(value) === true ? (sealPart(value, '', MAX_DEPTH) as V) : value;
+/** Whether a sealed value has bytes, which cannot be frozen. */
+export function hasBytes(value: unknown): value is object {
+  return typeof value === 'object' && value !== null && (isBytes(value) || holdersOfBytes?.has(value) === true);
+}
+
+/** A copy of a sealed value, with bytes of its own. */
+export function copyOf<V>(value: V): V {
+  return sealPart(value, '', MAX_DEPTH) as V;
 }
 
 function sealPart(value: unknown, path: string, depthLeft: number): unknown {

@@ -1,4 +1,5 @@
 import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
+import { warn } from '../../base/core/report.js';
 import { Agenda } from './agenda.js';
 import { isRefused, refusalOf, requireSync, type CallResult, type Refusal } from './call-result.js';
 import { ChangeLog } from './change-log.js';
@@ -177,6 +178,7 @@ export class Store {
     try {
       const value = functions[name]!(state, ...args);
       requireSync(name, value);
+      if (state === this.#state && this.changes.writeBack()) warnOfBytes(name);
       return value === undefined ? undefined : { value: seal(value) };
     } catch (error) {
       const refusal = refusalOf(error);
@@ -201,6 +203,12 @@ export class Store {
 export function isEmpty(collection: Collection): boolean {
   for (const _ of collection.records()) return false;
   return true;
+}
+
+/** Also in production: the command may have taken the bytes for a copy of its own. */
+function warnOfBytes(name: string): void {
+  const remedy = 'store a changed value yourself, and use slice() for a copy that is not to be stored';
+  warn({}, 'read-only', `${name} changed stored bytes in place, and the change is kept; ${remedy}`);
 }
 
 function unknownCollection(name: string, kind: string): QuorateError {

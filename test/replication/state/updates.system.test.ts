@@ -275,28 +275,6 @@ describe('a command changes nothing, and is refused', () => {
   });
 });
 
-it.each<[string, unknown, (value: never) => Uint8Array]>([
-  ['as the value', Uint8Array.of(1), (value) => value],
-  ['inside of a value', { list: [Uint8Array.of(1)] }, ({ list }) => list[0]],
-])('bytes %s cannot be changed in place, which only one member would see', async (_, value, bytesOf) => {
-  const spoil = ({
-    values,
-    line,
-  }: {
-    values: Map<string, never>;
-    line: { push(value: unknown): void; peek(): never };
-  }) => {
-    line.push(value);
-    for (const found of [values.get('k')!, ...values.values(), line.peek()]) bytesOf(found).fill(9);
-  };
-  await using one = await openTestState(
-    defineState(collections, { put: store.commands.put, spoil: spoil as () => void }, store.queries),
-  );
-  await one.state.put('k', value);
-  await one.state.spoil();
-  expect(one.local.all()).toEqual([[['k', value]], [], [value], 0]);
-});
-
 describe('a collection that a release adds', () => {
   const next = defineState(
     { ...collections, notes: queue<string>() },

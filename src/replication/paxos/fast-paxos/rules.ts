@@ -1,3 +1,4 @@
+import { equalBytes } from '../../../base/core/bytes.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { isQuorum } from '../../../base/quorum/decide.js';
 import type { QuorumSystem } from '../../../base/quorum/system.js';
@@ -42,8 +43,4 @@ function highestVotes(promises: Promises): readonly [NodeId, Uint8Array][] {
   const isHighest = ([, { ballot }]: [NodeId, Proposal]): boolean =>
     votes.every(([, other]) => compareBallots(ballot, other.ballot) >= 0);
   return votes.filter(isHighest).map(([voter, { value }]) => [voter, value]);
-}
-
-function equalBytes(a: Uint8Array, b: Uint8Array): boolean {
-  return a.length === b.length && a.every((byte, i) => byte === b[i]);
 }

@@ -1,4 +1,5 @@
 import { messagePackCodec } from '../../../base/codec/messagepack.js';
+import { equalBytes } from '../../../base/core/bytes.js';
 import { QuorateError } from '../../../base/core/errors.js';
 import type { CallResult } from '../call-result.js';
 import type { StateCall } from '../command.js';
@@ -39,7 +40,7 @@ export class CheckedRuns {
     if (used !== null) {
       const remedy = 'use context.time or context.random()';
       this.#warnOf(name, `${name} calls ${used}, which was replaced by the log's time or random numbers; ${remedy}`);
-    } else if (!sameBytes(first, second)) {
+    } else if (!equalBytes(first, second)) {
       const why = 'so members will differ; make it depend only on the state, its arguments and its context';
       this.#warnOf(name, `${name} had a different effect when it ran a second time, ${why}`);
     }
@@ -57,8 +58,4 @@ export class CheckedRuns {
 function effectOf(store: Store, result: CallResult): Uint8Array {
   const collections = store.collections.filter(({ name }) => !name.startsWith('$')).map(({ collection }) => collection);
   return codec.encode([result ?? null, store.changes.effects(collections)]);
-}
-
-function sameBytes(a: Uint8Array, b: Uint8Array): boolean {
-  return a.length === b.length && a.every((byte, i) => byte === b[i]);
 }

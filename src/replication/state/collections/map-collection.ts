@@ -1,11 +1,12 @@
 import type { ChangeLog } from '../change-log.js';
+import type { Lender } from '../loans.js';
 import type { Collection } from './collection.js';
 import type { Expiries, Expiry } from './expiry.js';
 import { keptValue } from './kept-value.js';
 import { checkStateKey, type Range, type StateKey } from './keys.js';
 
 /** What maps of all orders have in common. */
-export abstract class MapCollection<K extends StateKey, V> implements Collection {
+export abstract class MapCollection<K extends StateKey, V> implements Collection, Lender<K, V> {
   protected readonly changes: ChangeLog;
   protected readonly expiries: Expiries | undefined;
 
@@ -20,8 +21,8 @@ export abstract class MapCollection<K extends StateKey, V> implements Collection
   protected abstract put(key: K, value: V): void;
   /** Removes an entry, and notes the change. Returns whether there was one. */
   protected abstract remove(key: K): boolean;
-  /** The entries as of this call. */
-  abstract entries(range?: Range<K>): Iterable<[K, V]>;
+  /** The stored entries as of this call. Notes the read. */
+  protected abstract read(range?: Range<K>): Iterable<[K, V]>;
   abstract records(): Iterable<[K, V]>;
   abstract undo(key: unknown, before: unknown): void;
 
@@ -32,7 +33,7 @@ export abstract class MapCollection<K extends StateKey, V> implements Collection
 
   get(key: K): V | undefined {
     this.changes.reads?.key(this, key);
-    return this.changes.lend(this.find(key));
+    return this.changes.lend(this.find(key), this, key);
   }
 
   has(key: K): boolean {
@@ -67,8 +68,20 @@ export abstract class MapCollection<K extends StateKey, V> implements Collection
     else this.put(key, value);
   }
 
+  storedAt(key: K): V | undefined {
+    return this.find(key);
+  }
+
+  replace(values: ReadonlyMap<K, V>): void {
+    for (const [key, value] of values) this.put(checkStateKey(key), value);
+  }
+
+  entries(range?: Range<K>): Iterable<[K, V]> {
+    return this.#lent(this.read(range));
+  }
+
   *keys(range?: Range<K>): Generator<K> {
-    for (const [key] of this.entries(range)) yield key;
+    for (const [key] of this.read(range)) yield key;
   }
 
   *values(range?: Range<K>): Generator<V> {
@@ -80,9 +93,9 @@ export abstract class MapCollection<K extends StateKey, V> implements Collection
   }
 
   /** The entries, for a function of the user. */
-  protected *lent(entries: Iterable<[K, V]>): Generator<[K, V]> {
+  *#lent(entries: Iterable<[K, V]>): Generator<[K, V]> {
     for (const entry of entries) {
-      entry[1] = this.changes.lend(entry[1]);
+      entry[1] = this.changes.lend(entry[1], this, entry[0]);
       yield entry;
     }
   }

@@ -134,9 +134,9 @@ export class InsertionOrderedMap<K extends StateKey, V> extends MapCollection<K,
     return true;
   }
 
-  entries(): Iterable<[K, V]> {
+  protected read(): Iterable<[K, V]> {
     this.changes.reads?.all(this);
-    return this.lent(this.records());
+    return this.records();
   }
 
   records(): Iterable<[K, V]> {

@@ -67,9 +67,9 @@ export class KeyOrderedMap<K extends StateKey, V> extends MapCollection<K, V> im
     return true;
   }
 
-  entries(range?: Range<K>): Iterable<[K, V]> {
+  protected read(range?: Range<K>): Iterable<[K, V]> {
     this.changes.reads?.range(this, range ?? {});
-    return this.lent(this.#entries.entries(range));
+    return this.#entries.entries(range);
   }
 
   records(): Iterable<[K, V]> {

@@ -1,4 +1,5 @@
 import type { ChangeLog } from '../change-log.js';
+import type { Lender } from '../loans.js';
 import type { Plain } from '../plain.js';
 import type { Collection, CollectionKind } from './collection.js';
 import { keptValue } from './kept-value.js';
@@ -29,7 +30,7 @@ export function queue<V = unknown>(): CollectionKind<ReplicatedQueue<V>, QueueRe
   return { kind: 'queue', create: (changes) => new QueueCollection<V>(changes) };
 }
 
-class QueueCollection<V> implements Collection, ReplicatedQueue<V> {
+class QueueCollection<V> implements Collection, Lender<number, V>, ReplicatedQueue<V> {
   readonly #changes: ChangeLog;
   /** By numbers that grow. */
   readonly #values = new SortedPages<number, V>();
@@ -46,7 +47,7 @@ class QueueCollection<V> implements Collection, ReplicatedQueue<V> {
   peek(): V | undefined {
     this.#changes.reads?.all(this);
     const first = this.#values.firstKey;
-    return first === undefined ? undefined : this.#changes.lend(this.#values.get(first));
+    return first === undefined ? undefined : this.#changes.lend(this.#values.get(first), this, first);
   }
 
   push(value: V): void {
@@ -61,7 +62,8 @@ class QueueCollection<V> implements Collection, ReplicatedQueue<V> {
 
   shift(): V | undefined {
     this.#changes.requireOpen();
-    return this.#changes.lend(this.#removeFirst());
+    const first = this.#values.firstKey;
+    return this.#changes.lend(this.#removeFirst(), this, first);
   }
 
   #removeFirst(): V | undefined {
@@ -74,7 +76,19 @@ class QueueCollection<V> implements Collection, ReplicatedQueue<V> {
 
   *[Symbol.iterator](): Iterator<V> {
     this.#changes.reads?.all(this);
-    for (const [value] of this.records()) yield this.#changes.lend(value);
+    for (const [number, value] of entriesOf(this.#values.snapshot())) yield this.#changes.lend(value, this, number);
+  }
+
+  storedAt(number: number): V | undefined {
+    return this.#values.get(number);
+  }
+
+  /** An update can only push and shift, so all values go round once. */
+  replace(values: ReadonlyMap<number, V>): void {
+    for (const [number, value] of entriesOf(this.#values.snapshot())) {
+      this.#append(values.get(number) ?? value);
+      this.#removeFirst();
+    }
   }
 
   undo(number: number, before: V | undefined): void {
