@@ -1,5 +1,6 @@
 import type { Clock } from '../../base/core/clock.js';
 import { causesOf, retryAfterOf } from '../../base/core/reason.js';
+import { warn } from '../../base/core/report.js';
 import { parseRetryAfter } from '../../base/core/system.js';
 
 /** What is read of a `Response`, also of one from `undici` or `node-fetch`. */
@@ -17,17 +18,42 @@ interface HttpError extends Error, Pick<HttpResponse, 'status' | 'statusCode'> {
 }
 
 /** Whether the same request would get this status again, however healthy the server is. */
-export function isFinalStatus(status: number): boolean {
+function isFinalStatus(status: number): boolean {
   return status < 500 ? status !== 408 && status !== 429 : status === 501 || status === 505;
 }
 
-/** The error by which policies judge a task that returned the `Response` of a failure. None for any other result. */
-export function failureIn(result: unknown): Error | undefined {
+/** The error by which policies judge a task that returned the `Response` of a failure. It is never thrown. */
+export class ReturnedFailure extends Error {
+  readonly status: number;
+  readonly response: unknown;
+
+  constructor(status: number, response: unknown) {
+    super(`the server answered with status ${status}`);
+    this.status = status;
+    this.response = response;
+  }
+}
+
+/** None for a result that is not the `Response` of a failure. */
+export function failureIn(result: unknown): ReturnedFailure | undefined {
   const response = result as HttpResponse | null | undefined;
   if (response?.ok !== false || typeof response.headers?.get !== 'function') return undefined;
   const { status } = response;
-  if (typeof status !== 'number' || isFinalStatus(status)) return undefined;
-  return Object.assign(new Error(`the server answered with status ${status}`), { status, response });
+  return typeof status !== 'number' || isFinalStatus(status) ? undefined : new ReturnedFailure(status, response);
+}
+
+/**
+ * Runs a function of the user on a {@link ReturnedFailure}. One that was written for thrown errors may throw, as
+ * `error.cause.code` does. Then there is no verdict, and the caller gets its `Response`.
+ */
+export function tryToJudge<T>(judge: () => T): T | undefined {
+  try {
+    return judge();
+  } catch {
+    const remedy = 'let it accept an error that has only status and response';
+    warn({}, 'invalid-option', `a function that judges errors threw for a returned Response; ${remedy}`);
+    return undefined;
+  }
 }
 
 /** Frees the connection of a `Response` that nobody will read. */

@@ -2,7 +2,7 @@ import type { Clock } from '../../base/core/clock.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import { checkClock, systemRandom } from '../../base/core/system.js';
 import { TimeWindow } from './breaker/outcome-window.js';
-import { failureIn } from './http-answers.js';
+import { failureIn, tryToJudge } from './http-answers.js';
 import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from './policy.js';
 import { verdictOf, type Verdict } from './verdict.js';
 
@@ -19,7 +19,7 @@ export interface AdaptiveThrottleOptions {
   /**
    * Classifies an error: `failed` means that the server did not accept the call.
    *
-   * @defaultValue the default `judge` of `CircuitBreaker`, except that a refusal by the server's rate limit counts as
+   * @defaultValue the default `judge` of `CircuitBreaker`, except that a returned `Response` with status 429 counts as
    * `failed`
    */
   readonly judge?: (error: unknown, signal: AbortSignal | undefined) => Verdict;
@@ -96,7 +96,7 @@ export class AdaptiveThrottle implements Policy {
     try {
       const result = await task(signal);
       const failure = failureIn(result);
-      isAccepted = failure === undefined || this.#judge(failure, signal) === 'ignored';
+      isAccepted = failure === undefined || tryToJudge(() => this.#judge(failure, signal)) !== 'failed';
       return result;
     } catch (error) {
       isAccepted = this.#judge(error, signal) === 'ignored';

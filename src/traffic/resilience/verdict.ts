@@ -2,22 +2,33 @@ import { meaningOf } from '../../base/core/error-meaning.js';
 import { ERRORS } from '../../base/core/error-table.js';
 import { isQuorateError } from '../../base/core/errors.js';
 import { causesOf } from '../../base/core/reason.js';
-import { isFinalStatus, statusOf } from './http-answers.js';
+import { ReturnedFailure, statusOf } from './http-answers.js';
 
 /** Whether an error counts as a failure of the service or is ignored. */
 export type Verdict = 'failed' | 'ignored';
 
+/** The HTTP statuses by which a server refuses the content of a request. */
+const REFUSED_INPUT: readonly (number | undefined)[] = [400, 413, 414, 415, 422];
+
+/** Whether the program has passed an option or a value with which no call can be made. */
+export function isBadArgument(error: unknown): boolean {
+  return isQuorateError(error, 'invalid-option') || isQuorateError(error, 'not-encodable');
+}
+
 /**
  * Whether the call is invalid, so that every server would reject it. This is the case if `meaningOf` classifies the
- * error as `wrong-call`.
+ * error as `wrong-call` with the outcome `failed`, and always for `invalid-option` and `not-encodable`.
  */
 export function isSameEverywhere(error: unknown): boolean {
-  return meaningOf(error).kind === 'wrong-call';
+  const { kind, outcome } = meaningOf(error);
+  return (kind === 'wrong-call' && outcome === 'failed') || isBadArgument(error);
 }
 
 /** Whether the error says nothing about the server: the call is wrong, or this process is at one of its limits. */
 export function isOwnFault(error: unknown): boolean {
-  return meaningOf(error).fault === 'caller';
+  const { fault, duration } = meaningOf(error);
+  const isOwnLimit = fault === 'caller' && duration === 'temporary';
+  return isOwnLimit || isSameEverywhere(error) || isQuorateError(error, 'too-large');
 }
 
 /** Whether the signal aborted because of a timeout, as with `AbortSignal.timeout`. */
@@ -27,28 +38,23 @@ export function isOutOfTime(signal: AbortSignal | undefined): boolean {
 }
 
 /**
- * Whether a healthy server answered no, and would again: with a code such as `not-found`, with a code of its handler's own such as
- * `sold-out`, or with an HTTP status such as 404.
+ * Whether the error is clearly due to the call: its input was refused, or a handler answered with a code of its own such as
+ * `sold-out`. A 401, 404 or 409 is not: tokens are renewed, replicas catch up, and servers are set up wrongly.
  */
-export function isValidNo(error: unknown): boolean {
-  const { kind, outcome } = meaningOf(error);
-  if (kind !== 'other') return kind === 'refused';
+export function isCallersMistake(error: unknown): boolean {
+  if (meaningOf(error).kind !== 'other') return isSameEverywhere(error);
   const own = causesOf(error).find((cause) => isQuorateError(cause));
-  if (own !== undefined) return own.name === 'RequestError' && outcome === 'failed' && !Object.hasOwn(ERRORS, own.code);
-  const status = statusOf(error);
-  return status !== undefined && isFinalStatus(status);
+  if (own === undefined) return REFUSED_INPUT.includes(statusOf(error));
+  return own.name === 'RequestError' && own.outcome === 'failed' && !Object.hasOwn(ERRORS, own.code);
 }
 
-/**
- * What throttles learn from an error by default. They learn nothing if the caller gave up (unless its time was up), if the caller is at
- * fault, or if a healthy server answered no, as with `not-found` or `conflict`.
- */
+/** What throttles learn from an error by default: nothing if the caller gave up (unless its time was up), or is at fault. */
 export function verdictOf(error: unknown, signal: AbortSignal | undefined): Verdict {
   if (signal?.aborted === true) return isOutOfTime(signal) ? 'failed' : 'ignored';
-  return isValidNo(error) || meaningOf(error).kind === 'outdated' || isOwnFault(error) ? 'ignored' : 'failed';
+  return isCallersMistake(error) || isOwnFault(error) ? 'ignored' : 'failed';
 }
 
-/** The same for breakers. They also ignore a server's rate limit, by which one user would lock out all. */
+/** The same for breakers. They also ignore a 429 that the task returns, by which one user would lock out all. */
 export function breakerVerdictOf(error: unknown, signal: AbortSignal | undefined): Verdict {
-  return (meaningOf(error).http ?? statusOf(error)) === 429 ? 'ignored' : verdictOf(error, signal);
+  return error instanceof ReturnedFailure && error.status === 429 ? 'ignored' : verdictOf(error, signal);
 }

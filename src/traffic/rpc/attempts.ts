@@ -9,6 +9,7 @@ import { AttemptNodes, type Send } from '../balancer/layers/attempts.js';
 import { Hedge } from '../balancer/layers/hedge.js';
 import { isAnswer, mayRepeatCall } from '../http/failed-calls.js';
 import type { RetryBudget } from '../resilience/retry-budget.js';
+import { isCallersMistake } from '../resilience/verdict.js';
 import { afterEffect, noteCallError } from './errors.js';
 import type { OutgoingCall } from './outgoing-call.js';
 
@@ -146,8 +147,9 @@ export class Attempts implements Waiter {
   #hedge(delayMs: number): Promise<unknown> {
     const nodes = this.#nodes(Math.max(2, this.#options.maxAttempts));
     const send: Send<unknown> = (node, { signal }) => this.#attempt(node, signal);
-    const mayRepeat = (last: unknown): boolean => this.#mayRepeat(last) && retryAfterOf(last) === undefined;
-    const hedge = new Hedge(nodes, { send, delayMs, maxAttempts: 2, mayRepeat });
+    const mayRepeat = (last: unknown): boolean => !isCallersMistake(last) && !isQuorateError(last, 'closed');
+    const mayRepeatThere = (last: unknown): boolean => retryAfterOf(last) === undefined;
+    const hedge = new Hedge(nodes, { send, delayMs, maxAttempts: 2, mayRepeat, mayRepeatThere });
     return hedge.run().catch((error: unknown) => this.#repeat(nodes, error));
   }
 

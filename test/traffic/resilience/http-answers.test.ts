@@ -90,7 +90,7 @@ it('Failover takes the no of a healthy target for the answer', async () => {
   await expect(new Failover({ targets: ['eu', 'us'] }).run(task)).rejects.toMatchObject({ code: 'sold-out' });
 });
 
-it.each([new RequestError('standing-by', 'ask another'), Object.assign(new Error('misdirected'), { status: 421 })])(
+it.each([new RequestError('standing-by', 'ask another'), Object.assign(new Error('refused'), { status: 422 })])(
   'Retry and Failover go on after a no for which wasNotDone is true: %s',
   async (no) => {
     const wasNotDone = (error: unknown): boolean => error === no;

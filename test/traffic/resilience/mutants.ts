@@ -319,10 +319,10 @@ export const resilienceMutants: readonly Mutant[] = [
     replace: 'visit',
   },
   {
-    name: 'answers such as not-found open a breaker',
+    name: 'the codes of handlers open a breaker',
     suite: 'test/traffic/resilience/verdict.test.ts',
     file: 'traffic/resilience/verdict.ts',
-    find: 'isValidNo(error) || ',
+    find: 'isCallersMistake(error) || ',
     replace: '',
   },
   {

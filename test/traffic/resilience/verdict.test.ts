@@ -53,16 +53,16 @@ describe('what policies make of an error', () => {
     ['a refused connection', system('ECONNREFUSED'), 'counts repeats-if-idempotent fallback'],
     ['a lack of files here', system('EMFILE'), 'repeats-if-idempotent fallback'],
     ['an overloaded server', answer('overloaded'), 'counts drop repeats fallback'],
-    ['a rate limit of the server', answer('rate-limited'), 'throttles repeats fallback'],
+    ['a rate limit of the server', answer('rate-limited'), 'counts repeats fallback'],
     ["a handler's own code", new RequestError('sold-out', 'no'), 'fallback'],
     [
       "a handler's own code after an effect",
       new RequestError('half-done', 'no', { outcome: 'unknown' }),
       'counts repeats-if-idempotent fallback',
     ],
-    ['status 404 from an HTTP client', http({ response: { status: 404 } }), 'fallback'],
+    ['status 404 from an HTTP client', http({ response: { status: 404 } }), 'counts repeats-if-idempotent fallback'],
     ['status 400', http({ statusCode: 400 }), 'fallback'],
-    ['status 429', http({ status: 429 }), 'throttles repeats-if-idempotent fallback'],
+    ['status 429', http({ status: 429 }), 'counts repeats-if-idempotent fallback'],
     ['status 503', http({ response: { statusCode: 503 } }), 'counts drop repeats-if-idempotent fallback'],
     ['the exit status of a program', http({ status: 1 }), 'counts repeats-if-idempotent fallback'],
     ['a rate limit here', new RefusedError('rate-limited', 'no'), 'repeats refused'],
@@ -73,8 +73,9 @@ describe('what policies make of an error', () => {
       answer('sold-out', 'unknown'),
       'counts repeats-if-idempotent fallback',
     ],
-    ['a conflict', answer('conflict'), 'repeats fallback'],
-    ['a missing thing', answer('not-found'), 'fallback'],
+    ['a conflict', answer('conflict'), 'counts repeats fallback'],
+    ['an expired token', answer('unauthenticated'), 'counts repeats fallback'],
+    ['a wrong input after an effect', answer('invalid-input', 'unknown'), 'counts repeats-if-idempotent fallback'],
     ['a wrong input', answer('invalid-input'), ''],
     ['a call that the server cannot read', answer('malformed'), ''],
     ['data that cannot be read here', new MalformedError('no'), 'counts repeats fallback'],
@@ -86,5 +87,10 @@ describe('what policies make of an error', () => {
   ])('%s, also as the cause of another', async (_, error, expected) => {
     expect(await reactions(error)).toBe(expected);
     expect(await reactions(wrapped(error))).toBe(expected);
+  });
+
+  it('a missing thing, which is not repeated unasked once the task has wrapped it', async () => {
+    expect(await reactions(answer('not-found'))).toBe('counts repeats fallback');
+    expect(await reactions(wrapped(answer('not-found')))).toBe('counts repeats-if-idempotent fallback');
   });
 });

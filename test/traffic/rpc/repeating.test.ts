@@ -64,16 +64,20 @@ describe.each([
   ['without hedgeMs', {}],
   ['with hedgeMs', { hedgeMs: 20 }],
 ])('%s', (_, options) => {
+  const hedges = 'hedgeMs' in options ? 2 : 1;
+
   it.each([
     ['overloaded', 'failed', 'who', 3, 'failed'],
     ['unavailable', 'unknown', 'who', 1, 'failed'],
     ['unavailable', 'unknown', 'look', 3, 'failed'],
     ['unreachable', 'unknown', 'who', 1, 'failed'],
     ['unreachable', 'unknown', 'look', 3, 'failed'],
-    ['timeout', 'unknown', 'look', 1, 'failed'],
-    ['internal', 'unknown', 'look', 1, 'failed'],
+    ['timeout', 'unknown', 'look', hedges, 'failed'],
+    ['internal', 'unknown', 'look', hedges, 'failed'],
     ['sold-out', 'failed', 'look', 1, 'answered'],
-    ['rate-limited', 'failed', 'look', 1, 'answered'],
+    ['invalid-input', 'failed', 'look', 1, 'aborted'],
+    ['not-found', 'failed', 'look', hedges, 'answered'],
+    ['rate-limited', 'failed', 'look', hedges, 'answered'],
   ] as const)('%s (%s) of %s reaches %d servers, which have %s', async (code, outcome, name, count, end) => {
     const { time, client, called, ends } = await scene(throwing(code, outcome), options);
     expect(await time.rejection(client[name]())).toMatchObject({ code });

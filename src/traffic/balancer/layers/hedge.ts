@@ -86,6 +86,8 @@ interface Hedging<T> {
   readonly maxAttempts: number;
   /** Whether it is useful to send the request again after this error. */
   readonly mayRepeat: (error: unknown) => boolean;
+  /** Whether that is so on the same server, if there is no other. Default: yes */
+  readonly mayRepeatThere?: (error: unknown) => boolean;
 }
 
 /** One request whose attempts overlap. */
@@ -150,8 +152,12 @@ export class Hedge<Context, T> {
     const { signal, isAnswer } = this.#nodes.rules;
     if (this.#ended && signal?.aborted !== true) return lease.done(ABORTED); // another attempt was quicker
     this.#nodes.failed(lease, error, isFirst);
-    if (this.#ended || (this.#hedging.mayRepeat(error) && this.#beginAnother(() => this.#nodes.tryAny()))) return;
-    if (this.#underWay.size === 0 || isAnswer?.(error) === true) this.#fail(error);
+    if (this.#ended) return;
+    const mayRepeat = this.#hedging.mayRepeat(error);
+    const pick = (): Lease | undefined =>
+      this.#hedging.mayRepeatThere?.(error) === false ? this.#nodes.tryUntried() : this.#nodes.tryAny();
+    if (mayRepeat && this.#beginAnother(pick)) return;
+    if (this.#underWay.size === 0 || (!mayRepeat && isAnswer?.(error) === true)) this.#fail(error);
   }
 
   #fail(error: unknown): void {

@@ -1,7 +1,7 @@
 import type { Clock } from '../../../base/core/clock.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { whileHeld } from '../../../base/waiting/index.js';
-import { isSafeToRepeat, type RepeatRules } from '../../resilience/calls/repeating.js';
+import { canRepeat, isSafeToRepeat, type RepeatRules } from '../../resilience/calls/repeating.js';
 import type { RetryBudget } from '../../resilience/retry-budget.js';
 import type { Balancer } from '../balancer.js';
 import type { HttpRequest } from '../keys/http-request.js';
@@ -21,7 +21,7 @@ export interface RetryOptions extends RepeatRules {
   /**
    * Returns whether to retry after an error. Return false if other servers would give the same error.
    *
-   * @defaultValue a function that always returns true
+   * @defaultValue a function that returns true unless the call is invalid, as with `invalid-input`
    */
   readonly isRetryable?: (error: unknown) => boolean;
   /**
@@ -77,14 +77,15 @@ export async function retrying<Context, T>(
 ): Promise<T> {
   const [context, send, options = {}] = withContext(call) as [Context, Send<T>, RetryOptions?];
   checkOptionKeys('retrying', checkOptions('options', options), KEYS);
-  const { onRetry, random, isRetryable = () => true } = options;
+  const { onRetry, random, isRetryable } = options;
   const backoffMs = checkNumber('backoffMs', options.backoffMs ?? 0, { min: 0, integer: false });
   const maxBackoffMs = checkNumber('maxBackoffMs', options.maxBackoffMs ?? 1000, { min: 0, integer: false });
   const nodes = beginAttempts(balancer, context, send, options, 3);
   const { clock, signal } = nodes.rules;
   const answer = nodes.run({
     send: (lease, attempt) => send(lease.node, attemptOf(lease, attempt, signal ?? new AbortController().signal)),
-    mayRepeat: (error) => isSafeToRepeat(error, options) && isRetryable(error),
+    mayRepeat: (error) =>
+      isRetryable === undefined ? isSafeToRepeat(error, options) : canRepeat(error, options) && isRetryable(error),
     backoffMs,
     maxBackoffMs,
     random,

@@ -3,8 +3,8 @@ import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkFunction, checkList, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { checkSignal } from '../../../base/waiting/index.js';
 import { CircuitBreaker, type BreakerState, type CircuitBreakerOptions } from '../breaker/circuit-breaker.js';
-import { isLastWord, isSafeToRepeat, type RepeatRules } from '../calls/repeating.js';
-import { discard, failureIn } from '../http-answers.js';
+import { canRepeat, isWorthRepeating, type RepeatRules } from '../calls/repeating.js';
+import { discard, failureIn, tryToJudge } from '../http-answers.js';
 import type { CallOptions } from '../policy.js';
 
 /** Options of {@link Failover}. */
@@ -94,7 +94,7 @@ export class Failover {
             return task(this.#targets[place]!, signal);
           }, options);
           const failure = failureIn(result);
-          if (failure === undefined || !this.#mayGoOn(failure)) return result;
+          if (failure === undefined || tryToJudge(() => this.#mayGoOn(failure)) !== true) return result;
           discard(response);
           response = result;
         } catch (error) {
@@ -145,7 +145,7 @@ export class Failover {
 
   /** Whether a call goes on to the next target. */
   #mayGoOn(error: unknown): boolean {
-    return isSafeToRepeat(error, this.#options) && !isLastWord(error, this.#options);
+    return canRepeat(error, this.#options) && isWorthRepeating(error, this.#options);
   }
 
   /** All places in the order in which a call tries them. */

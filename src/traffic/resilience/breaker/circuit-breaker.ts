@@ -4,7 +4,7 @@ import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { checkClock, systemRandom } from '../../../base/core/system.js';
 import { doubled } from '../../../base/waiting/index.js';
-import { failureIn } from '../http-answers.js';
+import { failureIn, tryToJudge } from '../http-answers.js';
 import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
 import { breakerVerdictOf, type Verdict } from '../verdict.js';
 import { CountWindow, TimeWindow, type OutcomeWindow } from './outcome-window.js';
@@ -60,8 +60,8 @@ export interface CircuitBreakerOptions {
    * Classifies an error as `failed`, or as `ignored` if it says nothing about the service's health. If the task returns
    * a `Response` with status 408, 429 or 5xx, this function gets an error with `status` and `response`.
    *
-   * @defaultValue a function that returns `ignored` if the caller aborted, made an invalid call, or got a normal
-   * refusal such as `not-found` or `rate-limited`; otherwise `failed`
+   * @defaultValue a function that returns `ignored` if the caller aborted, for a refusal by an inner policy, a refused
+   * input, a code that an RPC handler defines, and a returned 429; otherwise `failed`
    */
   readonly judge?: (error: unknown, signal: AbortSignal | undefined) => Verdict;
   /** Called after each change of the circuit's state. */
@@ -236,8 +236,8 @@ export class CircuitBreaker implements Policy {
       succeeded: (value) => {
         const now = this.#clock.now();
         const failure = failureIn(value);
-        if (failure !== undefined) learn(failure);
-        else this.leave(pass, now > slowAt ? 'failed' : 'succeeded', now);
+        const verdict = failure && tryToJudge(() => judge(failure, signal));
+        this.leave(pass, now > slowAt ? 'failed' : (verdict ?? 'succeeded'), now);
         return value;
       },
       failed: (error) => {

@@ -1,9 +1,10 @@
 import type { Clock } from '../../../base/core/clock.js';
+import { isFinal } from '../../../base/core/error-meaning.js';
 import { isQuorateError } from '../../../base/core/errors.js';
 import { causesOf } from '../../../base/core/reason.js';
 import { checkClock, systemRandom } from '../../../base/core/system.js';
 import { checkSignal, pause } from '../../../base/waiting/index.js';
-import { isSameEverywhere, isValidNo } from '../verdict.js';
+import { isBadArgument, isCallersMistake, isSameEverywhere } from '../verdict.js';
 
 /** The options that decide whether a request may be sent again. */
 export interface RepeatRules {
@@ -16,7 +17,7 @@ export interface RepeatRules {
   readonly idempotent?: boolean;
   /**
    * Returns true for additional errors that mean the request had no effect, such as a refused connection. These errors
-   * are retried even if they have an application's own code or a status such as 409.
+   * are retried even if they have an application's own code or a status such as 400.
    *
    * @defaultValue none
    */
@@ -24,16 +25,23 @@ export interface RepeatRules {
 }
 
 /** Whether a request that failed with this error may be sent again. */
-export function isSafeToRepeat(error: unknown, { idempotent = false, wasNotDone }: RepeatRules): boolean {
-  if (isSameEverywhere(error)) return false;
+export function isSafeToRepeat(error: unknown, rules: RepeatRules): boolean {
+  return canRepeat(error, rules) && (!isSameEverywhere(error) || rules.wasNotDone?.(error) === true);
+}
+
+/** Whether another attempt is possible, and does no harm. If so, the user's `isRetryable` has the last word. */
+export function canRepeat(error: unknown, { idempotent = false, wasNotDone }: RepeatRules): boolean {
+  if (isBadArgument(error)) return false;
   // A refused connection alone is not enough: the task may have sent other requests before.
   const own = causesOf(error).find((cause) => isQuorateError(cause));
   return idempotent || own?.outcome === 'failed' || wasNotDone?.(error) === true;
 }
 
-/** Whether a healthy server said no, and the rules do not name that as a reason to try again. */
-export function isLastWord(error: unknown, { wasNotDone }: RepeatRules): boolean {
-  return isValidNo(error) && wasNotDone?.(error) !== true;
+/** Whether another attempt may end better, as `Retry` and `Failover` see it by default. */
+export function isWorthRepeating(error: unknown, { idempotent = false, wasNotDone }: RepeatRules): boolean {
+  const wrapsFinalError = !isQuorateError(error) && isFinal(error); // the task has seen it, and has given up
+  const isLastWord = isCallersMistake(error) || (wrapsFinalError && !idempotent);
+  return !isLastWord || wasNotDone?.(error) === true;
 }
 
 /** Options of {@link backOff}. */

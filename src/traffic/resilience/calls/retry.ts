@@ -1,12 +1,13 @@
 import type { Clock } from '../../../base/core/clock.js';
-import { isFinal } from '../../../base/core/error-meaning.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { causesOf } from '../../../base/core/reason.js';
+import { warn } from '../../../base/core/report.js';
 import { checkClock, systemRandom } from '../../../base/core/system.js';
 import { backOffMs, noteError, pause, type BackOff } from '../../../base/waiting/index.js';
-import { askedWaitOf, discard, failureIn } from '../http-answers.js';
-import { signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
+import { askedWaitOf, discard, failureIn, ReturnedFailure, tryToJudge } from '../http-answers.js';
+import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
 import { RetryBudget } from '../retry-budget.js';
-import { isLastWord, isSafeToRepeat, type RepeatRules } from './repeating.js';
+import { canRepeat, isWorthRepeating, type RepeatRules } from './repeating.js';
 
 /** Options of {@link Retry}. */
 export interface RetryOptions extends RepeatRules {
@@ -22,8 +23,8 @@ export interface RetryOptions extends RepeatRules {
    * Returns false for errors that a retry cannot fix. If the task returns a `Response` with status 408, 429 or 5xx,
    * this function gets an error with `status` and `response`.
    *
-   * @defaultValue a function that returns false for permanent errors such as `not-found`, for error codes that an RPC
-   * handler defines, and for HTTP statuses such as 404
+   * @defaultValue a function that returns false for a refused input, such as `invalid-input` or status 400, and for
+   * error codes that an RPC handler defines
    */
   readonly isRetryable?: (error: unknown) => boolean;
   /**
@@ -33,8 +34,8 @@ export interface RetryOptions extends RepeatRules {
    */
   readonly backoffMs?: number;
   /**
-   * The longest wait between attempts, in milliseconds. If an inner policy or the server asks for a longer wait, the
-   * call fails at once.
+   * The longest wait between attempts, in milliseconds. If an inner policy or a returned `Response` asks for a longer
+   * wait, the call ends at once. If any other error does, the next attempt comes after this time.
    *
    * @defaultValue 2000
    */
@@ -79,7 +80,7 @@ export class Retry implements Policy {
     this.#budget = options.budget ?? new RetryBudget({ now: () => this.#clock.now() });
     this.#isRetryable = checkFunction(
       'isRetryable',
-      options.isRetryable ?? ((error) => !isFinal(error) && !isLastWord(error, options)),
+      options.isRetryable ?? ((error) => isWorthRepeating(error, options)),
     );
     this.#backOff = {
       backoffMs: checkNumber('backoffMs', options.backoffMs ?? 100, { min: 0, integer: false }),
@@ -103,7 +104,7 @@ export class Retry implements Policy {
       try {
         const result = await task(signal);
         const failure = failureIn(result);
-        ms = failure && this.#pauseAfter(failure, attempt, signal);
+        ms = failure && tryToJudge(() => this.#pauseAfter(failure, attempt, signal));
         if (ms === undefined) {
           noteError(signal);
           return result;
@@ -126,12 +127,24 @@ export class Retry implements Policy {
   /** Counts a retry and returns the pause before it; undefined if there is to be none. */
   #pauseAfter(error: unknown, attempt: number, signal: AbortSignal | undefined): number | undefined {
     const leastMs = askedWaitOf(error, this.#clock);
-    if (signal?.aborted === true || attempt >= this.#maxAttempts || leastMs > this.#backOff.maxBackoffMs)
+    const isTooLong = leastMs > this.#backOff.maxBackoffMs;
+    if (signal?.aborted === true || attempt >= this.#maxAttempts || (isTooLong && isWaitBinding(error)))
       return undefined;
-    if (!isSafeToRepeat(error, this.#rules) || !this.#isRetryable(error)) return undefined;
+    if (!canRepeat(error, this.#rules) || !this.#isRetryable(error)) return undefined;
     if (!this.#budget.withdraw()) return undefined;
     noteError(signal, error);
     this.#retries++;
-    return leastMs + backOffMs(this.#backOff, attempt, this.#random);
+    if (!isTooLong) return leastMs + backOffMs(this.#backOff, attempt, this.#random);
+    warn(
+      {},
+      'invalid-option',
+      'Retry tries again earlier than the server asks; raise maxBackoffMs, or set isRetryable',
+    );
+    return this.#backOff.maxBackoffMs;
   }
+}
+
+/** A policy of this process would refuse an earlier attempt, and a returned `Response` is a result that the caller can use. */
+function isWaitBinding(error: unknown): boolean {
+  return error instanceof ReturnedFailure || causesOf(error).some((cause) => cause instanceof RefusedError);
 }

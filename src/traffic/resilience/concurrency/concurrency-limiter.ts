@@ -4,7 +4,7 @@ import { InvalidOptionError, OverloadedError } from '../../../base/core/errors.j
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { isShortage } from '../../../base/core/reason.js';
 import { checkClock } from '../../../base/core/system.js';
-import { failureIn, statusOf } from '../http-answers.js';
+import { failureIn, statusOf, tryToJudge } from '../http-answers.js';
 import { signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
 import { isOutOfTime } from '../verdict.js';
 import { gradient2, type ConcurrencyAlgorithm } from './algorithm.js';
@@ -121,7 +121,7 @@ export class ConcurrencyLimiter implements Policy {
       const value = await task(signal);
       const failure = failureIn(value);
       if (failure === undefined) result = 'succeeded';
-      else if (this.#isDrop(failure, signal)) result = 'dropped';
+      else if (tryToJudge(() => this.#isDrop(failure, signal))) result = 'dropped';
       return value;
     } catch (error) {
       if (this.#isDrop(error, signal)) result = 'dropped';

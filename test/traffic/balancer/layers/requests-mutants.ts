@@ -231,7 +231,7 @@ export const requestsMutants: readonly Mutant[] = [
     name: 'a node is blamed for a limit of the client',
     suite: 'test/traffic/balancer/layers/own-faults.test.ts',
     file: 'traffic/resilience/verdict.ts',
-    find: "meaningOf(error).fault === 'caller'",
-    replace: "meaningOf(error).kind === 'wrong-call'",
+    find: 'isOwnLimit || ',
+    replace: '',
   },
 ];

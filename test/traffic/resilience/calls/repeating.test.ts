@@ -1,0 +1,99 @@
+import { describe, expect, it, vi } from 'vitest';
+import { RoundRobin } from 'quorate/balancer';
+import { retrying } from 'quorate/balancer/layers';
+import { RequestError } from 'quorate/host';
+import {
+  AdaptiveThrottle,
+  CircuitBreaker,
+  ConcurrencyLimiter,
+  Failover,
+  Retry,
+  type RetryOptions,
+} from 'quorate/resilience';
+import { VirtualClock } from 'quorate/testing';
+import { catchWarnings } from '../../../warnings.js';
+
+const targets = ['a', 'b', 'c'];
+const thrown = (status: number, headers = {}): Error =>
+  Object.assign(new Error('no'), { response: { status, headers } });
+
+const RUNNERS = {
+  Retry: (task, rules) => new Retry({ ...rules, backoffMs: 0 }).run(task),
+  Failover: (task, rules) => new Failover({ ...rules, targets }).run(task),
+  retrying(task, rules) {
+    const balancer = new RoundRobin();
+    for (const target of targets) balancer.add(target);
+    return retrying(balancer, task, rules);
+  },
+} satisfies Record<string, (task: () => Promise<never>, rules: RetryOptions) => Promise<unknown>>;
+
+async function attempts(runner: keyof typeof RUNNERS, error: Error, rules: RetryOptions): Promise<number> {
+  const task = vi.fn(() => Promise.reject(error));
+  await expect(RUNNERS[runner](task, rules)).rejects.toBe(error);
+  return task.mock.calls.length;
+}
+
+describe.each(['Retry', 'Failover'] as const)('an idempotent %s', (runner) => {
+  it.each([401, 403, 404, 409, 412, 429, 501])('goes on after a thrown %d', async (status) => {
+    expect(await attempts(runner, thrown(status), { idempotent: true })).toBe(3);
+  });
+
+  it.each([400, 413, 414, 415, 422])('stops at a thrown %d, which refuses the input', async (status) => {
+    expect(await attempts(runner, thrown(status), { idempotent: true })).toBe(1);
+  });
+});
+
+describe.each([
+  ['Retry', 'isRetryable'],
+  ['Retry', 'wasNotDone'],
+  ['Failover', 'wasNotDone'],
+  ['retrying', 'isRetryable'],
+  ['retrying', 'wasNotDone'],
+] as const)('%s with %s', (runner, rule) => {
+  it.each(['invalid-input', 'too-large', 'malformed'])('repeats %s, unlike by default', async (code) => {
+    const error = new RequestError(code, 'no');
+    expect(await attempts(runner, error, {})).toBe(1);
+    expect(await attempts(runner, error, { [rule]: () => true })).toBe(3);
+  });
+
+  it.each(['invalid-option', 'not-encodable'])('does not repeat %s', async (code) => {
+    expect(await attempts(runner, new RequestError(code, 'no'), { [rule]: () => true })).toBe(1);
+  });
+});
+
+it.each([
+  [thrown(503, { 'retry-after': '1' }), [0, 1000, 2000]],
+  [thrown(503, { 'retry-after': '3' }), [0, 2000, 4000]],
+  [new RequestError('rate-limited', 'no', { retryAfterMs: 60_000 }), [0, 2000, 4000]],
+])('Retry waits as a thrown error asks, up to maxBackoffMs: %#', async (error, expected) => {
+  catchWarnings();
+  const clock = new VirtualClock();
+  const times: number[] = [];
+  const result = new Retry({ idempotent: true, backoffMs: 0, clock }).run(() => {
+    if (times.push(clock.now()) < 3) throw error;
+  });
+  await Promise.all([result, clock.run(10_000)]);
+  expect(times).toEqual(expected);
+});
+
+it('a Response reaches the caller although the function that judges it throws', async () => {
+  catchWarnings();
+  const judge = (error: unknown): never => (error as { cause: { code: never } }).cause.code;
+  for (const policy of [
+    new Retry({ idempotent: true, isRetryable: judge }),
+    new Failover({ targets, wasNotDone: judge }),
+    new CircuitBreaker({ judge }),
+    new AdaptiveThrottle({ judge }),
+    new ConcurrencyLimiter({ isDrop: judge }),
+  ]) {
+    const response = new Response(null, { status: 503 });
+    expect(await (policy as Retry).run(() => response)).toBe(response);
+  }
+});
+
+it('a breaker counts a slow call that returns a 429', async () => {
+  const clock = new VirtualClock();
+  const breaker = new CircuitBreaker({ slowCallMs: 10, clock });
+  await breaker.run(() => clock.run(11).then(() => new Response(null, { status: 429 })));
+  expect(breaker.status().failures).toBe(1);
+});
