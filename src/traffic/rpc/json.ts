@@ -2,10 +2,14 @@ import { NotEncodableError, pathTo } from '../../base/codec/encode-error.js';
 import { isBytes } from '../../base/core/bytes.js';
 import type { Codec } from '../../base/core/codec.js';
 import { MalformedError } from '../../base/core/errors.js';
+import { warnOnce } from '../../base/core/report.js';
 
-/** JSON that refuses what would arrive as another value. Objects go through their `toJSON`, and lose their methods. */
+/**
+ * The JSON of calls. It refuses bytes, maps, sets and bigints. Other values that JSON lacks, such as `NaN`, are written as
+ * `JSON.stringify` does, with a warning. Objects go through their `toJSON`, and lose their methods.
+ */
 export const json: Codec = {
-  encode: (value) => new TextEncoder().encode(toJsonText(value)),
+  encode: (value) => new TextEncoder().encode(stringify(value, warnOfChange)),
   decode(bytes) {
     try {
       return JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(bytes)) as unknown;
@@ -47,33 +51,48 @@ export function mappingOf(codec: Codec | undefined): JsonMapping {
   return codec !== undefined && 'toJson' in codec ? (codec as Codec & JsonMapping) : AS_THEY_ARE;
 }
 
-/** What {@link json} writes, as a text. @throws NotEncodableError */
+/** JSON for stored data: it refuses all that would be read as another value. @throws NotEncodableError */
 export function toJsonText(value: unknown): string {
-  try {
-    const text = JSON.stringify(value ?? null, refuseLoss) as string | undefined;
-    return text ?? 'null';
-  } catch (cause) {
-    throw explain(value, cause);
-  }
+  return stringify(value);
 }
 
 type Holder = Readonly<Record<string, unknown>>;
 
-function refuseLoss(this: Holder, key: string, value: unknown): unknown {
-  const problem = problemOf(this, key, value);
-  if (problem !== undefined) throw new TypeError(problem);
-  return value;
+/** @param onChange - gets the problems that lose no contents; without it they are refused too */
+function stringify(whole: unknown, onChange?: (whole: unknown, problem: string) => void): string {
+  let refused: string | undefined;
+  try {
+    const text = JSON.stringify(whole ?? null, function (this: Holder, key, value: unknown) {
+      const problem = problemOf(this, key, value);
+      if (problem === undefined) return value;
+      if (onChange === undefined || losesContents(value) || isBytes(this[key]))
+        throw new TypeError((refused = problem));
+      onChange(whole, problem);
+      return value;
+    }) as string | undefined;
+    return text ?? 'null';
+  } catch (cause) {
+    throw explain(whole, refused, cause);
+  }
+}
+
+function losesContents(value: unknown): boolean {
+  return ArrayBuffer.isView(value) || /^(Map|Set|ArrayBuffer|BigInt)$/.test(typeOf(value));
+}
+
+function warnOfChange(whole: unknown, problem: string): void {
+  warnOnce(problem, 'not-encodable', () => `JSON has changed a value of a call: ${explain(whole, problem).message}`);
 }
 
 /** A second walk, paid only on failure, so that the first one need not keep track of where it is. */
-function explain(whole: unknown, cause: unknown): NotEncodableError {
+function explain(whole: unknown, sought: string | undefined, cause?: unknown): NotEncodableError {
   const paths = new Map<unknown, string>();
   let error: NotEncodableError | undefined;
   try {
     JSON.stringify(whole, function (this: Holder, key, value: unknown) {
       const path = pathTo(paths.get(this) ?? '', Array.isArray(this) ? Number(key) : key);
       const problem = problemOf(this, key, value);
-      if (problem !== undefined) throw (error = new NotEncodableError(path, problem));
+      if (problem !== undefined && problem === sought) throw (error = new NotEncodableError(path, problem));
       paths.set(value, path);
       return value;
     });

@@ -1,7 +1,8 @@
-import { NotEncodableError, pathTo } from '../../base/codec/encode-error.js';
+import { pathTo } from '../../base/codec/encode-error.js';
 import { messagePackCodec } from '../../base/codec/messagepack.js';
 import { losesSurrogate } from '../../base/codec/utf8.js';
 import type { Codec } from '../../base/core/codec.js';
+import { warnOnce } from '../../base/core/report.js';
 
 /** What is wrong with a text that UTF-8 cannot hold. */
 export const LONE_SURROGATE = 'has a lone surrogate; cut strings between characters, or use toWellFormed()';
@@ -10,15 +11,17 @@ export const LONE_SURROGATE = 'has a lone surrogate; cut strings between charact
 const MAX_DEPTH = 64;
 
 /**
- * Refuses a value with a text that MessagePack would change. The codec cannot do so itself: replicated logs need it to
- * write the same in all versions.
- *
- * @throws NotEncodableError
+ * Warns of a text that MessagePack changes, and returns the value.
  */
 export function checkTexts(value: unknown): unknown {
   const keys = search(value, MAX_DEPTH);
   if (keys === undefined || keys.length === MAX_DEPTH) return value; // the codec judges what is too deep
-  throw new NotEncodableError(keys.reduce<string>(pathTo, ''), LONE_SURROGATE);
+  warnOnce(
+    LONE_SURROGATE,
+    'not-encodable',
+    () => `${keys.reduce<string>(pathTo, '') || 'the value'} ${LONE_SURROGATE}`,
+  );
+  return value;
 }
 
 /** The keys that lead to the first such text, or to the limit of depth. Allocates nothing for a good value. */

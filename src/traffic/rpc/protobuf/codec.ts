@@ -15,7 +15,7 @@ import {
   type Service,
   type ServiceMethod,
 } from './reflected.js';
-import { writeMessage } from './write.js';
+import { converted, writeMessage } from './write.js';
 
 /** The `.proto` files as parsed by `protobufjs`: `protobuf.parse(text).root`, or `await protobuf.load(file)`. */
 export interface ProtobufRoot {
@@ -44,7 +44,8 @@ export interface ProtobufOptions {
  * MessagePack.
  *
  * Handlers and clients get plain objects: enums are strings, and the option `int64` sets the type of 64-bit integers. A
- * value that would be changed by encoding is rejected with the code `not-encodable` and the path of its field.
+ * value of another type, such as `'42'` or `null` for a number, is converted with a warning. One that would arrive with
+ * another meaning is rejected with the code `not-encodable` and the path of its field.
  *
  * @throws InvalidOptionError
  */
@@ -115,7 +116,7 @@ function capital(name: string): string {
 export function methodCodecs(method: ServiceMethod, form: ValueForm, onRead?: (values: Values) => void): MethodCodecs {
   const { resolvedRequestType: input, resolvedResponseType: output } = method.resolve();
   const binary = (type: MessageType): Codec => ({
-    encode: (value) => writeMessage(type, value),
+    encode: (value) => writeMessage(type, value, converted),
     decode(bytes) {
       try {
         const values = readMessage(type, bytes, form);

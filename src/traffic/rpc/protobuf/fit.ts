@@ -7,10 +7,10 @@ import { typeOf } from '../json.js';
 import { LONE_SURROGATE } from '../whole-texts.js';
 import { isMessage, wellKnownName, type Enum, type Field, type MessageType } from './reflected.js';
 
-type Fields = Readonly<Record<string, unknown>>;
+export type Fields = Readonly<Record<string, unknown>>;
 
 /**
- * Refuses a value that would arrive with another meaning: `protobufjs` converts whatever it gets. Errors show no values, which
+ * Refuses a value that does not have the types of its fields: `protobufjs` converts whatever it gets. Errors show no values, which
  * may be secrets.
  *
  * @throws NotEncodableError
@@ -21,7 +21,7 @@ export function checkMessage(type: MessageType, value: unknown, path = ''): void
   const message = fieldsOf(value, path);
   if (type.fullName === '.google.protobuf.Any' && '@type' in message) return checkPacked(type, message, path);
   if (message['$type'] === type) return checkOwn(type, message, path);
-  for (const name of Object.keys(message)) if (!Object.hasOwn(type.fields, name)) checkExtra(type, message, name, path);
+  for (const name of Object.keys(message)) if (isExtra(type, message, name)) checkExtra(type, message, name, path);
   for (const field of type.fieldsArray) {
     field.resolve();
     checkField(field, message, pathTo(path, field.name));
@@ -35,30 +35,41 @@ function checkOwn(type: MessageType, message: Fields, path: string): void {
   checkMessage(type, { ...message, $type: undefined }, path);
 }
 
-function checkPacked(any: MessageType, { '@type': url, ...message }: Fields, path: string): void {
+/** The type that the `@type` of an `Any` names. */
+export function packedTypeOf(any: MessageType, url: unknown): MessageType | undefined {
   const type = any.lookup(String(url).replace(/.*\//, ''));
-  if (!isMessage(type)) throw new NotEncodableError(path, 'has a @type that is not in the .proto file');
+  return isMessage(type) ? type : undefined;
+}
+
+function checkPacked(any: MessageType, { '@type': url, ...message }: Fields, path: string): void {
+  const type = packedTypeOf(any, url);
+  if (type === undefined) throw new NotEncodableError(path, 'has a @type that is not in the .proto file');
   checkMessage(type, message, path);
 }
 
 const typesWithExtras = /* @__PURE__ */ new WeakSet<MessageType>();
 
-/** Rows and entities often have more than their message. But `user_id` in place of `userId` would arrive as 0. */
+/** Rows and entities often have more than their message. */
+export function isExtra(type: MessageType, message: Fields, name: string): boolean {
+  return !Object.hasOwn(type.fields, name) && message[name] !== undefined && typeof message[name] !== 'function';
+}
+
+/** `user_id` in place of `userId` would arrive as 0. */
 function checkExtra(type: MessageType, message: Fields, name: string, path: string): void {
-  if (message[name] === undefined || typeof message[name] === 'function') return;
   const letters = (text: string): string => text.replaceAll('_', '').toLowerCase();
   const meant = type.fieldsArray.find(
     (field) => message[field.name] === undefined && letters(field.name) === letters(name),
   );
-  const problem = `is not a field of ${type.name}`;
-  if (meant !== undefined) throw new NotEncodableError(pathTo(path, name), `${problem}; write ${meant.name}`);
+  if (meant === undefined) return warnOfExtra(type, pathTo(path, name));
+  throw new NotEncodableError(pathTo(path, name), `is not a field of ${type.name}; write ${meant.name}`);
+}
+
+/** Once for each type. */
+export function warnOfExtra(type: MessageType, path: string): void {
   if (typesWithExtras.has(type)) return;
   typesWithExtras.add(type);
-  warn(
-    {},
-    'not-encodable',
-    `${pathTo(path, name)} ${problem}, so it is not sent; add it to the .proto file, or leave it out`,
-  );
+  const remedy = 'add it to the .proto file, or leave it out';
+  warn({}, 'not-encodable', `${path} is not a field of ${type.name}, so it is not sent; ${remedy}`);
 }
 
 /** Also of an instance of a class, but not of a `Date` or a `Map`. */

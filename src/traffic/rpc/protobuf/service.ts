@@ -24,6 +24,7 @@ import {
 } from './codec.js';
 import { jsonSchemaOf } from './json/schema.js';
 import { nameOf, prepare, type MessageType, type Service, type ServiceMethod } from './reflected.js';
+import { writeMessage } from './write.js';
 
 /** What {@link protobufService} takes. */
 export interface ProtobufServiceOptions<M extends Methods> extends ProtobufOptions {
@@ -70,12 +71,13 @@ export function protobufService<M extends Methods = Readonly<Record<string, Meth
     const own = methodCodecs(found, form, (values) => read.add(values));
     const stream = streamOf(found);
     if (options.methods !== undefined) checkMethod(`methods.${key}`, given, stream);
-    const [input, output] = (['input', 'output'] as const).map((side) =>
-      schemaOf(types[side], own[side], read, given?.[side]),
-    );
+    // What a caller sends is checked, and not converted.
+    const exactInput = { ...own.input, encode: (value: unknown) => writeMessage(types.input, value) };
+    const input = schemaOf(types.input, exactInput, read, given?.input);
+    const output = schemaOf(types.output, own.output, read, given?.output);
     const level = found.options?.['idempotency_level'];
     const idempotent = given?.idempotent === true || level === 'IDEMPOTENT' || level === 'NO_SIDE_EFFECTS';
-    methods[key] = method({ ...(given as object), input: input!, output: output!, stream, idempotent });
+    methods[key] = method({ ...(given as object), input, output, stream, idempotent });
     codecs.set(key, own);
   }
   const codec = { type: PROTOBUF_TYPE, of: (_: string, key: string) => codecs.get(key) };

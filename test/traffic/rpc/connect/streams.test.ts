@@ -55,7 +55,7 @@ describe('a call of Connect with streams', () => {
   });
 
   it('fails after the good items when one cannot be written', async () => {
-    const answer = await streamOf(scene({ down: () => [1, NaN] }).stream('echo/down', messages(0)));
+    const answer = await streamOf(scene({ down: () => [1, 2n] }).stream('echo/down', messages(0)));
     expect(answer).toMatchObject({ items: [1], own: { code: 'internal', outcome: 'unknown' } });
   });
 

@@ -142,7 +142,7 @@ describe('the errors of a call of Connect', () => {
   });
 
   it('say that the call may have happened when its output cannot be written', async () => {
-    const { own } = await refusalOf(scene({ one: () => NaN }).unary('echo/one', '1'));
+    const { own } = await refusalOf(scene({ one: () => 1n }).unary('echo/one', '1'));
     expect(own).toMatchObject({ code: 'internal', outcome: 'unknown' });
   });
 });

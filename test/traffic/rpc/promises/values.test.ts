@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import protobuf from 'protobufjs';
 import { describe, expect, it } from 'vitest';
+import { forgetWarnings } from '../../../../src/base/core/report.js';
 import { NotEncodableError } from '../../../../src/entries/codec.js';
 import { protobufCodec } from '../../../../src/entries/rpc.js';
 import { COMMON_CODECS } from '../../../../src/traffic/rpc/codecs.js';
@@ -27,9 +28,12 @@ const VALUES: readonly unknown[] = [
   ...[Object.assign(new Map([['a', 1]]), { ttl: 5 }), Object.assign(new Set([1]), { ttl: 5 })],
 ];
 
-/** Those that the codec takes. Each must arrive as it is, and an error must name the path. */
+/** Those that the codec takes without a warning. Each must arrive as it is, and an error must name the path. */
 function taken(codec: ReturnType<typeof codecOf>, values: readonly unknown[], wrap: (value: unknown) => unknown) {
+  const warnings = catchWarnings();
   return values.filter((value) => {
+    forgetWarnings();
+    warnings.length = 0;
     let bytes: Uint8Array;
     try {
       bytes = codec.encode(wrap(value));
@@ -37,18 +41,19 @@ function taken(codec: ReturnType<typeof codecOf>, values: readonly unknown[], wr
       if (!(error instanceof NotEncodableError && error.path.startsWith('field'))) throw error;
       return false;
     }
+    if (warnings.length > 0) return false;
     expect(codec.decode(bytes)).toEqual(wrap(value));
     return true;
   });
 }
 
-describe('a value arrives as it is, or is refused with its path', () => {
+describe('a value arrives as it is, is warned of, or is refused with its path', () => {
   it.each([...COMMON_CODECS])('in %s', (_, codec) => {
     expect(taken(codec, VALUES, (field) => ({ field }))).toEqual(expect.arrayContaining([19.99, 2 ** 64, '\ud83d']));
     taken(codec, [...VALUES, undefined, null, () => 1], (item) => ({ field: [{ a: [item] }] }));
     const keys = VALUES.filter((value) => typeof value === 'string');
     taken(codec, keys, (key) => ({ field: { [key as string]: 1 } }));
-    expect(() => codec.encode({ a: [1, { b: NaN }] })).toThrow('a[1].b is NaN');
+    expect(() => codec.encode({ a: [1, { b: 1n }] })).toThrow('a[1].b is a bigint');
   });
 
   it.each(TYPES)('in the type %s of Protobuf', (name) => {
@@ -134,7 +139,7 @@ describe('Protobuf', () => {
     ['uint64', [long('-1'), -1n, 2n ** 64n, '1.5', '1e3', ' 1', '0x1']],
     ['int64', [`${2n ** 63n}`]],
     ['bytes', ['hello', 'AQI', 'a b=', [256], [0.5], [-1]]],
-  ])('refuses for a %s what only looks like such a form', (name, values) => {
+  ])('does not silently take for a %s what only looks like such a form', (name, values) => {
     expect(taken(codecOf(`${name} field = 1;`), values, field)).toEqual([]);
   });
 
@@ -163,8 +168,9 @@ describe('Protobuf', () => {
       expect(codec.decode(codec.encode(field(user)))).toMatchObject(field({ userId: 7, role: 'GUEST' }));
     });
 
-    it('refuses a message of protobufjs with the name of an enum, which it would write as 0', () => {
-      expect(() => codec.encode(field(User.create({ role: 'GUEST' })))).toThrow(NotEncodableError);
+    it('converts a message of protobufjs with the name of an enum, which it would write as 0', () => {
+      catchWarnings();
+      expect(codec.encode(field(User.create({ role: 'GUEST' })))).toEqual(codec.encode(field({ role: 1 })));
     });
 
     it('checks what it packs into an Any', () => {
@@ -174,12 +180,13 @@ describe('Protobuf', () => {
       expect(() => codec.encode({ any: { '@type': 'example.com/Nobody' } })).toThrow('any has a @type');
     });
 
-    it('leaves out further fields with one warning, but refuses another spelling of a missing field', () => {
+    it('leaves out further fields with one warning, and names the right spelling of a missing field', () => {
       const warnings = catchWarnings();
       for (const userId of [1, 2])
         expect(codec.encode(field({ userId, user_id: 3 }))).toEqual(codec.encode(field({ userId })));
       expect(warnings).toMatchObject([{ message: expect.stringContaining('user_id') }]);
-      expect(() => codec.encode(field({ user_id: 3 }))).toThrow('field.user_id is not a field of User; write userId');
+      codec.encode(field({ user_id: 3 }));
+      expect(warnings.at(-1)!.message).toContain('field.user_id is not a field of User; write userId');
     });
   });
 
@@ -193,7 +200,7 @@ describe('Protobuf', () => {
   it('takes one field of a oneof', () => {
     const codec = codecOf('oneof by { string card = 1; int32 account = 2; }');
     expect(codec.decode(codec.encode({ card: null, account: 0, other: undefined }))).toEqual({ account: 0 });
-    expect(() => codec.encode({ card: '', account: 0 })).toThrow('card is in the same oneof as account');
+    expect(() => codec.encode({ card: 'visa', account: 0 })).toThrow('card is in the same oneof as account');
   });
 
   it('keeps the rules of proto2', () => {

@@ -130,11 +130,11 @@ const ERRORS: readonly ErrorCase[] = [
   ['unavailable, when idempotent', throws('unavailable', UNKNOWN), get, 'unavailable unknown', 3, true],
   ['unavailable, when not idempotent', throws('unavailable', UNKNOWN), pay, 'unavailable unknown', 1, true],
   ['a wrong input', () => 1, (client) => client.count('1'), 'invalid-input failed', 0, false],
-  ['an output that cannot be encoded', () => ({ cents: NaN }), pay, 'internal unknown', 1, true],
+  ['an output that cannot be encoded', () => ({ cents: new Set([1]) }), pay, 'internal unknown', 1, true],
   ['a refused stream', throws('sold-out'), list, 'sold-out failed', 1, false],
   ['a bug in mid-stream', () => oneThen(bug), list, 'internal unknown', 1, null],
   ['overload in mid-stream', () => oneThen(throws('overloaded', UNKNOWN)), list, 'overloaded unknown', 1, null],
-  ['an item that cannot be encoded', () => oneThen(() => NaN), list, 'not-encodable unknown', 1, null],
+  ['an item that cannot be encoded', () => oneThen(() => new Set([1])), list, 'not-encodable unknown', 1, null],
 ];
 
 /** What a call promises, whichever way it takes. */
@@ -308,8 +308,8 @@ export function promises(way: Way): void {
   });
 
   describe.each([
-    ['the default codec', [], NaN],
-    ['JSON', [jsonCodec()], Infinity],
+    ['the default codec', [], new Set([1])],
+    ['JSON', [jsonCodec()], 1n],
     ['Protobuf', [protobufCodec(root)], 2 ** 31],
   ])('with %s', (_, codecs, cents) => {
     const named = { message: expect.stringContaining('cents') as string };
@@ -330,7 +330,7 @@ export function promises(way: Way): void {
     });
 
     it('refuses items that do not fit, in both directions', async () => {
-      const items = (): AsyncIterable<unknown> => oneThen(() => ({ cents: NaN }));
+      const items = (): AsyncIterable<unknown> => oneThen(() => ({ cents: new Set([1]) }));
       const handle: Handle = (input, call) => (call.method === 'take' ? read(input) : items());
       const { client } = await scene(way, handle, { codecs });
       for (const call of [() => read(client.list({})), () => client.take(items())])
@@ -344,11 +344,11 @@ export function promises(way: Way): void {
     });
   });
 
-  it('brings a text with half a character as it is, or refuses it', async () => {
+  it('brings a text with half a character as it is, or with U+FFFD in its place', async () => {
     const text = `${'a'.repeat(60)}\ud83d`;
     const { client } = await scene(way, (input, call) => (call.method === 'list' ? [text] : (input ?? text)));
     const calls = [client.pay(text), client.pay(null), read(client.list(1)).then(([item]) => item)];
     const results = await Promise.all(calls.map((call) => call.catch(({ code }: RequestError) => code)));
-    expect(results).toEqual(way.isHttp ? [text, text, text] : ['not-encodable', 'internal', 'not-encodable']);
+    expect(results).toEqual(Array(3).fill(way.isHttp ? text : 'a'.repeat(60) + '\ufffd'));
   });
 }

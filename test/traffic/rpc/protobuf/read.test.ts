@@ -44,7 +44,7 @@ describe('64-bit integers', () => {
     const { input } = codecsOf('uint64 a = 1; map<int64, bool> b = 2;', 'proto3', BIGINT);
     expect(input.decode(hex('08 ffffffffffffffffff01'))).toEqual({ a: 2n ** 64n - 1n, b: {} });
     expect(input.decode(input.encode({ a: 5, b: { 6: true } }))).toEqual({ a: 5n, b: { 6: true } });
-    for (const value of [{ a: 5n }, { a: '9007199254740993' }, { b: { '9007199254740993': true } }])
+    for (const value of [{ a: 2n ** 53n + 1n }, { a: '9007199254740993' }, { b: { '9007199254740993': true } }])
       expect(() => input.encode(value)).toThrow('needs the package long');
   });
 });
