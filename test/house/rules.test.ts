@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { reasonOf } from '../../src/base/core/reason.js';
+import { forgetWarnings } from '../../src/base/core/report.js';
 import { processHolds } from '../../src/base/waiting/process-hold.js';
 import { systemClock, type Clock } from '../../src/entries/core.js';
 import { VirtualClock } from '../../src/tools/testing/virtual-clock.js';
@@ -60,6 +61,7 @@ function testMaking(
 
   for (const name of protects) {
     it(`${refuses ? 'refuses' : 'warns of'} a near miss of ${name}, and does not show the value`, async () => {
+      forgetWarnings(); // two import paths may have a call of one name
       const warnings = catchWarnings();
       const error = await made({ [`${name}x`]: 'swordfish' }).catch((thrown: unknown) => thrown);
       const told = refuses ? (error as Error) : warnings.find(({ code }) => code === 'unknown-option');

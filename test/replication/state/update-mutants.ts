@@ -97,7 +97,7 @@ export const updateMutants: readonly Mutant[] = [
   },
   {
     name: 'lends bytes inside of a value',
-    suite: updates,
+    suite: 'test/replication/state/loans.test.ts',
     file: 'replication/state/seal.ts',
     find: ' || holdersOfBytes?.has(value) === true',
     replace: '',
