@@ -26,8 +26,7 @@ export function isAnswer(error: unknown): boolean {
 
 /** Whether it is safe to send a call again, and another server may do better. A timeout leaves no time for that. */
 export function mayRepeatCall(error: unknown, idempotent: boolean): boolean {
-  const isFull = isQuorateError(error, 'overloaded'); // also a table of this process
-  if ((isAnswer(error) && !isFull) || isQuorateError(error, 'timeout')) return false;
+  if (isAnswer(error) || isQuorateError(error, 'timeout')) return false;
   const { duration, outcome } = meaningOf(error);
   return duration === 'temporary' && (idempotent || outcome === 'failed');
 }
