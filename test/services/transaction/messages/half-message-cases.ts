@@ -7,6 +7,7 @@ import {
   type Database,
   type FailingMessage,
 } from '../../../../src/entries/transaction.js';
+import { CommitOrder, earlierThan } from '../../../../src/services/transaction/messages/commit-order.js';
 import type { DatabasesHere } from '../databases.js';
 import { cut, intercept, withClock, type Interceptor } from '../intercept.js';
 import { Moment } from '../moment.js';
@@ -194,6 +195,13 @@ export function halfMessageCases(here: DatabasesHere): void {
     expect(await halfMessages.failing()).toMatchObject([{ id, key: id, attempts: 4 }]);
     expect(await halfMessages.submit(id)).toBe(true);
     expect((await outcome()).sent).toEqual([id]);
+  });
+
+  it('replaces a stamp that is left from an earlier use of an id', async () => {
+    const commits = new CommitOrder(new BranchFence(local));
+    await local.transaction((query) => commits.stamp(query, 'third'));
+    for (const id of ['first', 'second', 'third']) await order(producer(), id);
+    expect(earlierThan('third', await commits.committed(['third', 'second', 'first']))).toEqual(['first', 'second']);
   });
 
   it('refuses a producer without a name of its own', () => {
